@@ -118,7 +118,7 @@ impl Operator {
             venue: Some(venue.into()),
             ..EventRequest::default()
         };
-        events::create(&self.0.store, &owner.id, request).await.map(drop)
+        events::create(&self.0, &owner.id, request).await.map(drop)
     }
 
     /// Compares recent payments with the provider and the cluster, and repairs what it safely can.

@@ -34,6 +34,16 @@ impl Cluster {
         self.tenants.write().insert(org.to_owned(), Box::leak(Box::new(Self::new(client))));
     }
 
+    /// `None` unless the organisation's tenant is connected.
+    pub fn tenant(&self, org: &str) -> Option<&Self> {
+        self.tenants.read().get(org).copied()
+    }
+
+    /// The client of the organisation's tenant if it is connected, or else the edge's own.
+    pub fn client_of(&self, org: &str) -> &Client {
+        &self.tenant(org).unwrap_or(self).client
+    }
+
     /// Runs `call` as the tenant of the trip's organisation, if it has one.
     pub async fn call<'a, T, F>(
         &'a self,
@@ -43,8 +53,7 @@ impl Cluster {
     where
         F: Future<Output = Result<T, client_sdk::Error>>,
     {
-        let tenant = self.tenants.read().get(tenant::of_trip(trip)).copied();
-        let Self { client, breakers, .. } = tenant.unwrap_or(self);
+        let Self { client, breakers, .. } = self.tenant(tenant::of_trip(trip)).unwrap_or(self);
         let breaker = &breakers[client.shard_of(trip).get() as usize];
         // SDK futures are large; boxing keeps them from being copied through every caller.
         breaker.call(Box::pin(call(client)).err_into()).await

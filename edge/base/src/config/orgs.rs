@@ -32,6 +32,8 @@ impl Orgs {
 pub struct Plan {
     /// Trips in the cluster at one time.
     pub trips: Option<u32>,
+    /// Seats and standing places of one trip or vehicle.
+    pub places: Option<u32>,
     pub vehicles: Option<u32>,
     pub schedules: Option<u32>,
     pub price_rules: Option<u32>,
@@ -44,6 +46,7 @@ pub struct Plan {
 fn built_in_plans() -> BTreeMap<String, Plan> {
     let scaled = |factor: u32| Plan {
         trips: Some(1000 * factor),
+        places: Some(10_000 * factor),
         vehicles: Some(10 * factor),
         schedules: Some(20 * factor),
         price_rules: Some(10 * factor),

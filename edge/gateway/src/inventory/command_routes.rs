@@ -10,12 +10,12 @@ use base::ids;
 use client_sdk::ids::{CommandId, TripId};
 use client_sdk::pb::pipeline_command::Command;
 use client_sdk::{new_command_id, pb};
-use identity::auth::Booker;
 use identity::auth::api_keys::ApiKey;
 use serde::Deserialize;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
+use super::access::Booker;
 use super::commands::{
     Action, BeginPaymentRequest, BlockRequest, CancelHoldRequest, ConfirmRequest, ExtendRequest,
     PartRequest, SaleRequest, SwapRequest,
@@ -82,6 +82,9 @@ impl Call {
 
     async fn authorize(&self, action: Action, id: Option<CommandId>) -> Result<Command> {
         self.api_key.require(action.scope())?;
+        if matches!(action, Action::Hold { .. }) {
+            self.app.auth.credentials.ensure_trip_active(&self.trip)?;
+        }
         action.into_command(&self.app, &self.trip, id).await
     }
 

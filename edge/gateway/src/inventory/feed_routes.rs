@@ -3,24 +3,32 @@
 use std::time::Duration;
 
 use axum::extract::State;
-use base::error::{Error, Result};
+use base::error::{Code, Error, Result};
 use base::http::{Data, Json, Path, Query};
 use base::time::Time;
 use base::validate;
 use client_sdk::FeedStart;
 use client_sdk::ids::{ShardId, Timestamp};
 use client_sdk::pb::{self, GroupAction};
+use identity::auth::Reader;
 use identity::auth::api_keys::{ApiKey, Scope};
-use identity::auth::{Booker, Manager, Reader};
+use identity::orgs::tenants;
 use serde::{Deserialize, Serialize};
+use tokio::sync::Mutex;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
+use super::access::{Booker, Manager};
 use super::changes::FeedChange;
 use super::views::non_empty;
 use crate::app::{App, Routes};
 
 const DEFAULT_LEASE_MS: u32 = 30_000;
+/// On each shard, which has room for 256 in all.
+const MAX_ORG_GROUPS: usize = 8;
+
+/// Held from counting an organisation's groups until its new group exists.
+static NEW_GROUP: Mutex<()> = Mutex::const_new(());
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -85,25 +93,38 @@ struct Group {
 }
 
 impl Group {
-    fn new(group: pb::GroupState, end_offset: Option<u64>) -> Self {
-        Self {
-            name: group.name,
+    /// `None` unless the group's name has the prefix, which is left out.
+    fn new(group: &pb::GroupState, prefix: &str, end_offset: Option<u64>) -> Option<Self> {
+        Some(Self {
+            name: group.name.strip_prefix(prefix)?.to_owned(),
             offset: group.offset,
             epoch: group.epoch,
             consumer: non_empty(&group.consumer),
             lease_until: Time::from_wire(group.lease_until_ms),
             lag: end_offset.map(|end| end.saturating_sub(group.offset)),
-        }
+        })
     }
+}
+
+/// An organisation's groups are stored under the names that its tenant's would have.
+fn group_prefix(key: &ApiKey) -> String {
+    key.org().map(|org| format!("tenant.{}.", tenants::name(org))).unwrap_or_default()
 }
 
 /// List each shard's retained offsets and consumer groups
 #[utoipa::path(get, path = "/api/v1/feed", security(("api_key" = ["read"])),
     responses((status = 200, body = Data<Vec<ShardFeed>>)))]
-async fn describe_feed(State(app): State<App>, _: Reader) -> Result<Data<Vec<ShardFeed>>> {
+async fn describe_feed(
+    State(app): State<App>,
+    Reader(key): Reader,
+) -> Result<Data<Vec<ShardFeed>>> {
+    let prefix = group_prefix(&key);
     let shards = app.cluster.client.describe_feed().await?.into_iter().map(|feed| {
         let pb::ShardFeed { shard, first_offset, end_offset, bytes, groups } = feed;
-        let groups = groups.into_iter().map(|group| Group::new(group, Some(end_offset))).collect();
+        let groups = groups
+            .iter()
+            .filter_map(|group| Group::new(group, &prefix, Some(end_offset)))
+            .collect();
         ShardFeed { shard, first_offset, end_offset, bytes, groups }
     });
     Ok(Vec::from_iter(shards).into())
@@ -133,7 +154,7 @@ struct FeedPage {
     params(FeedQuery), responses((status = 200, body = Data<FeedPage>)))]
 async fn read_feed(
     State(app): State<App>,
-    _: Reader,
+    Reader(key): Reader,
     Path(shard): Path<u32>,
     Query(query): Query<FeedQuery>,
 ) -> Result<Data<FeedPage>> {
@@ -142,7 +163,9 @@ async fn read_feed(
     let wait = Duration::from_millis(wait_ms.into()).min(app.config.http.timeout() / 2);
     let (id, start) = (shard_id(&app, shard)?, cursor("start", query.start)?);
     let read = app.cluster.client.read_feed(id, start, limit, wait).await?;
-    let changes = read.changes.into_iter().map(|record| FeedChange::new(shard, record)).collect();
+    let prefix = key.trip_prefix();
+    let own = read.changes.into_iter().filter(|record| record.trip_id.starts_with(&prefix));
+    let changes = own.map(|record| FeedChange::new(shard, record)).collect();
     Ok(FeedPage { changes, next_offset: read.next_offset, end_offset: read.end_offset }.into())
 }
 
@@ -159,13 +182,41 @@ impl GroupPath {
     }
 }
 
-async fn update(app: &App, key: &ApiKey, request: pb::UpdateGroupRequest) -> Result<Data<Group>> {
+async fn update(
+    app: &App,
+    key: &ApiKey,
+    mut request: pb::UpdateGroupRequest,
+) -> Result<Data<Group>> {
+    let prefix = group_prefix(key);
+    request.group.insert_str(0, &prefix);
     if request.group.starts_with(super::SINK_GROUP_PREFIX) {
         key.require(Scope::Manage)?;
     }
     shard_id(app, request.shard)?;
+    let is_limited =
+        key.org().is_some() && matches!(request.action(), GroupAction::Claim | GroupAction::Reset);
+    let _creating = if is_limited && adds_group(app, &prefix, &request).await? {
+        let guard = NEW_GROUP.lock().await;
+        adds_group(app, &prefix, &request).await?.then_some(guard)
+    } else {
+        None
+    };
     let group = app.cluster.client.update_group(request).await?;
-    Ok(Group::new(group.ok_or_else(|| Error::not_found("group"))?, None).into())
+    let group = group.and_then(|group| Group::new(&group, &prefix, None));
+    Ok(group.ok_or_else(|| Error::not_found("group"))?.into())
+}
+
+/// Whether the request's group is new. Fails if the organisation has no room for it.
+async fn adds_group(app: &App, prefix: &str, request: &pb::UpdateGroupRequest) -> Result<bool> {
+    let shards = app.cluster.client.describe_feed().await?;
+    let groups = shards.iter().filter(|it| it.shard == request.shard).flat_map(|it| &it.groups);
+    let own = Vec::from_iter(groups.filter(|group| group.name.starts_with(prefix)));
+    let is_new = own.iter().all(|group| group.name != request.group);
+    if is_new && own.len() >= MAX_ORG_GROUPS {
+        let message = format!("an organisation can have {MAX_ORG_GROUPS} consumer groups");
+        return Err(Code::from(pb::Code::QuotaExceeded).error(message));
+    }
+    Ok(is_new)
 }
 
 #[derive(Deserialize, ToSchema)]

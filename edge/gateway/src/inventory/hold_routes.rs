@@ -106,15 +106,19 @@ struct TripPrefix {
     trip_prefix: String,
 }
 
-/// Search the holds and bookings of all trips
+/// Search the holds and bookings of all trips that the key reaches
 #[utoipa::path(get, path = "/api/v1/holds", security(("api_key" = ["read"])),
     params(TripPrefix, HoldFilter), responses((status = 200, body = Data<HoldPage>)))]
 async fn search_holds(
     State(app): State<App>,
-    _: Reader,
+    Reader(key): Reader,
     Query(trips): Query<TripPrefix>,
     Query(filter): Query<HoldFilter>,
 ) -> Result<Data<HoldPage>> {
-    let request = pb::ListHoldsRequest { trip_prefix: trips.trip_prefix, ..filter.into_wire()? };
-    Ok(HoldPage::from(app.cluster.client.list_holds_page(request).await?).into())
+    let Some(trip_prefix) = key.narrow(trips.trip_prefix) else {
+        return Ok(HoldPage { holds: Vec::new(), next_page_token: None }.into());
+    };
+    let request = pb::ListHoldsRequest { trip_prefix, ..filter.into_wire()? };
+    let page = app.cluster.client_of(&key.tenant_id).list_holds_page(request).await?;
+    Ok(HoldPage::from(page).into())
 }

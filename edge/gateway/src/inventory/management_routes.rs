@@ -1,5 +1,7 @@
 //! Routes that end a trip, set its channels or transfer a booking.
 
+use std::sync::Arc;
+
 use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use base::error::{Error, Result};
@@ -9,12 +11,13 @@ use base::time::Time;
 use client_sdk::ids::{CommandId, Fence, TripId};
 use client_sdk::{CancelTrip, Client, DeleteTrip, SetChannel, Transfer, new_command_id, pb};
 use identity::audit::{self, Actor};
-use identity::auth::{Booker, Manager};
+use identity::auth::api_keys::ApiKey;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
+use super::access::{Booker, Manager};
 use super::receipt::{Outcome, Receipt};
 use super::views::Entitlement;
 use crate::app::{App, Routes};
@@ -33,7 +36,7 @@ pub(super) struct Management {
     pub(super) app: App,
     pub(super) trip: TripId,
     pub(super) id: CommandId,
-    api_key_id: String,
+    pub(super) api_key: Arc<ApiKey>,
 }
 
 #[derive(Deserialize)]
@@ -48,8 +51,8 @@ impl FromRequestParts<App> for Management {
         let Manager(api_key) = Manager::from_request_parts(parts, app).await?;
         let Path(TripPath { trip }) = Path::from_request_parts(parts, app).await?;
         let id = IdempotencyKey::from_request_parts(parts, app).await?.command_id(&api_key.id);
-        let (id, api_key_id) = (id.unwrap_or_else(new_command_id), api_key.id.clone());
-        Ok(Self { app: app.clone(), trip: trip.parse()?, id, api_key_id })
+        let id = id.unwrap_or_else(new_command_id);
+        Ok(Self { app: app.clone(), trip: trip.parse()?, id, api_key })
     }
 }
 
@@ -66,7 +69,7 @@ impl Management {
             self.app.cluster.call(&self.trip, command).await?;
         self.app.trips.record_update(&self.trip).await;
         if !replayed {
-            let actor = Actor::user(tenant::of_trip(&self.trip), &self.api_key_id);
+            let actor = Actor::user(tenant::of_trip(&self.trip), &self.api_key.id);
             let details = json!({"moved": moved, "ended": ended});
             let recorded =
                 audit::submit(&self.app.store, actor, action, self.trip.as_str(), details);

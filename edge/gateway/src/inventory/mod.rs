@@ -1,5 +1,6 @@
 //! The inventory API: the cluster's commands and reads as REST, for gateways.
 
+mod access;
 pub mod cache;
 pub mod changes;
 mod command_routes;

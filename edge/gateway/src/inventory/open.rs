@@ -4,14 +4,15 @@ use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Data, IdempotencyKey, Json};
 use base::validate;
-use client_sdk::layout::Layout;
+use client_sdk::layout::{Layout, Problem};
 use client_sdk::{OpenTrip, new_command_id};
-use identity::auth::Manager;
+use identity::orgs::Org;
+use identity::orgs::plans::{self, Resource};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
+use super::access::{self, Manager};
 use super::receipt::Outcome;
 use super::views::{Rules, Stop};
 use crate::app::{App, Routes};
@@ -35,15 +36,38 @@ impl LayoutFile {
         serde_json::from_str(self.0.get()).unwrap_or_else(|_| self.0.get().to_owned())
     }
 
-    /// Runs on a blocking thread, because a few lines can expand to 200,000 seats.
-    pub async fn parse(self) -> Result<Layout> {
-        let parsed =
-            tokio::task::spawn_blocking(move || match serde_json::from_str(self.0.get()) {
-                Ok(Value::String(text)) => Layout::parse("text", &text),
-                _ => Layout::parse("object", self.0.get()),
-            });
-        parsed.await.map_err(Error::internal)?.map_err(|error| Error::invalid("layout", error))
+    pub async fn parse(&self, app: &App, org: Option<&Org>) -> Result<Layout> {
+        let form = if self.0.get().starts_with('"') { "text" } else { "object" };
+        parse_layout(app, org, form, self.text()).await
     }
+}
+
+/// A few lines can expand to 200,000 seats, so this runs on a blocking thread and stops at the
+/// first row that exceeds the organisation's plan. `file` names the text in errors.
+pub async fn parse_layout(
+    app: &App,
+    org: Option<&Org>,
+    file: &'static str,
+    text: String,
+) -> Result<Layout> {
+    let plan = org.map(|org| plans::of(app, org)).transpose()?.unwrap_or_default();
+    let max_seats = plan.places.unwrap_or(u32::MAX) as usize;
+    let parse = move || Layout::parse_limited(file, &text, max_seats);
+    let parsed = tokio::task::spawn_blocking(parse).await.map_err(Error::internal)?;
+    let places = match parsed.as_ref().map_err(|error| &*error.problem) {
+        Ok(layout) => {
+            layout.seat_count() as i64 + layout.general_admission_capacity().cast_signed()
+        }
+        Err(Problem::OutOfRange { what: "seats", found, .. }) => *found,
+        Err(_) => 0,
+    };
+    if let Some(org) = org {
+        plans::check(app, org, Resource::Places, places)?;
+    }
+    parsed.map_err(|error| {
+        let invalid = Error::invalid("layout", &error);
+        error.hint().into_iter().fold(invalid, |invalid, hint| invalid.detail("hint", hint))
+    })
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -82,13 +106,19 @@ async fn open_trip(
     Json(body): Json<OpenTripRequest>,
 ) -> Result<Outcome<OpenedTrip>> {
     let trip = body.trip_id.parse()?;
-    let mut open = OpenTrip::new(&trip, &body.layout.parse().await?)
+    api_key.require_trip(&body.trip_id)?;
+    let org = access::org_of(&app, &api_key).await?;
+    let mut open = OpenTrip::new(&trip, &body.layout.parse(&app, org.as_ref()).await?)
         .title(validate::line("title", &body.title, 0..=256)?)
         .stops(body.stops.iter().map(Stop::to_wire).collect::<Result<_>>()?)
         .rules(body.rules.into());
     open.id = Some(key.command_id(&api_key.id).unwrap_or_else(new_command_id));
     let open = open.source_key(body.source_key);
-    let opened = app.cluster.call(&trip, |client| client.send(open)).await?;
+    let open = app.cluster.call(&trip, |client| client.send(open));
+    let opened = match &org {
+        Some(org) => plans::with_trip(&app, org, &trip, open).await?,
+        None => open.await?,
+    };
     let (places, legs, replayed) = (opened.value.places, opened.value.legs, opened.replayed);
     Ok(Outcome::new(replayed, OpenedTrip { trip_id: body.trip_id, places, legs, replayed })
         .created())

@@ -49,12 +49,14 @@ struct TripSummary {
     params(TripFilter), responses((status = 200, body = Data<Vec<TripSummary>>)))]
 async fn list_trips(
     State(app): State<App>,
-    _: Reader,
+    Reader(key): Reader,
     Query(filter): Query<TripFilter>,
 ) -> Result<Data<Vec<TripSummary>>> {
     let limit = validate::number("limit", filter.limit.unwrap_or(100), 1..=1000)?;
     let (prefix, after) = (filter.prefix.unwrap_or_default(), filter.after.unwrap_or_default());
-    let trips = app.cluster.client.list_trips_after(&prefix, &after, limit as usize).await?;
+    let Some(prefix) = key.narrow(prefix) else { return Ok(Vec::new().into()) };
+    let client = app.cluster.client_of(&key.tenant_id);
+    let trips = client.list_trips_after(&prefix, &after, limit as usize).await?;
     let summary = |trip: pb::TripSummary| TripSummary { trip_id: trip.trip_id, shard: trip.shard };
     Ok(Vec::from_iter(trips.into_iter().map(summary)).into())
 }

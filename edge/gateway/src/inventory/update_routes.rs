@@ -5,11 +5,14 @@ use std::collections::BTreeMap;
 use base::error::{Error, Result};
 use base::http::{Data, Json, Query};
 use base::validate;
-use client_sdk::{UpdateTrip, pb, wire_layout};
+use client_sdk::{TripView, UpdateTrip, pb, wire_layout};
+use identity::orgs::Org;
+use identity::orgs::plans::{self, Resource};
 use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
+use super::access;
 use super::management_routes::{Management, TripReceipt};
 use super::open::LayoutFile;
 use super::plan::{self, UpdatePlan};
@@ -53,11 +56,15 @@ struct UpdateRequest {
 }
 
 impl UpdateRequest {
-    async fn into_wire(self) -> Result<pb::TripUpdate> {
+    async fn into_wire(self, call: &Management) -> Result<pb::TripUpdate> {
+        let org = access::org_of(&call.app, &call.api_key).await?;
         let layout = match self.layout {
-            Some(file) => Some(wire_layout(&file.parse().await?)),
+            Some(file) => Some(wire_layout(&file.parse(&call.app, org.as_ref()).await?)),
             None => None,
         };
+        if let Some(org) = org.filter(|_| !self.capacities.is_empty()) {
+            check_capacities(call, &org, layout.as_ref(), &self.capacities).await?;
+        }
         let capacity = |(zone, capacity)| pb::ZoneCapacity { zone, capacity };
         let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
         let update = pb::TripUpdate {
@@ -81,6 +88,31 @@ impl UpdateRequest {
     }
 }
 
+/// A trip that exceeds the plan already can shrink, but not grow.
+async fn check_capacities(
+    Management { app, trip, .. }: &Management,
+    org: &Org,
+    layout: Option<&pb::Layout>,
+    capacities: &BTreeMap<String, u32>,
+) -> Result<()> {
+    let read = app.cluster.call(trip, |client| client.trip(trip, TripView::default())).await?;
+    let kept =
+        |zone: &str, places: u32| if capacities.contains_key(zone) { 0 } else { i64::from(places) };
+    let unchanged: i64 = if let Some(layout) = layout {
+        let places = layout.rows.iter().flat_map(|row| &row.places);
+        let standing =
+            layout.zones.iter().map(|it| kept(&it.name, it.general_admission_capacity()));
+        places.filter(|place| !place.seat.is_empty()).count() as i64 + standing.sum::<i64>()
+    } else {
+        read.zones.iter().map(|it| kept(&it.zone, it.totals.unwrap_or_default().capacity)).sum()
+    };
+    let places = unchanged + capacities.values().copied().map(i64::from).sum::<i64>();
+    if places <= i64::from(read.totals.unwrap_or_default().capacity) {
+        return Ok(());
+    }
+    plans::check(app, org, Resource::Places, places)
+}
+
 /// Update a trip or swap its vehicle, keeping its bookings
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/update",
     security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
@@ -90,7 +122,7 @@ async fn update_trip(
 ) -> Result<Outcome<TripReceipt>> {
     let (force, version) = (body.force, body.if_version.unwrap_or(0));
     let plan = body.if_plan.as_deref().map_or(Ok(0), plan::parse_id)?;
-    let update = UpdateTrip::new(&call.trip, body.into_wire().await?).id(call.id);
+    let update = UpdateTrip::new(&call.trip, body.into_wire(&call).await?).id(call.id);
     let update = update.force(force).if_version(version).if_plan(plan);
     call.run("trip.update", |client| client.update_trip(update)).await
 }
@@ -111,7 +143,7 @@ async fn preview_update(
 ) -> Result<Data<UpdatePlan>> {
     let request = pb::PreviewUpdateRequest {
         trip_id: call.trip.to_string(),
-        update: Some(body.into_wire().await?),
+        update: Some(body.into_wire(&call).await?),
         page_token: query.page_token,
     };
     let page = call.app.cluster.call(&call.trip, |client| client.preview_update_page(request));

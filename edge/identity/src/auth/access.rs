@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use axum::extract::FromRequestParts;
+use axum::extract::{FromRequestParts, RawPathParams};
 use axum::http::request::Parts;
 use base::error::{Code, Error, Result};
 use base::time::Time;
@@ -93,6 +93,32 @@ extractor!(Caller, Ok);
 extractor!(SignedIn, |caller| caller.require_role(Role::User).map(Self));
 extractor!(Organizer, |caller| caller.require_role(Role::Organizer).map(Self));
 extractor!(Admin, |caller| caller.require_role(Role::Admin).map(Self));
-extractor!(Reader, |caller| caller.require_key(Scope::Read).map(Self));
-extractor!(Booker, |caller| caller.require_key(Scope::Book).map(Self));
-extractor!(Manager, |caller| caller.require_key(Scope::Manage).map(Self));
+
+/// An organisation's key must also reach the trip that the path parameter `trip` names.
+async fn api_key(parts: &mut Parts, scope: Scope) -> Result<Arc<ApiKey>> {
+    let key = Caller::from_request_parts(parts, &()).await?.require_key(scope)?;
+    if key.org().is_some() {
+        let path = RawPathParams::from_request_parts(parts, &()).await;
+        let path = path.map_err(|error| Error::invalid("path", error))?;
+        if let Some((_, trip)) = path.iter().find(|(name, _)| *name == "trip") {
+            key.require_trip(trip)?;
+        }
+    }
+    Ok(key)
+}
+
+macro_rules! key_extractor {
+    ($type:ty, $scope:expr) => {
+        impl<S: Sync> FromRequestParts<S> for $type {
+            type Rejection = Error;
+
+            async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self> {
+                api_key(parts, $scope).await.map(Self)
+            }
+        }
+    };
+}
+
+key_extractor!(Reader, Scope::Read);
+key_extractor!(Booker, Scope::Book);
+key_extractor!(Manager, Scope::Manage);

@@ -1,11 +1,13 @@
 //! API keys for the inventory API.
 
 use base::error::{Code, Error, Result};
-use base::store::{Store, row, sql, text_enum};
+use base::store::{Store, Transaction, row, sql, text_enum};
+use base::tenant::{self, PLATFORM};
 use base::time::Time;
 use base::{ids, validate};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use crate::audit::{self, Actor};
@@ -33,12 +35,45 @@ pub struct ApiKey {
     name: String,
     scope: Scope,
     created_at: Time,
+    /// `default` for a key of the shop, which reaches all trips.
+    #[serde(rename = "organisation_id")]
+    pub tenant_id: String,
     #[serde(skip)]
     pub(super) hash: String,
 }
-row!(ApiKey: id, name, scope, created_at, hash);
+row!(ApiKey: id, name, scope, created_at, tenant_id, hash);
 
 impl ApiKey {
+    /// The organisation that the key is limited to.
+    pub fn org(&self) -> Option<&str> {
+        (self.tenant_id != PLATFORM).then_some(self.tenant_id.as_str())
+    }
+
+    /// What the ids of the trips that it reaches start with.
+    pub fn trip_prefix(&self) -> String {
+        self.org().map(tenant::trip_prefix).unwrap_or_default()
+    }
+
+    /// Limits a filter on trip ids to the key's trips. `None` if it matches none of them.
+    pub fn narrow(&self, prefix: String) -> Option<String> {
+        let own = self.trip_prefix();
+        if prefix.starts_with(&own) {
+            Some(prefix)
+        } else {
+            own.starts_with(&prefix).then_some(own)
+        }
+    }
+
+    /// The answer does not depend on whether the trip exists.
+    pub fn require_trip(&self, trip: &str) -> Result<()> {
+        let prefix = self.trip_prefix();
+        if !trip.starts_with(&prefix) {
+            let message = format!("this API key reaches only trips whose id starts with {prefix}");
+            return Err(Code::FORBIDDEN.error(message));
+        }
+        Ok(())
+    }
+
     pub fn require(&self, scope: Scope) -> Result<()> {
         if self.scope < scope {
             return Err(
@@ -63,29 +98,44 @@ pub struct NewApiKey {
     pub key: String,
 }
 
+/// Creates a key of the shop.
 pub async fn create(
     store: &Store,
     actor: Actor<'_>,
     name: &str,
     scope: Scope,
 ) -> Result<NewApiKey> {
+    let mut tx = store.begin().await?;
+    let key = insert(&mut tx, actor, PLATFORM, name, scope).await?;
+    tx.commit().await?;
+    Ok(key)
+}
+
+pub(crate) async fn insert(
+    tx: &mut Transaction,
+    actor: Actor<'_>,
+    tenant: &str,
+    name: &str,
+    scope: Scope,
+) -> Result<NewApiKey> {
     let name = validate::line("name", name, 1..=100)?;
     let (id, key) = (ids::new(), format!("{PREFIX}{}", ids::secret()));
-    let insert =
-        "INSERT INTO api_keys (id, hash, name, scope, created_at) VALUES ($1, $2, $3, $4, $5)";
-    let mut tx = store.begin().await?;
-    sql!(insert, id, ids::hash(&key), name, scope, Time::now()).execute(&mut *tx).await?;
-    let details = json!({"name": name, "scope": scope});
-    audit::record(&mut tx, actor, "api_key.create", &id, details).await?;
-    tx.commit().await?;
+    let insert = "INSERT INTO api_keys (id, tenant_id, hash, name, scope, created_at)
+        VALUES ($1, $2, $3, $4, $5, $6)";
+    sql!(insert, id, tenant, ids::hash(&key), name, scope, Time::now()).execute(&mut **tx).await?;
+    audit::record(tx, actor, "api_key.create", &id, json!({"name": name, "scope": scope})).await?;
     Ok(NewApiKey { id, name, scope, key })
+}
+
+pub(crate) async fn of_org(db: impl AnyExecutor<'_>, org: &str) -> Result<Vec<ApiKey>> {
+    sql!("SELECT * FROM api_keys WHERE tenant_id = $1 ORDER BY id", org).all(db).await
 }
 
 pub(super) async fn list(store: &Store) -> Result<Vec<ApiKey>> {
     sql!("SELECT * FROM api_keys ORDER BY id").all(&store.reader).await
 }
 
-pub(super) async fn delete(store: &Store, actor: Actor<'_>, id: &str) -> Result<ApiKey> {
+pub(crate) async fn delete(store: &Store, actor: Actor<'_>, id: &str) -> Result<ApiKey> {
     let delete = sql!("DELETE FROM api_keys WHERE id = $1 RETURNING *", id);
     let mut tx = store.begin().await?;
     let key: ApiKey =

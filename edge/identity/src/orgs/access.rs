@@ -8,7 +8,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base::app::App;
 use base::error::{Code, Error, Result};
-use base::store::{sql, text_enum};
+use base::store::{Store, sql, text_enum};
 use serde::{Deserialize, Serialize};
 use sqlx::AnyExecutor;
 use utoipa::ToSchema;
@@ -59,6 +59,12 @@ permissions! {
 }
 text_enum!(Permission);
 
+impl Permission {
+    fn outlasts_suspension(self) -> bool {
+        matches!(self, Self::View | Self::CheckIn)
+    }
+}
+
 pub trait Requirement {
     const PERMISSION: Permission;
 }
@@ -92,11 +98,23 @@ pub struct Member {
     pub org: Org,
     pub user: Arc<Principal>,
     pub role: StaffRole,
+    is_reading: bool,
 }
 
 impl Member {
     pub fn may(&self, permission: Permission) -> bool {
         self.role.may(permission)
+    }
+
+    /// While the organisation is suspended, its staff can only read, check tickets in and leave.
+    pub fn require(&self, permission: Permission) -> Result<()> {
+        if !self.may(permission) {
+            let message = format!("the role {} lacks the permission {permission}", self.role);
+            return Err(Code::FORBIDDEN.error(message));
+        }
+        let is_exempt =
+            self.is_reading || permission.outlasts_suspension() || self.user.role == Role::Admin;
+        if is_exempt { Ok(()) } else { self.org.ensure_active() }
     }
 
     pub fn actor(&self) -> Actor<'_> {
@@ -116,23 +134,50 @@ impl Member {
         };
         let role =
             role.ok_or_else(|| Code::FORBIDDEN.error("you are not on this organisation's staff"))?;
-        Ok(Self { org: super::get(&app.store, &id).await?, user, role })
+        Ok(Self {
+            org: super::get(&app.store, &id).await?,
+            user,
+            role,
+            is_reading: parts.method.is_safe(),
+        })
     }
 }
 
+/// An organizer's own organisation is never implied, so creating an event changes no other request.
 async fn only_membership(app: &App, user: &Principal) -> Result<String> {
-    let select = sql!("SELECT tenant_id FROM staff WHERE user_id = $1 LIMIT 2", user.id);
-    match select.all::<(String,)>(&app.store.reader).await?.as_slice() {
+    let select = "SELECT tenant_id FROM staff JOIN organisations o ON o.id = tenant_id
+        WHERE user_id = $1 AND COALESCE(organizer_id, '') <> $1 LIMIT 2";
+    match sql!(select, user.id).all::<(String,)>(&app.store.reader).await?.as_slice() {
         [] => Err(Code::FORBIDDEN.error("this route is for an organisation's staff")),
         [(id,)] => Ok(id.clone()),
         _ => Err(Error::invalid(HEADER, "must name one of your organisations")),
     }
 }
 
+/// A user that has lost the role `organizer` has no rights in the organisation that came with it.
 pub async fn role_of(db: impl AnyExecutor<'_>, org: &str, user: &str) -> Result<Option<StaffRole>> {
-    let select = sql!("SELECT role FROM staff WHERE tenant_id = $1 AND user_id = $2", org, user);
-    let role = select.optional::<(String,)>(db).await?;
+    let select = "SELECT role FROM staff WHERE tenant_id = $1 AND user_id = $2 AND NOT EXISTS (
+        SELECT 1 FROM organisations o JOIN users u ON u.id = o.organizer_id
+        WHERE o.id = $1 AND u.id = $2 AND u.role = 'user')";
+    let role = sql!(select, org, user).optional::<(String,)>(db).await?;
     role.map(|(role,)| role.parse().map_err(Error::internal)).transpose()
+}
+
+/// What the user may change at present, by organisation. An organizer's own is left out, because
+/// it comes with the role and appears during a request whose retry must get the same response.
+pub async fn permissions(store: &Store, user: &str) -> Result<Vec<(String, Permission)>> {
+    let select =
+        "SELECT o.id, role, suspended_at FROM staff JOIN organisations o ON o.id = tenant_id
+        WHERE user_id = $1 AND COALESCE(organizer_id, '') <> $1";
+    let rows: Vec<(String, String, Option<i64>)> = sql!(select, user).all(&store.reader).await?;
+    let mut granted = Vec::new();
+    for (org, role, suspended_at) in rows {
+        let role: StaffRole = role.parse().map_err(Error::internal)?;
+        let applies =
+            |it: &Permission| role.may(*it) && (suspended_at.is_none() || it.outlasts_suspension());
+        granted.extend(Permission::ALL.iter().copied().filter(applies).map(|it| (org.clone(), it)));
+    }
+    Ok(granted)
 }
 
 /// A member whose role has the permission `P`, one of the types in [`can`].
@@ -151,11 +196,7 @@ impl<P: Requirement, S: AsRef<App> + Send + Sync> FromRequestParts<Arc<S>> for S
 
     async fn from_request_parts(parts: &mut Parts, state: &Arc<S>) -> Result<Self> {
         let member = Member::of_request(parts, S::as_ref(state)).await?;
-        if !member.may(P::PERMISSION) {
-            let message =
-                format!("the role {} lacks the permission {}", member.role, P::PERMISSION);
-            return Err(Code::FORBIDDEN.error(message));
-        }
+        member.require(P::PERMISSION)?;
         Ok(Self(member, PhantomData))
     }
 }

@@ -20,7 +20,7 @@ use crate::accounts::users;
 use crate::app::{App, Routes};
 use crate::audit::{self, Actor};
 use crate::auth::SignedIn;
-use crate::message::Message;
+use crate::message::{Message, sends_email};
 
 const TTL_S: u32 = 7 * 86_400;
 
@@ -38,8 +38,10 @@ struct Record {
     email: Sealed,
     role: StaffRole,
     expires_at: Time,
+    /// 1 if only the address received the token.
+    emailed: i64,
 }
-row!(Record: id, tenant_id, email, role, expires_at);
+row!(Record: id, tenant_id, email, role, expires_at, emailed);
 
 #[derive(Serialize, ToSchema)]
 struct Invitation {
@@ -104,15 +106,17 @@ async fn invite(
     let used = plans::staff_places(&mut *tx, &org.id).await?;
     plans::check(&app, org, Resource::Staff, used + 1)?;
     let insert = "INSERT INTO invitations
-        (id, tenant_id, token_hash, email, email_index, role, invited_by, expires_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8)";
+        (id, tenant_id, token_hash, email, email_index, role, invited_by, expires_at, emailed)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)";
+    let emailed = sends_email(&app.config);
     let (hash, sealed) = (ids::hash(&token), vault.seal(&email));
-    sql!(insert, id, org.id, hash, sealed, index, role, inviter.id, expires_at)
+    sql!(insert, id, org.id, hash, sealed, index, role, inviter.id, expires_at, i64::from(emailed))
         .execute(&mut *tx)
         .await?;
     let page = format!("invite?token={token}");
-    let link = app.config.email.is_none().then(|| format!("{}/#/{page}", app.config.public_url()));
+    let link = (!emailed).then(|| format!("{}/#/{page}", app.config.public_url()));
     Message::to_address("staff_invitation", &email)
+        .tenant(&org.id)
         .page(page)
         .value("org", &org.name)
         .value("role", role)
@@ -188,13 +192,19 @@ async fn accept_invitation(
     Json(token): Json<InvitationToken>,
 ) -> Result<Data<Membership>> {
     let store = &app.store;
-    let Record { id, tenant_id, email, role, .. } = token.find(&store.reader).await?;
-    if users::get(store, &user.id).await?.email != Some(store.vault.open(&email)?) {
-        return Err(Code::FORBIDDEN.error("the invitation is for another e-mail address"));
-    }
+    let Record { id, tenant_id, email, role, emailed, .. } = token.find(&store.reader).await?;
     let org = super::get(store, &tenant_id).await?;
+    org.ensure_active()?;
     let mut tx = store.begin().await?;
     super::lock(&mut tx, &org.id).await?;
+    // The address must not change between this comparison and its verification.
+    users::lock(&mut tx, &user.id).await?;
+    if users::read(store, &mut *tx, &user.id).await?.email != Some(store.vault.open(&email)?) {
+        return Err(Code::FORBIDDEN.error("the invitation is for another e-mail address"));
+    }
+    if emailed == 1 {
+        users::mark_email_verified(&mut tx, &user.id).await?;
+    }
     if sql!("DELETE FROM invitations WHERE id = $1", id).execute(&mut *tx).await? == 0 {
         return Err(spent());
     }

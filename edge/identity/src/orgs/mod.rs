@@ -2,24 +2,31 @@
 
 mod access;
 mod invitations;
+mod key_routes;
+pub mod personal;
 pub mod plans;
 mod routes;
 mod staff;
 mod subscription_routes;
+pub mod suspension;
 pub mod tenants;
+mod trip_claims;
 pub mod usage;
 
+use base::config::Config;
 use base::error::{Error, Result};
 use base::store::{Store, Table, Transaction, row, sql};
-use base::tenant::of_trip;
+use base::tenant;
 use base::time::Time;
 use client_sdk::ids::TripId;
 use serde::Serialize;
+use serde_json::json;
 use utoipa::ToSchema;
 
 use crate::app::Service;
+use crate::audit::{self, Actor};
 
-pub use self::access::{HEADER, Member, Permission, Staff, StaffRole, can, role_of};
+pub use self::access::{HEADER, Member, Permission, Staff, StaffRole, can, permissions, role_of};
 
 pub const SERVICE: Service = Service {
     routes: || {
@@ -28,10 +35,18 @@ pub const SERVICE: Service = Service {
             .merge(invitations::routes())
             .merge(subscription_routes::routes())
     },
-    direct_routes: subscription_routes::admin_routes,
+    direct_routes: || subscription_routes::admin_routes().merge(key_routes::routes()),
     tasks: |tasks| tasks.every("tenant sync", tenants::SYNC_INTERVAL_MS, tenants::sync),
     personal: PERSONAL,
-    expired: &["DELETE FROM invitations WHERE expires_at < $1"],
+    erase_at_once: &[
+        "DELETE FROM staff WHERE user_id = $1",
+        "DELETE FROM invitations WHERE invited_by = $1 OR email_index =
+            (SELECT email_index FROM users WHERE id = $1 AND email_verified_at IS NOT NULL)",
+    ],
+    expired: &[
+        "DELETE FROM invitations WHERE expires_at < $1",
+        "DELETE FROM trip_claims WHERE expires_at < $1",
+    ],
     ..Service::NONE
 };
 
@@ -47,7 +62,8 @@ const PERSONAL: &[Table] = &[
         sealed: &["email"],
         export: Some(
             "SELECT i.tenant_id, i.email, i.role, expires_at
-            FROM invitations i JOIN users ON users.email_index = i.email_index WHERE users.id = $1",
+            FROM invitations i JOIN users ON users.email_index = i.email_index
+            WHERE users.id = $1 AND users.email_verified_at IS NOT NULL",
         ),
         ..Table::NONE
     },
@@ -64,21 +80,62 @@ pub struct Org {
     pub currency: String,
     pub plan: String,
     created_at: Time,
+    /// The organizer that manages it through `/events`, if it was created for one.
+    organizer_id: Option<String>,
+    suspended_at: Option<Time>,
+    suspension_reason: Option<String>,
 }
-row!(Org: id, name, time_zone, currency, plan, created_at);
+row!(Org: id, name, time_zone, currency, plan, created_at, organizer_id, suspended_at,
+    suspension_reason);
 
 impl Org {
+    /// With the shop's defaults.
+    fn new(config: &Config, id: String, name: String) -> Result<Self> {
+        Ok(Self {
+            id,
+            name,
+            time_zone: config.time_zone()?.iana_name().unwrap_or("UTC").to_owned(),
+            currency: "EUR".to_owned(),
+            plan: config.orgs.default_plan.clone(),
+            created_at: Time::now(),
+            organizer_id: None,
+            suspended_at: None,
+            suspension_reason: None,
+        })
+    }
+
+    /// Returns false if the id is taken, or if the organizer has an organisation already.
+    async fn insert(&self, tx: &mut Transaction, owner: &str) -> Result<bool> {
+        let insert = "INSERT INTO organisations
+            (id, name, time_zone, currency, plan, created_by, created_at, organizer_id)
+            VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT DO NOTHING";
+        let Self { id, name, time_zone, currency, plan, created_at, organizer_id, .. } = self;
+        let insert =
+            sql!(insert, id, name, time_zone, currency, plan, owner, created_at, organizer_id);
+        if insert.execute(&mut **tx).await? == 0 {
+            return Ok(false);
+        }
+        staff::add(tx, id, owner, StaffRole::Owner).await?;
+        let details = json!({"name": name, "plan": plan});
+        audit::record(tx, Actor::user(id, owner), "org.create", id, details).await?;
+        Ok(true)
+    }
+
+    pub fn is_suspended(&self) -> bool {
+        self.suspended_at.is_some()
+    }
+
+    pub fn ensure_active(&self) -> Result<()> {
+        tenant::ensure_active(self.suspension_reason.as_deref())
+    }
+
     pub fn trip_prefix(&self) -> String {
-        format!("org.{}:", self.id)
+        tenant::trip_prefix(&self.id)
     }
 
     /// The id of the organisation's trip with this name.
     pub fn trip_id(&self, name: &str) -> Result<TripId> {
         Ok(TripId::new(&(self.trip_prefix() + name))?)
-    }
-
-    pub fn owns(&self, trip: &TripId) -> bool {
-        of_trip(trip) == self.id
     }
 }
 

@@ -1,22 +1,30 @@
 //! The limits of an organisation's subscription plan.
 
+use std::time::Duration;
+
 use base::config::orgs::Plan;
 use base::error::{Code, Error, Result};
 use base::store::{sql, text_enum};
 use base::time::Time;
+use client_sdk::ids::TripId;
+use client_sdk::{TripView, pb};
 use serde::{Deserialize, Serialize};
 use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
-use super::Org;
+use super::trip_claims::Claim;
+use super::{Org, tenants};
 use crate::app::App;
 
 const PLAN_LIMIT_REACHED: Code = Code::new("PLAN_LIMIT_REACHED", 409);
+const CLAIM_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Resource {
     Trips,
+    /// Of one trip or vehicle.
+    Places,
     Vehicles,
     Schedules,
     PriceRules,
@@ -25,7 +33,7 @@ pub enum Resource {
 text_enum!(Resource);
 
 /// An organisation whose plan was removed from the configuration gets the default plan.
-pub(super) fn of(app: &App, org: &Org) -> Result<Plan> {
+pub fn of(app: &App, org: &Org) -> Result<Plan> {
     let orgs = &app.config.orgs;
     let plan = orgs.plans.get(&org.plan).or_else(|| orgs.plans.get(&orgs.default_plan));
     plan.copied().ok_or_else(|| Error::internal("the default plan does not exist"))
@@ -36,20 +44,24 @@ pub fn check(app: &App, org: &Org, resource: Resource, total: i64) -> Result<()>
     let plan = of(app, org)?;
     let (limit, noun) = match resource {
         Resource::Trips => (plan.trips, "trips"),
+        Resource::Places => (plan.places, "places per trip"),
         Resource::Vehicles => (plan.vehicles, "vehicles"),
         Resource::Schedules => (plan.schedules, "schedules"),
         Resource::PriceRules => (plan.price_rules, "price rules"),
         Resource::Staff => (plan.staff, "staff members and open invitations"),
     };
     let Some(limit) = limit.filter(|&limit| total > limit.into()) else { return Ok(()) };
-    let message = format!("the plan {} allows {limit} {noun}, and this needs {total}", org.plan);
+    // A layout is not expanded beyond the limit, so its size is unknown.
+    let needed =
+        if matches!(resource, Resource::Places) { "more".into() } else { total.to_string() };
+    let message = format!("the plan {} allows {limit} {noun}, and this needs {needed}", org.plan);
     Err(PLAN_LIMIT_REACHED
         .error(message)
         .detail("resource", resource.to_string())
         .detail("limit", limit))
 }
 
-/// Fails unless the plan allows `count` more trips.
+/// Fails unless the plan allows `count` more trips at present. [`with_trips`] keeps that room.
 pub async fn check_trips(app: &App, org: &Org, count: usize) -> Result<()> {
     if count == 0 || of(app, org)?.trips.is_none() {
         return Ok(());
@@ -57,8 +69,65 @@ pub async fn check_trips(app: &App, org: &Org, count: usize) -> Result<()> {
     check(app, org, Resource::Trips, open_trips(app, org).await? + count as i64)
 }
 
+/// Runs `open`, which opens up to `count` trips, if the plan has room for them. The limit holds
+/// across tasks and processes. Must not be nested or called inside a transaction.
+pub async fn with_trips<T>(
+    app: &App,
+    org: &Org,
+    count: usize,
+    open: impl Future<Output = Result<T>>,
+) -> Result<T> {
+    let open = Box::pin(open);
+    org.ensure_active()?;
+    tenants::ensure_connected(app, org).await;
+    if count == 0 || of(app, org)?.trips.is_none() {
+        return open.await;
+    }
+    let claim = Claim::new(&app.store, &org.id, count as i64).await?;
+    let admitted = async {
+        wait_for_room(app, org, &claim, count as i64).await?;
+        open.await
+    };
+    Box::pin(claim.during(admitted)).await
+}
+
+/// Like [`with_trips`]. A trip that exists needs no room, so a retry gets its first answer.
+pub async fn with_trip<T>(
+    app: &App,
+    org: &Org,
+    trip: &TripId,
+    open: impl Future<Output = Result<T>>,
+) -> Result<T> {
+    let count = match app.cluster.call(trip, |client| client.trip(trip, TripView::default())).await
+    {
+        Ok(_) => 0,
+        Err(error) if error.is(pb::Code::TripNotFound) => 1,
+        Err(error) => return Err(error),
+    };
+    with_trips(app, org, count, open).await
+}
+
+/// Earlier claims may fail, or be partly in the cluster's count. If they decide the outcome, this
+/// waits for them.
+async fn wait_for_room(app: &App, org: &Org, claim: &Claim<'_>, count: i64) -> Result<()> {
+    loop {
+        // Read first, so that a claim that ends meanwhile is in one of the two numbers.
+        let ahead = claim.trips_ahead().await?;
+        let total = open_trips(app, org).await? + count;
+        check(app, org, Resource::Trips, total)?;
+        if check(app, org, Resource::Trips, total + ahead).is_ok() {
+            return Ok(());
+        }
+        tokio::time::sleep(CLAIM_POLL_INTERVAL).await;
+    }
+}
+
+/// Trips without the organisation's prefix may never be archived, so they count until they start.
 async fn open_trips(app: &App, org: &Org) -> Result<i64> {
-    Ok(app.cluster.client.usage(&org.trip_prefix()).await?.trips.cast_signed())
+    let select = "SELECT COUNT(*) FROM shows WHERE tenant_id = $1 AND listed_until > $2
+        AND trip_state IN ('open', 'unpriced') AND trip_id NOT LIKE 'org.%'";
+    let unprefixed = sql!(select, org.id, Time::now()).count(&app.store.reader).await?;
+    Ok(app.cluster.client.usage(&org.trip_prefix()).await?.trips.cast_signed() + unprefixed)
 }
 
 /// Counts members and open invitations.

@@ -5,17 +5,16 @@ use base::error::{Code, Error, Result};
 use base::http::{Created, Data, Json};
 use base::store::{Transaction, columns, sql};
 use base::tenant::PLATFORM;
-use base::time::Time;
 use base::{ids, money, validate};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::{Org, Permission, Staff, StaffRole, can, staff, tenants};
+use super::{Org, Permission, Staff, StaffRole, can, tenants};
 use crate::accounts::users::{self, Role};
 use crate::app::{App, Routes};
-use crate::audit::{self, Actor};
+use crate::audit;
 use crate::auth::SignedIn;
 
 pub(super) fn routes() -> Routes {
@@ -52,8 +51,9 @@ async fn list_memberships(
     SignedIn(user): SignedIn,
 ) -> Result<Data<Vec<Membership>>> {
     let select = "SELECT o.*, role FROM organisations o JOIN staff ON tenant_id = o.id
-        WHERE user_id = $1 ORDER BY name, id";
-    Ok(sql!(select, user.id).all::<Membership>(&app.store.reader).await?.into())
+        WHERE user_id = $1 AND ($2 <> 'user' OR COALESCE(organizer_id, '') <> $1)
+        ORDER BY organizer_id IS NOT NULL, name, id";
+    Ok(sql!(select, user.id, user.role).all::<Membership>(&app.store.reader).await?.into())
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -117,42 +117,29 @@ async fn create_org(
         return Err(Code::FORBIDDEN.error(message));
     }
     let name = validate::line("name", &body.name, 1..=100)?;
-    let shop_zone = app.config.time_zone()?;
-    let org = Org {
-        id: org_id(body.id, &name)?,
-        name,
-        time_zone: time_zone(body.time_zone.as_deref().or(shop_zone.iana_name()).unwrap_or("UTC"))?,
-        currency: currency(body.currency.as_deref().unwrap_or("EUR"))?,
-        plan: app.config.orgs.default_plan.clone(),
-        created_at: Time::now(),
-    };
+    let mut org = Org::new(&app.config, org_id(body.id, &name)?, name)?;
+    org.time_zone = time_zone(body.time_zone.as_ref().unwrap_or(&org.time_zone))?;
+    org.currency = currency(body.currency.as_ref().unwrap_or(&org.currency))?;
     if tenants::is_in_use(&app, &org).await? {
         return Err(id_taken());
     }
-    let insert = "INSERT INTO organisations
-        (id, name, time_zone, currency, plan, created_by, created_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING";
-    let Org { id, name, time_zone, currency, plan, created_at } = &org;
-    let insert = sql!(insert, id, name, time_zone, currency, plan, user.id, created_at);
     let mut tx = app.store.begin().await?;
     if user.role != Role::Admin {
         ensure_below_limit(&app, &mut tx, &user.id).await?;
     }
-    if insert.execute(&mut *tx).await? == 0 {
+    if !org.insert(&mut tx, &user.id).await? {
         return Err(id_taken());
     }
-    staff::add(&mut tx, id, &user.id, StaffRole::Owner).await?;
-    let details = json!({"name": name, "plan": plan});
-    audit::record(&mut tx, Actor::user(id, &user.id), "org.create", id, details).await?;
     tx.commit().await?;
-    tenants::sync_now(&app).await;
+    tenants::sync_now(&app, &org).await;
     Ok(Created(Membership::new(org, StaffRole::Owner)))
 }
 
 /// Otherwise one account could use up the cluster's tenants.
 async fn ensure_below_limit(app: &App, tx: &mut Transaction, user: &str) -> Result<()> {
     users::lock(tx, user).await?;
-    let created = sql!("SELECT COUNT(*) FROM organisations WHERE created_by = $1", user);
+    let select = "SELECT COUNT(*) - COUNT(organizer_id) FROM organisations WHERE created_by = $1";
+    let created = sql!(select, user);
     let limit = app.config.orgs.max_per_user;
     if created.count(&mut **tx).await? >= i64::from(limit) {
         let message = format!("an account can create at most {limit} organisations");

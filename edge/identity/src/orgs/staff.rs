@@ -119,6 +119,9 @@ async fn change(
     if role == Some(old) {
         return Ok(Empty {}.into());
     }
+    if member.org.organizer_id.as_deref() == Some(user) {
+        return Err(Code::CONFLICT.error("an organizer stays an owner of their own organisation"));
+    }
     let owners = sql!("SELECT COUNT(*) FROM staff WHERE tenant_id = $1 AND role = 'owner'", org);
     if old == StaffRole::Owner && owners.count(&mut *tx).await? == 1 {
         return Err(Code::CONFLICT.error("an organisation needs an owner; appoint another first"));

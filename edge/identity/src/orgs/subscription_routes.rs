@@ -66,7 +66,7 @@ async fn get_subscription(
         limits: plans::of(&app, org)?,
         used: plans::used(&app, org).await?,
         months: usage::by_month(&app.store, &org.id).await?,
-        cluster_tenant: app.tenants.as_ref().map(|_| tenants::name(org)),
+        cluster_tenant: app.tenants.as_ref().map(|_| tenants::name(&org.id)),
     }))
 }
 
@@ -105,6 +105,6 @@ async fn set_plan(
     let actor = Actor::user(&id, &admin.id);
     audit::record(&mut tx, actor, "org.change_plan", &id, json!({"plan": plan})).await?;
     tx.commit().await?;
-    tenants::sync_now(&app).await;
+    tenants::sync_now(&app, &org).await;
     Ok(org.into())
 }

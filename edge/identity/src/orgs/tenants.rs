@@ -7,9 +7,10 @@ use std::collections::{HashMap, HashSet};
 
 use base::config::{ClusterAccess, Config};
 use base::error::{Error, Result};
-use base::store::{Sealed, row, sql};
+use base::store::{Sealed, Statement, row, sql};
 use base::time::Time;
 use client_sdk::{Client, Credentials, pb};
+use futures::FutureExt as _;
 use secrecy::{ExposeSecret as _, SecretString};
 use tokio::sync::{Mutex, OnceCell};
 
@@ -69,11 +70,10 @@ impl Tenants {
         self.ops.get_or_try_init(|| connect(app, &self.ops_credentials)).await
     }
 
-    async fn sync_all(&self, app: &App) -> Result<()> {
+    async fn sync(&self, app: &App, organisations: Statement) -> Result<()> {
         let mut connected = self.connected.lock().await;
         // Rows are read first, so that the list has every token that they name.
-        let records: Vec<Record> =
-            sql!("SELECT * FROM organisations").all(&app.store.reader).await?;
+        let records: Vec<Record> = organisations.all(&app.store.reader).await?;
         if records.is_empty() {
             return Ok(());
         }
@@ -84,7 +84,7 @@ impl Tenants {
         let live: HashSet<_> = tokens.into_iter().filter(is_live).map(|token| token.id).collect();
         for Record(org, token) in records {
             let synced = async {
-                apply_plan(app, ops, &org, tenants.get(&name(&org)).copied()).await?;
+                apply_plan(app, ops, &org, tenants.get(&name(&org.id)).copied()).await?;
                 let (id, secret) = live_token(app, ops, &org, token, &live).await?;
                 if connected.get(&org.id) != Some(&id) {
                     let credentials = self.tls.clone().token(secret.expose_secret());
@@ -101,20 +101,39 @@ impl Tenants {
     }
 }
 
-pub(super) fn name(org: &Org) -> String {
-    format!("org-{}", org.id)
+/// The name of the organisation's tenant.
+pub fn name(org: &str) -> String {
+    format!("org-{org}")
 }
 
+/// A cluster has room for 1,000 tenants, so an organizer gets one only on opening a trip.
 pub(super) async fn sync(app: App) -> Result<()> {
+    let select = "SELECT * FROM organisations
+        WHERE organizer_id IS NULL OR cluster_token_id IS NOT NULL ORDER BY id";
     match &app.tenants {
-        Some(tenants) => tenants.sync_all(&app).await,
+        Some(tenants) => tenants.sync(&app, sql!(select)).await,
         None => Ok(()),
     }
 }
 
+/// The client for opening the organisation's trips: its tenant's, or without one the edge's own.
+pub async fn client(app: &App, org: &Org) -> Result<Client> {
+    org.ensure_active()?;
+    ensure_connected(app, org).await;
+    Ok(app.cluster.client_of(&org.id).clone())
+}
+
+pub(super) async fn ensure_connected(app: &App, org: &Org) {
+    if app.cluster.tenant(&org.id).is_none() {
+        sync_now(app, org).await;
+    }
+}
+
 /// Applies a committed change before its response. After a failure the periodic sync does.
-pub(super) async fn sync_now(app: &App) {
-    let sync = tokio::time::timeout(app.config.http.timeout() / 2, sync(app.clone()));
+pub(super) async fn sync_now(app: &App, org: &Org) {
+    let Some(tenants) = &app.tenants else { return };
+    let sync = tenants.sync(app, sql!("SELECT * FROM organisations WHERE id = $1", org.id));
+    let sync = tokio::time::timeout(app.config.http.timeout() / 2, sync.boxed());
     if let Err(error) = sync.await.unwrap_or_else(|_| Err(Error::timed_out())) {
         tracing::warn!(%error, "tenants will be updated later");
     }
@@ -122,7 +141,7 @@ pub(super) async fn sync_now(app: &App) {
 
 /// Whether the cluster has trips or a tenant that a new organisation with this id would take over.
 pub(super) async fn is_in_use(app: &App, org: &Org) -> Result<bool> {
-    let (name, prefix) = (name(org), org.trip_prefix());
+    let (name, prefix) = (name(&org.id), org.trip_prefix());
     if let Some(tenants) = &app.tenants {
         let all = tenants.ops(app).await?.tenants().await.map_err(refused)?;
         let overlaps = |other: &str| other.starts_with(&prefix) || prefix.starts_with(other);
@@ -157,7 +176,7 @@ async fn apply_plan(
     let plan = plans::of(app, org)?;
     // In the cluster, 0 means no limit.
     let [rate, trips] = [plan.rate, plan.trips].map(|limit| limit.map_or(0, |n| n.max(1)));
-    let (name, prefix, max_trips) = (name(org), org.trip_prefix(), u64::from(trips));
+    let (name, prefix, max_trips) = (name(&org.id), org.trip_prefix(), u64::from(trips));
     let applied = match present {
         None => {
             let tenant = pb::Tenant { name, prefix, rate, max_trips, ..Default::default() };
@@ -192,7 +211,7 @@ async fn live_token(
     let request = pb::CreateTokenRequest {
         name: format!("edge.{}", org.id),
         roles: vec!["booking".into(), "inventory-admin".into()],
-        tenant: name(org),
+        tenant: name(&org.id),
         ttl_ms: TOKEN_TTL_MS,
     };
     let (token, secret) = ops.create_token(request).await.map_err(refused)?;

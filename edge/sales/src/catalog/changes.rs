@@ -1,7 +1,7 @@
 //! Numbers the changes to shows, so that every process can follow them.
 
 use base::error::Result;
-use base::store::{Store, Transaction, sql};
+use base::store::{Store, Transaction, columns, sql};
 use base::time::Time;
 
 use super::shows::Show;
@@ -24,6 +24,18 @@ pub(super) async fn record(tx: &mut Transaction, shows: &[&str]) -> Result<()> {
     Ok(())
 }
 
+/// Takes the organisation's shows off sale, or puts them back.
+pub(super) async fn set_suspended(tx: &mut Transaction, org: &str, suspended: bool) -> Result<()> {
+    let update = if suspended {
+        "UPDATE shows SET suspended = 1
+        WHERE tenant_id = $1 AND trip_state IN ('open', 'unpriced') RETURNING id"
+    } else {
+        "UPDATE shows SET suspended = 0 WHERE tenant_id = $1 AND suspended = 1 RETURNING id"
+    };
+    let shows: Vec<(String,)> = sql!(update, org).all(&mut **tx).await?;
+    record(tx, &Vec::from_iter(shows.iter().map(|(id,)| id.as_str()))).await
+}
+
 /// Every change up to this number is committed.
 pub async fn latest(store: &Store) -> Result<i64> {
     sql!("SELECT sequence FROM catalog_clock").count(&store.reader).await
@@ -31,26 +43,38 @@ pub async fn latest(store: &Store) -> Result<i64> {
 
 /// Pages through the journeys that changed after a number, in any state.
 pub struct Reader {
+    select: &'static str,
     after: (i64, String),
-    listed_after: Option<Time>,
+}
+
+/// A show and the value by which the reader orders it.
+struct Entry(i64, Show);
+
+impl sqlx::FromRow<'_, sqlx::any::AnyRow> for Entry {
+    fn from_row(row: &sqlx::any::AnyRow) -> sqlx::Result<Self> {
+        Ok(Self(columns::get(row, "sort_key")?, Show::from_row(row)?))
+    }
 }
 
 impl Reader {
     /// Without a number, reads the journeys that can still be boarded.
     pub fn new(after: Option<i64>) -> Self {
-        Self {
-            after: (after.map_or(0, |sequence| sequence + 1), String::new()),
-            listed_after: after.is_none().then(Time::now),
-        }
+        // `COALESCE` keeps SQLite from choosing the index by event, which has all past journeys.
+        let select = if after.is_some() {
+            "SELECT *, sequence AS sort_key FROM shows WHERE (sequence, id) > ($1, $2)
+            AND COALESCE(event_id, '') = '' ORDER BY sequence, id LIMIT $3"
+        } else {
+            "SELECT *, listed_until AS sort_key FROM shows WHERE (listed_until, id) > ($1, $2)
+            AND COALESCE(event_id, '') = '' ORDER BY listed_until, id LIMIT $3"
+        };
+        Self { select, after: (after.unwrap_or(Time::now().0) + 1, String::new()) }
     }
 
     pub async fn next(&mut self, store: &Store) -> Result<Option<Vec<Show>>> {
-        let select = "SELECT * FROM shows WHERE (sequence, id) > ($1, $2) AND event_id IS NULL
-            AND ($3 IS NULL OR listed_until > $3) ORDER BY sequence, id LIMIT $4";
-        let select = sql!(select, self.after.0, self.after.1, self.listed_after, PAGE_SHOWS);
-        let shows: Vec<Show> = select.all(&store.reader).await?;
-        let Some(last) = shows.last() else { return Ok(None) };
-        self.after = (last.sequence, last.id.clone());
-        Ok(Some(shows))
+        let select = sql!(self.select, self.after.0, self.after.1, PAGE_SHOWS);
+        let entries: Vec<Entry> = select.all(&store.reader).await?;
+        let Some(Entry(key, last)) = entries.last() else { return Ok(None) };
+        self.after = (*key, last.id.clone());
+        Ok(Some(entries.into_iter().map(|Entry(_, show)| show).collect()))
     }
 }

@@ -1,13 +1,12 @@
-//! Routes for events and for scheduling their shows.
+//! Routes for browsing events, and an organizer's view of their own organisation's events.
 
 use axum::extract::State;
-use base::error::{Code, Error, Result};
+use base::error::{Error, Result};
 use base::http::{Created, Data, IdempotencyKey, Json, Page, Paging, Path, Query};
-use base::tenant;
 use client_sdk::new_command_id;
 use identity::audit::Actor;
 use identity::auth::{Caller, Organizer, Principal};
-use identity::orgs;
+use identity::orgs::{Org, personal};
 use utoipa_axum::routes;
 
 use super::events::{self, Event, EventRequest, Status};
@@ -25,20 +24,18 @@ pub(super) fn routes() -> Routes {
 
 async fn visible(app: &App, user: Option<&Principal>, slug: &str) -> Result<Event> {
     let event = events::by_slug(&app.store, slug).await?;
-    let manages = user.is_some_and(|user| event.is_managed_by(user));
-    if manages || event.status == Status::Published {
-        Ok(event)
-    } else {
-        Err(Error::not_found("event"))
+    let is_active = app.auth.credentials.ensure_active(&event.tenant_id).is_ok();
+    match user {
+        _ if event.status == Status::Published && is_active => Ok(event),
+        Some(user) if events::manages(&app.store, user, &event.tenant_id).await? => Ok(event),
+        _ => Err(Error::not_found("event")),
     }
 }
 
-async fn owned(app: &App, user: &Principal, slug: &str) -> Result<Event> {
+async fn owned(app: &App, user: &Principal, slug: &str) -> Result<(Event, Org)> {
     let event = visible(app, Some(user), slug).await?;
-    if !event.is_managed_by(user) {
-        return Err(Code::FORBIDDEN.error("the event belongs to another organizer"));
-    }
-    Ok(event)
+    let org = events::managed_org(&app.store, user, &event.tenant_id).await?;
+    Ok((event, org))
 }
 
 /// List events, newest first
@@ -49,10 +46,15 @@ async fn list_events(
     caller: Caller,
     Query(paging): Query<Paging>,
 ) -> Result<Page<Event>> {
-    let source = "events WHERE status = 'published'
-        OR status = 'draft' AND (organizer_id = $1 AND tenant_id = 'default' OR $2 = 'admin')";
-    let (id, role) = caller.user().map(|user| (&user.id, user.role)).unzip();
-    paging.select(&app.store, source, "id DESC", |statement| statement.bind(&id).bind(&role)).await
+    let source = "events WHERE status <> 'cancelled' AND (tenant_id = $1 OR $2 = 'admin'
+        OR status = 'published'
+            AND tenant_id NOT IN (SELECT id FROM organisations WHERE suspended_at IS NOT NULL))";
+    let own = match caller.user() {
+        Some(user) => personal::find(&app.store.reader, &user.id).await?.map(|org| org.id),
+        None => None,
+    };
+    let role = caller.user().map(|user| user.role);
+    paging.select(&app.store, source, "id DESC", |statement| statement.bind(&own).bind(&role)).await
 }
 
 /// Create an event
@@ -63,7 +65,7 @@ async fn create_event(
     Organizer(user): Organizer,
     Json(body): Json<EventRequest>,
 ) -> Result<Created<Event>> {
-    let event = events::create(&app.store, &user.id, body).await?;
+    let event = events::create(&app, &user.id, body).await?;
     event.map(Created).ok_or_else(events::slug_taken)
 }
 
@@ -86,8 +88,8 @@ async fn update_event(
     Path(slug): Path<String>,
     Json(body): Json<EventRequest>,
 ) -> Result<Data<Event>> {
-    let event = owned(&app, &user, &slug).await?;
-    let actor = Actor::user(&event.tenant_id, &user.id);
+    let (event, org) = owned(&app, &user, &slug).await?;
+    let actor = Actor::user(&org.id, &user.id);
     Ok(events::update(&app, actor, &event.id, body).await?.into())
 }
 
@@ -99,8 +101,8 @@ async fn delete_event(
     Organizer(user): Organizer,
     Path(slug): Path<String>,
 ) -> Result<Data<Event>> {
-    let event = owned(&app, &user, &slug).await?;
-    Ok(events::cancel(&app, Actor::user(&event.tenant_id, &user.id), &event.id).await?.into())
+    let (event, org) = owned(&app, &user, &slug).await?;
+    Ok(events::cancel(&app, Actor::user(&org.id, &user.id), &event.id).await?.into())
 }
 
 /// List an event's shows
@@ -125,12 +127,8 @@ async fn create_show(
     key: IdempotencyKey,
     Json(body): Json<ShowRequest>,
 ) -> Result<Created<ShowView>> {
-    let event = owned(&app, &user, &slug).await?;
-    let org = match event.tenant_id.as_str() {
-        tenant::PLATFORM => None,
-        id => Some(orgs::get(&app.store, id).await?),
-    };
+    let (event, org) = owned(&app, &user, &slug).await?;
     let unique = key.command_id(&user.id).unwrap_or_else(new_command_id);
-    let actor = Actor::user(&event.tenant_id, &user.id);
-    performances::create(&app, actor, (&event, org.as_ref()), unique, body).await.map(Created)
+    let actor = Actor::user(&org.id, &user.id);
+    performances::create(&app, actor, (&event, &org), unique, body).await.map(Created)
 }

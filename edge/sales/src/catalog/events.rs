@@ -1,14 +1,15 @@
-//! Events: an organizer's group of shows with common sale rules.
+//! Events: an organisation's group of shows with common sale rules.
 
 use base::error::{Code, Error, Result};
 use base::jobs::Payload as _;
 use base::store::{Store, Transaction, row, sql, text_enum};
 use base::time::Time;
-use base::{ids, tenant, validate};
+use base::{ids, validate};
 use client_sdk::pb;
 use identity::accounts::users::Role;
 use identity::audit::{self, Actor};
 use identity::auth::Principal;
+use identity::orgs::{self, Org, personal};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
@@ -33,7 +34,7 @@ text_enum!(Status);
 #[derive(Clone, Serialize, ToSchema)]
 pub struct Event {
     pub id: String,
-    #[serde(skip)]
+    #[serde(rename = "organisation_id")]
     pub(super) tenant_id: String,
     pub organizer_id: String,
     pub(super) slug: String,
@@ -64,12 +65,6 @@ pub struct EventRequest {
 }
 
 impl Event {
-    /// An organisation's events are managed by its staff, whichever member created them.
-    pub(super) fn is_managed_by(&self, user: &Principal) -> bool {
-        user.role == Role::Admin
-            || self.tenant_id == tenant::PLATFORM && user.id == self.organizer_id
-    }
-
     pub(super) fn rules(&self, base: pb::SaleRules) -> pb::SaleRules {
         pb::SaleRules {
             sale_opens_at_ms: Time::to_wire(self.sale_start_at),
@@ -101,19 +96,31 @@ impl Event {
         })
     }
 
-    pub(super) async fn copy_to_shows(&self, tx: &mut Transaction) -> Result<()> {
+    /// Gives these shows of the event its name, venue and status.
+    pub(super) async fn copy_to(&self, tx: &mut Transaction, shows: &[&str]) -> Result<()> {
+        let update = "UPDATE shows SET title = $2, venue = $3, status = $4, search_text = $5
+            WHERE event_id = $1 AND id = $6";
+        let search = search_text([&self.name, &self.venue]);
+        for show in shows {
+            let update = sql!(update, self.id, self.name, self.venue, self.status, search, show);
+            update.execute(&mut **tx).await?;
+        }
+        Ok(())
+    }
+
+    async fn copy_to_shows(&self, tx: &mut Transaction) -> Result<()> {
         let select = "SELECT id FROM shows WHERE event_id = $1 AND (title <> $2 OR venue <> $3)
-            AND (listed_until IS NULL OR listed_until > $4)
+            AND trip_state IN ('open', 'unpriced') AND (listed_until IS NULL OR listed_until > $4)
             AND EXISTS (SELECT 1 FROM bookings WHERE show_id = shows.id)";
         let changed = sql!(select, self.id, self.name, self.venue, Time::now().minus_s(RECENT_S));
         for (show,) in changed.all(&mut **tx).await? {
             FollowShow(show).job(&self.tenant_id).unique().enqueue(tx).await?;
         }
-        let update = "UPDATE shows SET title = $2, venue = $3, status = $4, search_text = $5
-            WHERE event_id = $1";
-        let search = search_text([&self.name, &self.venue]);
-        let update = sql!(update, self.id, self.name, self.venue, self.status, search);
-        update.execute(&mut **tx).await.map(drop)
+        let select = "SELECT id FROM shows WHERE event_id = $1
+            AND trip_state IN ('open', 'unpriced') AND (title <> $2 OR venue <> $3 OR status <> $4)";
+        let shows: Vec<(String,)> =
+            sql!(select, self.id, self.name, self.venue, self.status).all(&mut **tx).await?;
+        self.copy_to(tx, &Vec::from_iter(shows.iter().map(|(id,)| id.as_str()))).await
     }
 
     /// Writes the event and its shows.
@@ -132,17 +139,38 @@ pub(super) fn slug_taken() -> Error {
     Code::CONFLICT.error("an event with this slug exists").detail("field", "slug")
 }
 
-/// Creates an event outside any organisation. Returns `None` if the slug is taken.
+/// Whether the user manages the organisation's events and shows through `/events` and `/shows`.
+pub(super) async fn manages(store: &Store, user: &Principal, tenant: &str) -> Result<bool> {
+    Ok(user.role == Role::Admin
+        || personal::find(&store.reader, &user.id).await?.is_some_and(|own| own.id == tenant))
+}
+
+/// The organisation, if the user may change its events and shows through those routes.
+pub(super) async fn managed_org(store: &Store, user: &Principal, tenant: &str) -> Result<Org> {
+    if !manages(store, user, tenant).await? {
+        return Err(Code::FORBIDDEN.error("this belongs to another organizer"));
+    }
+    let org = orgs::get(store, tenant).await?;
+    if user.role != Role::Admin {
+        org.ensure_active()?;
+    }
+    Ok(org)
+}
+
+/// Creates an event in the organizer's own organisation. Returns `None` if the slug is taken.
 pub async fn create(
-    store: &Store,
+    app: &base::app::App,
     organizer: &str,
     request: EventRequest,
 ) -> Result<Option<Event>> {
-    create_in(store, tenant::PLATFORM, organizer, request).await
+    let mut tx = app.store.begin().await?;
+    let org = personal::find_or_create(app, &mut tx, organizer).await?;
+    org.ensure_active()?;
+    create_in(tx, &org.id, organizer, request).await
 }
 
 pub(super) async fn create_in(
-    store: &Store,
+    mut tx: Transaction,
     tenant: &str,
     organizer: &str,
     request: EventRequest,
@@ -158,7 +186,6 @@ pub(super) async fn create_in(
         VALUES ($1, $2, $3, $4, '', '', '', 'published', $5, $6) ON CONFLICT DO NOTHING RETURNING *";
     let insert =
         sql!(insert, ids::new(), tenant, organizer, slug, DEFAULT_MAX_PER_USER, Time::now());
-    let mut tx = store.begin().await?;
     let Some(blank) = insert.optional::<Event>(&mut *tx).await? else { return Ok(None) };
     let event = blank.updated(request)?;
     event.save(&mut tx).await?;
@@ -184,7 +211,7 @@ pub(super) async fn update(
         "slug": slug, "status": status, "sale_start_at": sale_start_at, "max_per_user": max_per_user
     });
     audit::record(&mut tx, actor, "event.update", id, details).await?;
-    tx.commit().await?;
+    app.store.commit_jobs(tx).await?;
     app.shows.invalidate();
     if sets_rules {
         performances::update_rules(app, &event).await?;
@@ -197,9 +224,10 @@ pub(super) async fn cancel(app: &App, actor: Actor<'_>, id: &str) -> Result<Even
     let select = "SELECT COUNT(*) FROM bookings b JOIN shows ON shows.id = b.show_id
         WHERE event_id = $1 AND (b.status IN ('confirming', 'review', 'confirmed')
             OR b.status IN ('reserved', 'paying') AND expires_at > $2)";
+    let sold_elsewhere = performances::bookings_outside_shop(app, id).await?;
     let mut tx = app.store.begin().await?;
     let event = Event { status: Status::Cancelled, ..lock(&mut tx, id).await? };
-    let live = sql!(select, id, Time::now()).count(&mut *tx).await?;
+    let live = sql!(select, id, Time::now()).count(&mut *tx).await? + sold_elsewhere;
     if live > 0 {
         return Err(Code::CONFLICT.error("the event has live bookings").detail("bookings", live));
     }

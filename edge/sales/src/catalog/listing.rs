@@ -34,7 +34,7 @@ pub(super) async fn upcoming(
 ) -> Result<Page<ShowView>> {
     let source = "(SELECT * FROM shows WHERE listed_until > $1
             UNION ALL SELECT * FROM shows WHERE listed_until IS NULL) AS upcoming
-        WHERE status = 'published'
+        WHERE status = 'published' AND suspended = 0
         AND ($2 IS NULL OR starts_at >= $2) AND ($3 IS NULL OR starts_at < $3)
         AND ($4 IS NULL OR trip_id = $4) AND trip_state = 'open'
         AND search_text LIKE $5 ESCAPE '!' AND search_text LIKE $6 ESCAPE '!'

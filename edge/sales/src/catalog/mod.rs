@@ -16,6 +16,7 @@ pub mod retention;
 mod show_routes;
 pub mod shows;
 mod staff_event_routes;
+mod suspension_routes;
 pub mod sync;
 pub mod time_zones;
 
@@ -25,6 +26,7 @@ use crate::app::{Routes, Service};
 
 pub const SERVICE: Service = Service {
     routes,
+    direct_routes: suspension_routes::routes,
     browse: &["/shows", "/events", "/shop"],
     personal: &[Table {
         name: "events",

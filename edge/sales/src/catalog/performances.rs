@@ -1,9 +1,11 @@
 //! The trips behind an event's shows: one leg, from the start of the show to its end.
 
+use std::collections::HashMap;
+
 use base::error::{Error, Result};
 use base::store::sql;
 use base::time::Time;
-use client_sdk::ids::{CommandId, TripId};
+use client_sdk::ids::{CommandId, HoldId};
 use client_sdk::{OpenTrip, UpdateTrip, pb};
 use gateway::inventory::open::LayoutFile;
 use identity::audit::{self, Actor};
@@ -40,27 +42,27 @@ pub(super) struct ShowRequest {
 pub(super) async fn create(
     app: &App,
     actor: Actor<'_>,
-    (event, org): (&Event, Option<&Org>),
+    (event, org): (&Event, &Org),
     unique: CommandId,
     body: ShowRequest,
 ) -> Result<ShowView> {
-    let mut offer = Offer::new(&body.currency, body.prices, body.waiting_room)?;
-    let layout = body.layout.parse().await?;
+    let offer = Offer::new(&body.currency, body.prices, body.waiting_room)?
+        .time_zones(TimeZones::all(&org.time_zone));
+    let layout = body.layout.parse(app, Some(org)).await?;
     // Checked first, so that invalid prices leave no trip behind.
     pricing::check(&offer.prices, &Vec::from_iter(layout.zones.iter().map(|zone| &*zone.name)))?;
     let stops = stops(event, body.starts_at, body.ends_at)?;
-    let mut rules = pb::SaleRules { close_at_departure: true, ..Default::default() };
-    let mut trip = TripId::new(&format!("{}/{unique}", event.slug))?;
-    if let Some(org) = org {
-        plans::check_trips(app, org, 1).await?;
-        trip = org.trip_id(trip.as_str())?;
-        offer = offer.time_zones(TimeZones::all(&org.time_zone));
-        rules.archive_after_ms = ARCHIVE_AFTER_MS;
-    }
+    let rules = pb::SaleRules {
+        close_at_departure: true,
+        archive_after_ms: ARCHIVE_AFTER_MS,
+        ..Default::default()
+    };
+    let trip = org.trip_id(&format!("{}/{unique}", event.slug))?;
     // The cluster limits titles to 256 bytes. The shop shows the event's full name.
     let title = &event.name[..event.name.floor_char_boundary(256)];
     let open = OpenTrip::new(&trip, &layout).title(title).stops(stops).rules(event.rules(rules));
-    app.cluster.call(&trip, |client| client.open_trip(open)).await?;
+    let open = app.cluster.call(&trip, |client| client.open_trip(open));
+    plans::with_trip(app, org, &trip, open).await?;
     let id = shows::id_of(trip.as_str());
     if publish::run(app, &trip, &offer, Some(&event.id)).await?.is_some() {
         let details = json!({"event": event.slug, "prices": offer.prices});
@@ -96,4 +98,29 @@ pub(super) async fn update_rules(app: &App, event: &Event) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Counts the cluster's live holds and bookings that were made through another interface or
+/// transferred. It stops at the first of the event's shows that has any.
+pub(super) async fn bookings_outside_shop(app: &App, event: &str) -> Result<i64> {
+    let select = "SELECT * FROM shows WHERE event_id = $1 AND trip_state IN ('open', 'unpriced')";
+    for show in sql!(select, event).all::<Show>(&app.store.reader).await? {
+        let holds = match app.cluster.trip_with_holds(&show.trip_id).await {
+            Ok((trip, holds)) if show.terms.describe(&trip) && !holds.is_empty() => holds,
+            Err(error) if !error.is(pb::Code::TripNotFound) => return Err(error),
+            _ => continue,
+        };
+        let buyers = sql!("SELECT id, user_id FROM bookings WHERE show_id = $1", show.id);
+        let buyers: Vec<(String, String)> = buyers.all(&app.store.reader).await?;
+        let buyers: HashMap<_, _> = buyers.into_iter().collect();
+        let mut count = 0;
+        for hold in holds {
+            let id = HoldId::from_slice(&hold.hold_id)?.to_string();
+            count += i64::from(buyers.get(&id) != Some(&hold.buyer_id));
+        }
+        if count > 0 {
+            return Ok(count);
+        }
+    }
+    Ok(0)
 }

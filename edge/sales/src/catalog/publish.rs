@@ -6,6 +6,7 @@ use base::tenant;
 use client_sdk::ids::TripId;
 use client_sdk::{TripView, UpdateTrip, pb};
 use futures::future::try_join_all;
+use identity::orgs::suspension;
 use identity::orgs::usage::{self, Meter};
 
 use super::shows::{self, Offer, Show, Terms, TripState};
@@ -59,8 +60,10 @@ struct Prepared {
     trip: TripId,
     show_id: String,
     read: pb::GetTripResponse,
-    /// The trip's id has been on sale before.
-    has_row: bool,
+    /// The show's `tenant_id`, if the trip's id has been on sale before.
+    owner: Option<String>,
+    /// The event of that show.
+    event: Option<String>,
 }
 
 /// Returns `None` if the trip is on sale already.
@@ -83,22 +86,30 @@ async fn prepare(app: &App, trip: &TripId, offer: &Offer) -> Result<Option<Prepa
         app.cluster.call(trip, |client| client.update_trip(UpdateTrip::new(trip, update))).await?;
         app.trips.record_update(trip).await;
     }
-    Ok(Some(Prepared { trip: trip.clone(), show_id, read, has_row: existing.is_some() }))
+    let (owner, event) = existing.map(|show| (show.tenant_id, show.event_id)).unzip();
+    Ok(Some(Prepared { trip: trip.clone(), show_id, read, owner, event: event.flatten() }))
 }
 
 async fn write(app: &App, batch: &[Prepared], offer: &Offer, origin: Origin<'_>) -> Result<u32> {
+    let owner = match (tenant::of_trip(&batch[0].trip), origin.event) {
+        (tenant::PLATFORM, Some(event)) => events::get(&app.store, event).await?.tenant_id,
+        (named, _) => named.to_owned(),
+    };
+    // A show that is published again stays with its organisation.
+    let owner = batch[0].owner.as_ref().unwrap_or(&owner);
     let mut tx = app.store.begin().await?;
+    suspension::lock_active(&mut tx, owner).await?;
     let mut written = Vec::new();
     for one in batch {
-        if write_row(&mut tx, one, offer, origin).await? {
+        if write_row(&mut tx, owner, one, offer, origin).await? {
             written.push(one.show_id.as_str());
         }
     }
-    if let Some(event) = origin.event {
-        events::lock(&mut tx, event).await?.copy_to_shows(&mut tx).await?;
+    if let Some(event) = batch[0].event.as_deref().or(origin.event) {
+        events::lock(&mut tx, event).await?.copy_to(&mut tx, &written).await?;
     }
     let count = written.len() as u32;
-    usage::add(&mut tx, tenant::of_trip(&batch[0].trip), Meter::TripsPublished, count).await?;
+    usage::add(&mut tx, owner, Meter::TripsPublished, count).await?;
     changes::record(&mut tx, &written).await?;
     tx.commit().await?;
     Ok(count)
@@ -107,12 +118,13 @@ async fn write(app: &App, batch: &[Prepared], offer: &Offer, origin: Origin<'_>)
 /// Returns false if another task has published the trip meanwhile.
 async fn write_row(
     tx: &mut Transaction,
-    Prepared { trip, show_id, read, has_row }: &Prepared,
+    tenant: &str,
+    Prepared { trip, show_id, read, owner, .. }: &Prepared,
     offer: &Offer,
     origin: Origin<'_>,
 ) -> Result<bool> {
     let (schedule, revision) = origin.schedule.unzip();
-    let statement = if *has_row {
+    let statement = if owner.is_some() {
         // The sync replaces the terms, because it compares them with the old ones.
         let update = "UPDATE shows SET bus_id = $2, schedule_id = COALESCE($3, schedule_id),
             schedule_revision = $4, cancel_reason = NULL WHERE id = $1";
@@ -124,7 +136,7 @@ async fn write_row(
             ON CONFLICT DO NOTHING";
         let terms = Terms::new(read, offer);
         let Listed { title, search_text, starts_at, until } = Listed::new(read, &terms);
-        let (tenant, Origin { event, bus, .. }) = (tenant::of_trip(trip), origin);
+        let Origin { event, bus, .. } = origin;
         sql!(insert, show_id, tenant, trip, event, bus, schedule, revision, terms)
             .bind(&title)
             .bind(&search_text)
@@ -136,8 +148,8 @@ async fn write_row(
 
 /// The follower skips a change that it sees before the row exists, so the trip is read again.
 async fn catch_up(app: &App, prepared: &Prepared, offer: &Offer) -> Result<()> {
-    let Prepared { trip, read, has_row, .. } = prepared;
-    if *has_row {
+    let Prepared { trip, read, owner, .. } = prepared;
+    if owner.is_some() {
         return sync::run(app, trip, Some(offer)).await;
     }
     match app.cluster.call(trip, |client| client.trip(trip, TripView::default())).await {

@@ -113,11 +113,10 @@ async fn get_show(State(app): State<App>, Path(id): Path<String>) -> Result<Data
 
 async fn managed(app: &App, user: &Principal, id: &str) -> Result<Show> {
     let show = shows::get(&app.store, id).await?;
-    let allowed = match &show.event_id {
-        Some(event) => events::get(&app.store, event).await?.is_managed_by(user),
-        None => user.role == Role::Admin,
-    };
-    if allowed { Ok(show) } else { Err(Code::FORBIDDEN.error("the show is not one of yours")) }
+    if user.role != Role::Admin {
+        events::managed_org(&app.store, user, &show.tenant_id).await?;
+    }
+    Ok(show)
 }
 
 /// Change a show's times or prices, and notify its ticket holders

@@ -35,7 +35,6 @@ pub struct Show {
     pub trip_state: TripState,
     /// Changes whenever the terms or the layout may have changed.
     pub(super) revision: i64,
-    pub(super) sequence: i64,
     pub bus_id: Option<String>,
     pub schedule_id: Option<String>,
     /// `None` if the trip has no schedule, or was edited by itself.
@@ -43,9 +42,11 @@ pub struct Show {
     pub cancel_reason: Option<String>,
     /// Swaps between vehicles with the same layout.
     swaps: i64,
+    /// 1 while its organisation is suspended.
+    suspended: i64,
 }
 row!(Show: id, tenant_id, trip_id, event_id, title, venue, status, terms, trip_state, revision,
-    sequence, bus_id, schedule_id, schedule_revision, cancel_reason, swaps);
+    bus_id, schedule_id, schedule_revision, cancel_reason, swaps, suspended);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -198,7 +199,9 @@ impl Show {
     }
 
     pub fn is_listed(&self) -> bool {
-        self.status == Status::Published && self.trip_state == TripState::Open
+        self.status == Status::Published
+            && self.trip_state == TripState::Open
+            && self.suspended == 0
     }
 }
 

@@ -44,7 +44,8 @@ async fn create_own_event(
     staff: Staff<can::Catalog>,
     Json(body): Json<EventRequest>,
 ) -> Result<Created<Event>> {
-    let event = events::create_in(&app.store, &staff.org.id, &staff.user.id, body).await?;
+    let event =
+        events::create_in(app.store.begin().await?, &staff.org.id, &staff.user.id, body).await?;
     event.map(Created).ok_or_else(events::slug_taken)
 }
 
@@ -96,6 +97,6 @@ async fn create_own_show(
 ) -> Result<Created<ShowView>> {
     let event = own(&app, &staff, &slug).await?;
     let unique = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
-    let owner = (&event, Some(&staff.org));
+    let owner = (&event, &staff.org);
     performances::create(&app, staff.actor(), owner, unique, body).await.map(Created)
 }

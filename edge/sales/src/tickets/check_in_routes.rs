@@ -17,7 +17,7 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(undo_check_in))
 }
 
-/// Admit a ticket of any operator, once
+/// Admit a ticket, once. An organisation's key admits only its own
 #[utoipa::path(post, path = "/api/v1/check-ins", security(("api_key" = ["book"])),
     request_body = CheckInRequest, responses((status = 200, body = Data<Admission>)))]
 async fn check_in_by_key(
@@ -26,7 +26,7 @@ async fn check_in_by_key(
     key: IdempotencyKey,
     Json(request): Json<CheckInRequest>,
 ) -> Result<Data<Admission>> {
-    Ok(door::admit(&app, inspector(&gate.id, None, &key), request).await?.into())
+    Ok(door::admit(&app, inspector(&gate.id, gate.org(), &key), request).await?.into())
 }
 
 /// Admit one of the organisation's tickets, once

@@ -39,7 +39,9 @@ const SECTIONS = [...fleet, ...pricing, ...waitlist, ...tickets, ...fraud, ...re
 export async function consoleFrame(context) {
   const adminPages = currentUser()?.role === "admin" ? ADMIN_PAGES : [];
   const choices = await organisations(adminPages.length > 0);
-  const org = choices.find(({ id }) => id === selectedOrgId()) ?? choices.at(0);
+  // An admin that has created events still starts at the list of all organisations.
+  const first = choices.find(({ organizer_id }) => !adminPages.length || !organizer_id);
+  const org = choices.find(({ id }) => id === selectedOrgId()) ?? first;
   if (context.id === "/new" || (!org && !adminPages.length)) return newOrgPage();
   if (org) selectOrg(org.id);
   const allowed = SECTIONS.filter(({ permission }) => org?.permissions.includes(permission));
@@ -69,7 +71,24 @@ export async function consoleFrame(context) {
     ),
   );
   const page = adminPage?.page(context) ?? (org && content(section, path, { ...context, org }));
-  return h("div", "container page console", side, (await page) ?? notFoundPage());
+  const main = (await page) ?? notFoundPage();
+  const reason = !adminPage && org?.suspension_reason;
+  return h(
+    "div",
+    "container page console",
+    side,
+    reason ? h("div", "stack", suspensionNotice(reason), main) : main,
+  );
+}
+
+/** @param {string} reason */
+function suspensionNotice(reason) {
+  return h(
+    "p",
+    "notice danger",
+    h("strong", {}, "This organisation is suspended. "),
+    `Sales and changes are stopped; check-in still works. Reason: ${reason}`,
+  );
 }
 
 /**

@@ -2,10 +2,10 @@
 
 import { userRequest } from "../api/session.js";
 import { openOrg } from "../console/api.js";
-import { badge, consolePage, openDialog, select, table } from "../console/ui.js";
+import { badge, confirmAction, consolePage, openDialog, select, table } from "../console/ui.js";
 import { reloadPage } from "../router.js";
 import { h } from "../ui/dom.js";
-import { button, submitButton } from "../ui/form.js";
+import { button, field, submitButton } from "../ui/form.js";
 import { dateAndTime } from "../ui/format.js";
 import { pager } from "../ui/layout.js";
 import { auditPage } from "./audit.js";
@@ -36,7 +36,8 @@ async function organisationsPage({ query }) {
     label: capitalised(name),
   }));
   /** @param {Row} org */
-  const actions = ({ id, name, plan }) => {
+  const actions = (org) => {
+    const { id, name, plan } = org;
     const open = () => openOrg(id);
     const change = () =>
       openDialog(
@@ -46,7 +47,13 @@ async function organisationsPage({ query }) {
           userRequest("PUT", `/admin/orgs/${id}/plan`, { body: { plan } }).then(reloadPage),
         [select("Plan", { name: "plan", value: plan }, options)],
       );
-    return h("div", "toolbar", button("Open", open), button("Change plan", change));
+    return h(
+      "div",
+      "toolbar",
+      button("Open", open),
+      button("Change plan", change),
+      suspensionButton(org),
+    );
   };
   return consolePage(
     "All organisations",
@@ -54,7 +61,7 @@ async function organisationsPage({ query }) {
     table(
       "Organisations",
       [
-        { label: "Name", cell: ({ name }) => h("strong", {}, name) },
+        { label: "Name", cell: nameCell },
         { label: "Id", cell: ({ id }) => id },
         { label: "Plan", cell: ({ plan }) => badge(capitalised(plan)) },
         { label: "Created", cell: ({ created_at }) => dateAndTime(created_at) },
@@ -64,5 +71,28 @@ async function organisationsPage({ query }) {
       "No organisation has been created yet.",
     ),
     pager(meta, "/console/admin", query),
+  );
+}
+
+/** @param {Row} org */
+function nameCell({ name, organizer_id, suspended_at }) {
+  const marks = [organizer_id && badge("Organizer"), suspended_at && badge("Suspended", "danger")];
+  return h("div", "toolbar", h("strong", {}, name), ...marks);
+}
+
+/** @param {Row} org */
+function suspensionButton({ id, name, suspension_reason }) {
+  const path = /** @type {const} */ (`/admin/orgs/${id}/suspension`);
+  if (suspension_reason) {
+    const consequence = `${name} can sell again. It was suspended for: ${suspension_reason}`;
+    return confirmAction("Lift suspension", consequence, () =>
+      userRequest("DELETE", path).then(reloadPage),
+    );
+  }
+  return confirmAction(
+    "Suspend",
+    `${name} can no longer sell or change anything. Sold tickets stay valid.`,
+    ({ reason }) => userRequest("PUT", path, { body: { reason } }).then(reloadPage),
+    field("Reason", { name: "reason", required: true, maxlength: 500 }, "Its staff will see this."),
   );
 }

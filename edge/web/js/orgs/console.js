@@ -1,6 +1,7 @@
 // The console's pages for the organisation itself.
 
 import { auditPage } from "./audit.js";
+import { keysPage } from "./keys.js";
 import { planPage } from "./plan.js";
 import { settingsPage } from "./settings.js";
 import { staffPage } from "./staff.js";
@@ -24,6 +25,12 @@ export const sections = [
     path: "/audit",
     permission: "audit",
     routes: [{ path: /^\/audit$/, page: ({ query }) => auditPage("/orgs/audit", "/audit", query) }],
+  },
+  {
+    label: "API keys",
+    path: "/keys",
+    permission: "settings",
+    routes: [{ path: /^\/keys$/, page: keysPage }],
   },
   {
     label: "Settings",

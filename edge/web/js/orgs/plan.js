@@ -64,11 +64,13 @@ function monthTable(months) {
 
 /** @param {{name: string, limits: Limits}[]} plans */
 function planTable(plans) {
-  const limits = RESOURCES.map(([key, label]) => ({
-    label,
-    cell: (/** @type {{limits: Limits}} */ plan) => amount(plan.limits[key]),
-    numeric: true,
-  }));
+  const limits = [...RESOURCES, /** @type {const} */ (["places", "Places per trip"])].map(
+    ([key, label]) => ({
+      label,
+      cell: (/** @type {{limits: Limits}} */ plan) => amount(plan.limits[key]),
+      numeric: true,
+    }),
+  );
   return table(
     "Plans",
     [{ label: "Plan", cell: ({ name }) => h("strong", {}, capitalised(name)) }, ...limits],

@@ -1,0 +1,68 @@
+// The organisation's API keys.
+
+import { staffRequest } from "../console/api.js";
+import {
+  badge,
+  confirmAction,
+  consolePage,
+  dialogButton,
+  openDialog,
+  select,
+  table,
+} from "../console/ui.js";
+import { reloadPage } from "../router.js";
+import { fill, h } from "../ui/dom.js";
+import { field, submitButton } from "../ui/form.js";
+import { dateAndTime } from "../ui/format.js";
+import { capitalised } from "./roles.js";
+
+/** @import { Input, Schema } from "#api" */
+/** @import { ConsoleContext } from "../console/frame.js" */
+
+const SCOPES = [
+  { value: "read", label: "Read: trips, bookings and changes" },
+  { value: "book", label: "Book: also sell seats and check tickets in" },
+  { value: "manage", label: "Manage: also open and change trips" },
+];
+
+/** @param {ConsoleContext} context */
+export async function keysPage({ org }) {
+  const list = h("div", {}, await keyTable());
+  /** @param {Record<string, string>} values */
+  const create = async ({ name, scope }) => {
+    const body = { name, scope: /** @type {Input<"Scope">} */ (scope) };
+    const { key } = (await staffRequest("POST", "/orgs/api-keys", { body })).data;
+    const hint = "Copy it now. It is not shown again.";
+    const secret = field("Secret", { name: "secret", value: key, readonly: true }, hint);
+    openDialog("Key created", submitButton("Done"), () => Promise.resolve(), [secret]);
+    fill(list, await keyTable());
+  };
+  const newKey = dialogButton(
+    "New API key",
+    "Create key",
+    create,
+    field("Name", { name: "name", required: true, maxlength: 100, autocomplete: "off" }),
+    select("Scope", { name: "scope", value: "read" }, SCOPES),
+  );
+  const intro = `A key reaches your tickets, and the trips whose id starts with "org.${org.id}:".`;
+  return consolePage("API keys", { intro, actions: [newKey] }, list);
+}
+
+async function keyTable() {
+  /** @param {Schema<"ApiKey">} key */
+  const revoke = ({ id, name }) =>
+    confirmAction("Revoke", `Systems that use ${name} lose access at once.`, () =>
+      staffRequest("DELETE", `/orgs/api-keys/${id}`).then(reloadPage),
+    );
+  return table(
+    "API keys",
+    [
+      { label: "Name", cell: ({ name }) => h("strong", {}, name) },
+      { label: "Scope", cell: ({ scope }) => badge(capitalised(scope)) },
+      { label: "Created", cell: ({ created_at }) => dateAndTime(created_at) },
+      { label: "Actions", cell: revoke },
+    ],
+    (await staffRequest("GET", "/orgs/api-keys")).data,
+    "This organisation has no API keys.",
+  );
+}
