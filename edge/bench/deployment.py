@@ -12,9 +12,10 @@ import sys
 import tempfile
 import time
 import uuid
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import AsyncExitStack, asynccontextmanager, closing, contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -70,7 +71,7 @@ class Show:
     trip: str
 
 
-@dataclass(frozen=True)
+@dataclass
 class Deployment:
     directory: Path
     url: str
@@ -78,6 +79,18 @@ class Deployment:
     api_key: str
     database: sqlite3.Connection
     http: aiohttp.ClientSession
+    start_edge: Callable[[], Awaitable[int]]
+
+    def cpu_ms(self) -> float:
+        """The edge's CPU time. The clock id is the one of clock_getcpuclockid(3)."""
+        return time.clock_gettime(~self.pid << 3 | 2) * 1000
+
+    @asynccontextmanager
+    async def stopped(self) -> AsyncIterator[None]:
+        os.kill(self.pid, signal.SIGINT)
+        await asyncio.to_thread(os.waitid, os.P_PID, self.pid, os.WEXITED | os.WNOWAIT)
+        yield
+        self.pid = await self.start_edge()
 
     async def call(self, method: str, path: str, token: str, **body: object) -> dict[str, Any]:
         url, headers = f"{self.url}/api/v1/{path}", {"Authorization": f"Bearer {token}"}
@@ -146,13 +159,16 @@ async def deploy(
         # Listing trips needs a leader on every shard.
         ready = ["trip", "list", f"--endpoints={endpoints[0]}", f"--timeout={DEADLINE_S}s"]
         subprocess.run([binary, *ready], env=ENVIRONMENT, capture_output=True, check=True)
-        pid = await start(binary, address, "edge", "--config=edge.toml")
+        start_edge = partial(start, binary, address, "edge", "--config=edge.toml")
+        pid = await start_edge()
         create = ["api-key", "create", "bench", "--scope=manage", "--config=edge.toml", "-ojson"]
         key = json.loads(subprocess.check_output([binary, *create], cwd=directory, env=ENVIRONMENT))
         database = stack.enter_context(closing(sqlite3.connect(directory / "edge.db", DEADLINE_S)))
         connector = aiohttp.TCPConnector(limit=0, keepalive_timeout=5)
         http = await stack.enter_async_context(aiohttp.ClientSession(connector=connector))
-        yield Deployment(directory, f"http://{address}", pid, key["key"], database, http)
+        yield Deployment(
+            directory, f"http://{address}", pid, key["key"], database, http, start_edge
+        )
 
 
 @contextmanager
