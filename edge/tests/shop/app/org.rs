@@ -61,6 +61,8 @@ impl Org {
 pub(crate) struct Show {
     pub(crate) id: String,
     pub(crate) trip_id: String,
+    /// [`Show::open`] gives each incarnation its own.
+    pub(crate) title: String,
 }
 
 impl Show {

@@ -20,6 +20,8 @@ pub(super) enum BuyerAction {
     Reserve(Party, Payment),
     /// Sends the same request twice at once, with one idempotency key.
     ReserveTwice(Party, Payment),
+    /// Repeats that request later, when the cluster may have forgotten its key.
+    Retry(Payment),
     ReserveQueued(Party, Payment),
     /// Reserves the first trip and the connecting one.
     ReserveJourney(Party, Payment),
@@ -28,6 +30,9 @@ pub(super) enum BuyerAction {
         round_trips: u8,
     },
     JoinWaitlist(Party),
+    LeaveWaitlist {
+        buyer: usize,
+    },
     /// Pays for a reservation or an offer. A payment that was started can finish at any time.
     Pay {
         nth: usize,
@@ -96,6 +101,8 @@ pub(super) fn actions() -> impl Strategy<Value = BuyerAction> {
     prop_oneof![
         7 => reservations(),
         1 => (party(), 0..4_u8).prop_map(|(party, round_trips)| Disconnect { party, round_trips }),
+        3 => payment().prop_map(Retry),
+        1 => (0..2_usize).prop_map(|buyer| LeaveWaitlist { buyer }),
         3 => party().prop_map(JoinWaitlist),
         5 => (pick(), paid).prop_map(|(nth, payment)| Pay { nth, payment }),
         2 => pick().prop_map(|nth| Cancel { nth }),
@@ -114,10 +121,16 @@ impl BuyerAction {
             Self::ReserveTwice(party, payment) => {
                 let (mut buyer, request) = party.enter(world).await?;
                 buyer.http = buyer.http.header("idempotency-key", &world.app.unique("key"));
+                world.keyed_request = Some((party.buyer, buyer.clone(), request.clone()));
                 let (first, second) =
                     tokio::join!(buyer.reserve(request.clone()), buyer.reserve(request));
                 let sale = world.record(party.buyer, first?)?;
                 ensure!(second?.id == sale.booking.id, "one key made two bookings");
+                pay(world, &sale, payment).await
+            }
+            Self::Retry(payment) => {
+                let (index, buyer, request) = world.keyed_request.clone().context(Skipped)?;
+                let sale = world.record(index, buyer.reserve(request).await?)?;
                 pay(world, &sale, payment).await
             }
             Self::ReserveQueued(party, payment) => {
@@ -147,6 +160,7 @@ impl BuyerAction {
                 let (buyer, request) = party.enter(world).await?;
                 buyer.http.post("waitlist", request).await?.ok().map(drop)
             }
+            Self::LeaveWaitlist { buyer } => leave_waitlist(&world.buyers[buyer]).await,
             Self::Pay { nth, payment } => {
                 let started = |it: &Booking| world.payments.contains_key(it.order_id());
                 let sale = world
@@ -235,6 +249,12 @@ async fn pay(world: &mut World<'_>, sale: &Sale, payment: Payment) -> Result<()>
         world.record(sale.buyer, buyer.confirm(&booking.id).await?)?;
     }
     Ok(())
+}
+
+async fn leave_waitlist(buyer: &Buyer) -> Result<()> {
+    let entries = buyer.http.get("waitlist").await?.ok()?;
+    let id = entries[0]["id"].as_str().context(Skipped)?;
+    buyer.http.post(&format!("waitlist/{id}/leave"), json!({})).await?.ok().map(drop)
 }
 
 async fn refund_order(world: &mut World<'_>, nth: usize) -> Result<()> {

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::observation::{Observation, Sale};
-use super::world::World;
+use super::world::{CONNECTING, World};
 use crate::app::buyer::Ticket;
 
 /// A used ticket is valid again if its departure moves by this much.
@@ -29,6 +29,17 @@ pub(super) async fn void_tickets_are_refused(world: &World<'_>, now: &Observatio
         for ticket in sale.tickets.iter().filter(|ticket| !listed.contains(&&ticket.id)) {
             let reply = world.org.scan(&world.shows[sale.trip], &ticket.code).await?;
             ensure!(reply.code() == "TICKET_CANCELLED", "{:?} got {reply:?}", sale.booking);
+        }
+    }
+    Ok(())
+}
+
+pub(super) async fn earlier_trips_are_refused(world: &World<'_>) -> Result<()> {
+    let show = &world.shows[CONNECTING];
+    for sale in world.sales.iter().filter(|sale| sale.trip == CONNECTING) {
+        for ticket in sale.tickets.iter().filter(|_| sale.booking.title != show.title) {
+            let reply = world.org.scan(show, &ticket.code).await?;
+            ensure!(!reply.is_ok(), "{:?} was admitted to {show:?}", sale.booking);
         }
     }
     Ok(())

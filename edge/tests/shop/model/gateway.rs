@@ -36,6 +36,11 @@ pub(super) enum GatewayAction {
     Transfer {
         nth: usize,
     },
+    /// Renumbers the later stops, and ends the bookings that use this one.
+    RemoveStop {
+        trip: usize,
+        stop: usize,
+    },
     RemoveTrip {
         trip: usize,
         archive: bool,
@@ -55,6 +60,7 @@ pub(super) fn actions() -> impl Strategy<Value = GatewayAction> {
         4 => (pick(), pick()).prop_map(|(nth, place)| CancelPlace { nth, place }),
         4 => (pick(), pick()).prop_map(|(nth, place)| SwapSeat { nth, place }),
         2 => pick().prop_map(|nth| Transfer { nth }),
+        2 => (trip(), 0..3_usize).prop_map(|(trip, stop)| RemoveStop { trip, stop }),
         1 => (trip(), any::<bool>()).prop_map(|(trip, archive)| RemoveTrip { trip, archive }),
         2 => any::<bool>().prop_map(|archive| ReuseTripId { archive }),
     ]
@@ -100,6 +106,7 @@ impl GatewayAction {
                 world.announced.lose(&sale.booking.id, sale.booking.quantity);
                 world.foreign_holds.insert(sale.booking.id, sale.trip);
             }
+            Self::RemoveStop { trip, stop } => remove_stop(world, trip, stop).await?,
             Self::RemoveTrip { trip, archive } => remove(world, trip, archive).await?,
             Self::ReuseTripId { archive } => {
                 remove(world, CONNECTING, archive).await?;
@@ -120,6 +127,20 @@ async fn cancel(world: &mut World<'_>, sale: &Sale, part: Value, places: u32) ->
     command(world, sale, "cancel", part).await?;
     world.announced.lose(&sale.booking.id, places);
     world.foreign_holds.remove(&sale.booking.id);
+    Ok(())
+}
+
+async fn remove_stop(world: &mut World<'_>, trip: usize, stop: usize) -> Result<()> {
+    let (gateway, show) = (&world.app.gateway, &world.shows[trip]);
+    let mut snapshot = gateway.get(&show.inventory("/snapshot")).await?.ok()?;
+    let stops =
+        snapshot["stops"].as_array_mut().filter(|stops| stops.len() > 2).context(Skipped)?;
+    stops.remove(stop);
+    let plan =
+        gateway.post(&show.inventory("/update/preview"), json!({"stops": stops})).await?.ok()?;
+    let update = json!({"stops": stops, "force": true, "if_plan": plan["plan_id"]});
+    gateway.post(&show.inventory("/update"), update).await?.ok()?;
+    world.announced.end(trip, plan["unfit"].as_u64().context("no unfit count")?);
     Ok(())
 }
 

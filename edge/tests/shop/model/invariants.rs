@@ -6,23 +6,27 @@ use super::observation::{Observation, Sale};
 use super::world::{TICKETS_PER_DAY, UNPAID_TICKETS, World};
 use super::{check_in, money};
 
+/// Hold expiry and abandoned requests are not jobs, so this one can take longer. The others get no
+/// second attempt: reading a booking updates it, which would hide a missing job.
+pub(super) const EVENTUAL: &str = "every hold has a booking";
 const DAY_MS: i64 = 86_400_000;
 
 pub(super) async fn check_round(world: &World<'_>, now: &Observation) -> Result<()> {
     tickets_match_the_cluster(world, now).context("tickets equal the cluster's bookings")?;
-    holds_have_bookings(world, now).context("every hold has a booking")?;
     finished_rides_stay(world, now).context("finished rides stay as they were")?;
     changes_were_announced(world, now).context("only announced bookings end or move")?;
     money::orders_balance(now).context("money adds up per order")?;
     money::tickets_keep_their_price(world, now).context("tickets keep their price")?;
     limits_hold(world, now).context("buyer limits hold")?;
     buyers_were_told(world, now).context("each affected buyer is told")?;
-    check_in::void_tickets_are_refused(world, now).await.context("void tickets are refused")
+    check_in::void_tickets_are_refused(world, now).await.context("void tickets are refused")?;
+    holds_have_bookings(world, now).context(EVENTUAL)
 }
 
 pub(super) async fn check_end(world: &mut World<'_>) -> Result<()> {
     money::order_rows_balance(world).await.context("tickets and refunds add up to the payments")?;
     money::reports_balance(world).await.context("money adds up in reports")?;
+    check_in::earlier_trips_are_refused(world).await.context("tickets keep their incarnation")?;
     check_in::valid_tickets_are_admitted(world).await.context("valid tickets are admitted")
 }
 

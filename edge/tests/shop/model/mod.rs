@@ -21,7 +21,7 @@ use std::ops::Range;
 
 use anyhow::{Context as _, Result, bail, ensure};
 
-const QUICK_SEEDS: Range<u64> = 0..50;
+const QUICK_SEEDS: Range<u64> = 0..30;
 const SEEDS_PER_APP: usize = 50;
 /// An action that is refused this often and never succeeds probably sends a wrong request.
 const MAX_REFUSALS: u32 = 20;

@@ -11,13 +11,20 @@ use crate::app::{self, TestApp};
 
 /// Scenarios that send requests at the same time.
 const CONCURRENCY: usize = 8;
-/// Hold expiry and abandoned requests are not jobs, so they can still be running at a check.
-const CHECK_ATTEMPTS: usize = 5;
+/// Applies to `invariants::EVENTUAL`.
+const CHECK_ATTEMPTS: usize = 20;
 
 pub(super) struct Outcome {
     /// The steps that ran, with their results.
     pub(super) trace: Vec<(Step, String)>,
     pub(super) failure: Option<Error>,
+}
+
+impl Outcome {
+    /// The name of the invariant or action that failed.
+    fn invariant(&self) -> Option<String> {
+        self.failure.as_ref().map(Error::to_string)
+    }
 }
 
 impl std::fmt::Display for Outcome {
@@ -89,7 +96,7 @@ async fn run_round(app: &TestApp, round: usize, mut runs: Vec<&mut Run<'_>>) -> 
             run.outcome.failure = run.world.check().await.err();
         });
         checks.await;
-        runs.retain(|run| run.has_failed());
+        runs.retain(|run| run.outcome.invariant().as_deref() == Some(invariants::EVENTUAL));
     }
     Ok(())
 }
@@ -98,7 +105,6 @@ async fn run_round(app: &TestApp, round: usize, mut runs: Vec<&mut Run<'_>>) -> 
 ///
 /// proptest tries one candidate at a time, and each run waits for seconds. This tries all at once.
 pub(super) fn shrink(mut smallest: Outcome) -> Result<Outcome> {
-    let invariant = |outcome: &Outcome| outcome.failure.as_ref().map(Error::to_string);
     loop {
         let steps = Vec::from_iter(smallest.trace.iter().map(|(step, _)| *step));
         let mut candidates = Vec::new();
@@ -109,7 +115,7 @@ pub(super) fn shrink(mut smallest: Outcome) -> Result<Outcome> {
             }
         }
         let failing =
-            run(&candidates)?.into_iter().filter(|it| invariant(it) == invariant(&smallest));
+            run(&candidates)?.into_iter().filter(|it| it.invariant() == smallest.invariant());
         match failing.min_by_key(|outcome| outcome.trace.len()) {
             Some(smaller) => smallest = smaller,
             None => return Ok(smallest),

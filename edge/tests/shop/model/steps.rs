@@ -61,11 +61,14 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
         3 => gateway::actions().prop_map(Action::Gateway),
     ];
     let opening = vec((Just(0), buyers::reservations().prop_map(Action::Buyer)), 2);
-    let strategy = (opening, vec((0..ROUNDS.len(), action), 8..20));
+    // Few rounds with many actions each provoke races.
+    let rounds = vec(0..ROUNDS.len(), 2..6);
+    let strategy = (opening, rounds, vec(action, 8..20));
     let mut runner =
         TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
-    let (mut steps, rest) = strategy.new_tree(&mut runner).expect("no strategy filters").current();
-    steps.extend(rest);
+    let (mut steps, rounds, actions) =
+        strategy.new_tree(&mut runner).expect("no strategy filters").current();
+    steps.extend(rounds.into_iter().cycle().zip(actions));
     steps.sort_by_key(|step| step.0);
     steps
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use anyhow::{Context as _, Result};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::invariants;
 use super::observation::{Observation, Sale};
@@ -33,6 +33,8 @@ pub(super) struct World<'a> {
     pub(super) before: Observation,
     /// The bookings of `before`, and those that responses have shown since.
     pub(super) sales: Vec<Sale>,
+    /// The last reservation with an idempotency key: the buyer's index, headers and request.
+    pub(super) keyed_request: Option<(usize, Buyer, Value)>,
     /// Payment ids by order, oldest first.
     pub(super) payments: BTreeMap<String, Vec<String>>,
     /// The trip of each hold that belongs to a customer of the gateway.
@@ -91,6 +93,7 @@ impl<'a> World<'a> {
             buyers: [app.buyer().await?, app.buyer().await?],
             before: Observation::default(),
             sales: Vec::new(),
+            keyed_request: None,
             payments: BTreeMap::new(),
             foreign_holds: BTreeMap::new(),
             removed: BTreeSet::new(),
