@@ -6,6 +6,7 @@ use std::time::Duration;
 use base::error::{Code, Error, Result};
 use base::store::columns::to_json;
 use base::store::{Store, Transaction, sql};
+use base::tenant::PLATFORM;
 use base::validate;
 use moka::future::Cache;
 use serde::Serialize;
@@ -57,6 +58,9 @@ impl<S: RuleSet> RuleSets<S> {
 
     async fn load(&self, tenant: &str) -> Result<Arc<S::Compiled>> {
         let Saved { version, set } = self.read(tenant).await?;
+        if version == 0 && self.inherits(tenant).await? {
+            return Box::pin(self.load(PLATFORM)).await;
+        }
         match self.compiled.get(tenant).await {
             Some((known, compiled)) if known == version => Ok(compiled),
             _ if version == 0 => Ok(Arc::default()),
@@ -68,12 +72,22 @@ impl<S: RuleSet> RuleSets<S> {
         }
     }
 
+    /// An organizer's own organisation has the platform's rules until it saves its own.
+    async fn inherits(&self, tenant: &str) -> Result<bool> {
+        let select =
+            "SELECT COUNT(*) FROM organisations WHERE id = $1 AND organizer_id IS NOT NULL";
+        Ok(tenant != PLATFORM && sql!(select, tenant).count(&self.store.reader).await? > 0)
+    }
+
     pub async fn read(&self, tenant: &str) -> Result<Saved<S>> {
         let select = "SELECT version, document FROM rule_sets WHERE tenant_id = $1 AND kind = $2";
         let row: Option<(i64, String)> =
             sql!(select, tenant, S::KIND).optional(&self.store.reader).await?;
         let Some((version, document)) = row else {
-            return Ok(Saved { version: 0, set: S::default() });
+            let inherits = self.inherits(tenant).await?;
+            let set =
+                if inherits { Box::pin(self.read(PLATFORM)).await?.set } else { S::default() };
+            return Ok(Saved { version: 0, set });
         };
         Ok(Saved { version, set: serde_json::from_str(&document).map_err(Error::internal)? })
     }
@@ -100,7 +114,11 @@ impl<S: RuleSet> RuleSets<S> {
 
     pub async fn commit(&self, tenant: &str, tx: Transaction) -> Result<()> {
         tx.commit().await?;
-        self.current.invalidate(tenant).await;
+        if tenant == PLATFORM {
+            self.current.invalidate_all();
+        } else {
+            self.current.invalidate(tenant).await;
+        }
         Ok(())
     }
 }
