@@ -86,10 +86,7 @@ async fn keep_claimed(key: &Key<'_>) -> Infallible {
 /// Everything that a handler can base the user's access on: the role, and the permissions in
 /// `org`, or in all organisations if the request names none.
 async fn rights(app: &App, user: &Principal, org: &str) -> Result<Vec<String>> {
-    let mut permissions =
-        base::sql!("SELECT tenant_id, role FROM staff WHERE user_id = $1", user.id)
-            .all::<(String, String)>(&app.store.reader)
-            .await?;
+    let mut permissions = orgs::permissions(&app.store, &user.id).await?;
     permissions.retain(|(id, _)| org.is_empty() || id == org);
     let permissions = permissions.iter().map(|(id, permission)| format!("{id}:{permission}"));
     let roles = [Role::Organizer, Role::Admin].into_iter().filter(|role| user.role >= *role);

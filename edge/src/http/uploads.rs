@@ -32,9 +32,7 @@ impl Uploads {
         parts: &mut Parts,
     ) -> Result<Slot> {
         let member = Member::of_request(parts, app).await?;
-        if !member.may(upload.permission.parse().map_err(Error::internal)?) {
-            return Err(base::error::Code::FORBIDDEN.error("your role lacks the permission"));
-        }
+        member.require(upload.permission.parse().map_err(Error::internal)?)?;
         let sender = Arc::new(Sender { org: member.org.id.clone(), user: member.user.id.clone() });
         let mut running = self.0.lock();
         let own = running.iter().filter(|it| it.org == sender.org || it.user == sender.user);

@@ -40,10 +40,6 @@ pub(super) async fn start(app: &App, requester: &str, id: &str) -> Result<()> {
     for &statement in &app.manifest.erase_at_once {
         sql!(statement, id).execute(&mut *tx).await?;
     }
-    let invitations = "DELETE FROM invitations WHERE invited_by = $1 OR email_index = (
-        SELECT email_index FROM users WHERE id = $1 AND email_verified_at IS NOT NULL)";
-    sql!(invitations, id).execute(&mut *tx).await?;
-    sql!("DELETE FROM staff WHERE user_id = $1", id).execute(&mut *tx).await?;
     users::anonymise(&mut tx, id).await?;
     auth::revoke_access(&mut tx, id).await?;
     for run_at in [Time::now(), Time::now().plus_s(REPEAT_AFTER_S)] {
@@ -60,9 +56,11 @@ pub(super) async fn start(app: &App, requester: &str, id: &str) -> Result<()> {
     Ok(())
 }
 
+/// An organizer's own organisation does not count.
 async fn ensure_not_sole_owner(tx: &mut Transaction, user: &str) -> Result<()> {
     let select = "SELECT o.name FROM organisations o JOIN staff s ON s.tenant_id = o.id
-        WHERE s.user_id = $1 AND s.role = 'owner' AND NOT EXISTS (SELECT 1 FROM staff other
+        WHERE s.user_id = $1 AND s.role = 'owner' AND o.organizer_id IS NULL AND NOT EXISTS (
+            SELECT 1 FROM staff other
             WHERE other.tenant_id = o.id AND other.role = 'owner' AND other.user_id <> $1)";
     match sql!(select, user).optional::<(String,)>(&mut **tx).await? {
         Some((name,)) => {
