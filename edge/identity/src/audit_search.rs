@@ -98,18 +98,25 @@ async fn select(
     let mut conditions = vec![format!("tenant_id = {}", parameter(tenant.to_owned()))];
     conditions.extend(filter.user_id.map(|id| format!("user_id = {}", parameter(id))));
     conditions.extend(filter.subject.map(|id| format!("subject = {}", parameter(id))));
-    let mut order = "sequence DESC";
+    let by_id = conditions.len() > 1;
+    let (mut table, mut order) = ("audit_entries", "sequence DESC");
     for (operator, time) in [(">=", filter.after), ("<", filter.before)] {
         if let Some(time) = time {
             let time = parameter(time.0.to_string());
             conditions.push(format!("created_at {operator} CAST({time} AS BIGINT)"));
-            order = "created_at DESC, sequence DESC";
+            if !by_id {
+                order = "created_at DESC, sequence DESC";
+            }
         }
     }
     if !action.is_empty() {
         let names = actions(store, tenant, &action).await?;
         if names.is_empty() {
             return paging.slice(Vec::new());
+        }
+        // Without statistics, SQLite prefers to read the whole log in order.
+        if store.is_sqlite && conditions.len() == 1 {
+            table = "audit_entries INDEXED BY audit_entries_by_action";
         }
         let list = Vec::from_iter(names.into_iter().map(&mut parameter)).join(", ");
         conditions.push(format!("action IN ({list})"));
@@ -120,7 +127,7 @@ async fn select(
             "LOWER(action || ' ' || subject || ' ' || details) LIKE LOWER({pattern}) ESCAPE '!'"
         ));
     }
-    let source = format!("audit_entries WHERE {}", conditions.join(" AND "));
+    let source = format!("{table} WHERE {}", conditions.join(" AND "));
     let bind = |statement: Statement| values.iter().fold(statement, Statement::bind);
     paging.select(store, &source, order, bind).await
 }

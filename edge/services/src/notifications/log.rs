@@ -1,6 +1,7 @@
 //! The delivery log: one row per attempt, without the message's text.
 
 use axum::extract::State;
+use base::config::retention;
 use base::error::Result;
 use base::http::{Page, Paging, Query};
 use base::ids;
@@ -102,11 +103,9 @@ pub(super) async fn record(
 
 /// Deletes old rows in batches, so that other writers do not wait long.
 pub(super) async fn purge(app: App) -> Result<()> {
-    let days = app.config.retention.deliveries_days;
-
     let delete = "DELETE FROM deliveries WHERE id IN (
             SELECT id FROM deliveries WHERE created_at < $1 ORDER BY created_at LIMIT 500)";
-    let before = Time::now().minus_s(days.saturating_mul(86_400));
+    let before = retention::cutoff(app.config.retention.deliveries_days);
     while sql!(delete, before).execute(&app.store.writer).await? > 0 {}
     Ok(())
 }
