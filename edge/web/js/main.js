@@ -13,6 +13,7 @@ import { errorPage } from "./pages/error.js";
 import { profilePage } from "./pages/profile.js";
 import { queuePage } from "./pages/queue.js";
 import { showPage } from "./pages/show.js";
+import { changeEmailPage, verifyPage } from "./pages/verification.js";
 import { display, renderRoute, signInLink } from "./router.js";
 import * as search from "./search/shop.js";
 import { byId, fill, h } from "./ui/dom.js";
@@ -29,6 +30,8 @@ const ROUTES = [
   { path: /^\/bookings$/, page: bookingsPage, access: "user" },
   { path: /^\/bookings\/([\w-]+)$/, page: bookingPage, access: "user" },
   { path: /^\/profile$/, page: profilePage, access: "user" },
+  { path: /^\/profile\/email$/, page: changeEmailPage, access: "user" },
+  { path: /^\/verify$/, page: verifyPage, access: "user" },
   { path: /^\/sign-in$/, page: signInPage, access: "guest" },
   { path: /^\/register$/, page: registerPage, access: "guest" },
   { path: /^\/forgot$/, page: forgotPage },

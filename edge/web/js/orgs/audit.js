@@ -54,6 +54,9 @@ function entryTable(entries) {
   /** @param {Entry} entry */
   const actor = ({ user_name, user_id }) =>
     user_name ?? (user_id ? h("span", "identifier", user_id) : "System");
+  /** @param {Entry} entry */
+  const origin = ({ client_address, user_agent }) =>
+    h("div", "identifier", client_address, h("small", {}, user_agent));
   return table(
     "Audit log",
     [
@@ -62,6 +65,7 @@ function entryTable(entries) {
       { label: "By", cell: actor },
       { label: "Action", cell: ({ action }) => h("strong", {}, action) },
       { label: "Subject", cell: subject },
+      { label: "From", cell: origin },
     ],
     entries,
     "No entries match.",

@@ -1,7 +1,7 @@
 // The page that an invitation's link opens.
 
 import { request } from "../api/http.js";
-import { currentUser, userCommand } from "../api/session.js";
+import { currentUser, userCommand, userRequest } from "../api/session.js";
 import { openOrg } from "../console/api.js";
 import { signInLink } from "../router.js";
 import { h } from "../ui/dom.js";
@@ -16,7 +16,8 @@ export async function invitationPage({ query }) {
   const accept = async () => {
     openOrg((await userCommand("/orgs/invites/accept", body)).data.id);
   };
-  const user = currentUser();
+  // The stored session may have a former address.
+  const user = currentUser() && (await userRequest("GET", "/auth/me")).data;
   const mismatch = `You are signed in as ${user?.email ?? user?.full_name}. Sign out in your profile and open this link again.`;
   return formPage(
     `Join ${org_name}`,

@@ -12,12 +12,6 @@ import { formPage } from "../ui/layout.js";
 
 /** @param {PageContext} context */
 export function signInPage({ query }) {
-  const password = field("Password", {
-    name: "password",
-    type: "password",
-    autocomplete: "current-password",
-    required: true,
-  });
   return formPage(
     "Sign in",
     "Sign in to reserve seats and manage your bookings.",
@@ -26,7 +20,7 @@ export function signInPage({ query }) {
       ({ email, password }) =>
         request("POST", "/auth/login", { body: { email, password } }).then(startSession),
       emailField(),
-      password,
+      passwordField("Password"),
       submitButton("Sign in"),
     ),
     alternative("", "Forgot your password?", `#/forgot?${query}`),
@@ -42,9 +36,9 @@ export function registerPage({ query }) {
     "Keep all your tickets in one place.",
     form(
       ({ full_name, email, password }) =>
-        request("POST", "/auth/register", { body: { full_name, email, password } }).then(
-          startSession,
-        ),
+        request("POST", "/auth/register", {
+          body: { full_name, email, password, send_verification: true },
+        }).then(startSession),
       nameField(),
       emailField(),
       newPasswordField("Password"),
@@ -91,6 +85,16 @@ export function resetPage({ query }) {
 /** @param {{data: Schema<"Session">}} reply */
 function startSession({ data }) {
   storeSession(data);
+}
+
+/** @param {string} label */
+export function passwordField(label) {
+  return field(label, {
+    name: "password",
+    type: "password",
+    autocomplete: "current-password",
+    required: true,
+  });
 }
 
 /** @param {string} question @param {string} label @param {string} href */

@@ -6,15 +6,28 @@ import { fill, h } from "../ui/dom.js";
 import { saveFile } from "../ui/download.js";
 import { confirmButton, field, form, submitButton } from "../ui/form.js";
 import { formPage } from "../ui/layout.js";
+import { passwordField } from "./auth.js";
+import { unconfirmedDetails } from "./verification.js";
 
-export async function profilePage() {
+/** @param {import("../router.js").PageContext} context */
+export async function profilePage({ query }) {
   const user = (await userRequest("GET", "/auth/me")).data;
   const status = h("p", { class: "notice success", role: "status" });
+  if (query.has("confirmed")) fill(status, "Confirmed. Thank you.");
+  const details = h("div", "stack");
+  /** @param {typeof user} current */
+  const showDetails = (current) =>
+    fill(
+      details,
+      ...unconfirmedDetails(current),
+      h("a", { class: "centered", href: "#/profile/email" }, "Change e-mail address"),
+    );
+  showDetails(user);
   /** @param {Record<string, string>} values */
   const save = async ({ full_name, phone }) => {
     fill(status);
     const body = { full_name, phone: phone.replace(/[\s()-]/g, "") };
-    await userRequest("PUT", "/auth/me", { body });
+    showDetails((await userRequest("PUT", "/auth/me", { body })).data);
     fill(status, `Saved. Thank you, ${full_name}.`);
   };
   const phone = field(
@@ -27,6 +40,7 @@ export async function profilePage() {
     `Signed in as ${user.email ?? user.full_name}`,
     status,
     form(save, nameField(user.full_name), phone, submitButton("Save changes")),
+    details,
     h("a", { class: "centered", href: "#/forgot" }, "Change password"),
     h("hr"),
     form(signOut, submitButton("Sign out", "secondary")),
@@ -43,17 +57,11 @@ async function exportData() {
 }
 
 function eraseButton() {
-  const password = field("Your password", {
-    name: "password",
-    type: "password",
-    autocomplete: "current-password",
-    required: true,
-  });
   return confirmButton(
     "Delete account",
     "Your name, contact details and tickets are erased for good. Payment records stay without them.",
     (body) => userRequest("POST", "/auth/me/erase", { body }).then(() => storeSession(null)),
-    password,
+    passwordField("Your password"),
   );
 }
 

@@ -1,0 +1,76 @@
+// Confirming an e-mail address or phone number, and changing the address.
+
+import { userRequest } from "../api/session.js";
+import { reloadPage } from "../router.js";
+import { fill, h } from "../ui/dom.js";
+import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { formPage } from "../ui/layout.js";
+import { passwordField } from "./auth.js";
+
+/** @import { Schema } from "#api" */
+
+/**
+ * The page that a verification link opens. The link works once, so only a click uses it.
+ * @param {import("../router.js").PageContext} context
+ */
+export async function verifyPage({ query }) {
+  const user = (await userRequest("GET", "/auth/me")).data;
+  const confirm = async () => {
+    const body = { token: query.get("token") ?? "" };
+    await userRequest("POST", "/auth/me/verification/confirm", { body });
+    location.replace("#/profile?confirmed");
+  };
+  return formPage(
+    "Confirm your contact details",
+    `You are signed in as ${user.email ?? user.full_name}. The link works only for the account that asked for it.`,
+    form(confirm, submitButton("Confirm")),
+    h("a", { class: "centered", href: "#/profile" }, "Request a new link"),
+  );
+}
+
+export async function changeEmailPage() {
+  const user = (await userRequest("GET", "/auth/me")).data;
+  /** @param {Record<string, string>} values */
+  const submit = async ({ email, password }) => {
+    await userRequest("POST", "/auth/me/email", { body: { email, password } });
+    reloadPage();
+  };
+  const pending = `We sent a link to ${user.pending_email}. To cancel the change, enter your present address below.`;
+  return formPage(
+    "Change your e-mail address",
+    `You sign in as ${user.email} until you confirm the new address.`,
+    user.pending_email && h("p", "notice info", pending),
+    form(
+      submit,
+      field("New e-mail address", { name: "email", type: "email", required: true }),
+      passwordField("Your password"),
+      submitButton("Change address"),
+    ),
+    linkButton("Back to your profile", "#/profile", "secondary"),
+  );
+}
+
+/**
+ * Offers a link for each contact detail that is not confirmed.
+ * @param {Schema<"User">} user
+ */
+export function unconfirmedDetails(user) {
+  const email = user.pending_email ?? (!user.email_verified && user.email);
+  const phone = !user.phone_verified && user.phone;
+  return [email && linkForm("email", email), phone && linkForm("sms", phone)];
+}
+
+/** @param {"email" | "sms"} channel @param {string} recipient */
+function linkForm(channel, recipient) {
+  const status = h(
+    "p",
+    { class: "notice info", role: "status" },
+    `${recipient} is not confirmed yet.`,
+  );
+  const send = async () => {
+    await userRequest("POST", "/auth/me/verification", { body: { channel } });
+    fill(status, `A link is on its way to ${recipient}. It is valid for 24 hours.`);
+  };
+  const label = channel === "sms" ? "Text me a link" : "E-mail me a link";
+  return form(send, status, submitButton(label, "secondary"));
+}
