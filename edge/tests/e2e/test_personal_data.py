@@ -7,6 +7,7 @@ from pathlib import Path
 
 import bcrypt
 
+from harness.accounts import verify
 from harness.client import invalid, ok, refused, unauthorized, unique
 from harness.order import Order, await_idle
 from harness.processes import free_port
@@ -118,6 +119,7 @@ def test_the_export_has_the_users_data_and_no_other(shop):
     details, org = person(), shop.org()
     order, other = Order(shop, user=shop.user(**details)).buy(), Order(shop).buy()
     ok(org.invite(details["email"]), 201)
+    verify(shop, order.user)
     await_idle(shop)
     response = order.user.get("auth/me/export")
     export = ok(response)
@@ -149,6 +151,7 @@ def test_erasure_keeps_the_accounts_but_not_the_person(shop):
     assert refused(user.post("auth/me/erase", password=PASSWORD), 409, "CONFLICT")["bookings"] == 1
     ok(order.cancel())
     order.assert_refunded()
+    verify(shop, user)
 
     ok(user.post("auth/me/erase", password=PASSWORD), 202)
     unauthorized(user.get("auth/me"))
