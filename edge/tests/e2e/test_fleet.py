@@ -123,7 +123,7 @@ def test_departures_keep_their_local_time_when_the_clocks_change(
     ]
 
 
-def test_schedule_edit_reaches_its_trips_except_those_edited_alone(shop, fleet):
+def test_schedule_edit_reaches_its_trips_and_keeps_a_delay(shop, fleet):
     body = fleet.schedule_body()
     schedule = fleet.schedule(body)
     first, delayed, _ = fleet.trips()
@@ -132,15 +132,15 @@ def test_schedule_edit_reaches_its_trips_except_those_edited_alone(shop, fleet):
     changes = {"departure": "09:15", "bus_id": fleet.bus(REPLACEMENT)["id"]}
     fleet.edit(schedule, body | changes | {"prices": [{"amount": 700}]})
     trips = fleet.trips()
-    assert [trip["min_price"] for trip in trips] == [700, 1500, 700]
-    assert trips[1] == delayed
+    assert [trip["min_price"] for trip in trips] == [700] * 3
+    assert trips[1]["stops"] == delayed["stops"]
     assert trips[0]["bus_id"] == changes["bus_id"]
     notice = shop.mail.wait(order.user.email, 2).get_body(("plain",)).get_content()
     assert all(text in notice for text in ("09:15", "08:00", "another vehicle", "(were 1A)"))
     stops = [*STOPS, {"name": "Island", "minutes": 200}]
     ok(fleet.staff.put(f"operator/routes/{body['route_id']}", name="Island line", stops=stops))
     fleet.settled(schedule)
-    assert [len(trip["stops"]) for trip in fleet.trips()] == [4, 3, 4]
+    assert [len(trip["stops"]) for trip in fleet.trips()] == [4] * 3
 
 
 def test_dropped_day_with_bookings_needs_force(shop, fleet):

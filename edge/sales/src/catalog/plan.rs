@@ -108,6 +108,13 @@ pub async fn preview(
     app.cluster.call(trip, |client| client.preview_update_page(request)).await
 }
 
+/// Whether the cluster has stop ids and guards. A preview tells that without the permission to
+/// monitor.
+pub async fn has_version_4(app: &App, trip: &TripId) -> Result<bool> {
+    let change = pb::TripUpdate { title: Some(String::new()), ..Default::default() };
+    Ok(preview(app, trip, change).await?.plan_id != 0)
+}
+
 /// The value for `if_plan`.
 pub fn parse_id(plan_id: Option<&str>) -> Result<u64> {
     let Some(text) = plan_id else { return Ok(0) };

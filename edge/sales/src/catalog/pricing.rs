@@ -66,6 +66,22 @@ pub fn follow_zones(prices: &mut [Price], renamed: &[pb::ZoneMapping]) {
     }
 }
 
+/// Whether one of the zones has a price in `old`, and another one in `new`.
+pub fn differ(old: &[Price], new: &[Price], zones: &[String]) -> bool {
+    zones.iter().any(|zone| {
+        let fare = |prices| PricedZone::new(prices, zone, false).map(|it| (it.amount, it.per_leg));
+        fare(old).is_some() && fare(old) != fare(new)
+    })
+}
+
+/// The `prices` of these zones. A zone without one gets its price from `fallback`.
+pub fn complete(prices: &[Price], fallback: &[Price], zones: &[String]) -> Vec<Price> {
+    let kept = prices.iter().filter(|it| it.zone.as_ref().is_none_or(|zone| zones.contains(zone)));
+    let unpriced = zones.iter().filter(|zone| PricedZone::new(prices, zone, false).is_none());
+    let added = unpriced.filter_map(|zone| PricedZone::new(fallback, zone, false));
+    kept.cloned().chain(added.map(|zone| zone.to_price())).collect()
+}
+
 /// Checks that every zone has exactly one price.
 pub fn check(prices: &[Price], names: &[&str]) -> Result<()> {
     let invalid = |reason: String| Error::invalid("prices", reason);

@@ -8,7 +8,7 @@ use base::{ids, validate};
 use gateway::inventory::open::LayoutFile;
 use identity::audit;
 use identity::orgs::plans::{self, Resource};
-use identity::orgs::{self, Staff, can};
+use identity::orgs::{self, Org, Staff, can};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
@@ -48,11 +48,11 @@ fn layout_text(layout: Option<&LayoutFile>, capacity: Option<u32>) -> Result<Opt
 }
 
 impl BusRequest {
-    async fn apply_to(self, mut bus: Bus) -> Result<Bus> {
+    async fn apply_to(self, app: &App, org: &Org, mut bus: Bus) -> Result<Bus> {
         bus.plate = validate::line("plate", &self.plate.unwrap_or(bus.plate), 1..=32)?;
         bus.name = validate::line("name", &self.name.unwrap_or(bus.name), 0..=100)?;
         if let Some(text) = layout_text(self.layout.as_ref(), self.capacity)? {
-            let layout = layouts::parse(text.clone()).await?;
+            let layout = layouts::parse_new(app, org, text.clone()).await?;
             (bus.layout, bus.capacity) = (text, layouts::capacity(&layout));
             bus.zones = layout.zones.into_iter().map(|zone| zone.name).collect();
         }
@@ -102,8 +102,9 @@ async fn create_bus(
     Json(body): Json<BusRequest>,
 ) -> Result<Created<Bus>> {
     let (plate, name, zones, layout) = Default::default();
-    let bus =
-        body.apply_to(Bus { id: ids::new(), plate, name, capacity: 0, zones, layout }).await?;
+    let bus = body
+        .apply_to(&app, &staff.org, Bus { id: ids::new(), plate, name, capacity: 0, zones, layout })
+        .await?;
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, &staff.org.id).await?;
     save(&mut tx, &staff.org.id, &bus).await?;
@@ -145,7 +146,8 @@ async fn update_bus(
     Json(body): Json<BusRequest>,
 ) -> Result<Data<Bus>> {
     let org = &staff.org.id;
-    let bus = body.apply_to(buses::get(&app.store.reader, org, &id).await?).await?;
+    let bus =
+        body.apply_to(&app, &staff.org, buses::get(&app.store.reader, org, &id).await?).await?;
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, org).await?;
     let new_layout = buses::get(&mut *tx, org, &id).await?.layout != bus.layout;
@@ -196,10 +198,11 @@ struct LayoutPreviewRequest {
 #[utoipa::path(post, path = "/api/v1/operator/layouts/preview",
     security(("token" = ["staff:fleet"])), responses((status = 200, body = Data<SeatingPlan>)))]
 async fn preview_layout(
-    _: Staff<can::Fleet>,
+    State(app): State<App>,
+    staff: Staff<can::Fleet>,
     Json(body): Json<LayoutPreviewRequest>,
 ) -> Result<Data<SeatingPlan>> {
     let text = layout_text(body.layout.as_ref(), body.capacity)?;
     let text = text.ok_or_else(|| Error::invalid("layout", "give a layout or a capacity"))?;
-    Ok(SeatingPlan::from(layouts::parse(text).await?).into())
+    Ok(SeatingPlan::from(layouts::parse_new(&app, &staff.org, text).await?).into())
 }

@@ -2,74 +2,127 @@
 //!
 //! Every step can be repeated, so a run that is interrupted is simply run again.
 
-use std::time::Duration;
-
+use base::crash;
 use base::error::{Error, Result};
-use base::store::sql;
+use base::jobs::Payload as _;
+use base::store::{Transaction, sql};
 use base::time::Time;
-use client_sdk::{DeleteTrip, OpenTrip, UpdateTrip, pb};
-use identity::orgs::{self, Org, plans};
+use client_sdk::{OpenTrip, TripView, new_command_id, pb};
+use identity::orgs;
+use identity::orgs::plans::{self, Resource};
 use jiff::ToSpan as _;
+use sales::catalog::edit::overrides::{self, Aspect};
 use sales::catalog::local::Day;
 use sales::catalog::publish::{self, Origin};
-use sales::catalog::shows::{Offer, Show, TripState};
-use sales::catalog::{edit, sync};
-use tokio::time::timeout;
+use sales::catalog::shows::{Show, TripState};
+use sales::catalog::sync;
 
-use super::buses;
 use super::lines::{self, Line};
 use super::schedules::{self, Schedule};
+use super::template::{self, Template, Trips};
+use super::withdrawal;
 use crate::app::App;
 
-const RUN_TIMEOUT: Duration = Duration::from_secs(50);
-const LEASE_S: u32 = 60;
-/// Delays until the next run: after a success, a refusal and an outage.
+/// Delays until the next run: after a success and after a refusal.
 const INTERVAL_S: u32 = 3600;
 const PROBLEM_RETRY_S: u32 = 300;
-const OUTAGE_RETRY_S: u32 = 5;
 
-pub(super) async fn run_due(app: App) -> Result<()> {
-    let select = "SELECT id FROM trip_schedules WHERE due_at <= $1 AND leased_until < $1
-        ORDER BY due_at LIMIT 100";
-    for (id,) in sql!(select, Time::now()).all::<(String,)>(&app.store.reader).await? {
-        run(app.clone(), id).await?;
+base::job!(
+    /// The schedule's trips may differ from it.
+    pub(super) ApplySchedule(String)
+);
+
+pub(super) async fn enqueue(tx: &mut Transaction, org: &str, id: &str) -> Result<()> {
+    let update = "UPDATE trip_schedules SET due_at = $2 WHERE id = $1";
+    sql!(update, id, Time::now().plus_s(INTERVAL_S)).execute(&mut **tx).await?;
+    ApplySchedule(id.to_owned()).job(org).unique().enqueue(tx).await
+}
+
+pub(super) async fn enqueue_due(app: App) -> Result<()> {
+    let select =
+        "SELECT tenant_id, id FROM trip_schedules WHERE due_at <= $1 ORDER BY due_at LIMIT 100";
+    for (org, id) in sql!(select, Time::now()).all::<(String, String)>(&app.store.reader).await? {
+        let mut tx = app.store.begin().await?;
+        enqueue(&mut tx, &org, &id).await?;
+        app.store.commit_jobs(tx).await?;
     }
     Ok(())
 }
 
-/// Does nothing while another task runs the schedule. A failure is stored as its `problem`.
-pub(super) async fn run(app: App, id: String) -> Result<()> {
-    let lease = "UPDATE trip_schedules SET leased_until = $3 WHERE id = $1 AND leased_until < $2
-        RETURNING *";
-    let now = Time::now();
-    let lease = sql!(lease, id, now, now.plus_s(LEASE_S));
-    let Some(schedule) = lease.optional::<Schedule>(&app.store.writer).await? else {
+/// A failure is stored as the schedule's `problem`. Only a transient one fails the job.
+pub(super) async fn run(app: App, ApplySchedule(id): ApplySchedule) -> Result<()> {
+    crash::point("schedule_saved");
+    let select = sql!("SELECT * FROM trip_schedules WHERE id = $1", id);
+    let Some(schedule) = select.optional::<Schedule>(&app.store.reader).await? else {
         return Ok(());
     };
-    let work = async { Run::new(&app, &schedule).await?.all().await };
-    let result = timeout(RUN_TIMEOUT, Box::pin(work)).await;
-    let error = result.unwrap_or_else(|_| Err(Error::timed_out())).err();
-    let (delay_s, applied) = match &error {
-        None => (INTERVAL_S, schedule.revision),
-        Some(error) if error.status() < 500 => (PROBLEM_RETRY_S, schedule.applied_revision),
-        Some(error) => {
-            tracing::warn!(schedule = id, %error, "cannot update the schedule's trips; will retry");
-            (OUTAGE_RETRY_S, schedule.applied_revision)
+    let result = Box::pin(apply(&app, &schedule)).await;
+    // A revision that was saved during this run gets a run of its own.
+    let (mut tx, revision) = (app.store.begin().await?, schedule.revision);
+    if let Err(error) = &result {
+        let update =
+            "UPDATE trip_schedules SET problem = $3, due_at = $4 WHERE id = $1 AND revision = $2";
+        let due_at = Time::now().plus_s(PROBLEM_RETRY_S);
+        sql!(update, id, revision, error.message, due_at).execute(&mut *tx).await?;
+    } else if schedule.deleted == 1 {
+        let delete = "DELETE FROM trip_schedules WHERE id = $1 AND revision = $2";
+        if sql!(delete, id, revision).execute(&mut *tx).await? == 1 {
+            sql!("DELETE FROM crew WHERE subject_id = $1", id).execute(&mut *tx).await?;
         }
-    };
-    let mut tx = app.store.begin().await?;
-    if error.is_none() && schedule.deleted == 1 {
-        sql!("DELETE FROM crew WHERE subject_id = $1", id).execute(&mut *tx).await?;
-        sql!("DELETE FROM trip_schedules WHERE id = $1", id).execute(&mut *tx).await?;
     } else {
-        // A revision that was saved during this run stays due.
-        let release = "UPDATE trip_schedules SET leased_until = 0, problem = $2,
-                applied_revision = $3, due_at = CASE WHEN revision = $4 THEN $5 ELSE due_at END
-            WHERE id = $1";
-        let (problem, due_at) = (error.map(|error| error.message), Time::now().plus_s(delay_s));
-        sql!(release, id, problem, applied, schedule.revision, due_at).execute(&mut *tx).await?;
+        let update = "UPDATE trip_schedules SET problem = NULL, applied_revision = $2,
+            consent = '{}' WHERE id = $1 AND revision = $2";
+        sql!(update, id, revision).execute(&mut *tx).await?;
     }
-    Ok(tx.commit().await?)
+    tx.commit().await?;
+    result.err().filter(is_transient).map_or(Ok(()), Err)
+}
+
+fn is_transient(error: &Error) -> bool {
+    error.status() >= 500 || error.status() == 429 || error.is(pb::Code::VersionMismatch)
+}
+
+/// A trip that is refused does not hold up the others.
+async fn apply(app: &App, schedule: &Schedule) -> Result<()> {
+    let org = orgs::get(&app.store, &schedule.tenant_id).await?;
+    let line = lines::get(&app.store.reader, &org.id, &schedule.route_id).await?;
+    let template = Template::new(app, &org, schedule, &line).await?;
+    // First, because it makes room within the plan.
+    let mut problems = change_all(&template, Trips::Withdrawn).await?;
+    problems.extend(open_missing(&template).await.err());
+    problems.extend(change_all(&template, Trips::Running).await?);
+    problems.into_iter().min_by_key(|error| !is_transient(error)).map_or(Ok(()), Err)
+}
+
+/// Returns the refusals.
+async fn change_all(template: &Template<'_>, trips: Trips) -> Result<Vec<Error>> {
+    let Template { app, schedule, .. } = *template;
+    let current = "SELECT COUNT(*) FROM trip_schedules WHERE id = $1 AND revision = $2";
+    let mut problems = Vec::new();
+    for (day, show) in template.shows(trips).await? {
+        if trips == Trips::Running && show.schedule_revision == Some(schedule.revision) {
+            continue;
+        }
+        if sql!(current, schedule.id, schedule.revision).count(&app.store.reader).await? == 0 {
+            break;
+        }
+        let change = async {
+            template.find_overrides(day, &show).await?;
+            match trips {
+                Trips::Withdrawn => withdrawal::run(app, &show, &schedule.consent).await,
+                Trips::Running => template.apply(day, &show, &[]).await,
+            }
+        };
+        match Box::pin(change).await {
+            Err(error) if template::is_gone(&error) => sync::run(app, &show.trip_id, None).await?,
+            Err(mut error) if error.status() < 500 => {
+                error.message = format!("the trip on {}: {}", day.0, error.message);
+                problems.push(error);
+            }
+            result => result?,
+        }
+    }
+    Ok(problems)
 }
 
 /// The days within the horizon that need a trip to be opened.
@@ -97,134 +150,48 @@ pub(super) fn missing_days(
     Ok(missing)
 }
 
-/// Whether the schedule may still change this trip.
-pub(super) fn is_upcoming(show: &Show) -> bool {
-    matches!(show.trip_state, TripState::Open | TripState::Unpriced) && !show.has_departed(0)
-}
-
-struct Run<'a> {
-    app: &'a App,
-    schedule: &'a Schedule,
-    org: Org,
-    line: Line,
-    layout: pb::Layout,
-    offer: Offer,
-}
-
-impl<'a> Run<'a> {
-    async fn new(app: &'a App, schedule: &'a Schedule) -> Result<Self> {
-        let (db, org, terms) = (&app.store.reader, &schedule.tenant_id, &schedule.definition);
-        let line = lines::get(db, org, &schedule.route_id).await?;
-        let bus = buses::get(db, org, &schedule.bus_id).await?;
-        let offer = bus.offer(&terms.currency, &terms.prices, terms.waiting_room)?;
-        let (offer, layout) = (offer.time_zones(line.time_zones()), bus.wire_layout().await?);
-        Ok(Self { app, schedule, org: orgs::get(&app.store, org).await?, line, layout, offer })
+async fn open_missing(template: &Template<'_>) -> Result<()> {
+    let Template { app, org, schedule, line, ref bus, ref layout } = *template;
+    let shows = schedules::recent_shows(&app.store, &schedule.id).await?;
+    let days = missing_days(schedule, line, &shows)?;
+    if days.is_empty() {
+        return Ok(());
     }
-
-    /// A trip that is refused does not hold up the others.
-    async fn all(&self) -> Result<()> {
-        let Self { app, schedule, .. } = *self;
-        let mut problems = Vec::new();
-        let mut note = |day: Option<Day>, result: Result<()>| match result {
-            Err(mut error) if error.status() < 500 => {
-                if let Some(day) = day {
-                    error.message = format!("the trip on {}: {}", day.0, error.message);
-                }
-                problems.push(error);
-                Ok(())
-            }
-            result => result,
-        };
-        let shows = schedules::recent_shows(&app.store, &schedule.id).await?;
-        // First, because it makes room within the plan.
-        for (day, show) in &shows {
-            if is_upcoming(show) && !schedule.runs_on(*day) {
-                note(Some(*day), self.withdraw(show).await)?;
-            }
+    org.ensure_active()?;
+    plans::check(app, org, Resource::Places, bus.capacity.into())?;
+    let (mut new, mut left_over) = (Vec::new(), Vec::new());
+    for day in days {
+        if let Some((_, deleted)) = shows.iter().find(|(own, _)| *own == day) {
+            overrides::remove(&app.store, deleted, &Aspect::ALL).await?;
         }
-        note(None, self.open(&missing_days(schedule, &self.line, &shows)?).await)?;
-        for (day, show) in &schedules::recent_shows(&app.store, &schedule.id).await? {
-            let outdated = show.schedule_revision.is_some_and(|own| own != schedule.revision);
-            if outdated && is_upcoming(show) && schedule.runs_on(*day) {
-                note(Some(*day), self.update(*day, show).await)?;
-            }
-        }
-        problems.into_iter().next().map_or(Ok(()), Err)
-    }
-
-    fn stops(&self, day: Day) -> Result<Vec<pb::Stop>> {
-        Ok(self.line.stops_from(self.line.departure(day, self.schedule.definition.departure)?))
-    }
-
-    async fn open(&self, days: &[Day]) -> Result<()> {
-        let Self { app, schedule, .. } = *self;
-        plans::check_trips(app, &self.org, days.len()).await?;
-        let (mut opened, mut left_over) = (Vec::new(), Vec::new());
-        for &day in days {
-            let trip = schedule.trip_id(&self.org, day)?;
-            let open = OpenTrip::with_wire_layout(&trip, self.layout.clone());
-            let open = open.title(&self.line.name).stops(self.stops(day)?);
-            let open = open.rules(super::sale_rules(pb::SaleRules::default()));
-            match app.cluster.call(&trip, |client| client.open_trip(open)).await {
-                Ok(_) => opened.push(trip),
-                // An interrupted run opened it, perhaps from an earlier revision.
-                Err(error) if error.is(pb::Code::TripExists) || error.is(pb::Code::IdReused) => {
-                    left_over.push(trip);
-                }
-                Err(error) => return Err(error),
-            }
-        }
-        for (trips, revision) in [(opened, schedule.revision), (left_over, 0)] {
-            let bus = (revision != 0).then_some(schedule.bus_id.as_str());
-            let origin = Origin { event: None, bus, schedule: Some((&schedule.id, revision)) };
-            publish::all(app, &trips, &self.offer, origin).await?;
-        }
-        Ok(())
-    }
-
-    async fn update(&self, day: Day, show: &Show) -> Result<()> {
-        let Self { app, schedule, .. } = *self;
-        let (trip, mut stops) = (edit::live_trip(app, show).await?, self.stops(day)?);
-        // A route has no platforms or expected times, so unchanged stops keep theirs.
-        for stop in &mut stops {
-            let planned =
-                |it: &pb::Stop| (it.arrival_ms, it.departure_ms, it.no_boarding, it.no_alighting);
-            if let Some(old) =
-                trip.stops.iter().find(|it| it.name == stop.name && planned(it) == planned(stop))
-            {
-                stop.clone_from(old);
-            }
-        }
-        let swapped = show.bus_id.as_ref() != Some(&schedule.bus_id);
-        let change = pb::TripUpdate {
-            title: (trip.title != self.line.name).then(|| self.line.name.clone()),
-            stops: if trip.stops == stops { Vec::new() } else { stops },
-            layout: swapped.then(|| self.layout.clone()),
-            ..Default::default()
-        };
-        let request = UpdateTrip::new(&show.trip_id, change).force(schedule.forced == 1);
-        edit::update(app, request, Some(&self.offer)).await?;
-        edit::assign_vehicle(app, show, &schedule.bus_id).await?;
-        self.set_revision(show, schedule.revision).await
-    }
-
-    /// A trip without bookings is deleted, so that its day can be added again.
-    async fn withdraw(&self, show: &Show) -> Result<()> {
-        let (app, trip) = (self.app, &show.trip_id);
-        self.set_revision(show, 0).await?;
-        match app.cluster.call(trip, |client| client.delete_trip(DeleteTrip::new(trip))).await {
-            Err(error) if error.is(pb::Code::BookingsAffected) && self.schedule.forced == 1 => {
-                edit::cancel_trip(app, trip).await
-            }
-            Err(error) if !error.is(pb::Code::TripNotFound) => Err(error),
-            _ => sync::run(app, trip, None).await,
+        let trip = schedule.trip_id(org, day)?;
+        match app.cluster.call(&trip, |client| client.trip(&trip, TripView::default())).await {
+            Err(error) if error.is(pb::Code::TripNotFound) => new.push((day, trip)),
+            Err(error) => return Err(error),
+            Ok(found) if found.cancelled => {}
+            // An interrupted run opened it, perhaps from an earlier revision.
+            Ok(_) => left_over.push(trip),
         }
     }
-
-    /// A trip that was edited meanwhile stays detached. Revision 0 means that none applies.
-    async fn set_revision(&self, show: &Show, revision: i64) -> Result<()> {
-        let update = "UPDATE shows SET schedule_revision = $2
-            WHERE id = $1 AND (schedule_revision IS NOT NULL OR $2 = 0)";
-        sql!(update, show.id, revision).execute(&self.app.store.writer).await.map(drop)
-    }
+    let terms = &schedule.definition;
+    let offer = bus.offer(&terms.currency, &terms.prices, terms.waiting_room)?;
+    let offer = offer.time_zones(line.time_zones());
+    let origin = Origin { schedule: Some((&schedule.id, 0)), ..Origin::default() };
+    let open_all = async {
+        let (mut opened, mut stores_ids) = (Vec::new(), false);
+        for (day, trip) in &new {
+            let mut open = OpenTrip::with_wire_layout(trip, layout.clone()).title(&line.name);
+            // The default is derived from the trip's id, which a deleted trip may have used.
+            open.id = Some(new_command_id());
+            stores_ids =
+                super::open_trip(app, open.stops(template.stops(*day)?), stores_ids).await?;
+            opened.push(trip.clone());
+        }
+        Ok(opened)
+    };
+    publish::all(app, &left_over, &offer, origin).await?;
+    let opened = plans::with_trips(app, org, new.len(), Box::pin(open_all)).await?;
+    let schedule = Some((schedule.id.as_str(), schedule.revision));
+    let origin = Origin { bus: Some(&bus.id), schedule, ..origin };
+    publish::all(app, &opened, &offer, origin).await.map(drop)
 }

@@ -4,6 +4,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use base::error::{Code, Error, Result};
 use base::http::{Created, Data, Json, Page, Paging, Path, Query};
+use base::jobs::Payload as _;
 use base::store::sql;
 use base::time::Time;
 use base::{ids, validate};
@@ -11,13 +12,15 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use identity::audit;
-use identity::orgs::{self, Org, Staff, can, plans};
+use identity::orgs::plans::{self, Resource};
+use identity::orgs::{self, Org, Staff, can};
 use sales::catalog::time_zones;
 use serde::Deserialize;
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
+use super::importer::RunImport;
 use super::imports::{self, Difference, FeedSummary, Import, ImportSettings, ImportState};
 use super::{buses, named_in};
 use crate::app::{App, Routes};
@@ -141,13 +144,17 @@ async fn preview_import(
     let import = imports::get(db, &org.id, &id).await?;
     let bus = named_in("bus_id", buses::get(db, &org.id, &settings.bus_id).await)?;
     bus.offer(settings.currency.as_ref().unwrap_or(&org.currency), &settings.prices, false)?;
+    plans::check(&app, org, Resource::Places, bus.capacity.into())?;
     check_days(org, &import.feed, &settings)?;
-    // The new run number ends a preview that is under way.
+    // The new run number discards the result of a preview that is under way.
     let update = "UPDATE imports SET state = 'previewing', settings = $2, difference = NULL,
-            error = NULL, forced = 0, run = run + 1, leased_until = 0
+            error = NULL, forced = 0, run = run + 1
         WHERE id = $1 AND state <> 'applying' RETURNING *";
-    let import: Option<Import> = sql!(update, id, settings).optional(&app.store.writer).await?;
-    Ok((StatusCode::ACCEPTED, import.ok_or_else(busy)?.into()))
+    let mut tx = app.store.begin().await?;
+    let import: Import = sql!(update, id, settings).optional(&mut *tx).await?.ok_or_else(busy)?;
+    RunImport(id).job(&org.id).unique().enqueue(&mut tx).await?;
+    app.store.commit_jobs(tx).await?;
+    Ok((StatusCode::ACCEPTED, import.into()))
 }
 
 fn busy() -> Error {
@@ -199,6 +206,7 @@ async fn apply_import(
     sql!(outdate, org.id, import.name).execute(&mut *tx).await?;
     let details = json!({"settings": applying.settings, "counts": counts, "force": body.force});
     audit::record(&mut tx, staff.actor(), "timetable.apply", &id, details).await?;
-    tx.commit().await?;
+    RunImport(id).job(&org.id).unique().enqueue(&mut tx).await?;
+    app.store.commit_jobs(tx).await?;
     Ok((StatusCode::ACCEPTED, applying.into()))
 }

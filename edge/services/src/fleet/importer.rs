@@ -1,7 +1,6 @@
 //! Previews and applies uploaded timetables in the background.
 //!
-//! A run can take minutes, so it renews a lease instead of being a job with a timeout. If its
-//! process dies, another one runs it again from the start.
+//! If a process dies during a run, another one runs it again from the start.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,14 +8,14 @@ use std::time::Duration;
 use base::crash;
 use base::error::{Error, Result};
 use base::store::sql;
-use base::time::Time;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use client_sdk::ids::TripId;
-use client_sdk::source_tag;
+use client_sdk::{Client, source_tag};
 use gtfs::Feed;
 use gtfs::sync::{Mode, Outcome, Status};
-use identity::orgs::{self, Org};
+use identity::orgs::plans::{self, Resource};
+use identity::orgs::{self, Org, tenants};
 use sales::catalog::publish::{self, Origin};
 use sales::catalog::shows::{self, Offer};
 use sales::catalog::sync;
@@ -26,32 +25,23 @@ use super::buses;
 use super::imports::{self, Difference, Import, ImportSettings, ImportState};
 use crate::app::App;
 
-const LEASE_S: u32 = 15;
-const RENEW_INTERVAL: Duration = Duration::from_secs(3);
+const PUBLISH_RETRY_DELAY: Duration = Duration::from_secs(3);
 const PUBLISH_ATTEMPTS: u32 = 10;
 const MAX_TRIPS: u64 = 250_000;
 
-pub(super) async fn run_due(app: App) -> Result<()> {
-    let select = "SELECT id FROM imports WHERE state IN ('previewing', 'applying')
-        AND leased_until < $1 ORDER BY leased_until, created_at LIMIT 1";
-    let lease = "UPDATE imports SET run = run + 1, leased_until = $3
-        WHERE id = $1 AND state IN ('previewing', 'applying') AND leased_until < $2 RETURNING *";
-    let (store, now) = (&app.store, Time::now());
-    let Some((id,)) = sql!(select, now).optional::<(String,)>(&store.reader).await? else {
+base::job!(
+    /// The import waits for its preview, or to be applied.
+    pub(super) RunImport(String)
+);
+
+pub(super) async fn run(app: App, RunImport(id): RunImport) -> Result<()> {
+    let select = "SELECT * FROM imports WHERE id = $1 AND state IN ('previewing', 'applying')";
+    let store = &app.store;
+    let Some(import) = sql!(select, id).optional::<Import>(&store.reader).await? else {
         return Ok(());
     };
-    let lease = sql!(lease, id, now, now.plus_s(LEASE_S));
-    let Some(import) = lease.optional::<Import>(&store.writer).await? else { return Ok(()) };
-    // A task of its own, because it waits for connections that the run may hold.
-    let mut renewal = tokio::task::JoinSet::new();
-    renewal.spawn(renew(app.clone(), id, import.run));
-    let result = tokio::select! {
-        result = Box::pin(run(&app, &import)) => result,
-        _ = renewal.join_next() => return Err(Error::internal("the import's lease was lost")),
-    };
-    let (state, difference, error) = match result {
-        // The lease runs out, and the import is tried again.
-        Err(error) if error.status() >= 503 => return Err(error),
+    let (state, difference, error) = match Box::pin(execute(&app, &import)).await {
+        Err(error) if error.status() >= 503 || error.status() == 429 => return Err(error),
         Err(error) => {
             tracing::info!(import = import.id, %error, "the import has failed");
             (ImportState::Failed, None, Some(error.message))
@@ -61,22 +51,10 @@ pub(super) async fn run_due(app: App) -> Result<()> {
         }
         Ok(done) => (ImportState::Previewed, Some(done), None),
     };
-    let finish = "UPDATE imports SET state = $3, difference = $4, error = $5, leased_until = 0,
+    let finish = "UPDATE imports SET state = $3, difference = $4, error = $5,
         run = run + 1 WHERE id = $1 AND run = $2";
     sql!(finish, import.id, import.run, state, difference, error).execute(&store.writer).await?;
     Ok(())
-}
-
-/// Returns once another run has the lease. A busy database only delays a renewal.
-async fn renew(app: App, id: String, run: i64) {
-    let update = "UPDATE imports SET leased_until = $3 WHERE id = $1 AND run = $2";
-    loop {
-        tokio::time::sleep(RENEW_INTERVAL).await;
-        let update = sql!(update, id, run, Time::now().plus_s(LEASE_S));
-        if matches!(update.execute(&app.store.writer).await, Ok(0)) {
-            return;
-        }
-    }
 }
 
 async fn load(app: &App, org: &Org, import: &Import, settings: &ImportSettings) -> Result<Feed> {
@@ -93,17 +71,19 @@ async fn load(app: &App, org: &Org, import: &Import, settings: &ImportSettings) 
     Ok(feed)
 }
 
-async fn run(app: &App, import: &Import) -> Result<Difference> {
+async fn execute(app: &App, import: &Import) -> Result<Difference> {
     let settings = import.settings.as_ref().ok_or_else(|| Error::internal("no settings"))?;
     let org = orgs::get(&app.store, &import.tenant_id).await?;
     let bus = buses::get(&app.store.reader, &org.id, &settings.bus_id).await?;
+    org.ensure_active()?;
+    plans::check(app, &org, Resource::Places, bus.capacity.into())?;
     let offer =
         bus.offer(settings.currency.as_ref().unwrap_or(&org.currency), &settings.prices, false)?;
     let feed = load(app, &org, import, settings).await?;
-    let mode = if import.state == ImportState::Applying { Mode::Sync } else { Mode::Preview };
     let (from, days, prefix) =
         (settings.from.0, settings.days, imports::trip_prefix(&org, &import.name));
-    let mut job = gtfs::sync::Import::new(&feed, from, days, bus.wire_layout().await?, mode);
+    let mut job =
+        gtfs::sync::Import::new(&feed, from, days, bus.wire_layout().await?, Mode::Preview);
     job.first_day = settings.shift_to.map_or(from, |day| day.0);
     job.source = source_tag(&prefix);
     (job.force, job.rename_stops) = (import.forced == 1, settings.rename_stops);
@@ -113,8 +93,16 @@ async fn run(app: &App, import: &Import) -> Result<Difference> {
     job.matches = settings.matches.iter().map(|(trip, key)| (id(trip), id(key))).collect();
     job.rules = &super::sale_rules;
 
+    // The stored preview does not tell how many trips an interrupted run has left to open.
+    let client = tenants::client(app, &org).await?;
+    let mut preview = preview(app, &client, &job, &prefix).await?;
+    preview.unreadable_rows = feed.count_unreadable(from, days) as u64;
+    if import.state != ImportState::Applying {
+        return Ok(preview);
+    }
+    job.mode = Mode::Sync;
     let mut difference = Difference::default();
-    difference.unreadable_rows = feed.count_unreadable(from, days) as u64;
+    difference.unreadable_rows = preview.unreadable_rows;
     let (mut on_sale, mut changed) = (Vec::new(), Vec::new());
     let record = |outcome: Outcome| {
         let trip = TripId::new(&outcome.trip).ok().filter(|_| outcome.error.is_none());
@@ -125,14 +113,41 @@ async fn run(app: &App, import: &Import) -> Result<Difference> {
         changed.extend(trip.filter(|_| outcome.status == Status::Changed));
         difference.record(outcome, &prefix);
     };
-    job.run(&app.cluster.client, record).await?;
+    let missing = preview.counts.get("new").map_or(0, |&new| new as usize);
+    let apply = async { Ok(job.run(&client, record).await?) };
+    plans::with_trips(app, &org, missing, Box::pin(apply)).await?;
     difference.finish();
-    if mode == Mode::Sync {
-        crash::point("timetable_opened");
-        let zones = Arc::new(stop_time_zones(&feed, &org));
-        let origin = Origin { bus: Some(&bus.id), ..Origin::default() };
-        publish_all(app, &on_sale, &offer.time_zones(zones.clone()), origin).await?;
-        update_time_zones(app, &changed, zones).await?;
+    crash::point("timetable_opened");
+    let zones = Arc::new(stop_time_zones(&feed, &org));
+    let origin = Origin { bus: Some(&bus.id), ..Origin::default() };
+    publish_all(app, &on_sale, &offer.time_zones(zones.clone()), origin).await?;
+    update_time_zones(app, &changed, zones).await?;
+    Ok(difference)
+}
+
+/// Fails if the feed would move a trip with bookings into the past.
+async fn preview(
+    app: &App,
+    client: &Client,
+    job: &gtfs::sync::Import<'_>,
+    prefix: &str,
+) -> Result<Difference> {
+    let (mut difference, mut past) = (Difference::default(), Vec::new());
+    let record = |outcome: Outcome| {
+        if outcome.departed && !outcome.retimed.is_empty() {
+            past.push(outcome.trip.clone());
+        }
+        difference.record(outcome, prefix);
+    };
+    job.run(client, record).await?;
+    difference.finish();
+    for trip in past {
+        let show = shows::find(&app.store, &shows::id_of(&trip)).await?;
+        if show.is_some_and(|show| !show.has_departed(0)) {
+            let trip = trip.trim_start_matches(prefix);
+            let reason = format!("{trip} has bookings and would move into the past; start later");
+            return Err(Error::invalid("from", reason));
+        }
     }
     Ok(difference)
 }
@@ -146,7 +161,7 @@ async fn publish_all(app: &App, trips: &[TripId], offer: &Offer, origin: Origin<
                 return Err(error);
             }
             attempts += 1;
-            tokio::time::sleep(RENEW_INTERVAL).await;
+            tokio::time::sleep(PUBLISH_RETRY_DELAY).await;
         }
     }
     Ok(())

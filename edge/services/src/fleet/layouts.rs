@@ -3,20 +3,26 @@
 use base::error::{Error, Result};
 use base::validate;
 use client_sdk::layout::{Attribute, Layout, ZoneKind};
+use gateway::inventory::open::parse_layout;
+use identity::orgs::Org;
 use serde::Serialize;
 use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
 
+use crate::app::App;
+
 /// Fits the longest trains and the largest ferries.
 const MAX_PLACES: u32 = 10_000;
 
-/// Runs on a blocking thread, because a few lines can expand to 200,000 seats.
+/// A stored layout, which stays readable after a change of the plan.
 pub(super) async fn parse(text: String) -> Result<Layout> {
     let parsed = spawn_blocking(move || Layout::parse("file", &text)).await;
-    let layout = parsed.map_err(Error::internal)?.map_err(|error| {
-        let invalid = Error::invalid("layout", &error);
-        error.hint().into_iter().fold(invalid, |invalid, hint| invalid.detail("hint", hint))
-    })?;
+    parsed.map_err(Error::internal)?.map_err(Error::internal)
+}
+
+/// A layout from a request, within the limits of the plan and of a vehicle.
+pub(super) async fn parse_new(app: &App, org: &Org, text: String) -> Result<Layout> {
+    let layout = parse_layout(app, Some(org), "file", text).await?;
     if capacity(&layout) > MAX_PLACES {
         return Err(Error::invalid("layout", format!("a vehicle has at most {MAX_PLACES} places")));
     }

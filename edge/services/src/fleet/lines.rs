@@ -1,52 +1,55 @@
 //! Transport routes: stops with their travel times. Here they are lines, because a route is also
 //! a path of the API.
 
-use axum::extract::State;
-use base::error::{Code, Error, Result};
-use base::http::{Created, Data, Json, Page, Paging, Path, Query};
-use base::store::{row, sql};
+use std::collections::HashSet;
+
+use base::error::{Error, Result};
+use base::store::{columns, sql};
 use base::time::Time;
-use base::{ids, validate};
+use base::validate;
 use client_sdk::pb;
-use identity::audit;
-use identity::orgs::{self, Org, Staff, can};
+use identity::orgs::Org;
 use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::time_zones::{self, TimeZones};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use sqlx::AnyExecutor;
+use sqlx::any::AnyRow;
 use utoipa::ToSchema;
-use utoipa_axum::routes;
 
-use crate::app::{App, Routes};
+use super::stop_ids::{self, Identity};
 
 const MAX_STOPS: usize = 200;
 /// The cluster's limit.
 const MAX_STOP_NAME_BYTES: usize = 128;
 const MAX_MINUTES: u32 = 14 * 24 * 60;
-const MAX_LINES: i64 = 10_000;
-
-pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(list_routes, create_route)).routes(routes!(
-        get_route,
-        update_route,
-        delete_route
-    ))
-}
 
 #[derive(Serialize, ToSchema)]
 #[schema(as = Route)]
 pub(super) struct Line {
     pub(super) id: String,
     pub(super) name: String,
-    stops: Vec<LineStop>,
+    pub(super) stops: Vec<LineStop>,
 }
-row!(Line: id, name, stops);
+
+impl sqlx::FromRow<'_, AnyRow> for Line {
+    fn from_row(row: &AnyRow) -> sqlx::Result<Self> {
+        let (id, name) = (columns::get(row, "id")?, columns::get(row, "name")?);
+        let mut line = Self { id, name, stops: columns::get(row, "stops")? };
+        // Earlier releases stored no ids.
+        if line.stops.iter().any(|stop| stop.id.is_empty()) {
+            line.identify(&[]);
+        }
+        Ok(line)
+    }
+}
 
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = RouteStop)]
 pub(super) struct LineStop {
+    /// Assigned by the server. In an update, a stop with this id is the same stop under any name.
+    #[serde(default)]
+    id: String,
     name: String,
     /// The time from the first departure to the arrival here; 0 at the first stop.
     #[serde(default)]
@@ -63,7 +66,27 @@ pub(super) struct LineStop {
     no_alighting: bool,
 }
 
+fn identities(stops: &[LineStop]) -> Vec<Identity<'_>> {
+    stops
+        .iter()
+        .map(|it| Identity { id: &it.id, name: &it.name, minutes: it.minutes.into() })
+        .collect()
+}
+
 impl Line {
+    /// Gives each stop the id that it has among the `old` ones, or a new one.
+    fn identify(&mut self, old: &[LineStop]) {
+        let mut taken: HashSet<_> = old.iter().map(|stop| stop.id.clone()).collect();
+        let has_ids = self.stops.iter().any(|stop| taken.contains(&stop.id));
+        let found = stop_ids::find(&identities(old), &identities(&self.stops), !has_ids);
+        for (stop, index) in self.stops.iter_mut().zip(found) {
+            stop.id = match index {
+                Some(index) => old[index].id.clone(),
+                None => stop_ids::assign(&self.id, &stop.name, &mut taken),
+            };
+        }
+    }
+
     /// The date at the first stop.
     pub(super) fn day_of(&self, time: Time) -> Result<Day> {
         let zone = time_zones::parse("time_zone", &self.stops[0].time_zone)?;
@@ -85,6 +108,7 @@ impl Line {
             Time::to_wire(known.then(|| departure.plus_s(minutes * 60)))
         };
         let stop = |(index, stop): (usize, &LineStop)| pb::Stop {
+            id: stop.id.clone(),
             name: stop.name.clone(),
             arrival_ms: after(stop.minutes, index > 0),
             departure_ms: after(stop.minutes + stop.dwell_minutes, index < last),
@@ -116,17 +140,19 @@ pub(super) fn title(field: &str, text: &str) -> Result<String> {
     "name": "Coast express",
     "stops": [{"name": "Central"}, {"name": "Coast", "minutes": 90}]
 }))]
-struct RouteRequest {
+pub(super) struct RouteRequest {
     /// The title of its trips.
     name: String,
     stops: Vec<LineStop>,
     /// In an update: ends and refunds the bookings at stops that are no longer served.
     #[serde(default)]
-    force: bool,
+    pub(super) force: bool,
+    /// The `plan_id` of a preview. A forced update is refused if it would end other bookings.
+    pub(super) plan_id: Option<String>,
 }
 
 impl RouteRequest {
-    fn into_line(mut self, id: String, org: &Org) -> Result<Line> {
+    pub(super) fn into_line(mut self, id: String, org: &Org, old: &[LineStop]) -> Result<Line> {
         if !(2..=MAX_STOPS).contains(&self.stops.len()) {
             return Err(Error::invalid("stops", format!("a route has 2 to {MAX_STOPS} stops")));
         }
@@ -153,102 +179,13 @@ impl RouteRequest {
             }
             left = Some(stop.minutes + stop.dwell_minutes);
         }
-        Ok(Line { id, name: title("name", &self.name)?, stops: self.stops })
+        let mut line = Line { id, name: title("name", &self.name)?, stops: self.stops };
+        line.identify(old);
+        Ok(line)
     }
 }
 
 pub(super) async fn get(db: impl AnyExecutor<'_>, org: &str, id: &str) -> Result<Line> {
     let select = sql!("SELECT * FROM routes WHERE tenant_id = $1 AND id = $2", org, id);
     select.optional(db).await?.ok_or_else(|| Error::not_found("route"))
-}
-
-/// List routes by name
-#[utoipa::path(get, path = "/api/v1/operator/routes", security(("token" = ["staff:view"])),
-    params(Paging), responses((status = 200, body = Page<Line>)))]
-async fn list_routes(
-    State(app): State<App>,
-    staff: Staff<can::View>,
-    Query(paging): Query<Paging>,
-) -> Result<Page<Line>> {
-    let source = "routes WHERE tenant_id = $1";
-    paging.select(&app.store, source, "name, id", |statement| statement.bind(&staff.org.id)).await
-}
-
-/// Add a route
-#[utoipa::path(post, path = "/api/v1/operator/routes", security(("token" = ["staff:catalog"])),
-    responses((status = 201, body = Data<Line>)))]
-async fn create_route(
-    State(app): State<App>,
-    staff: Staff<can::Catalog>,
-    Json(body): Json<RouteRequest>,
-) -> Result<Created<Line>> {
-    let (line, org) = (body.into_line(ids::new(), &staff.org)?, &staff.org.id);
-    let insert = "INSERT INTO routes (id, tenant_id, name, stops) VALUES ($1, $2, $3, $4)";
-    let mut tx = app.store.begin().await?;
-    let count = sql!("SELECT COUNT(*) FROM routes WHERE tenant_id = $1", org);
-    if count.count(&mut *tx).await? >= MAX_LINES {
-        return Err(Code::CONFLICT.error(format!("an organisation has at most {MAX_LINES} routes")));
-    }
-    sql!(insert, line.id, org, line.name, line.stops).execute(&mut *tx).await?;
-    let details = json!({"name": line.name});
-    audit::record(&mut tx, staff.actor(), "route.create", &line.id, details).await?;
-    tx.commit().await?;
-    Ok(Created(line))
-}
-
-/// Read a route
-#[utoipa::path(get, path = "/api/v1/operator/routes/{id}", security(("token" = ["staff:view"])),
-    responses((status = 200, body = Data<Line>)))]
-async fn get_route(
-    State(app): State<App>,
-    staff: Staff<can::View>,
-    Path(id): Path<String>,
-) -> Result<Data<Line>> {
-    Ok(get(&app.store.reader, &staff.org.id, &id).await?.into())
-}
-
-/// Replace a route. The upcoming trips of its schedules follow
-#[utoipa::path(put, path = "/api/v1/operator/routes/{id}", security(("token" = ["staff:catalog"])),
-    responses((status = 200, body = Data<Line>)))]
-async fn update_route(
-    State(app): State<App>,
-    staff: Staff<can::Catalog>,
-    Path(id): Path<String>,
-    Json(body): Json<RouteRequest>,
-) -> Result<Data<Line>> {
-    let force = body.force;
-    let line = body.into_line(id, &staff.org)?;
-    let revise = "UPDATE trip_schedules SET revision = revision + 1, forced = $2, due_at = $3
-        WHERE route_id = $1 AND deleted = 0";
-    let mut tx = app.store.begin().await?;
-    orgs::lock(&mut tx, &staff.org.id).await?;
-    get(&mut *tx, &staff.org.id, &line.id).await?;
-    let update = "UPDATE routes SET name = $2, stops = $3 WHERE id = $1";
-    sql!(update, line.id, line.name, line.stops).execute(&mut *tx).await?;
-    sql!(revise, line.id, u32::from(force), Time::now()).execute(&mut *tx).await?;
-    let details = json!({"name": line.name, "force": force});
-    audit::record(&mut tx, staff.actor(), "route.update", &line.id, details).await?;
-    tx.commit().await?;
-    Ok(line.into())
-}
-
-/// Delete a route that has no schedule. Its trips stay on sale
-#[utoipa::path(delete, path = "/api/v1/operator/routes/{id}",
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Line>)))]
-async fn delete_route(
-    State(app): State<App>,
-    staff: Staff<can::Catalog>,
-    Path(id): Path<String>,
-) -> Result<Data<Line>> {
-    let mut tx = app.store.begin().await?;
-    orgs::lock(&mut tx, &staff.org.id).await?;
-    let line = get(&mut *tx, &staff.org.id, &id).await?;
-    let schedules = sql!("SELECT COUNT(*) FROM trip_schedules WHERE route_id = $1", id);
-    if schedules.count(&mut *tx).await? > 0 {
-        return Err(Code::CONFLICT.error("a schedule uses this route; delete it first"));
-    }
-    sql!("DELETE FROM routes WHERE id = $1", id).execute(&mut *tx).await?;
-    audit::record(&mut tx, staff.actor(), "route.delete", &id, json!({"name": line.name})).await?;
-    tx.commit().await?;
-    Ok(line.into())
 }

@@ -3,24 +3,34 @@
 mod bus_routes;
 mod buses;
 mod crew;
+mod endings;
 mod horizon;
 mod import_routes;
 mod importer;
 mod imports;
 mod layouts;
+mod line_routes;
 mod lines;
 mod schedule_routes;
 mod schedules;
+mod sold;
+mod stop_ids;
+mod template;
 mod trip_change_routes;
 mod trip_routes;
+mod trip_stops;
+mod withdrawal;
 
 use base::error::{Error, Result};
+use base::jobs::Policy;
 use base::service::Upload;
-use base::store::{Table, sql};
-use client_sdk::pb;
+use base::store::{Table, Transaction, sql};
+use client_sdk::{OpenTrip, UpdateTrip, pb};
 use sales::catalog::performances::ARCHIVE_AFTER_MS;
+use sales::catalog::shows::Show;
+use sales::catalog::{edit, plan};
 
-use crate::app::{Routes, Service, Tasks};
+use crate::app::{App, Routes, Service, Tasks};
 
 pub const SERVICE: Service = Service {
     routes,
@@ -41,6 +51,7 @@ pub const SERVICE: Service = Service {
         }),
     ],
     tasks,
+    expired: &["DELETE FROM announced_endings WHERE created_at < $1"],
     personal: &[Table {
         name: "crew",
         key: "",
@@ -53,7 +64,7 @@ pub const SERVICE: Service = Service {
 
 fn routes() -> Routes {
     bus_routes::routes()
-        .merge(lines::routes())
+        .merge(line_routes::routes())
         .merge(schedule_routes::routes())
         .merge(trip_routes::routes())
         .merge(trip_change_routes::routes())
@@ -61,8 +72,31 @@ fn routes() -> Routes {
 }
 
 fn tasks(tasks: &mut Tasks<'_>) {
-    tasks.every("schedules", 1000, horizon::run_due);
-    tasks.every("timetable imports", 500, importer::run_due);
+    tasks.every("schedules", 1000, horizon::enqueue_due);
+    tasks.jobs(Policy::LONG, horizon::run);
+    // Each running import has a feed in memory.
+    tasks.jobs(Policy { in_flight: 2, in_flight_per_tenant: 1, ..Policy::LONG }, importer::run);
+}
+
+/// Opens a trip of a route, and returns whether the cluster `stores_ids`. Until that is known, the
+/// stop ids follow in a second command, because a cluster before version 4 refuses them.
+async fn open_trip(app: &App, open: OpenTrip, stores_ids: bool) -> Result<bool> {
+    let mut open = open.rules(sale_rules(pb::SaleRules::default()));
+    let (trip, stops) = (open.trip.clone(), open.stops.clone());
+    if !stores_ids {
+        trip_stops::clear_ids(&mut open.stops);
+    }
+    app.cluster.call(&trip, |client| client.open_trip(open)).await?;
+    if stores_ids || !plan::has_version_4(app, &trip).await? {
+        return Ok(stores_ids);
+    }
+    edit::send(app, UpdateTrip::new(&trip, pb::TripUpdate { stops, ..Default::default() })).await?;
+    Ok(true)
+}
+
+/// Deletes the rows of a show that is being purged.
+pub(crate) async fn purge_show(tx: &mut Transaction, show: &Show) -> Result<()> {
+    crew::replace(tx, &show.tenant_id, &show.id, &[]).await
 }
 
 /// Adds the rules that every trip of an organisation has.

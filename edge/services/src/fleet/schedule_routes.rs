@@ -1,14 +1,13 @@
 //! Routes for recurring schedules.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use axum::extract::State;
-use base::error::{Code, Error, Result};
+use base::error::{Error, Result};
 use base::http::{Created, Data, Empty, Json, Page, Paging, Path, Query};
 use base::store::sql;
 use base::time::Time;
 use base::{ids, validate};
-use client_sdk::pb;
 use identity::audit;
 use identity::orgs::plans::{self, Resource};
 use identity::orgs::{self, Member, Staff, can};
@@ -20,23 +19,23 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::crew::{self, CrewMember};
+use super::endings::{Announcement, Endings, TimetablePlan};
 use super::lines::{self, Line};
 use super::schedules::{self, Definition, Schedule, Weekday};
+use super::template::{Template, Trips};
 use super::{buses, horizon, named_in};
 use crate::app::{App, Routes};
 
 /// How long a request waits for the trips. The work goes on afterwards.
 const WAIT: Duration = Duration::from_secs(10);
-/// The background task takes over if the request's own run has not begun by then.
-const HANDOVER_S: u32 = 3;
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
 const MAX_EXCEPTIONS: usize = 1000;
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(list_schedules, create_schedule)).routes(routes!(
-        get_schedule,
-        update_schedule,
-        delete_schedule
-    ))
+    Routes::new()
+        .routes(routes!(list_schedules, create_schedule))
+        .routes(routes!(get_schedule, update_schedule, delete_schedule))
+        .routes(routes!(preview_schedule_update))
 }
 
 /// Dates and the time are local to the route's first stop.
@@ -65,6 +64,8 @@ struct ScheduleRequest {
     /// Cancels trips with bookings on days that no longer run, and ends bookings that do not fit.
     #[serde(default)]
     force: bool,
+    /// The `plan_id` of a preview or refusal. `force` is refused if it would end other bookings.
+    plan_id: Option<String>,
 }
 
 impl ScheduleRequest {
@@ -192,12 +193,30 @@ async fn update_schedule(
     Ok(save(&app, &staff, Some(old), body).await?.into())
 }
 
-async fn save(
+/// Count the bookings that replacing a schedule would end (dry run)
+#[utoipa::path(post, path = "/api/v1/operator/schedules/{id}/preview",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<TimetablePlan>)))]
+async fn preview_schedule_update(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<ScheduleRequest>,
+) -> Result<Data<TimetablePlan>> {
+    let old = schedules::get(&app.store.reader, &staff.org.id, &id).await?;
+    let (schedule, line) = revise(&app, &staff, Some(old), &body).await?;
+    let template = Template::new(&app, &staff.org, &schedule, &line).await?;
+    let mut endings = template.endings(Trips::Withdrawn).await?;
+    endings.add(template.endings(Trips::Running).await?);
+    Ok(announcement(&app, &staff, &schedule).record(&endings).await?.into())
+}
+
+/// Checks the request, and returns the next revision with its route.
+async fn revise(
     app: &App,
     staff: &Member,
     old: Option<Schedule>,
-    body: ScheduleRequest,
-) -> Result<ScheduleView> {
+    body: &ScheduleRequest,
+) -> Result<(Schedule, Line)> {
     let (db, org) = (&app.store.reader, &staff.org);
     let line = named_in("route_id", lines::get(db, &org.id, &body.route_id).await)?;
     let bus = named_in("bus_id", buses::get(db, &org.id, &body.bus_id).await)?;
@@ -207,6 +226,9 @@ async fn save(
     if old.is_some() && definition.currency != *currency {
         return Err(Error::invalid("currency", "cannot be changed"));
     }
+    if old.as_ref().is_none_or(|old| old.bus_id != bus.id) {
+        plans::check(app, org, Resource::Places, bus.capacity.into())?;
+    }
     let schedule = Schedule {
         id: old.as_ref().map_or_else(ids::new, |old| old.id.clone()),
         tenant_id: org.id.clone(),
@@ -215,75 +237,96 @@ async fn save(
         definition,
         revision: old.as_ref().map_or(1, |old| old.revision + 1),
         applied_revision: 0,
-        forced: body.force.into(),
+        consent: Endings::default(),
         deleted: 0,
         problem: None,
     };
-    let shows = schedules::recent_shows(&app.store, &schedule.id).await?;
-    let added = horizon::missing_days(&schedule, &line, &shows)?.len();
-    let withdrawn = check_withdrawals(app, &schedule).await?;
-    plans::check_trips(app, org, added.saturating_sub(withdrawn)).await?;
-    write(app, staff, &schedule, &body.crew).await?;
-    run_now(app, &schedule.id).await;
-    view(app, schedules::get(db, &org.id, &schedule.id).await?).await
+    Ok((schedule, line))
 }
 
-async fn write(app: &App, staff: &Member, new: &Schedule, crew: &[CrewMember]) -> Result<()> {
-    let Schedule { id, tenant_id, route_id, bus_id, definition, revision, forced, .. } = new;
+async fn save(
+    app: &App,
+    staff: &Member,
+    old: Option<Schedule>,
+    body: ScheduleRequest,
+) -> Result<ScheduleView> {
+    let (schedule, line) = revise(app, staff, old, &body).await?;
+    let template = Template::new(app, &staff.org, &schedule, &line).await?;
+    let consent = consent(&template, staff, body.force, body.plan_id.as_deref()).await?;
+    let shows = schedules::recent_shows(&app.store, &schedule.id).await?;
+    let added = horizon::missing_days(&schedule, &line, &shows)?.len();
+    let withdrawn = template.shows(Trips::Withdrawn).await?.len();
+    plans::check_trips(app, &staff.org, added.saturating_sub(withdrawn)).await?;
+    let schedule = Schedule { consent, ..schedule };
+    write(app, staff, &schedule, &body).await?;
+    await_job(app, &schedule.id).await?;
+    view(app, schedules::get(&app.store.reader, &staff.org.id, &schedule.id).await?).await
+}
+
+async fn write(app: &App, staff: &Member, new: &Schedule, body: &ScheduleRequest) -> Result<()> {
+    let Schedule { id, tenant_id, route_id, bus_id, definition, revision, consent, .. } = new;
     let upsert = "INSERT INTO trip_schedules
-            (id, tenant_id, route_id, bus_id, definition, revision, forced, due_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT (id) DO UPDATE
+            (id, tenant_id, route_id, bus_id, definition, revision, consent, due_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, 0) ON CONFLICT (id) DO UPDATE
         SET route_id = $3, bus_id = $4, definition = $5, revision = trip_schedules.revision + 1,
-            forced = $7, due_at = $8, deleted = 0";
-    let due_at = Time::now().plus_s(HANDOVER_S);
+            consent = $7, deleted = 0, problem = NULL";
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, tenant_id).await?;
     // Either may have been deleted before the lock was taken.
     named_in("route_id", lines::get(&mut *tx, tenant_id, route_id).await)?;
     named_in("bus_id", buses::get(&mut *tx, tenant_id, bus_id).await)?;
-    sql!(upsert, id, tenant_id, route_id, bus_id, definition, revision, forced, due_at)
+    sql!(upsert, id, tenant_id, route_id, bus_id, definition, revision, consent)
         .execute(&mut *tx)
         .await?;
     if *revision == 1 {
         let count = sql!("SELECT COUNT(*) FROM trip_schedules WHERE tenant_id = $1", tenant_id);
         plans::check(app, &staff.org, Resource::Schedules, count.count(&mut *tx).await?)?;
     }
-    crew::replace(&mut tx, tenant_id, id, crew).await?;
+    crew::replace(&mut tx, tenant_id, id, &body.crew).await?;
+    horizon::enqueue(&mut tx, tenant_id, id).await?;
+    announcement(app, staff, new).delete(&mut tx).await?;
     let action = if *revision == 1 { "schedule.create" } else { "schedule.update" };
     let details = json!({
-        "route_id": route_id, "bus_id": bus_id, "definition": definition, "force": *forced == 1
+        "route_id": route_id, "bus_id": bus_id, "definition": definition, "force": body.force
     });
     audit::record(&mut tx, staff.actor(), action, id, details).await?;
-    Ok(tx.commit().await?)
+    app.store.commit_jobs(tx).await
 }
 
-/// Counts the trips on days that no longer run. Unless forced, fails if they have bookings.
-async fn check_withdrawals(app: &App, schedule: &Schedule) -> Result<usize> {
-    let count = "SELECT COUNT(*) FROM bookings WHERE show_id = $1
-        AND (status IN ('confirming', 'review', 'confirmed')
-            OR status IN ('reserved', 'paying') AND expires_at > $2)";
-    let (mut trips, mut bookings) = (0, 0);
-    for (day, show) in schedules::recent_shows(&app.store, &schedule.id).await? {
-        if horizon::is_upcoming(&show) && !schedule.runs_on(day) {
-            trips += 1;
-            bookings += sql!(count, show.id, Time::now()).count(&app.store.reader).await?;
-        }
-    }
-    if bookings > 0 && schedule.forced == 0 {
-        let message = format!("this cancels trips that have bookings: {bookings} in all");
-        return Err(Code::from(pb::Code::BookingsAffected)
-            .error(message)
-            .detail("bookings", bookings));
-    }
-    Ok(trips)
+fn announcement<'a>(app: &'a App, staff: &'a Member, new: &Schedule) -> Announcement<'a> {
+    let change = json!([new.id, new.route_id, new.bus_id, new.definition, new.deleted]);
+    Announcement::new(&app.store, staff, &change)
 }
 
-/// A task of its own releases the lease even if the client disconnects.
-async fn run_now(app: &App, id: &str) {
-    let task = tokio::spawn(horizon::run(app.clone(), id.to_owned()));
-    if let Ok(Ok(Err(error))) = tokio::time::timeout(WAIT, task).await {
-        tracing::warn!(schedule = id, %error, "cannot run the schedule; will retry");
+/// What the job may end. Without `force` that is nothing, and a withdrawn trip must be empty.
+async fn consent(
+    template: &Template<'_>,
+    staff: &Member,
+    force: bool,
+    plan_id: Option<&str>,
+) -> Result<Endings> {
+    let mut endings = template.endings(Trips::Withdrawn).await?;
+    if !force && endings.is_empty() {
+        return Ok(endings);
     }
+    endings.add(template.endings(Trips::Running).await?);
+    let announcement = announcement(template.app, staff, template.schedule);
+    if !force {
+        return Err(announcement.record(&endings).await?.into_refusal());
+    }
+    announcement.confirm(&endings, plan_id).await?;
+    Ok(endings)
+}
+
+/// Polls, because another process may run the job.
+async fn await_job(app: &App, id: &str) -> Result<()> {
+    let pending = "SELECT COUNT(*) FROM trip_schedules
+        WHERE id = $1 AND applied_revision <> revision AND problem IS NULL";
+    let (start, limit) = (Instant::now(), WAIT.min(app.config.http.timeout() / 2));
+    while start.elapsed() < limit && sql!(pending, id).count(&app.store.reader).await? > 0 {
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -291,6 +334,8 @@ async fn run_now(app: &App, id: &str) {
 struct DeletionQuery {
     /// Cancels and refunds the upcoming trips that have bookings.
     force: Option<bool>,
+    /// The `plan_id` of a preview or refusal. `force` is refused if it would end other bookings.
+    plan_id: Option<String>,
 }
 
 /// Delete a schedule and its upcoming trips
@@ -304,13 +349,18 @@ async fn delete_schedule(
 ) -> Result<Data<Empty>> {
     let force = query.force.unwrap_or(false);
     let old = schedules::get(&app.store.reader, &staff.org.id, &id).await?;
-    check_withdrawals(&app, &Schedule { deleted: 1, forced: force.into(), ..old }).await?;
+    let line = lines::get(&app.store.reader, &staff.org.id, &old.route_id).await?;
+    let deleted = Schedule { deleted: 1, ..old };
+    let template = Template::new(&app, &staff.org, &deleted, &line).await?;
+    let consent = consent(&template, &staff, force, query.plan_id.as_deref()).await?;
     let update = "UPDATE trip_schedules
-        SET deleted = 1, forced = $2, revision = revision + 1, due_at = $3 WHERE id = $1";
+        SET deleted = 1, consent = $2, revision = revision + 1, problem = NULL WHERE id = $1";
     let mut tx = app.store.begin().await?;
-    sql!(update, id, u32::from(force), Time::now().plus_s(HANDOVER_S)).execute(&mut *tx).await?;
+    orgs::lock(&mut tx, &staff.org.id).await?;
+    sql!(update, id, consent).execute(&mut *tx).await?;
+    horizon::enqueue(&mut tx, &staff.org.id, &id).await?;
     audit::record(&mut tx, staff.actor(), "schedule.delete", &id, json!({"force": force})).await?;
-    tx.commit().await?;
-    run_now(&app, &id).await;
+    app.store.commit_jobs(tx).await?;
+    await_job(&app, &id).await?;
     Ok(Empty {}.into())
 }

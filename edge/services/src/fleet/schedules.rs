@@ -8,10 +8,12 @@ use client_sdk::ids::TripId;
 use identity::orgs::Org;
 use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::pricing::Price;
-use sales::catalog::shows::Show;
+use sales::catalog::shows::{Show, TripState};
 use serde::{Deserialize, Serialize};
 use sqlx::AnyExecutor;
 use utoipa::ToSchema;
+
+use super::endings::Endings;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -55,12 +57,13 @@ pub(super) struct Schedule {
     pub(super) definition: Definition,
     pub(super) revision: i64,
     pub(super) applied_revision: i64,
-    /// Flags, 0 or 1.
-    pub(super) forced: u32,
+    /// What the pending revision may end.
+    pub(super) consent: Endings,
+    /// 0 or 1.
     pub(super) deleted: u32,
     pub(super) problem: Option<String>,
 }
-row!(Schedule: id, tenant_id, route_id, bus_id, definition, revision, applied_revision, forced,
+row!(Schedule: id, tenant_id, route_id, bus_id, definition, revision, applied_revision, consent,
     deleted, problem);
 
 impl Schedule {
@@ -91,9 +94,15 @@ pub(super) async fn recent_shows(store: &Store, id: &str) -> Result<Vec<(Day, Sh
     let select = "SELECT * FROM shows WHERE schedule_id = $1 AND starts_at > $2 ORDER BY starts_at";
     let shows: Vec<Show> =
         sql!(select, id, Time::now().minus_s(2 * 86_400)).all(&store.reader).await?;
-    let dated = |show: Show| {
-        let day = show.trip_id.as_str().rsplit_once('@')?.1.parse().ok()?;
-        Some((Day(day), show))
-    };
-    Ok(shows.into_iter().filter_map(dated).collect())
+    Ok(shows.into_iter().filter_map(|show| Some((day_of(&show)?, show))).collect())
+}
+
+/// The day for which a schedule opened the trip.
+pub(super) fn day_of(show: &Show) -> Option<Day> {
+    show.trip_id.as_str().rsplit_once('@')?.1.parse().ok().map(Day)
+}
+
+/// Whether the schedule may still change this trip.
+pub(super) fn is_upcoming(show: &Show) -> bool {
+    matches!(show.trip_state, TripState::Open | TripState::Unpriced) && !show.has_departed(0)
 }

@@ -3,22 +3,27 @@
 use std::collections::BTreeMap;
 
 use axum::extract::State;
-use base::error::{Error, Result};
+use base::error::{Code, Error, Result};
 use base::http::{Data, IdempotencyKey, Json, Path};
 use client_sdk::{UpdateTrip, new_command_id, pb};
+use gateway::inventory::views::Stop;
 use identity::audit;
+use identity::orgs::plans::{self, Resource};
 use identity::orgs::{Member, Staff, can};
+use sales::catalog::edit::overrides::{self, Aspect};
+use sales::catalog::edit::times::Delay;
 use sales::catalog::edit::{self, ShowCancellation, ShowEdit};
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::pricing::{self, Price, PricedZone};
-use sales::catalog::shows::{Offer, Show};
-use serde::Deserialize;
+use sales::catalog::shows::{self, Offer, Show};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
+use super::template::Template;
 use super::trip_routes::{CatalogTrip, own, present};
-use super::{buses, named_in};
+use super::{buses, lines, named_in, schedules};
 use crate::app::{App, Routes};
 
 const MAX_DELAY_MINUTES: u32 = 7 * 24 * 60;
@@ -27,6 +32,8 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(preview_trip_update))
         .routes(routes!(delay_trip))
+        .routes(routes!(preview_delay))
+        .routes(routes!(follow_schedule))
         .routes(routes!(swap_vehicle))
         .routes(routes!(preview_vehicle_swap))
         .routes(routes!(cancel_catalog_trip))
@@ -50,9 +57,60 @@ struct DelayRequest {
     /// Added to the present times. A negative number takes a delay back.
     #[schema(minimum = -10080, maximum = 10080)]
     minutes: i32,
-    /// The index of the first stop that is left late.
+    /// The index of the first stop that is left late. At the last stop, only the arrival is late.
     #[serde(default)]
     from_stop: u16,
+    /// The arrival at `from_stop` is late too.
+    #[serde(default)]
+    from_arrival: bool,
+    /// The vehicle is overdue and has not left `from_stop`. Without this, a departure that has
+    /// passed never moves into the future, which would reopen sales and refunds.
+    #[serde(default)]
+    not_departed: bool,
+    /// The `plan_id` of a preview. The delay is refused if it would have other effects.
+    plan_id: Option<String>,
+}
+
+impl DelayRequest {
+    async fn to_update(&self, app: &App, show: &Show) -> Result<pb::TripUpdate> {
+        if !(1..=MAX_DELAY_MINUTES).contains(&self.minutes.unsigned_abs()) {
+            return Err(Error::invalid("minutes", "must not be 0 or more than a week"));
+        }
+        let trip = edit::live_trip(app, show).await?;
+        if usize::from(self.from_stop) >= trip.stops.len() {
+            return Err(Error::invalid("from_stop", "must be the index of a stop"));
+        }
+        let delay = Delay {
+            stop: self.from_stop.into(),
+            from_arrival: self.from_arrival,
+            not_departed: self.not_departed || show.event_id.is_some(),
+            by_ms: i64::from(self.minutes) * 60_000,
+        };
+        Ok(pb::TripUpdate { stops: delay.apply(&trip)?, ..Default::default() })
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+struct DelayPlan {
+    #[serde(flatten)]
+    plan: ChangePlan,
+    /// All stops with their new times.
+    stops: Vec<Stop>,
+}
+
+/// Preview a delay (dry run)
+#[utoipa::path(post, path = "/api/v1/catalog/trips/{id}/delay/preview",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<DelayPlan>)))]
+async fn preview_delay(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<DelayRequest>,
+) -> Result<Data<DelayPlan>> {
+    let show = own(&app, &staff, &id).await?;
+    let change = body.to_update(&app, &show).await?;
+    let stops = change.stops.iter().map(|stop| Stop::from(&shows::as_expected(stop))).collect();
+    Ok(DelayPlan { plan: plan::preview(&app, &show.trip_id, change).await?.into(), stops }.into())
 }
 
 /// Delay a trip and notify its passengers
@@ -63,22 +121,19 @@ async fn delay_trip(
     staff: Staff<can::Catalog>,
     Path(id): Path<String>,
     key: IdempotencyKey,
-    Json(DelayRequest { minutes, from_stop }): Json<DelayRequest>,
+    Json(body): Json<DelayRequest>,
 ) -> Result<Data<CatalogTrip>> {
     let show = own(&app, &staff, &id).await?;
-    if !(1..=MAX_DELAY_MINUTES).contains(&minutes.unsigned_abs()) {
-        return Err(Error::invalid("minutes", "must not be 0 or more than a week"));
-    }
-    let trip = edit::live_trip(&app, &show).await?;
-    if usize::from(from_stop) + 1 >= trip.stops.len() {
-        return Err(Error::invalid("from_stop", "must be a stop before the last"));
-    }
-    let stops = edit::delayed(trip, from_stop.into(), i64::from(minutes) * 60_000)?;
-    let change = pb::TripUpdate { stops, ..Default::default() };
     let command = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
-    edit::update(&app, UpdateTrip::new(&show.trip_id, change).id(command), None).await?;
-    edit::detach(&app, &show).await?;
-    let details = json!({"minutes": minutes, "from_stop": from_stop});
+    let request = UpdateTrip::new(&show.trip_id, body.to_update(&app, &show).await?).id(command);
+    let request = request.if_plan(plan::parse_id(body.plan_id.as_deref())?);
+    edit::update_alone(&app, &show, request, None, &[Aspect::Times]).await?;
+    let details = json!({
+        "minutes": body.minutes,
+        "from_stop": body.from_stop,
+        "from_arrival": body.from_arrival,
+        "not_departed": body.not_departed,
+    });
     audit::submit(&app.store, staff.actor(), "show.delay", &id, details).await?;
     Ok(present(&app, &staff, &id).await?.into())
 }
@@ -100,15 +155,18 @@ struct VehicleSwapRequest {
     plan_id: Option<String>,
 }
 
+struct Swap {
+    change: pb::TripUpdate,
+    offer: Offer,
+    plan: ChangePlan,
+    aspects: Vec<Aspect>,
+}
+
 impl VehicleSwapRequest {
-    async fn plan(
-        &self,
-        app: &App,
-        staff: &Member,
-        show: &Show,
-    ) -> Result<(pb::TripUpdate, Offer, ChangePlan)> {
+    async fn plan(&self, app: &App, staff: &Member, show: &Show) -> Result<Swap> {
         let bus = buses::get(&app.store.reader, &staff.org.id, &self.bus_id).await;
         let (bus, mut offer) = (named_in("bus_id", bus)?, show.terms.offer());
+        plans::check(app, &staff.org, Resource::Places, bus.capacity.into())?;
         edit::live_trip(app, show).await?;
         let zones = self.zone_mapping.clone().into_iter();
         let zones = zones.map(|(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone });
@@ -116,15 +174,18 @@ impl VehicleSwapRequest {
         let change = pb::TripUpdate { layout, zone_mapping, ..Default::default() };
         let preview = plan::preview(app, &show.trip_id, change.clone()).await?;
         pricing::follow_zones(&mut offer.prices, &preview.zone_mapping);
+        let mut repriced = false;
         if let Some(prices) = &self.prices {
             pricing::check(prices, &Vec::from_iter(bus.zones.iter().map(String::as_str)))?;
+            repriced = pricing::differ(&offer.prices, prices, &bus.zones);
             offer.prices.clone_from(prices);
         }
         let unpriced = |zone: &&String| PricedZone::new(&offer.prices, zone, false).is_none();
         if let Some(zone) = bus.zones.iter().find(unpriced) {
             return Err(Error::invalid("prices", format!("zone {zone:?} has no price")));
         }
-        Ok((change, offer, preview.into()))
+        let aspects = Aspect::select([(Aspect::Vehicle, true), (Aspect::Prices, repriced)]);
+        Ok(Swap { change, offer, plan: preview.into(), aspects })
     }
 }
 
@@ -139,11 +200,10 @@ async fn swap_vehicle(
 ) -> Result<Data<CatalogTrip>> {
     let show = own(&app, &staff, &id).await?;
     let plan_id = plan::parse_id(body.plan_id.as_deref())?;
-    let (change, offer, _) = body.plan(&app, &staff, &show).await?;
+    let Swap { change, offer, aspects, .. } = body.plan(&app, &staff, &show).await?;
     let request = UpdateTrip::new(&show.trip_id, change).force(body.force).if_plan(plan_id);
-    edit::update(&app, request, Some(&offer)).await?;
+    edit::update_alone(&app, &show, request, Some(&offer), &aspects).await?;
     edit::assign_vehicle(&app, &show, &body.bus_id).await?;
-    edit::detach(&app, &show).await?;
     let details = json!({"bus_id": body.bus_id, "prices": body.prices, "force": body.force});
     audit::submit(&app.store, staff.actor(), "show.swap_vehicle", &id, details).await?;
     Ok(present(&app, &staff, &id).await?.into())
@@ -159,7 +219,40 @@ async fn preview_vehicle_swap(
     Json(body): Json<VehicleSwapRequest>,
 ) -> Result<Data<ChangePlan>> {
     let show = own(&app, &staff, &id).await?;
-    Ok(body.plan(&app, &staff, &show).await?.2.into())
+    Ok(body.plan(&app, &staff, &show).await?.plan.into())
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct FollowRequest {
+    /// The overrides to drop.
+    aspects: Vec<Aspect>,
+}
+
+/// Make a trip follow its schedule again. This is refused if bookings would not fit
+#[utoipa::path(post, path = "/api/v1/catalog/trips/{id}/follow",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<CatalogTrip>)))]
+async fn follow_schedule(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<FollowRequest>,
+) -> Result<Data<CatalogTrip>> {
+    let (show, db, org) = (own(&app, &staff, &id).await?, &app.store.reader, &staff.org);
+    let day = schedules::day_of(&show).filter(|_| schedules::is_upcoming(&show));
+    let Some((schedule, day)) = show.schedule_id.as_ref().zip(day) else {
+        return Err(Code::CONFLICT.error("this is not an upcoming trip of a schedule"));
+    };
+    let aspects = Aspect::select(Aspect::ALL.map(|it| (it, body.aspects.contains(&it))));
+    let schedule = schedules::get(db, &org.id, schedule).await?;
+    let line = lines::get(db, &org.id, &schedule.route_id).await?;
+    let template = Template::new(&app, org, &schedule, &line).await?;
+    template.find_overrides(day, &show).await?;
+    template.apply(day, &show, &aspects).await?;
+    overrides::remove(&app.store, &show, &aspects).await?;
+    let details = json!({"aspects": aspects});
+    audit::submit(&app.store, staff.actor(), "show.follow_schedule", &id, details).await?;
+    Ok(present(&app, &staff, &id).await?.into())
 }
 
 /// Cancel a trip, and notify and refund its passengers

@@ -6,9 +6,12 @@ use base::http::{Created, Data, IdempotencyKey, Json, Page, Paging, Path, Query}
 use base::store::{Statement, sql};
 use base::time::Time;
 use base::validate;
-use client_sdk::{OpenTrip, new_command_id, pb};
+use client_sdk::{OpenTrip, new_command_id};
+use futures::future::try_join_all;
 use identity::audit;
-use identity::orgs::{Member, Staff, can, plans};
+use identity::orgs::plans::{self, Resource};
+use identity::orgs::{Member, Staff, can};
+use sales::catalog::edit::overrides::{self, Aspect};
 use sales::catalog::edit::{self, ShowEdit};
 use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::pricing::Price;
@@ -21,7 +24,7 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::crew::{self, CrewMember};
-use super::{buses, lines, named_in};
+use super::{buses, lines, named_in, sold};
 use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
@@ -54,13 +57,20 @@ pub(super) struct CatalogTrip {
     prices: Vec<Price>,
     zones: Vec<String>,
     capacity: u32,
-    /// Tickets sold in the shop, over all legs.
+    /// Tickets sold through any interface, over all legs.
     tickets: i64,
+    /// Those that the shop sold.
+    shop_tickets: i64,
+    /// False if `tickets` counts only the shop's, because the trip is cancelled or archived, or the
+    /// cluster did not answer.
+    tickets_from_cluster: bool,
     bus_id: Option<String>,
     plate: Option<String>,
     schedule_id: Option<String>,
-    /// False once the trip was edited by itself.
+    /// Whether it has a schedule and no overrides.
     follows_schedule: bool,
+    /// The aspects that were edited on this trip. It follows its schedule in the others.
+    overrides: Vec<Aspect>,
     crew: Vec<CrewMember>,
 }
 
@@ -72,6 +82,9 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
     if let Some(schedule) = show.schedule_id.as_ref().filter(|_| crew.is_empty()) {
         crew = crew::of(&app.store, schedule).await?;
     }
+    let shop_tickets = sql!(select, show.id).count(&app.store.reader).await?;
+    let tickets = sold::tickets(app, show).await;
+    let overrides = overrides::of(&app.store, show).await?;
     Ok(CatalogTrip {
         show: ShowView::new(show, &app.config),
         state: match show.trip_state {
@@ -86,11 +99,14 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
         prices: show.terms.offer().prices,
         zones: show.terms.zones.iter().map(|zone| zone.name.clone()).collect(),
         capacity: show.terms.capacity,
-        tickets: sql!(select, show.id).count(&app.store.reader).await?,
+        tickets: tickets.unwrap_or(shop_tickets),
+        shop_tickets,
+        tickets_from_cluster: tickets.is_some(),
         bus_id: show.bus_id.clone(),
         plate: plate.optional::<(String,)>(&app.store.reader).await?.map(|(plate,)| plate),
         schedule_id: show.schedule_id.clone(),
-        follows_schedule: show.schedule_revision.is_some(),
+        follows_schedule: show.schedule_id.is_some() && overrides.is_empty(),
+        overrides,
         crew,
     })
 }
@@ -121,6 +137,56 @@ struct TripFilter {
     crew: Option<String>,
 }
 
+/// Applies the optional filters to the shows of a `$period`, which is read through an index.
+macro_rules! filtered {
+    ($period:literal) => {
+        concat!(
+            "(",
+            $period,
+            ") AS shows WHERE (trip_state <> 'removed'
+                OR listed_until < $4 AND COALESCE(schedule_revision, 1) <> 0)
+            AND search_text LIKE $5 ESCAPE '!' AND ($6 IS NULL OR bus_id = $6)
+            AND ($7 IS NULL OR schedule_id = $7) AND ($8 IS NULL OR event_id = $8)
+            AND ($9 IS NULL OR EXISTS (SELECT 1 FROM crew WHERE user_id = $9
+                AND subject_id = COALESCE(
+                    (SELECT MIN(own.subject_id) FROM crew own WHERE own.subject_id = shows.id),
+                    shows.schedule_id)))"
+        )
+    };
+}
+
+const BY_START: &str =
+    filtered!("SELECT * FROM shows WHERE tenant_id = $1 AND starts_at BETWEEN $2 AND $3");
+const BY_LAST_DEPARTURE: &str = filtered!(
+    "SELECT * FROM shows WHERE tenant_id = $1 AND listed_until BETWEEN $2 AND $3
+    UNION ALL SELECT * FROM shows WHERE tenant_id = $1 AND listed_until IS NULL"
+);
+
+impl TripFilter {
+    async fn select(&self, app: &App, staff: &Member, paging: Paging) -> Result<Page<Show>> {
+        let now = Time::now();
+        let (source, from, until) = if let Some(Day(day)) = self.date {
+            let zone = time_zones::parse("time_zone", &staff.org.time_zone)?;
+            let start = |day: jiff::civil::Date| {
+                let start = day.to_zoned(zone.clone()).map_err(Error::internal);
+                start.map(|start| start.timestamp().as_millisecond())
+            };
+            (BY_START, start(day)?, start(gtfs::add_days(day, 1))? - 1)
+        } else {
+            (BY_LAST_DEPARTURE, now.minus_s(6 * 3600).0, i64::MAX)
+        };
+        let text = validate::line("q", self.q.as_deref().unwrap_or(""), 0..=200)?;
+        let pattern = shows::like_pattern(&text);
+        let bind = |statement: Statement| {
+            let statement = statement.bind(&staff.org.id).bind(&from).bind(&until);
+            let ids = [&self.bus_id, &self.schedule_id, &self.event_id, &self.crew];
+            ids.into_iter().fold(statement.bind(&now).bind(&pattern), |all, id| all.bind(id))
+        };
+        // With `NULLS LAST`, SQLite would read all past shows in the order of an index.
+        paging.select(&app.store, source, "starts_at IS NULL, starts_at, id", bind).await
+    }
+}
+
 /// List the organisation's trips and shows by start time
 #[utoipa::path(get, path = "/api/v1/catalog/trips", security(("token" = ["staff:view"])),
     params(TripFilter, Paging), responses((status = 200, body = Page<CatalogTrip>)))]
@@ -130,36 +196,9 @@ async fn list_catalog_trips(
     Query(filter): Query<TripFilter>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<CatalogTrip>> {
-    let source = "shows WHERE tenant_id = $1 AND ($2 IS NULL OR starts_at >= $2 AND starts_at < $3)
-        AND ($2 IS NOT NULL OR listed_until IS NULL OR listed_until > $4)
-        AND (trip_state <> 'removed' OR listed_until < $5 AND (schedule_revision IS NULL
-            OR schedule_revision <> 0))
-        AND search_text LIKE $6 ESCAPE '!' AND ($7 IS NULL OR bus_id = $7)
-        AND ($8 IS NULL OR schedule_id = $8) AND ($9 IS NULL OR event_id = $9)
-        AND ($10 IS NULL OR EXISTS (SELECT 1 FROM crew WHERE user_id = $10
-            AND (subject_id = shows.id OR subject_id = shows.schedule_id
-                AND NOT EXISTS (SELECT 1 FROM crew own WHERE own.subject_id = shows.id))))";
-    let zone = time_zones::parse("time_zone", &staff.org.time_zone)?;
-    let start = |day: Option<jiff::civil::Date>| {
-        Some(Time(day?.to_zoned(zone.clone()).ok()?.timestamp().as_millisecond()))
-    };
-    let day = filter.date.map(|day| day.0);
-    let (from, until) = (start(day), start(day.and_then(|day| day.tomorrow().ok())));
-    let text = validate::line("q", filter.q.as_deref().unwrap_or(""), 0..=200)?;
-    let (pattern, now) = (shows::like_pattern(&text), Time::now());
-    let bind = |statement: Statement| {
-        let statement = statement.bind(&staff.org.id).bind(&from).bind(&until);
-        let statement = statement.bind(&now.minus_s(6 * 3600)).bind(&now).bind(&pattern);
-        let ids = [&filter.bus_id, &filter.schedule_id, &filter.event_id, &filter.crew];
-        ids.into_iter().fold(statement, |statement, id| statement.bind(id))
-    };
-    let page: Page<Show> =
-        paging.select(&app.store, source, "starts_at NULLS LAST, id", bind).await?;
-    let mut views = Vec::new();
-    for show in &page.data {
-        views.push(view(&app, show).await?);
-    }
-    Ok(page.with(views))
+    let page = filter.select(&app, &staff, paging).await?;
+    let views = Vec::from_iter(page.data.iter().map(|show| view(&app, show)));
+    Ok(page.with(try_join_all(views).await?))
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -198,13 +237,12 @@ async fn create_catalog_trip(
     if departure.has_passed() {
         return Err(Error::invalid("date", "the departure must be in the future"));
     }
-    plans::check_trips(&app, org, 1).await?;
+    plans::check(&app, org, Resource::Places, bus.capacity.into())?;
     let unique = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
     let trip = org.trip_id(&format!("trip/{unique}"))?;
     let open = OpenTrip::with_wire_layout(&trip, bus.wire_layout().await?).title(title);
     let open = open.stops(line.stops_from(departure));
-    let open = open.rules(super::sale_rules(pb::SaleRules::default()));
-    app.cluster.call(&trip, |client| client.open_trip(open)).await?;
+    plans::with_trip(&app, org, &trip, super::open_trip(&app, open, false)).await?;
     let (id, origin) =
         (shows::id_of(trip.as_str()), Origin { bus: Some(&bus.id), ..Origin::default() });
     if publish::all(&app, &[trip], &offer, origin).await? > 0 {

@@ -1,5 +1,8 @@
 //! Changes to a show that is on sale. The cluster changes first, and the sync does the rest.
 
+pub mod overrides;
+pub mod times;
+
 use base::error::{Code, Error, Result};
 use base::jobs::Payload as _;
 use base::store::sql;
@@ -13,6 +16,7 @@ use serde::Deserialize;
 use serde_json::json;
 use utoipa::ToSchema;
 
+use self::overrides::Aspect;
 use super::plan::{self, ChangePlan};
 use super::pricing::{self, Price};
 use super::shows::{self, Offer, Show, TripState};
@@ -48,78 +52,33 @@ impl ShowEdit {
         }
         if let Some(given) = &self.stops {
             stops = given.iter().map(Stop::to_wire).collect::<Result<_>>()?;
-            check_times("stops", &stops)?;
+            times::check("stops", trip, &stops)?;
         }
         if self.starts_at.is_some() || self.ends_at.is_some() {
             if !event {
                 return Err(Error::invalid("starts_at", "a journey's times are in its stops"));
             }
-            stops = self.rescheduled(&trip.stops)?;
+            stops = self.rescheduled(trip)?;
         }
         let title = self.title.as_ref().map(|title| validate::line("title", title, 1..=200));
         Ok(pb::TripUpdate { title: title.transpose()?, stops, ..Default::default() })
     }
 
-    fn rescheduled(&self, stops: &[pb::Stop]) -> Result<Vec<pb::Stop>> {
-        let mut stops = Vec::from_iter(stops.iter().map(shows::as_expected));
+    fn rescheduled(&self, trip: &pb::GetTripResponse) -> Result<Vec<pb::Stop>> {
+        let mut stops = Vec::from_iter(trip.stops.iter().map(shows::as_expected));
         if let Some(start) = self.starts_at {
             if start.has_passed() {
                 return Err(Error::invalid("starts_at", "must be in the future"));
             }
             let by_ms = start.0 - stops[0].departure_ms.cast_signed();
-            shift(&mut stops, 0, by_ms);
+            times::shift(&mut stops, 0, by_ms);
             stops[0].departure_ms = Time::to_wire(Some(start));
         }
         if let (Some(end), Some(last)) = (self.ends_at, stops.last_mut()) {
             last.arrival_ms = Time::to_wire(Some(end));
         }
-        check_times("ends_at", &stops).map(|()| stops)
+        times::check("ends_at", trip, &stops).map(|()| stops)
     }
-}
-
-/// The stops of a trip after a delay. A trip from a timetable gets expected times, because the
-/// next sync would undo a change to its planned ones.
-pub fn delayed(trip: pb::GetTripResponse, from_stop: usize, by_ms: i64) -> Result<Vec<pb::Stop>> {
-    let mut late = Vec::from_iter(trip.stops.iter().map(shows::as_expected));
-    let keeps_planned = !trip.source_key.is_empty() || late != trip.stops;
-    shift(&mut late, from_stop, by_ms);
-    check_times("minutes", &late)?;
-    if !keeps_planned {
-        return Ok(late);
-    }
-    let expected = |time, planned| if time == planned { 0 } else { time };
-    let stops = trip.stops.into_iter().zip(late).map(|(stop, late)| pb::Stop {
-        expected_arrival_ms: expected(late.arrival_ms, stop.arrival_ms),
-        expected_departure_ms: expected(late.departure_ms, stop.departure_ms),
-        ..stop
-    });
-    Ok(stops.collect())
-}
-
-/// Moves the departure from a stop, and all later times.
-fn shift(stops: &mut [pb::Stop], from_stop: usize, by_ms: i64) {
-    let times = stops.iter_mut().flat_map(|stop| [&mut stop.arrival_ms, &mut stop.departure_ms]);
-    let skipped = if from_stop == 0 { 0 } else { 2 * from_stop + 1 };
-    for time in times.skip(skipped).filter(|time| **time != 0) {
-        *time = time.saturating_add_signed(by_ms).max(1);
-    }
-}
-
-fn check_times(field: &str, stops: &[pb::Stop]) -> Result<()> {
-    if stops.len() < 2 {
-        return Err(Error::invalid(field, "a trip has at least two stops"));
-    }
-    let mut latest = 0;
-    for stop in stops {
-        for time in [stop.arrival_ms, stop.departure_ms].into_iter().filter(|time| *time != 0) {
-            if time < latest {
-                let reason = format!("a time at {:?} is before the previous one", stop.name);
-                return Err(Error::invalid(field, reason));
-            }
-            latest = time;
-        }
-    }
-    Ok(())
 }
 
 /// The show's trip as it is now, unless it has ended.
@@ -159,15 +118,55 @@ pub async fn apply(app: &App, actor: Actor<'_>, show: &Show, edit: ShowEdit) -> 
         offer.prices = prices;
     }
     offer.waiting_room = edit.waiting_room.unwrap_or(offer.waiting_room);
+    let aspects = changed_aspects(show, &trip, &change, &offer);
     let offer = (edit.prices.is_some() || edit.waiting_room.is_some()).then_some(&offer);
     let request = UpdateTrip::new(&show.trip_id, change).force(edit.force);
-    update(app, request.if_plan(plan::parse_id(edit.plan_id.as_deref())?), offer).await?;
-    detach(app, show).await?;
+    let request = request.if_plan(plan::parse_id(edit.plan_id.as_deref())?);
+    update_alone(app, show, request, offer, &aspects).await?;
     audit::submit(&app.store, actor, "show.update", &show.id, details).await
 }
 
-/// Updates the trip, unless the change is empty, and then its show and bookings.
+/// Forms send back values that were not edited, and those override nothing.
+fn changed_aspects(
+    show: &Show,
+    trip: &pb::GetTripResponse,
+    change: &pb::TripUpdate,
+    offer: &Offer,
+) -> Vec<Aspect> {
+    let zones = Vec::from_iter(trip.zones.iter().map(|zone| zone.zone.clone()));
+    let mut aspects = Aspect::select([
+        (Aspect::Title, change.title.as_ref().is_some_and(|title| *title != trip.title)),
+        (Aspect::Prices, pricing::differ(&show.terms.offer().prices, &offer.prices, &zones)),
+        (Aspect::WaitingRoom, offer.waiting_room != show.terms.waiting_room),
+    ]);
+    if !change.stops.is_empty() {
+        aspects.extend(times::differences(&trip.stops, &change.stops));
+    }
+    aspects
+}
+
+/// Updates the trip, and then its show and bookings.
 pub async fn update(app: &App, request: UpdateTrip, offer: Option<&Offer>) -> Result<()> {
+    let trip = request.trip.clone();
+    send(app, request).await?;
+    sync::run(app, &trip, offer).await
+}
+
+/// Like [`update`], and keeps the trip's schedule from overwriting these aspects.
+pub async fn update_alone(
+    app: &App,
+    show: &Show,
+    request: UpdateTrip,
+    offer: Option<&Offer>,
+    aspects: &[Aspect],
+) -> Result<()> {
+    send(app, request).await?;
+    overrides::add(&app.store, show, aspects).await?;
+    sync::run(app, &show.trip_id, offer).await
+}
+
+/// Updates the trip in the cluster, unless the change is empty.
+pub async fn send(app: &App, request: UpdateTrip) -> Result<()> {
     let trip = &request.trip.clone();
     if request.update != pb::TripUpdate::default() {
         match app.cluster.call(trip, |client| client.update_trip(request)).await {
@@ -177,13 +176,7 @@ pub async fn update(app: &App, request: UpdateTrip, offer: Option<&Offer>) -> Re
         }
         app.trips.record_update(trip).await;
     }
-    sync::run(app, trip, offer).await
-}
-
-/// Keeps later edits of the trip's schedule from overwriting this change.
-pub async fn detach(app: &App, show: &Show) -> Result<()> {
-    let update = sql!("UPDATE shows SET schedule_revision = NULL WHERE id = $1", show.id);
-    update.execute(&app.store.writer).await.map(drop)
+    Ok(())
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -219,7 +212,12 @@ pub async fn cancel(
 }
 
 pub async fn cancel_trip(app: &App, trip: &TripId) -> Result<()> {
-    match app.cluster.call(trip, |client| client.cancel_trip(CancelTrip::new(trip))).await {
+    send_cancellation(app, CancelTrip::new(trip)).await
+}
+
+pub async fn send_cancellation(app: &App, request: CancelTrip) -> Result<()> {
+    let trip = &request.trip.clone();
+    match app.cluster.call(trip, |client| client.cancel_trip(request)).await {
         Err(error) if error.code != Code::TRIP_CANCELLED => return Err(error),
         _ => app.trips.record_update(trip).await,
     }

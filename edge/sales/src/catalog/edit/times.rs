@@ -1,0 +1,130 @@
+//! Delays, and the checks on a trip's new times.
+
+use base::error::{Error, Result};
+use base::time::Time;
+use client_sdk::pb;
+
+use super::overrides::Aspect;
+use crate::catalog::shows;
+
+pub struct Delay {
+    /// The index of the first stop that is late.
+    pub stop: usize,
+    /// Whether the arrival there is late too.
+    pub from_arrival: bool,
+    /// Whether departures move although their time has passed.
+    pub not_departed: bool,
+    pub by_ms: i64,
+}
+
+impl Delay {
+    /// The trip's new stops. A trip from a timetable gets expected times, because the next sync
+    /// would undo a change to its planned ones.
+    pub fn apply(&self, trip: &pb::GetTripResponse) -> Result<Vec<pb::Stop>> {
+        let present = Vec::from_iter(trip.stops.iter().map(shows::as_expected));
+        let mut late = present.clone();
+        shift(&mut late, self.kept_times(&present), self.by_ms);
+        check("minutes", trip, &late)?;
+        if trip.source_key.is_empty() && present == trip.stops {
+            return Ok(late);
+        }
+        let expected = |time, planned| if time == planned { 0 } else { time };
+        let stops = trip.stops.iter().zip(late).map(|(stop, late)| pb::Stop {
+            expected_arrival_ms: expected(late.arrival_ms, stop.arrival_ms),
+            expected_departure_ms: expected(late.departure_ms, stop.departure_ms),
+            ..stop.clone()
+        });
+        Ok(stops.collect())
+    }
+
+    /// How many of the first times stay, at two per stop.
+    fn kept_times(&self, stops: &[pb::Stop]) -> usize {
+        let last = stops.len() - 1;
+        let keeps_arrival = !self.from_arrival && (1..last).contains(&self.stop);
+        // Sales and refunds would reopen if a past departure moved into the future.
+        let is_fixed = |stop: &pb::Stop| {
+            let [_, departure] = known_times(stop);
+            has_passed(departure)
+                && (self.by_ms < 0 || !has_passed(departure.saturating_add_signed(self.by_ms)))
+        };
+        let left = stops[..last].iter().rposition(is_fixed).filter(|_| !self.not_departed);
+        (2 * self.stop + usize::from(keeps_arrival)).max(left.map_or(0, |stop| 2 * stop + 2))
+    }
+}
+
+/// Moves all but the first `kept` times.
+pub(super) fn shift(stops: &mut [pb::Stop], kept: usize, by_ms: i64) {
+    let times = stops.iter_mut().flat_map(|stop| [&mut stop.arrival_ms, &mut stop.departure_ms]);
+    for time in times.skip(kept).filter(|time| **time != 0) {
+        *time = time.saturating_add_signed(by_ms).max(1);
+    }
+}
+
+/// Fails if the new times run backwards, or move a trip with bookings into the past.
+pub fn check(field: &str, trip: &pb::GetTripResponse, stops: &[pb::Stop]) -> Result<()> {
+    if stops.len() < 2 {
+        return Err(Error::invalid(field, "a trip has at least two stops"));
+    }
+    let mut latest = 0;
+    for stop in stops {
+        for time in [stop.arrival_ms, stop.departure_ms].into_iter().filter(|time| *time != 0) {
+            if time < latest {
+                let reason = format!("a time at {:?} is before the previous one", stop.name);
+                return Err(Error::invalid(field, reason));
+            }
+            latest = time;
+        }
+    }
+    let totals = trip.totals.unwrap_or_default();
+    if totals.free == totals.capacity {
+        return Ok(());
+    }
+    for (old, new) in pairs(&trip.stops, stops) {
+        let mut times = known_times(old).into_iter().zip(known_times(new));
+        if times.any(|(old, new)| has_passed(new) && !has_passed(old)) {
+            let name = &new.name;
+            let reason = format!("places are taken, so the time at {name:?} cannot be in the past");
+            return Err(Error::invalid(field, reason));
+        }
+    }
+    Ok(())
+}
+
+/// Which of [`Aspect::Stops`] and [`Aspect::Times`] differ.
+pub fn differences(old: &[pb::Stop], new: &[pb::Stop]) -> Vec<Aspect> {
+    let service = |stop: &pb::Stop| (stop.name.clone(), stop.no_boarding, stop.no_alighting);
+    let is_retimed = |(old, new): (&pb::Stop, &pb::Stop)| {
+        let [old, new] = [old, new].map(shows::as_expected);
+        let times = [(old.arrival_ms, new.arrival_ms), (old.departure_ms, new.departure_ms)];
+        times.into_iter().any(|(old, new)| old != new && old != 0 && new != 0)
+    };
+    Aspect::select([
+        (Aspect::Stops, old.iter().map(service).ne(new.iter().map(service))),
+        (Aspect::Times, pairs(old, new).into_iter().any(is_retimed)),
+    ])
+}
+
+/// The stops that both lists have. Repeated visits are paired in order.
+fn pairs<'a>(old: &'a [pb::Stop], new: &'a [pb::Stop]) -> Vec<(&'a pb::Stop, &'a pb::Stop)> {
+    let mut unpaired = Vec::from_iter(old);
+    let pair = |new: &'a pb::Stop| {
+        let is_own = |id: &String| !id.is_empty() && (*id == new.id || *id == new.station);
+        let by_id = unpaired.iter().position(|old| is_own(&old.id) || is_own(&old.station));
+        let index = by_id.or_else(|| unpaired.iter().position(|old| old.name == new.name))?;
+        Some((unpaired.remove(index), new))
+    };
+    new.iter().filter_map(pair).collect()
+}
+
+/// The expected arrival and departure. If one is unknown, the other takes its place.
+fn known_times(stop: &pb::Stop) -> [u64; 2] {
+    let stop = shows::as_expected(stop);
+    match [stop.arrival_ms, stop.departure_ms] {
+        [0, time] | [time, 0] => [time; 2],
+        both => both,
+    }
+}
+
+fn has_passed(unix_ms: u64) -> bool {
+    Time::from_wire(unix_ms).is_some_and(Time::has_passed)
+}

@@ -1,0 +1,168 @@
+//! The API of transport routes.
+
+use std::collections::HashMap;
+
+use axum::extract::State;
+use base::error::{Code, Result};
+use base::http::{Created, Data, Json, Page, Paging, Path, Query};
+use base::ids;
+use base::store::sql;
+use identity::audit;
+use identity::orgs::{self, Member, Org, Staff, can};
+use serde_json::json;
+use sqlx::AnyExecutor;
+use utoipa_axum::routes;
+
+use super::endings::{Announcement, Endings, TimetablePlan};
+use super::horizon;
+use super::lines::{Line, RouteRequest, get};
+use super::schedules::Schedule;
+use super::template::{Template, Trips};
+use crate::app::{App, Routes};
+
+const MAX_LINES: i64 = 10_000;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_routes, create_route))
+        .routes(routes!(get_route, update_route, delete_route))
+        .routes(routes!(preview_route_update))
+}
+
+/// List routes by name
+#[utoipa::path(get, path = "/api/v1/operator/routes", security(("token" = ["staff:view"])),
+    params(Paging), responses((status = 200, body = Page<Line>)))]
+async fn list_routes(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Query(paging): Query<Paging>,
+) -> Result<Page<Line>> {
+    let source = "routes WHERE tenant_id = $1";
+    paging.select(&app.store, source, "name, id", |statement| statement.bind(&staff.org.id)).await
+}
+
+/// Add a route
+#[utoipa::path(post, path = "/api/v1/operator/routes", security(("token" = ["staff:catalog"])),
+    responses((status = 201, body = Data<Line>)))]
+async fn create_route(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Json(body): Json<RouteRequest>,
+) -> Result<Created<Line>> {
+    let (line, org) = (body.into_line(ids::new(), &staff.org, &[])?, &staff.org.id);
+    let insert = "INSERT INTO routes (id, tenant_id, name, stops) VALUES ($1, $2, $3, $4)";
+    let mut tx = app.store.begin().await?;
+    let count = sql!("SELECT COUNT(*) FROM routes WHERE tenant_id = $1", org);
+    if count.count(&mut *tx).await? >= MAX_LINES {
+        return Err(Code::CONFLICT.error(format!("an organisation has at most {MAX_LINES} routes")));
+    }
+    sql!(insert, line.id, org, line.name, line.stops).execute(&mut *tx).await?;
+    let details = json!({"name": line.name});
+    audit::record(&mut tx, staff.actor(), "route.create", &line.id, details).await?;
+    tx.commit().await?;
+    Ok(Created(line))
+}
+
+/// Read a route
+#[utoipa::path(get, path = "/api/v1/operator/routes/{id}", security(("token" = ["staff:view"])),
+    responses((status = 200, body = Data<Line>)))]
+async fn get_route(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Path(id): Path<String>,
+) -> Result<Data<Line>> {
+    Ok(get(&app.store.reader, &staff.org.id, &id).await?.into())
+}
+
+/// Replace a route. The upcoming trips of its schedules follow
+#[utoipa::path(put, path = "/api/v1/operator/routes/{id}", security(("token" = ["staff:catalog"])),
+    responses((status = 200, body = Data<Line>)))]
+async fn update_route(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<RouteRequest>,
+) -> Result<Data<Line>> {
+    let old = get(&app.store.reader, &staff.org.id, &id).await?;
+    Ok(replace(&app, &staff, old, body).await?.into())
+}
+
+async fn replace(app: &App, staff: &Member, old: Line, body: RouteRequest) -> Result<Line> {
+    let (org, force, plan_id) = (&staff.org, body.force, body.plan_id.clone());
+    let line = body.into_line(old.id, org, &old.stops)?;
+    let announcement = Announcement::new(&app.store, staff, &json!(line));
+    let mut consents = HashMap::new();
+    if force {
+        let (all, by_schedule) = endings(app, org, &line).await?;
+        announcement.confirm(&all, plan_id.as_deref()).await?;
+        consents = by_schedule;
+    }
+    let update = "UPDATE routes SET name = $2, stops = $3 WHERE id = $1";
+    let revise = "UPDATE trip_schedules SET revision = revision + 1, problem = NULL, consent = $2
+        WHERE id = $1";
+    let mut tx = app.store.begin().await?;
+    orgs::lock(&mut tx, &org.id).await?;
+    get(&mut *tx, &org.id, &line.id).await?;
+    sql!(update, line.id, line.name, line.stops).execute(&mut *tx).await?;
+    for Schedule { id, mut consent, .. } in schedules_of(&mut *tx, &line).await? {
+        consent.add(consents.remove(&id).unwrap_or_default());
+        sql!(revise, id, consent).execute(&mut *tx).await?;
+        horizon::enqueue(&mut tx, &org.id, &id).await?;
+    }
+    announcement.delete(&mut tx).await?;
+    let details = json!({"name": line.name, "force": force});
+    audit::record(&mut tx, staff.actor(), "route.update", &line.id, details).await?;
+    app.store.commit_jobs(tx).await?;
+    Ok(line)
+}
+
+async fn schedules_of(db: impl AnyExecutor<'_>, line: &Line) -> Result<Vec<Schedule>> {
+    sql!("SELECT * FROM trip_schedules WHERE route_id = $1 AND deleted = 0", line.id).all(db).await
+}
+
+/// What this version of the route would end: in all, and by schedule.
+async fn endings(app: &App, org: &Org, line: &Line) -> Result<(Endings, HashMap<String, Endings>)> {
+    let (mut all, mut by_schedule) = (Endings::default(), HashMap::new());
+    for schedule in schedules_of(&app.store.reader, line).await? {
+        let own = Template::new(app, org, &schedule, line).await?.endings(Trips::Running).await?;
+        all.add(own.clone());
+        by_schedule.insert(schedule.id, own);
+    }
+    Ok((all, by_schedule))
+}
+
+/// Count the bookings that replacing a route would end (dry run)
+#[utoipa::path(post, path = "/api/v1/operator/routes/{id}/preview",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<TimetablePlan>)))]
+async fn preview_route_update(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<RouteRequest>,
+) -> Result<Data<TimetablePlan>> {
+    let old = get(&app.store.reader, &staff.org.id, &id).await?;
+    let line = body.into_line(id, &staff.org, &old.stops)?;
+    let (all, _) = endings(&app, &staff.org, &line).await?;
+    Ok(Announcement::new(&app.store, &staff, &json!(line)).record(&all).await?.into())
+}
+
+/// Delete a route that has no schedule. Its trips stay on sale
+#[utoipa::path(delete, path = "/api/v1/operator/routes/{id}",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Line>)))]
+async fn delete_route(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+) -> Result<Data<Line>> {
+    let mut tx = app.store.begin().await?;
+    orgs::lock(&mut tx, &staff.org.id).await?;
+    let line = get(&mut *tx, &staff.org.id, &id).await?;
+    let schedules = sql!("SELECT COUNT(*) FROM trip_schedules WHERE route_id = $1", id);
+    if schedules.count(&mut *tx).await? > 0 {
+        return Err(Code::CONFLICT.error("a schedule uses this route; delete it first"));
+    }
+    sql!("DELETE FROM routes WHERE id = $1", id).execute(&mut *tx).await?;
+    audit::record(&mut tx, staff.actor(), "route.delete", &id, json!({"name": line.name})).await?;
+    tx.commit().await?;
+    Ok(line.into())
+}

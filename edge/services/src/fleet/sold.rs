@@ -1,0 +1,40 @@
+//! Counts a trip's tickets in the cluster, whichever interface sold them.
+
+use std::time::Duration;
+
+use base::error::Result;
+use client_sdk::pb;
+use futures::TryStreamExt as _;
+use futures::future::ready;
+use sales::catalog::edit;
+use sales::catalog::shows::{Show, TripState};
+
+use crate::app::App;
+
+/// The console stays usable while a shard is down.
+const TIMEOUT: Duration = Duration::from_secs(3);
+
+/// `None` if the trip has ended in the cluster, or the cluster does not answer.
+pub(super) async fn tickets(app: &App, show: &Show) -> Option<i64> {
+    if matches!(show.trip_state, TripState::Cancelled | TripState::Removed) {
+        return None;
+    }
+    tokio::time::timeout(TIMEOUT, count(app, show)).await.ok()?.ok()
+}
+
+async fn count(app: &App, show: &Show) -> Result<i64> {
+    let trip = edit::live_trip(app, show).await?;
+    let totals = trip.totals.unwrap_or_default();
+    // The totals count a place once, even if several passengers use it on different legs.
+    if trip.stops.len() <= 2 || totals.sold + totals.blocked == 0 && trip.live_holds == 0 {
+        return Ok(totals.sold.into());
+    }
+    let request = pb::ListHoldsRequest {
+        trip_id: trip.trip_id,
+        states: vec![pb::HoldState::Confirmed.into()],
+        page_size: 1000,
+        ..Default::default()
+    };
+    let add = |sum: i64, hold: pb::GetHoldResponse| ready(Ok(sum + i64::from(hold.quantity)));
+    app.cluster.call(&show.trip_id, |client| client.list_holds(request).try_fold(0, add)).await
+}

@@ -1,0 +1,221 @@
+//! A schedule with its route and vehicle, and the update that makes one trip match them.
+
+use base::error::{Code, Error, Result};
+use client_sdk::{UpdateTrip, pb};
+use futures::future::join_all;
+use identity::orgs::Org;
+use identity::orgs::plans::{self, Resource};
+use sales::catalog::edit::overrides::{self, Aspect};
+use sales::catalog::edit::{self, times};
+use sales::catalog::local::Day;
+use sales::catalog::shows::{self, Offer, Show};
+use sales::catalog::{plan, pricing, sync, time_zones};
+
+use super::buses::{self, Bus};
+use super::endings::Endings;
+use super::lines::Line;
+use super::schedules::{self, Schedule};
+use super::{trip_stops, withdrawal};
+use crate::app::App;
+
+const CONCURRENT_PREVIEWS: usize = 16;
+
+pub(super) struct Template<'a> {
+    pub(super) app: &'a App,
+    pub(super) org: &'a Org,
+    pub(super) schedule: &'a Schedule,
+    pub(super) line: &'a Line,
+    pub(super) bus: Bus,
+    pub(super) layout: pb::Layout,
+}
+
+/// The upcoming trips on days that no longer run, or those on the other days.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Trips {
+    Withdrawn,
+    Running,
+}
+
+struct Update {
+    trip: pb::GetTripResponse,
+    change: pb::TripUpdate,
+    plan: pb::PreviewUpdateResponse,
+    /// If not empty, a second command gives the stops these names.
+    renamed: Vec<pb::Stop>,
+}
+
+impl<'a> Template<'a> {
+    pub(super) async fn new(
+        app: &'a App,
+        org: &'a Org,
+        schedule: &'a Schedule,
+        line: &'a Line,
+    ) -> Result<Self> {
+        let bus = buses::get(&app.store.reader, &org.id, &schedule.bus_id).await?;
+        Ok(Self { app, org, schedule, line, layout: bus.wire_layout().await?, bus })
+    }
+
+    pub(super) fn stops(&self, day: Day) -> Result<Vec<pb::Stop>> {
+        Ok(self.line.stops_from(self.line.departure(day, self.schedule.definition.departure)?))
+    }
+
+    pub(super) async fn shows(&self, trips: Trips) -> Result<Vec<(Day, Show)>> {
+        let mut shows = schedules::recent_shows(&self.app.store, &self.schedule.id).await?;
+        shows.retain(|(day, show)| {
+            schedules::is_upcoming(show) && self.schedule.runs_on(*day) == (trips == Trips::Running)
+        });
+        Ok(shows)
+    }
+
+    /// What would end on these trips if the schedule were applied now.
+    pub(super) async fn endings(&self, trips: Trips) -> Result<Endings> {
+        let mut all = Endings::default();
+        for batch in self.shows(trips).await?.chunks(CONCURRENT_PREVIEWS) {
+            let each = Vec::from_iter(batch.iter().map(|(day, show)| self.endings_of(*day, show)));
+            for result in join_all(each).await {
+                match result {
+                    Ok(endings) => all.add(endings),
+                    // The job will leave this trip alone, and report the reason.
+                    Err(error) if is_gone(&error) || error.code == Code::VALIDATION_ERROR => {}
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        Ok(all)
+    }
+
+    async fn endings_of(&self, day: Day, show: &Show) -> Result<Endings> {
+        if !self.schedule.runs_on(day) {
+            return withdrawal::endings(self.app, show).await;
+        }
+        // Most edits change neither stops nor vehicle, and need no call to the cluster.
+        let stops = self.stops(day)?;
+        let old = show.terms.stops.iter().map(|it| (&it.name, it.no_boarding, it.no_alighting));
+        if old.eq(stops.iter().map(|it| (&it.name, it.no_boarding, it.no_alighting)))
+            && self.has_vehicle_of(show)
+        {
+            return Ok(Endings::default());
+        }
+        let own = overrides::of(&self.app.store, show).await?;
+        let Update { trip, plan, .. } = self.plan(day, show, &own).await?;
+        Ok(Endings::of_plan(&trip, &plan))
+    }
+
+    fn has_vehicle_of(&self, show: &Show) -> bool {
+        show.bus_id.as_ref() == Some(&self.bus.id)
+    }
+
+    async fn plan(&self, day: Day, show: &Show, own: &[Aspect]) -> Result<Update> {
+        let (app, id, name) = (self.app, &show.trip_id, &self.line.name);
+        let (trip, scheduled) = (edit::live_trip(app, show).await?, self.stops(day)?);
+        let mut merged = trip_stops::merge(&self.line.id, &trip.stops, scheduled, own);
+        if !trip_stops::have_ids(&trip.stops) && !plan::has_version_4(app, id).await? {
+            trip_stops::clear_ids(&mut merged.stops);
+            trip_stops::clear_ids(&mut merged.before_renaming);
+        }
+        let stops = merged.before_renaming;
+        times::check("departure", &trip, &stops)?;
+        let renamed = if merged.stops == stops { Vec::new() } else { merged.stops };
+        let swaps = !own.contains(&Aspect::Vehicle) && !self.has_vehicle_of(show);
+        let change = pb::TripUpdate {
+            title: (!own.contains(&Aspect::Title) && trip.title != *name).then(|| name.clone()),
+            stops: if trip.stops == stops { Vec::new() } else { stops },
+            layout: swaps.then(|| self.layout.clone()),
+            ..Default::default()
+        };
+        let mut plan = pb::PreviewUpdateResponse::default();
+        if change != pb::TripUpdate::default() {
+            plan = app.cluster.call(id, |client| client.preview_update(id, &change)).await?;
+        }
+        Ok(Update { trip, change, plan, renamed })
+    }
+
+    /// Updates the aspects that the trip does not override, and those to `reset`.
+    pub(super) async fn apply(&self, day: Day, show: &Show, reset: &[Aspect]) -> Result<()> {
+        let (app, id) = (self.app, &show.trip_id);
+        let (show, own) = self.reload(show, reset).await?;
+        let Update { trip, change, plan, renamed } = self.plan(day, &show, &own).await?;
+        let endings = Endings::of_plan(&trip, &plan);
+        endings.check(&self.schedule.consent)?;
+        let swaps = change.layout.is_some();
+        let mut zones = Vec::from_iter(trip.zones.into_iter().map(|zone| zone.zone));
+        if swaps {
+            plans::check(app, self.org, Resource::Places, self.bus.capacity.into())?;
+            zones.clone_from(&self.bus.zones);
+        }
+        let mut request = UpdateTrip::new(id, change);
+        if !endings.is_empty() {
+            request = request.force(true).as_previewed(&plan);
+        }
+        edit::send(app, request).await?;
+        if !renamed.is_empty() {
+            let names = pb::TripUpdate { stops: renamed, rename_stops: true, ..Default::default() };
+            edit::send(app, UpdateTrip::new(id, names)).await?;
+        }
+        let (latest, own) = self.reload(&show, reset).await?;
+        sync::run(app, id, Some(&self.offer(&latest, &own, &zones, &plan.zone_mapping)?)).await?;
+        if swaps {
+            edit::assign_vehicle(app, &show, &self.bus.id).await?;
+        }
+        overrides::set_revision(&app.store, &show, self.schedule.revision).await
+    }
+
+    /// Staff can edit a trip while its schedule is being applied.
+    async fn reload(&self, show: &Show, reset: &[Aspect]) -> Result<(Show, Vec<Aspect>)> {
+        let mut own = overrides::of(&self.app.store, show).await?;
+        own.retain(|aspect| !reset.contains(aspect));
+        Ok((shows::get(&self.app.store, &show.id).await?, own))
+    }
+
+    /// If only the vehicle or only the prices are the trip's `own`, they can name different zones.
+    fn offer(
+        &self,
+        show: &Show,
+        own: &[Aspect],
+        zones: &[String],
+        renamed: &[pb::ZoneMapping],
+    ) -> Result<Offer> {
+        let (scheduled, mut present) = (&self.schedule.definition, show.terms.offer().prices);
+        pricing::follow_zones(&mut present, renamed);
+        let prices = if own.contains(&Aspect::Prices) {
+            pricing::complete(&present, &scheduled.prices, zones)
+        } else {
+            pricing::complete(&scheduled.prices, &present, zones)
+        };
+        let keeps_queue = own.contains(&Aspect::WaitingRoom);
+        let queued = if keeps_queue { show.terms.waiting_room } else { scheduled.waiting_room };
+        let mut local = self.line.time_zones();
+        for stop in &show.terms.stops {
+            let known = || time_zones::name(&show.time_zone(&stop.name, &self.app.config));
+            local.stops.entry(stop.name.clone()).or_insert_with(known);
+        }
+        Ok(Offer::new(&show.terms.currency, prices, queued)?.time_zones(local))
+    }
+
+    /// A trip has no schedule revision if an earlier release edited it, or if it was published
+    /// again. Whatever differs from the schedule then becomes an override.
+    pub(super) async fn find_overrides(&self, day: Day, show: &Show) -> Result<()> {
+        if show.schedule_revision.is_some() {
+            return Ok(());
+        }
+        let (store, scheduled) = (&self.app.store, &self.schedule.definition);
+        let trip = edit::live_trip(self.app, show).await?;
+        let merged = trip_stops::merge(&self.line.id, &trip.stops, self.stops(day)?, &[]);
+        let zones = Vec::from_iter(trip.zones.into_iter().map(|zone| zone.zone));
+        let repriced = pricing::differ(&scheduled.prices, &show.terms.offer().prices, &zones);
+        let mut own = times::differences(&trip.stops, &merged.before_renaming);
+        own.extend(Aspect::select([
+            (Aspect::Title, trip.title != self.line.name),
+            (Aspect::Vehicle, !self.has_vehicle_of(show)),
+            (Aspect::Prices, repriced),
+            (Aspect::WaitingRoom, show.terms.waiting_room != scheduled.waiting_room),
+        ]));
+        overrides::add(store, show, &own).await?;
+        overrides::set_revision(store, show, 0).await
+    }
+}
+
+/// Whether the trip was deleted, replaced or cancelled through another interface.
+pub(super) fn is_gone(error: &Error) -> bool {
+    error.status() == 404 || error.code == Code::TRIP_CANCELLED
+}

@@ -1,0 +1,18 @@
+"""Access rules of the previews of timetable changes, and of overrides."""
+
+from harness.routes import RIVAL, Rule
+from harness.rules import fleet
+
+
+class Resources(fleet.Resources):
+    def scheduled_trip(self):
+        return self.fleet.trips(schedule_id=self.schedule())[0]["id"]
+
+
+OWN = fleet.CATALOG - RIVAL
+RULES = [
+    Rule("POST operator/routes/{line}/preview", OWN, fleet.ROUTE),
+    Rule("POST operator/schedules/{schedule}/preview", OWN, fleet.SCHEDULE),
+    Rule("POST catalog/trips/{own_trip}/delay/preview", OWN, {"minutes": 5}),
+    Rule("POST catalog/trips/{scheduled_trip}/follow", OWN, {"aspects": ["times"]}),
+]
