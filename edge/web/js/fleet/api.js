@@ -1,11 +1,11 @@
 // The fleet's objects, and requests that several of its pages make.
 
-import { hasCode, newIdempotencyKey } from "../api/http.js";
+import { ApiError, newIdempotencyKey } from "../api/http.js";
 import { staffRequest } from "../console/api.js";
 import { openDialog } from "../console/ui.js";
 import { h } from "../ui/dom.js";
-import { describeError } from "../ui/errors.js";
 import { submitButton } from "../ui/form.js";
+import { count } from "../ui/format.js";
 
 /** @import { Body, Data, Method, PagedPath, Path, Schema } from "#api" */
 
@@ -53,18 +53,36 @@ export async function write(method, path, body) {
 }
 
 /**
- * Runs a change. If it would end bookings, asks before running it again with `force`.
- * @param {(force: boolean) => Promise<unknown>} change
+ * Runs a change. If its preview or its refusal says that bookings would end, asks first.
+ * @param {(consent: {force: boolean, plan_id?: string}) => Promise<unknown>} change
+ * @param {Schema<"TimetablePlan">} [preview]
  */
-export async function askingToForce(change) {
-  try {
-    await change(false);
-  } catch (error) {
-    if (!hasCode(error, "BOOKINGS_AFFECTED")) throw error;
-    const text = `${describeError(error)} The passengers are notified and refunded in full.`;
-    const confirm = submitButton("Yes, refund them", "destructive");
-    openDialog("End bookings?", confirm, () => change(true), [h("p", "muted", text)]);
-  }
+export async function askingToForce(change, preview) {
+  /** @param {string} [plan_id] */
+  const attempt = (plan_id) =>
+    change({ force: Boolean(plan_id), plan_id }).then(() => null, refusedPlan);
+  let plan = preview && preview.bookings + preview.shrunk > 0 ? preview : await attempt();
+  if (!plan) return;
+  const text = h("p", "muted", describePlan(plan));
+  const submit = async () => {
+    plan = await attempt(plan?.plan_id);
+    if (!plan) return;
+    text.textContent = describePlan(plan);
+    throw new Error("The bookings have changed. Check the new number, then confirm again.");
+  };
+  openDialog("End bookings?", submitButton("Yes, refund them", "destructive"), submit, [text]);
+}
+
+/** @param {unknown} error */
+function refusedPlan(error) {
+  if (!(error instanceof ApiError) || error.code !== "BOOKINGS_AFFECTED") throw error;
+  return /** @type {Schema<"TimetablePlan">} */ (error.details);
+}
+
+/** @param {Schema<"TimetablePlan">} plan */
+function describePlan({ bookings, shrunk }) {
+  const allocations = shrunk > 0 ? ` and shrinks ${count(shrunk, "allocation")}` : "";
+  return `This ends ${count(bookings, "booking")}${allocations}. The shop notifies its passengers and refunds them in full.`;
 }
 
 /** @param {string} path Below #/console. */

@@ -1,10 +1,10 @@
 // The list of routes, and the editor of a route's stops.
 
-import { checkbox, confirmAction, consolePage, table } from "../console/ui.js";
+import { confirmAction, consolePage, table } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
 import { button, field, form, linkButton, submitButton } from "../ui/form.js";
 import { iconButton } from "../ui/icons.js";
-import { go, read, readAll, write } from "./api.js";
+import { askingToForce, go, read, readAll, write } from "./api.js";
 import { timetablePage } from "./fields.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
@@ -48,6 +48,7 @@ export async function routePage({ id, query, org }) {
   const route = id === "new" ? null : await read(path);
   const opposite = query.has("reverse") && (await read(`/operator/routes/${query.get("reverse")}`));
   const blank = () => ({
+    id: "",
     name: "",
     minutes: 0,
     dwell_minutes: 0,
@@ -59,24 +60,34 @@ export async function routePage({ id, query, org }) {
   const list = h("ol", "route-stops");
   const draw = () => fill(list, ...stops.map((_, index) => stopRow(stops, index, blank, draw)));
   const zones = Intl.supportedValuesOf("timeZone").map((value) => h("option", { value }));
+  const done = () => go("/routes");
   const editor = form(
-    async ({ name, force }) => {
+    async ({ name }) => {
       // The ends have no waiting time, whatever they had as intermediate stops.
       Object.assign(stops[0], { minutes: 0, dwell_minutes: 0 });
       stops[stops.length - 1].dwell_minutes = 0;
-      const body = { name, stops, force: Boolean(force) };
-      await (route ? write("PUT", path, body) : write("POST", "/operator/routes", body));
-      go("/routes");
+      const body = { name, stops };
+      if (!route) return write("POST", "/operator/routes", body).then(done);
+      const plan = await write("POST", `${path}/preview`, body);
+      await askingToForce(
+        (consent) => write("PUT", path, { ...body, ...consent }).then(done),
+        plan,
+      );
     },
     field("Route name", { name: "name", required: "", maxlength: 200, value: route?.name }),
     h("p", "muted", "Minutes count from the departure at the first stop."),
     draw(),
     h("datalist", { id: "time-zones" }, ...zones),
     button("Add stop", () => (stops.push(blank()), draw())),
-    route && checkbox("Refund passengers whose stop is no longer served", { name: "force" }),
+    route &&
+      h(
+        "p",
+        "muted",
+        "A renamed stop keeps its bookings. To serve another place, remove the stop and add a new one.",
+      ),
     submitButton("Save route"),
   );
-  const remove = () => write("DELETE", path).then(() => go("/routes"));
+  const remove = () => write("DELETE", path).then(done);
   const actions = route
     ? [
         linkButton("Add the way back", `#/console/routes/new?reverse=${id}`, "secondary"),

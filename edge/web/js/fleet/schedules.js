@@ -72,13 +72,17 @@ export async function schedulePage({ id, org }) {
   const missing = prerequisite(buses, routes);
   if (missing) return consolePage("Add schedule", { back }, missing);
   const prices = new PriceFields(schedule?.currency ?? org.currency, schedule?.prices);
+  const done = () => go("/schedules");
   const editor = form(
-    (values) =>
-      askingToForce(async (force) => {
-        const body = { ...definition(values), prices: prices.read(values), force };
-        await (schedule ? write("PUT", path, body) : write("POST", "/operator/schedules", body));
-        go("/schedules");
-      }),
+    async (values) => {
+      const body = { ...definition(values), prices: prices.read(values) };
+      if (!schedule) return write("POST", "/operator/schedules", body).then(done);
+      const plan = await write("POST", `${path}/preview`, body);
+      await askingToForce(
+        (consent) => write("PUT", path, { ...body, ...consent }).then(done),
+        plan,
+      );
+    },
     fieldRow(routeField(routes, schedule?.route_id), busField(buses, schedule?.bus_id, prices)),
     ...dayFields(schedule, today(org.time_zone)),
     h("h2", {}, "Prices"),
@@ -89,8 +93,8 @@ export async function schedulePage({ id, org }) {
     submitButton(schedule ? "Save schedule" : "Publish schedule"),
   );
   const remove = () =>
-    askingToForce((force) =>
-      write("DELETE", `${path}?force=${force}`).then(() => go("/schedules")),
+    askingToForce(({ force, plan_id = "" }) =>
+      write("DELETE", `${path}?force=${force}&plan_id=${plan_id}`).then(done),
     );
   const actions = schedule && [
     linkButton("Trips", `#/console/trips?schedule_id=${id}`, "secondary"),
@@ -100,7 +104,12 @@ export async function schedulePage({ id, org }) {
   return consolePage(
     schedule ? `${schedule.route}, ${schedule.departure}` : "Add schedule",
     { back, actions, intro },
-    schedule?.problem && h("p", "notice danger", `Not up to date: ${schedule.problem}`),
+    schedule?.problem &&
+      h(
+        "p",
+        "notice danger",
+        `Not up to date: ${schedule.problem}. Save the schedule to review the change.`,
+      ),
     h("div", "card", editor),
   );
 }

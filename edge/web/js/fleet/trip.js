@@ -6,7 +6,6 @@ import {
   consolePage,
   openDialog,
   panel,
-  select,
   stats,
   table,
 } from "../console/ui.js";
@@ -15,9 +14,10 @@ import { h } from "../ui/dom.js";
 import { button, field, form, submitButton } from "../ui/form.js";
 import { dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
 import { read, readAll, write } from "./api.js";
-import { PriceFields, crewFields, fromLocal, priceOf, readCrew, toLocal } from "./fields.js";
+import { PriceFields, crewFields, priceOf, readCrew } from "./fields.js";
+import { delayButton, rescheduleButton } from "./retime.js";
 import { swapButton } from "./swap.js";
-import { stateBadge } from "./trips.js";
+import { aspectNames, stateBadge, ticketCount } from "./trips.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
 /** @import { StaffMember, Trip } from "./api.js" */
@@ -38,15 +38,18 @@ export async function tripPage({ id, org }) {
   const actions = [
     mayEdit && (trip.event_id ? rescheduleButton(trip) : delayButton(trip)),
     mayAssign && !trip.event_id && others.length > 0 && swapButton(trip, others),
+    mayEdit && trip.overrides.length > 0 && trip.state !== "departed" && followButton(trip),
     mayEdit && cancelButton(trip),
   ];
+  const elsewhere = trip.tickets - trip.shop_tickets;
   const intro = joined(dateAndTime(trip.starts_at, trip.time_zones[0]), trip.venue);
   return consolePage(
     trip.title,
     { back: { label: "Trips", href: "#/console/trips" }, intro, actions },
     h("p", "toolbar", stateBadge(trip), h("span", "muted", remark(trip))),
     stats([
-      { label: "Tickets sold", value: `${trip.tickets}` },
+      { label: "Tickets sold", value: ticketCount(trip) },
+      ...(elsewhere > 0 ? [{ label: "Outside the shop", value: `${elsewhere}` }] : []),
       { label: "Places", value: `${trip.capacity}` },
       ...(trip.plate ? [{ label: "Vehicle", value: trip.plate }] : []),
     ]),
@@ -57,10 +60,11 @@ export async function tripPage({ id, org }) {
 }
 
 /** @param {Trip} trip */
-function remark({ state, cancel_reason, schedule_id, follows_schedule }) {
+function remark({ state, cancel_reason, schedule_id, overrides }) {
   if (state === "cancelled") return joined(cancel_reason, "Passengers are notified and refunded.");
   if (!schedule_id) return "";
-  return follows_schedule ? "Follows its schedule." : "Edited apart from its schedule.";
+  if (overrides.length === 0) return "Follows its schedule.";
+  return `Follows its schedule, except for its ${aspectNames(overrides)}.`;
 }
 
 /** @param {Trip} trip */
@@ -135,50 +139,34 @@ function crewForm(trip, staff) {
 }
 
 /** @param {Trip} trip */
-function delayButton(trip) {
-  const stops = trip.stops
-    .slice(0, -1)
-    .map(({ name }, index) => ({ value: `${index}`, label: name }));
+function followButton({ id, overrides }) {
   /** @param {Record<string, string>} values */
-  const submit = async ({ minutes, from_stop }) => {
-    const body = { minutes: Number(minutes), from_stop: Number(from_stop) };
-    await write("POST", `/catalog/trips/${trip.id}/delay`, body);
-    reloadPage();
+  const submit = (values) => {
+    const aspects = overrides.filter((aspect) => values[aspect]);
+    return write("POST", `/catalog/trips/${id}/follow`, { aspects }).then(reloadPage);
   };
-  const hint = "Added to the present times. A negative number takes a delay back.";
-  return button("Report delay", () =>
-    openDialog("Report delay", submitButton("Notify passengers"), submit, [
-      field("Minutes", { name: "minutes", type: "number", required: "" }, hint),
-      select("From stop", { name: "from_stop" }, stops),
-    ]),
-  );
-}
-
-/** @param {Trip} trip */
-function rescheduleButton(trip) {
-  const zone = trip.time_zones[0];
-  /** @param {Record<string, string>} values */
-  const submit = ({ starts_at }) =>
-    write("PUT", `/catalog/trips/${trip.id}`, { starts_at: fromLocal(starts_at, zone) }).then(
-      reloadPage,
-    );
-  const start = { name: "starts_at", type: "datetime-local", required: "" };
-  return button("Reschedule", () =>
-    openDialog("Reschedule", submitButton("Notify ticket holders"), submit, [
-      field(
-        "New start",
-        { ...start, value: trip.starts_at && toLocal(trip.starts_at, zone) },
-        zone,
+  return button("Follow schedule", () =>
+    openDialog(
+      "Follow schedule",
+      submitButton("Apply and notify"),
+      submit,
+      overrides.map((name) =>
+        checkbox(`Use the schedule's ${aspectNames([name])}`, { name, checked: true }),
       ),
-    ]),
+    ),
   );
 }
 
 /** @param {Trip} trip */
 function cancelButton(trip) {
+  const elsewhere = trip.tickets - trip.shop_tickets;
+  const others =
+    elsewhere > 0
+      ? ` Those sold elsewhere (${elsewhere}) end too; their seller must refund them.`
+      : "";
   return confirmAction(
     trip.event_id ? "Cancel show" : "Cancel trip",
-    `This cannot be undone. All tickets (${trip.tickets}) are refunded in full, and their holders are notified.`,
+    `This cannot be undone. The shop's tickets (${trip.shop_tickets}) are refunded unless the ride or show is over, and their holders are notified.${others}`,
     ({ reason }) => write("POST", `/catalog/trips/${trip.id}/cancel`, { reason }).then(reloadPage),
     field("Reason (optional)", { name: "reason", maxlength: 200 }, "Passengers see this."),
   );

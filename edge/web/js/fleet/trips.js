@@ -28,6 +28,22 @@ export function stateBadge(trip) {
   return badge(...STATES[trip.state]);
 }
 
+/** @param {Trip["overrides"]} aspects */
+export function aspectNames(aspects) {
+  return new Intl.ListFormat("en-GB").format(aspects.map((name) => name.replace("_", " ")));
+}
+
+/** @param {Trip} trip */
+export function ticketCount({ tickets, tickets_from_cluster, state }) {
+  return tickets_from_cluster || state === "cancelled" ? `${tickets}` : `${tickets} (shop only)`;
+}
+
+/** @param {Trip} trip */
+function titleCell({ title, overrides }) {
+  const own = overrides.length > 0 && h("div", "muted", `Own ${aspectNames(overrides)}`);
+  return h("div", {}, title, own);
+}
+
 /** @param {Trip[]} trips @param {string} emptyText */
 export function tripTable(trips, emptyText) {
   /** @param {Trip} trip */
@@ -37,10 +53,10 @@ export function tripTable(trips, emptyText) {
     "Trips",
     [
       { label: "Starts", cell: start },
-      { label: "Title", cell: (trip) => trip.title },
+      { label: "Title", cell: titleCell },
       { label: "Vehicle or venue", cell: (trip) => trip.plate ?? trip.venue },
       { label: "Status", cell: stateBadge },
-      { label: "Tickets", cell: (trip) => `${trip.tickets}`, numeric: true },
+      { label: "Tickets", cell: ticketCount, numeric: true },
       { label: "Places", cell: (trip) => `${trip.capacity}`, numeric: true },
     ],
     trips,
