@@ -190,3 +190,39 @@ fn a_departure_that_leaves_the_imported_days_is_not_counted_as_opened() {
     let result = cluster.sync(&timetable("t=0:30"), "", 0);
     assert_eq!(["found", "opened", "new", "changed"].map(|count| &result[count]), [1; 4]);
 }
+
+#[test]
+fn a_reused_id_at_the_delayed_time_is_not_taken_as_an_adopted_delay() {
+    let cluster = Cluster::start();
+    let cases = [
+        ("u=8:02 t=9:00", 0, "t=8:02 u=9:00"),
+        ("x=8:00 t=9:00", 0, "t=8:00 u=9:00"),
+        ("t=9:00 u=9:02", 0, "t=9:00 u=9:02"),
+        ("t=9:00", 4, "t=9:00 u=9:00"),
+        ("x=8:00 t=9:00 u=9:00", 4, "t=9:00 u=9:00"),
+    ];
+    for (index, (trips, code, expected)) in cases.into_iter().enumerate() {
+        let prefix = format!("p{index}-");
+        let options = format!("--id-prefix {prefix} --force");
+        cluster.sync(&timetable("t=8:00 u=9:00"), &options, 0);
+        cluster.book(&format!("{prefix}{FIRST}"), "1A");
+        cluster.cli.json(&format!("trip update {prefix}{FIRST} --delay 60m"), 0);
+        for _ in 0..2 {
+            cluster.sync(&timetable(trips), &options, code);
+            assert_eq!(cluster.departures(&prefix), expected, "{trips}");
+        }
+        if code != 0 {
+            let options = format!("{options} --match {prefix}{FIRST} {prefix}{FIRST}");
+            cluster.sync(&timetable(trips), &options, 0);
+        }
+    }
+}
+
+#[test]
+fn the_table_counts_only_new_trips_as_opened() {
+    let cluster = Cluster::start();
+    cluster.sync(&timetable("t=8:00 u=12:00"), "", 0);
+    let text =
+        cluster.text(&timetable("t=8:00 u=12:05 v=16:00"), "--sync --days 1 --feed-id rail", 0);
+    assert_eq!(text.lines().find_map(|line| line.strip_prefix("opened")).unwrap().trim(), "1");
+}

@@ -14,6 +14,7 @@ mod scratch;
 
 mod consent;
 mod damage;
+mod exchanges;
 mod identity;
 mod import;
 mod mutations;

@@ -130,3 +130,51 @@ fn a_vanished_trip_can_be_matched_once_the_copy_of_its_departure_is_cancelled() 
     cluster.sync(&later, &format!("--match {FIRST} {OTHER}"), 0);
     assert_eq!(cluster.departures(""), "t=8:40");
 }
+
+#[test]
+fn a_retimed_section_on_another_route_waits_for_the_booked_trip() {
+    let cluster = Cluster::start();
+    cluster.sync(&network(THROUGH), "", 0);
+    cluster.book(FIRST, "1A");
+    for trips in [
+        "t R A@8:00 B@9:00 C@10:00; u Q C@10:02 D@11:00 E@12:01",
+        "t R A@8:00 B@9:00 C@10:00; u Q C@10:02 E@11:57",
+        "t R C@10:00 D@11:00 E@12:00; u Q A@7:58 B@8:58 C@9:58",
+    ] {
+        for options in [String::new(), format!("--match {FIRST} {FIRST}")] {
+            cluster.sync_twice(trips, &options, 4);
+            assert_eq!(cluster.routes(), "t=A,B,C,D,E");
+        }
+    }
+}
+
+#[test]
+fn a_train_that_follows_a_vanished_one_over_a_few_stops_is_opened() {
+    let cluster = Cluster::start();
+    let evening = "v R A@20:00 E@23:00";
+    cluster.sync(&network(&format!("{THROUGH}; {evening}")), "", 0);
+    cluster.book(FIRST, "1A");
+    let trips = format!("u Q X@8:00 B@9:03 C@10:03 Y@11:00; {evening}");
+    assert_eq!(cluster.sync_twice(&trips, "", 4)["new"], 1);
+}
+
+#[test]
+fn a_retimed_departure_with_new_ids_and_names_waits_for_the_booked_trip() {
+    let cluster = Cluster::start();
+    cluster.sync(&network("t R A@8:00 B@9:00 C@10:00"), "", 0);
+    let hold = cluster.book(FIRST, "1A --legs 1..2");
+    let longer = "u R A-Hbf@8:01 B-Hbf@9:01 C-Hbf@10:01";
+    for trips in [
+        longer,
+        "u R X@8:01 Y@9:01 Z@10:01",
+        "u R C=A-Hbf@8:01 A=B-Hbf@9:01 B=C-Hbf@10:01",
+        "u Q X@7:00 A-Hbf@8:01 B-Hbf@9:01 C-Hbf@10:01",
+    ] {
+        let result = cluster.sync_twice(trips, "--force", 4);
+        assert_eq!(result["trips"][0]["candidates"], json!([OTHER]), "{trips}");
+        assert_eq!(cluster.routes(), "t=A,B,C");
+    }
+    cluster.sync_twice(longer, &format!("--match {FIRST} {OTHER} --rename-stops"), 0);
+    assert_eq!(cluster.routes(), "t=A-Hbf,B-Hbf,C-Hbf");
+    assert_eq!(cluster.lookup(FIRST, &hold)["legs"], "1..2");
+}

@@ -13,6 +13,16 @@ use super::stops::StopMatch;
 use super::survey::OnSale;
 use super::{AffectedBooking, Importer, Mode, Outcome, Refusal, Status, has_passed, hash, stops};
 
+/// How much of an update to apply.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Step {
+    /// Nothing, but the outcome says whether the update would be refused.
+    Check,
+    /// The update, without boarding or alighting on a new start or end of the trip.
+    WithClosedEnds,
+    Whole,
+}
+
 impl Importer<'_> {
     /// Whether the cluster has version 4. A preview tells that without the permission to monitor.
     pub(super) async fn stores_ids(&self, live_trip: &TripId) -> Result<bool, Error> {
@@ -71,11 +81,16 @@ impl Importer<'_> {
     pub(super) async fn update(
         &self,
         current: &pb::GetTripResponse,
-        wanted: OpenTrip,
+        mut wanted: OpenTrip,
         matched: &StopMatch,
         key: Option<SourceKey>,
+        step: Step,
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
+        let change = hash(&(self.hash_of(&wanted), current.incarnation, &matched.indexes));
+        if step != Step::Whole {
+            matched.close_new_ends(&current.stops, &mut wanted.stops);
+        }
         let update = pb::TripUpdate {
             rules: (current.rules != Some(wanted.rules)).then_some(wanted.rules),
             rename_stops: matched.by_position,
@@ -86,8 +101,7 @@ impl Importer<'_> {
             ..Default::default()
         };
         let preview = self.client.preview_update(&wanted.trip, &update).await?;
-        outcome.change =
-            Some(hash(&(self.hash_of(&wanted), current.incarnation, &matched.indexes)));
+        outcome.change = Some(change);
         outcome.kept = preview.kept;
         outcome.bookings = preview.moves.into_iter().map(moved).collect();
         outcome.retimed = preview.retimings.into_iter().map(retimed).collect();
@@ -108,7 +122,7 @@ impl Importer<'_> {
             }
         }
         let ends = preview.unfit > 0 || preview.shrunk > 0;
-        if !self.may_apply(ends, outcome) {
+        if !self.may_apply(ends, outcome) || step == Step::Check {
             return Ok(());
         }
         let lacks_ids = update.stops != wanted.stops;

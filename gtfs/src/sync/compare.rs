@@ -6,6 +6,7 @@ use client_sdk::ids::TripId;
 use client_sdk::pb::{self, Code, Problem};
 use client_sdk::{Error, OpenTrip, TripView};
 
+use super::changes::Step;
 use super::ownership::Owner;
 use super::source_key::SourceKey;
 use super::stops::StopMatch;
@@ -22,10 +23,11 @@ impl Importer<'_> {
         index: usize,
         instance: TripInstance,
         target: Target<'_>,
+        step: Step,
     ) -> Outcome {
         let (instance, blockers) = (&instance, self.survey.blockers(index));
         let mut outcome = match target {
-            Target::Existing(trip) => self.follow(trip, Some(instance), &blockers).await,
+            Target::Existing(trip) => self.follow(trip, Some(instance), &blockers, step).await,
             Target::New { id, has_rival: true }
                 if self.damage.may_be_fragment(&instance.trip_key) =>
             {
@@ -87,7 +89,7 @@ impl Importer<'_> {
         } else if self.import.mode == Mode::Open {
             outcome.status = Status::Vanished;
         } else {
-            return self.follow(trip, None, &[]).await;
+            return self.follow(trip, None, &[], Step::Whole).await;
         }
         outcome
     }
@@ -98,6 +100,7 @@ impl Importer<'_> {
         trip: &OnSale,
         instance: Option<&TripInstance>,
         blockers: &[&OnSale],
+        step: Step,
     ) -> Outcome {
         let outdated =
             |error: &Error| matches!(error.code(), Code::VersionMismatch | Code::BookingsAffected);
@@ -105,14 +108,16 @@ impl Importer<'_> {
         loop {
             let mut outcome = Outcome::new(trip.id.as_str());
             let result = match instance {
-                Some(instance) => self.compare(trip, instance, blockers, &mut outcome).await,
+                Some(instance) => self.compare(trip, instance, blockers, step, &mut outcome).await,
                 None => self.cancel(trip, &mut outcome).await,
             };
             if attempts == MAX_ATTEMPTS || outcome.applied || !result.as_ref().is_err_and(outdated)
             {
                 let would_apply =
                     self.import.mode == Mode::Preview && result.is_ok() && outcome.change.is_some();
-                trip.synced.store(outcome.applied || would_apply, Ordering::Relaxed);
+                if outcome.applied || would_apply && step != Step::Check {
+                    trip.synced.store(true, Ordering::Relaxed);
+                }
                 return outcome.with_result(result);
             }
             attempts += 1;
@@ -166,6 +171,7 @@ impl Importer<'_> {
         trip: &OnSale,
         instance: &TripInstance,
         blockers: &[&OnSale],
+        step: Step,
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
         let feed_stops = stops::to_wire(instance);
@@ -215,8 +221,12 @@ impl Importer<'_> {
         match (changed, only_opens, damage) {
             (true, _, Some(cause)) => outcome.leave_unreadable(cause),
             (true, true, None) => outcome.refuse(Refusal::Differs),
-            (true, false, None) if !blockers.is_empty() => hold_back(blockers, outcome),
-            (true, false, None) => self.update(&current, wanted, &matched, key, outcome).await?,
+            (true, false, None) if step == Step::Whole && !blockers.is_empty() => {
+                hold_back(blockers, outcome);
+            }
+            (true, false, None) => {
+                self.update(&current, wanted, &matched, key, step, outcome).await?;
+            }
             (false, true, _) => self.check_layout(wanted.stops(stored_stops), outcome).await?,
             (false, false, _) => {}
         }

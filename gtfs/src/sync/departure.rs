@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::difference::normalized;
 use super::hash;
 use super::source_key::SourceKey;
+use super::stop_names::Words;
+use super::stops::is_served;
 use crate::Feed;
 use crate::names::stop_key;
 
@@ -60,13 +62,29 @@ pub(super) struct CommonStop {
 impl Section<'_> {
     /// The stops that both visit in the same order, at most `window_s` apart.
     pub(super) fn common_stops(self, other: Section<'_>, window_s: i64) -> Vec<CommonStop> {
+        self.common_stops_by(other, window_s, Visit::same_stop)
+    }
+
+    /// The section from the first to the last stop that passengers can use.
+    pub(super) fn served(self) -> Self {
+        let first = self.visits.iter().position(|it| it.served).unwrap_or(0);
+        let end = self.visits.iter().rposition(|it| it.served).map_or(0, |last| last + 1);
+        Self { visits: &self.visits[first..end], ..self }
+    }
+
+    pub(super) fn common_stops_by(
+        self,
+        other: Section<'_>,
+        window_s: i64,
+        same: impl Fn(&Visit, &Visit) -> bool,
+    ) -> Vec<CommonStop> {
         let shift = |was: &Visit, is: &Visit| {
             let of = |at: usize| (other.start + is.times[at] - self.start - was.times[at]).abs();
             of(0).min(of(1))
         };
         let (mut rest, mut common) = (other.visits, Vec::new());
         for (index, was) in self.visits.iter().enumerate() {
-            let is_near = |is: &Visit| was.same_stop(is) && shift(was, is) <= window_s;
+            let is_near = |is: &Visit| same(was, is) && shift(was, is) <= window_s;
             if let Some(at) = rest.iter().position(is_near) {
                 common.push(CommonStop { index, shift_s: shift(was, &rest[at]) });
                 rest = &rest[at + 1..];
@@ -90,6 +108,11 @@ pub(super) struct Visit {
     pub(super) labels: [u64; 3],
     /// The feed has none of these labels, so the stop may have been renamed.
     pub(super) unknown: bool,
+    /// No trip of the feed calls at a stop of this name.
+    pub(super) name_unused: bool,
+    pub(super) words: Words,
+    /// Passengers can board or alight.
+    pub(super) served: bool,
     /// Arrival and departure, in seconds from the start.
     pub(super) times: [i64; 2],
 }
@@ -97,6 +120,12 @@ pub(super) struct Visit {
 impl Visit {
     pub(super) fn same_stop(&self, other: &Self) -> bool {
         self.labels.iter().zip(other.labels).any(|(own, other)| *own != 0 && *own == other)
+    }
+
+    /// Also accepts a longer or shorter form of a name that the feed no longer uses.
+    pub(super) fn similar_stop(&self, other: &Self) -> bool {
+        self.same_stop(other)
+            || (self.name_unused || other.name_unused) && self.words.are_related(&other.words)
     }
 }
 
@@ -121,6 +150,7 @@ pub(super) struct Departures {
     routes: HashSet<u64>,
     routes_by_id: HashMap<u64, u64>,
     stop_labels: HashSet<u64>,
+    used_names: HashSet<u64>,
     patterns: HashMap<u64, Arc<Pattern>>,
 }
 
@@ -131,10 +161,12 @@ impl Departures {
         let skipped = feed.skipped.values().map(|trip| label(&trip.route));
         let labels =
             feed.stops.iter().flat_map(|stop| [label(&stop.name), label(&stop_key(&stop.id))]);
+        let used: HashSet<_> = feed.calls.iter().map(|call| call.stop as usize).collect();
         Self {
             routes: routes_by_id.values().copied().chain(skipped).collect(),
             routes_by_id,
             stop_labels: labels.collect(),
+            used_names: used.into_iter().map(|at| label(&feed.stops[at].name)).collect(),
             patterns: HashMap::new(),
         }
     }
@@ -160,13 +192,15 @@ impl Departures {
 
     fn pattern(&mut self, start: i64, stops: &[pb::Stop]) -> Arc<Pattern> {
         let times = |stop: &pb::Stop| seconds(stop).map(|time| time - start);
-        let all =
-            Vec::from_iter(stops.iter().map(|it| ([&it.name, &it.id, &it.station], times(it))));
+        let all = Vec::from_iter(
+            stops.iter().map(|it| ([&it.name, &it.id, &it.station], times(it), is_served(it))),
+        );
         let pattern = self.patterns.entry(hash(&all)).or_insert_with(|| {
-            let visits = Vec::from_iter(all.iter().map(|&(texts, times)| {
+            let visits = Vec::from_iter(all.iter().map(|&(texts, times, served)| {
                 let labels = texts.map(|text| label(text));
                 let unknown = !labels.iter().any(|label| self.stop_labels.contains(label));
-                Visit { labels, unknown, times }
+                let name_unused = !self.used_names.contains(&labels[0]);
+                Visit { labels, unknown, name_unused, words: Words::of(texts[0]), served, times }
             }));
             let [names, ids] =
                 [0, 1].map(|at| hash(&Vec::from_iter(visits.iter().map(|it| it.labels[at]))));

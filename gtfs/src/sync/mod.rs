@@ -6,8 +6,10 @@
 mod changes;
 mod compare;
 mod damage;
+mod delays;
 mod departure;
 mod difference;
+mod exchange;
 mod matching;
 mod outcome;
 mod ownership;
@@ -25,6 +27,7 @@ use client_sdk::{Client, Error, pb};
 use futures::{StreamExt as _, stream};
 use jiff::civil::Date;
 
+use self::changes::Step;
 use self::damage::Damage;
 pub use self::outcome::{AffectedBooking, Outcome, Refusal, Status, TripError};
 pub use self::plan::Plan;
@@ -173,7 +176,7 @@ impl Importer<'_> {
         let instances = import.instances(survey.margin).enumerate();
         let start = |(index, instance): (usize, TripInstance)| {
             let target = survey.target(import, index, &instance)?;
-            Some(self.import_departure(index, instance, target))
+            Some(self.import_departure(index, instance, target, Step::Whole))
         };
         let mut waiting = Vec::new();
         let mut imports = instances.filter_map(|departure| {
@@ -191,10 +194,15 @@ impl Importer<'_> {
 
         let checks = survey.unmatched(import).into_iter().map(|index| self.check_unmatched(index));
         run_all(checks, in_flight, &mut record).await;
+        let mut may_exchange = true;
         while !waiting.is_empty() {
             let mut ready =
                 Vec::from_iter(waiting.extract_if(.., |it| survey.blockers(it.0).is_empty()));
-            if ready.is_empty() {
+            if ready.is_empty() && std::mem::take(&mut may_exchange) {
+                let outcomes = self.exchange(&waiting, in_flight).await;
+                waiting.retain(|it| !outcomes.contains_key(&it.0));
+                outcomes.into_values().for_each(&mut record);
+            } else if ready.is_empty() {
                 // These are refused, because their predecessors stay on sale.
                 ready = std::mem::take(&mut waiting);
             }

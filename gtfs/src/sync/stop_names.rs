@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::departure::label;
 use super::difference::normalized;
+use super::hash;
 use crate::Feed;
 
 /// The ids and stations that a feed has under each stop name, as hashes.
@@ -28,9 +29,21 @@ impl StopNames {
 
 /// Whether one name has all words of the other, as `Aachen Hbf` and `Aachen` do.
 pub(super) fn are_related(a: &str, b: &str) -> bool {
-    let [a, b] = [a, b].map(|name| normalized(name).to_lowercase());
-    let [a, b]: [HashSet<_>; 2] = [&a, &b].map(|name| {
-        name.split(|it: char| !it.is_alphanumeric()).filter(|word| !word.is_empty()).collect()
-    });
-    a.is_subset(&b) || b.is_subset(&a)
+    Words::of(a).are_related(&Words::of(b))
+}
+
+/// The hashes of the words of a name, ignoring case.
+pub(super) struct Words(pub(super) Box<[u64]>);
+
+impl Words {
+    pub(super) fn of(name: &str) -> Self {
+        let name = normalized(name).to_lowercase();
+        let words = name.split(|it: char| !it.is_alphanumeric()).filter(|word| !word.is_empty());
+        Self(words.map(|word| hash(&word)).collect())
+    }
+
+    pub(super) fn are_related(&self, other: &Self) -> bool {
+        let includes = |a: &Self, b: &Self| b.0.iter().all(|word| a.0.contains(word));
+        includes(self, other) || includes(other, self)
+    }
 }

@@ -31,6 +31,10 @@ pub(super) fn clear_ids(stops: &mut [pb::Stop]) {
     }
 }
 
+pub(super) fn is_served(stop: &pb::Stop) -> bool {
+    !(stop.no_boarding && stop.no_alighting)
+}
+
 fn share_id(a: &pb::Stop, b: &pb::Stop) -> bool {
     [&a.id, &a.station].iter().any(|id| !id.is_empty() && [&b.id, &b.station].contains(id))
 }
@@ -118,6 +122,18 @@ impl StopMatch {
     ) -> HashMap<usize, &'a str> {
         let pairs = self.indexes.iter().zip(new).filter_map(|(at, is)| Some(((*at)?, &*is.name)));
         pairs.filter(|(at, name)| old[*at].name != *name).collect()
+    }
+
+    /// Closes the stops before the first and after the last one that the trip already serves.
+    pub(super) fn close_new_ends(&self, old: &[pb::Stop], new: &mut [pb::Stop]) {
+        let is_kept = |at: &Option<usize>| at.is_some_and(|at| is_served(&old[at]));
+        let kept =
+            self.indexes.iter().position(is_kept).zip(self.indexes.iter().rposition(is_kept));
+        for (at, stop) in new.iter_mut().enumerate() {
+            if kept.is_none_or(|(first, last)| at < first || at > last) {
+                (stop.no_boarding, stop.no_alighting) = (true, true);
+            }
+        }
     }
 
     /// Copies the expected times whose planned time stays.

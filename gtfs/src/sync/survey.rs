@@ -14,7 +14,7 @@ use super::departure::{Departure, Departures, Schedule};
 use super::matching::{self, Match, Matches};
 use super::ownership::{Owner, Ownership};
 use super::source_key::SourceKey;
-use super::{Import, MAX_TRIPS_IN_FLIGHT, Refusal, hash, stops};
+use super::{Import, MAX_TRIPS_IN_FLIGHT, Refusal, delays, hash, stops};
 use crate::TripInstance;
 use crate::names::{numbered_key, split_key};
 use crate::time::days_between;
@@ -111,7 +111,7 @@ impl Survey {
                     &stops,
                 )
             }));
-            survey.restore_published_times();
+            delays::restore_published_times(&mut survey.trips, &survey.departures);
         }
         let given = survey.resolve(&import.matches)?;
         survey.matches = matching::find(&survey.trips, &survey.departures, &given);
@@ -194,21 +194,6 @@ impl Survey {
         });
     }
 
-    /// Matches a trip that the operator has retimed by its times in the last feed, unless this feed
-    /// has adopted the new start.
-    fn restore_published_times(&mut self) {
-        let starts: HashMap<_, _> = self.departures.iter().map(|it| (&it.key, it.start)).collect();
-        for OnSale { departure, published, delay_s, .. } in &mut self.trips {
-            if let Some(Schedule { start, times }) = *published
-                && (start == departure.start
-                    || starts.get(&departure.key) != Some(&departure.start))
-            {
-                *delay_s = departure.start - start;
-                (departure.start, departure.times) = (start, times);
-            }
-        }
-    }
-
     /// The indexes of the trips and departures that the operator has matched.
     fn resolve(&self, matches: &BTreeMap<String, String>) -> Result<Vec<(usize, usize)>, Error> {
         let trips: HashMap<_, _> = self.trips.iter().map(|it| it.id.as_str()).zip(0..).collect();
@@ -236,7 +221,7 @@ impl Survey {
             {
                 let mut ids = (2..).map(|number| numbered_key(key, number));
                 let id = ids.find(|id| !self.taken.contains_key(id) && !keys.contains(id));
-                let id = id.expect("only so many ids are taken");
+                let id = id.expect("an unbounded range contains an unused number");
                 self.taken.insert(id.clone(), None);
                 self.spare_ids.insert(index, id);
             }

@@ -121,6 +121,9 @@ pub(super) struct Summary {
     pub(super) found: u64,
     /// Trips found that are on sale as the feed describes them, including those opened earlier.
     opened: u64,
+    /// Trips that this import opened.
+    #[serde(skip)]
+    opened_now: u64,
     new: u64,
     unchanged: u64,
     changed: u64,
@@ -187,6 +190,7 @@ impl Summary {
             Status::Ignored => return,
             _ => {}
         }
+        self.opened_now += u64::from(outcome.status == Status::New && outcome.applied);
         let found = u64::from(!outcome.outside_range);
         match (&outcome.error, outcome.status, outcome.applied) {
             (Some(error), ..) => {
@@ -250,7 +254,7 @@ impl Summary {
             ("dry run", if self.dry_run { "nothing was changed" } else { "" }.to_owned()),
             ("plan", self.plan_id.clone().unwrap_or_default()),
             ("trips found", self.found.to_string()),
-            ("opened", unless_dry(self.opened)),
+            ("opened", unless_dry(self.opened_now)),
             ("not opened", unless_dry(self.found.saturating_sub(self.opened))),
             ("new", if_any(self.new, "")),
             ("unchanged", if_any(self.unchanged, "")),

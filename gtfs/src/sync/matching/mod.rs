@@ -9,6 +9,8 @@ mod similar;
 
 use std::collections::HashMap;
 
+pub(super) use self::neighbours::Neighbours;
+pub(super) use self::similar::{CLEAR_FACTOR, MAX_SHIFT_S};
 use super::departure::{Departure, Pattern};
 use super::hash;
 use super::ownership::Owner;

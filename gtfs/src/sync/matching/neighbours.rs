@@ -6,10 +6,10 @@ use crate::sync::departure::{Departure, Visit};
 const NEAREST: usize = 3;
 
 /// Sorted entries: a key, a time in Unix seconds and the index of a departure.
-pub(super) struct Neighbours(Vec<(u64, i64, usize)>);
+pub(in crate::sync) struct Neighbours(Vec<(u64, i64, usize)>);
 
 impl Neighbours {
-    pub(super) fn new(departures: &[(usize, &Departure)]) -> Self {
+    pub(in crate::sync) fn new(departures: &[(usize, &Departure)]) -> Self {
         let mut entries = Vec::new();
         for &(index, departure) in departures {
             let keys = keys(departure, &departure.pattern.visits);
@@ -25,7 +25,7 @@ impl Neighbours {
 
     /// The departures closest in time that share the route and a stop with `departure`, or all its
     /// stops.
-    pub(super) fn near(&self, departure: &Departure, window_s: i64) -> Vec<usize> {
+    pub(in crate::sync) fn near(&self, departure: &Departure, window_s: i64) -> Vec<usize> {
         let visits = &departure.pattern.visits;
         let probes = [0, visits.len() / 2, visits.len() - 1].map(|at| &visits[at]);
         self.lookup(keys(departure, probes), window_s)

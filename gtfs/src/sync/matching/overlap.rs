@@ -7,8 +7,12 @@ use super::neighbours::Neighbours;
 use super::similar::{MAX_SHIFT_S, WINDOW_S};
 use super::{Match, Matcher};
 use crate::names::split_key;
-use crate::sync::departure::{Departure, Section};
+use crate::sync::departure::{Departure, Section, Visit};
+use crate::sync::hash;
 use crate::sync::ownership::Owner;
+
+/// The largest retiming of a section that moves to another route or service day.
+const MAX_MOVED_SHIFT_S: i64 = 5 * 60;
 
 /// Sections with the index of their trip or departure.
 type Sections<'a> = Vec<(usize, Section<'a>)>;
@@ -21,6 +25,7 @@ impl<'a> Matcher<'a> {
             given.iter().copied().unzip();
         let mut overlaps = self.overlaps();
         overlaps.extend(self.copies(&given_departures));
+        overlaps.extend(self.possibly_adopted_delays());
         for (trip, departure) in overlaps {
             self.matches.predecessors.entry(departure).or_default().push(trip);
             let is_given = given_trips.contains(&trip) || given_departures.contains(&departure);
@@ -43,6 +48,22 @@ impl<'a> Matcher<'a> {
             self.matches.of_trips[*at] == Match::None && !trip.cancelled && !trip.owner.is_foreign()
         });
         left.filter_map(|(at, trip)| Some((at, *given.get(&identity(&trip.departure))?))).collect()
+    }
+
+    /// Pairs of a delayed trip and the departure with its id and present start, if either has no
+    /// match.
+    fn possibly_adopted_delays(&self) -> Vec<(usize, usize)> {
+        let trips = self.trips.iter().enumerate();
+        let delayed: HashMap<_, _> = trips
+            .filter(|(_, it)| it.delay_s != 0 && !it.cancelled && !it.owner.is_foreign())
+            .map(|(at, it)| ((&it.departure.key, it.departure.start + it.delay_s), at))
+            .collect();
+        let pairs = self.departures.iter().enumerate().filter_map(|(at, it)| {
+            let trip = *delayed.get(&(&it.key, it.start))?;
+            let found = [&self.matches.of_trips[trip], &self.matches.of_departures[at]];
+            found.contains(&&Match::None).then_some((trip, at))
+        });
+        pairs.collect()
     }
 
     /// Pairs of a trip that loses a section and a departure that gains it.
@@ -113,33 +134,49 @@ impl<'a> Matcher<'a> {
         let same_day = split_key(&new.key).is_some_and(|(_, day)| day == trip.day);
         let are_whole = lost.visits.len() == old.pattern.visits.len()
             && gained.visits.len() == new.pattern.visits.len();
-        let window_s = match (same_route && same_day, are_whole) {
-            (true, true) => WINDOW_S,
-            (true, false) => MAX_SHIFT_S,
-            (false, _) => 0,
-        };
-        (same_route || !trip.owner.is_foreign()) && lost.common_stops(gained, window_s).len() >= 2
+        let common = |window_s| lost.common_stops_by(gained, window_s, Visit::similar_stop).len();
+        if same_route && same_day {
+            return common(if are_whole { WINDOW_S } else { MAX_SHIFT_S }) >= 2
+                || are_whole && may_be_renamed(lost, gained);
+        }
+        // Trains of other routes often follow each other over a few stops.
+        let most = lost.visits.len().min(gained.visits.len()) / 2 + 1;
+        (same_route || !trip.owner.is_foreign()) && common(0) >= 2
+            || trip.owner == Owner::ThisFeed && common(MAX_MOVED_SHIFT_S) >= most
     }
+}
+
+/// Whether two sections differ only slightly in time, and in names that the feed no longer uses.
+fn may_be_renamed(old: Section<'_>, new: Section<'_>) -> bool {
+    let same = |was: &Visit, is: &Visit| was.name_unused || was.same_stop(is);
+    old.visits.len() == new.visits.len()
+        && old.common_stops_by(new, MAX_SHIFT_S, same).len() == old.visits.len()
 }
 
 /// The sections of `own` before the first and after the last stop that it shares with `other`.
 fn ends_beyond<'a>(own: &'a Departure, other: &Departure) -> Vec<Section<'a>> {
-    if own.pattern.names == other.pattern.names {
+    let (whole, others) = (own.section().served(), other.section().served());
+    if own.pattern.names == other.pattern.names && whole.visits.len() == others.visits.len() {
         return Vec::new();
     }
-    let whole = own.section();
-    let [near, all] = [WINDOW_S, i64::MAX].map(|it| whole.common_stops(other.section(), it));
+    let [near, all] =
+        [WINDOW_S, i64::MAX].map(|it| whole.common_stops_by(others, it, Visit::similar_stop));
     let common = if all.len() > near.len() { all } else { near };
     let Some((first, last)) = common.first().zip(common.last()) else { return Vec::new() };
     let ends = [&whole.visits[..=first.index], &whole.visits[last.index..]].into_iter();
     ends.filter(|visits| visits.len() >= 2).map(|visits| Section { visits, ..whole }).collect()
 }
 
-/// Each leg by its first stop and route, and by both its stops for other routes.
+/// Each leg by its first stop and route, and by both its stops for other routes. For renamed stops,
+/// also each word of a name, and the route with the number of stops.
 fn keys(route: u64, section: Section<'_>) -> impl Iterator<Item = (u64, i64)> {
-    section.visits.windows(2).flat_map(move |leg| {
+    let legs = section.visits.windows(2).flat_map(move |leg| {
         let time = section.start + leg[0].times[1];
         let labels = leg[0].labels.into_iter().zip(leg[1].labels).filter(|(from, _)| *from != 0);
         labels.flat_map(move |(from, to)| [route, to].map(|it| (from ^ it.rotate_left(1), time)))
-    })
+    });
+    let words = section.visits.iter().flat_map(move |visit| {
+        visit.words.0.iter().map(move |word| (*word, section.start + visit.times[1]))
+    });
+    legs.chain(words).chain([(hash(&(route, section.visits.len())), section.start)])
 }

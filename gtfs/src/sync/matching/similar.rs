@@ -16,7 +16,7 @@ pub(super) const WINDOW_S: i64 = 30 * 60;
 
 /// The largest retiming that needs no confirmation: with another id, with another start in
 /// `frequencies.txt`, and with the same id and route.
-pub(super) const MAX_SHIFT_S: i64 = 15 * 60;
+pub(in crate::sync) const MAX_SHIFT_S: i64 = 15 * 60;
 const MAX_FREQUENCY_SHIFT_S: i64 = 10 * 60;
 const MAX_SAME_ID_SHIFT_S: i64 = 3 * 3600;
 
@@ -27,7 +27,7 @@ const MAX_DELAY_S: i64 = 3 * 3600;
 const CHANGED_STOP_S: i64 = 5 * 60;
 
 /// A pair is clearly better than one with this multiple of its distance.
-const CLEAR_FACTOR: i64 = 3;
+pub(in crate::sync) const CLEAR_FACTOR: i64 = 3;
 
 /// Only a pair within this distance overrides an id that looks stable.
 const MAX_OVERRIDE_S: i64 = 5 * 60;
