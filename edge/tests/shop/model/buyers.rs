@@ -88,7 +88,17 @@ fn payment() -> impl Strategy<Value = Payment> {
     ])
 }
 
-pub(super) fn reservations() -> impl Strategy<Value = BuyerAction> {
+/// The first two actions: any reservations, or a sold-out zone with a party that waits for it.
+pub(super) fn opening() -> impl Strategy<Value = [BuyerAction; 2]> {
+    let sold_out = (party(), payment()).prop_map(|(party, payment)| {
+        let waiting = Party { places: Places::Standing, ..party };
+        let first = Party { buyer: 1 - party.buyer, size: 3, ..waiting };
+        [BuyerAction::Reserve(first, payment), BuyerAction::JoinWaitlist(waiting)]
+    });
+    prop_oneof![2 => [reservations(), reservations()], 1 => sold_out]
+}
+
+fn reservations() -> impl Strategy<Value = BuyerAction> {
     use BuyerAction::*;
     let ways: Vec<fn(Party, Payment) -> BuyerAction> =
         vec![Reserve, Reserve, ReserveTwice, ReserveQueued, ReserveJourney];

@@ -8,6 +8,7 @@ use super::buyers::Payment::*;
 use super::buyers::Places::*;
 use super::gateway::GatewayAction::*;
 use super::runner;
+use super::staff::StaffAction::*;
 use super::steps::Action::*;
 use super::steps::Step;
 
@@ -35,5 +36,14 @@ fn a_late_payment_keeps_the_daily_limit() -> Result<()> {
         (3, Buyer(Reserve(Party { trip: 1, ..FAMILY }, Confirmed))),
         (3, Buyer(Reserve(Party { trip: 2, ..FAMILY }, Confirmed))),
         (3, Buyer(Pay { nth: 0, payment: Captured })),
+    ])
+}
+
+#[test]
+fn excluding_a_day_announces_the_bookings_of_gateways_too() -> Result<()> {
+    check(&[
+        (0, Buyer(Reserve(FAMILY, Confirmed))),
+        (0, Gateway(Sell { trip: 0, quantity: 1 })),
+        (1, Staff(ExcludeDay { day: 1 })),
     ])
 }

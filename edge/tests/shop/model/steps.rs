@@ -60,7 +60,7 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
         3 => staff::actions().prop_map(Action::Staff),
         3 => gateway::actions().prop_map(Action::Gateway),
     ];
-    let opening = vec((Just(0), buyers::reservations().prop_map(Action::Buyer)), 2);
+    let opening = buyers::opening().prop_map(|both| both.map(|it| (0, Action::Buyer(it))).to_vec());
     // Few rounds with many actions each provoke races.
     let rounds = vec(0..ROUNDS.len(), 2..6);
     let strategy = (opening, rounds, vec(action, 8..20));
