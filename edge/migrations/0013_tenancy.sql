@@ -93,8 +93,6 @@ CREATE INDEX events_by_organizer ON events (organizer_id);
 -- 1 while the show's organisation is suspended.
 ALTER TABLE shows ADD COLUMN suspended BIGINT NOT NULL DEFAULT 0;
 CREATE INDEX shows_suspended ON shows (tenant_id, suspended) WHERE suspended = 1;
-CREATE INDEX shows_live_by_tenant ON shows (tenant_id, listed_until)
-    WHERE trip_state IN ('open', 'unpriced');
 
 INSERT INTO jobs (id, kind, subject, run_at)
 SELECT DISTINCT 'redeliver.' || sink, 'redeliver', sink, 0 FROM dead_letters WHERE state = 'queued';

@@ -18,7 +18,10 @@ def restart_as_gateway(edge):
 
 def test_a_gateway_sells_seats_and_has_no_shop(new_shop):
     shop = new_shop(gateway_only=True, payments=None, stripe=None, email=None, sms=None)
-    trip = OrgKey(shop.org()).trip()
+    not_found(shop.register())
+    ok(shop.organizer.post("orgs", id="depot", name="Depot"), 201)
+    key = ok(shop.organizer.post("orgs/api-keys", name="Box office", scope="book"), 201)["key"]
+    trip = Trip(shop.public.bearer(key), shop.trip(trip_id="org.depot:1").id)
     with trip.gateway.events(f"{trip.path}/changes") as events:
         assert next(events)["event"] == "reset"
         trip.book("1A")

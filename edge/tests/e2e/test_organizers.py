@@ -67,7 +67,7 @@ def test_the_shops_rules_apply_until_the_organizer_saves_some(new_shop):
 def test_an_event_with_a_gateways_booking_is_kept(shop):
     event = shop.organizer.event()
     path, trip = f"events/{event['slug']}", shop.inventory(shop.organizer.show(event))
-    booking = trip.book("1A", "1B")
+    booking = trip.book("1A", "1B", buyer_id="box-office")
     assert refused(shop.organizer.delete(path), 409, "CONFLICT") == {"bookings": 1}
     ok(trip.command(booking, "cancel"))
     ok(shop.organizer.delete(path))
@@ -75,9 +75,9 @@ def test_an_event_with_a_gateways_booking_is_kept(shop):
 
 def test_a_trip_without_the_prefix_belongs_to_its_events_organisation(new_shop):
     shop = new_shop(orgs={"plans": {"small": {"trips": 1}}, "default_plan": "small"})
-    event, trip = shop.organizer.event(), shop.trip()
-    offer = "--price", "10", "--currency", "EUR", "--event", event["slug"]
-    shop.run("trip", "publish", trip.id, *offer)
+    event, trip = shop.organizer.event(), shop.inventory(shop.show())
+    as_migrated = "UPDATE shows SET tenant_id = ?, event_id = ?"
+    shop.db.query(as_migrated, event["organisation_id"], event["id"])
     [show] = ok(in_console(shop.organizer, event).get("catalog/trips"))
     ok(shop.organizer.put(f"shows/{show['id']}", prices=[{"amount": 900}]))
     more = shop.organizer.post(f"events/{event['slug']}/shows", **performance())

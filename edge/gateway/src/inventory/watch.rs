@@ -153,6 +153,7 @@ impl Watches {
         Self { client, open: Arc::default() }
     }
 
+    #[expect(clippy::len_without_is_empty, reason = "only a gauge reads it")]
     pub fn len(&self) -> usize {
         self.open.lock().len()
     }

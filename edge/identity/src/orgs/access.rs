@@ -163,12 +163,11 @@ pub async fn role_of(db: impl AnyExecutor<'_>, org: &str, user: &str) -> Result<
     role.map(|(role,)| role.parse().map_err(Error::internal)).transpose()
 }
 
-/// What the user may change at present, by organisation. An organizer's own is left out, because
-/// it comes with the role and appears during a request whose retry must get the same response.
+/// What the user may change at present, by organisation.
 pub async fn permissions(store: &Store, user: &str) -> Result<Vec<(String, Permission)>> {
     let select =
         "SELECT o.id, role, suspended_at FROM staff JOIN organisations o ON o.id = tenant_id
-        WHERE user_id = $1 AND COALESCE(organizer_id, '') <> $1";
+        WHERE user_id = $1";
     let rows: Vec<(String, String, Option<i64>)> = sql!(select, user).all(&store.reader).await?;
     let mut granted = Vec::new();
     for (org, role, suspended_at) in rows {

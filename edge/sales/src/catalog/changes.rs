@@ -27,8 +27,9 @@ pub(super) async fn record(tx: &mut Transaction, shows: &[&str]) -> Result<()> {
 /// Takes the organisation's shows off sale, or puts them back.
 pub(super) async fn set_suspended(tx: &mut Transaction, org: &str, suspended: bool) -> Result<()> {
     let update = if suspended {
-        "UPDATE shows SET suspended = 1
-        WHERE tenant_id = $1 AND trip_state IN ('open', 'unpriced') RETURNING id"
+        // `|| ''` keeps SQLite from reading all of the organisation's past shows.
+        "UPDATE shows SET suspended = 1 WHERE tenant_id || '' = $1 AND trip_id IN (
+            SELECT trip_id FROM shows WHERE trip_state IN ('open', 'unpriced')) RETURNING id"
     } else {
         "UPDATE shows SET suspended = 0 WHERE tenant_id = $1 AND suspended = 1 RETURNING id"
     };
