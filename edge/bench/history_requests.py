@@ -5,7 +5,7 @@ import json
 import uuid
 import zipfile
 from collections.abc import Awaitable, Callable
-from datetime import date, timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from itertools import count
 from typing import Any
@@ -14,6 +14,7 @@ from urllib.parse import quote
 from deployment import ZONE, Deployment, check, wait_for
 from throughput import SELECTION
 
+Json = dict[str, Any]
 Action = Callable[[], Awaitable[object]]
 
 ORG = "coaches"
@@ -42,7 +43,7 @@ SKIPPED = {
 
 
 def day(offset: int) -> str:
-    return str(date.today() + timedelta(days=offset))
+    return str(datetime.now(UTC).date() + timedelta(days=offset))
 
 
 class Requests:
@@ -53,20 +54,28 @@ class Requests:
         # A path parameter's value, by the segment before it.
         self.ids: dict[str, str] = {"shards": "0", "seats": "1A"}
 
-    async def send(self, method: str, path: str, token: str = "", **options: Any) -> Any:
+    async def send(
+        self,
+        method: str,
+        path: str,
+        token: str = "",
+        body: Json | bytes | None = None,
+        **headers: str,
+    ) -> Json:
         url = self.edge.url + (path if path.startswith("/") else f"/api/v1/{path}")
         # Makes each request miss the cache of lists.
         url = url.replace("UNIQUE", f"{2100 + next(self.serial)}-01-01T00:00:00Z")
-        headers = {"X-Organisation": ORG} | options.pop("headers", {})
+        headers["X-Organisation"] = ORG
+        options: Json = {"data" if isinstance(body, bytes) else "json": body}
         if token := token or self.token:
             headers["Authorization"] = f"Bearer {token}"
         async with self.edge.http.request(method, url, headers=headers, **options) as response:
-            body = await response.read()
-        check(response.ok, f"{method} {path}: {response.status} {body[:300]!r}")
-        return json.loads(body) if response.content_type == "application/json" else body
+            reply = await response.read()
+        check(response.ok, f"{method} {path}: {response.status} {reply[:300]!r}")
+        return json.loads(reply) if response.content_type == "application/json" else {}
 
-    async def post(self, path: str, token: str = "", **body: object) -> Any:
-        return (await self.send("POST", path, token, json=body))["data"]
+    async def post(self, path: str, token: str = "", **body: object) -> Json:
+        return dict((await self.send("POST", path, token, body))["data"])
 
     async def create(self, path: str, **body: object) -> str:
         made = self.ids[path.split("/")[-1]] = str((await self.post(path, "", **body))["id"])
@@ -88,8 +97,8 @@ class Requests:
         [(self.ids["payments"],)] = database.execute("SELECT id FROM payments")
         await self.post(f"trips/{self.ids['trips']}/blocks", self.edge.api_key, seats=["1A"])
         await self.create("waitlist", show_id=show, zone="Seats", passengers=["adult"])
-        body, queued = SELECTION | {"show_id": show}, {"Prefer": "respond-async"}
-        request = await self.send("POST", "bookings/reserve", json=body, headers=queued)
+        body = SELECTION | {"show_id": show}
+        request = await self.send("POST", "bookings/reserve", body=body, Prefer="respond-async")
         self.ids["reservation-requests"] = request["data"]["id"]
         self.ids["queue"] = (await self.edge.open_show("queued", 10, waiting_room=True)).id
         await self.post("queue/join", show_id=self.ids["queue"])
@@ -110,10 +119,10 @@ class Requests:
         with zipfile.ZipFile(archive, "w") as zipped:
             for name, text in FEED.items():
                 zipped.writestr(f"{name}.txt", text)
-        upload = await self.send("POST", "operator/imports", data=archive.getvalue())
+        upload = await self.send("POST", "operator/imports", body=archive.getvalue())
         self.ids["imports"] = upload["data"]["id"]
 
-    def line(self) -> dict[str, Any]:
+    def line(self) -> Json:
         ids = {"route_id": self.ids["routes"], "bus_id": self.ids["buses"]}
         return ids | {"departure": "08:00", "prices": PRICES}
 
