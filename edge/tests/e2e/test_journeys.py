@@ -47,6 +47,7 @@ def test_competing_journeys_get_all_seats_or_none(shop):
     responses = concurrently(*[partial(user.post, "journeys", trips=body) for user in users])
     assert sorted(response.status_code for response in responses) == [201] * 3 + [409] * 3
     assert [shop.inventory(show).totals()["held"] for show in shows] == [3, 10]
+    until(lambda: not shop.db.query("SELECT 1 FROM order_events WHERE seq IS NULL"))
     numbers = [row["seq"] for row in shop.db.query("SELECT seq FROM order_events ORDER BY seq")]
     assert numbers == list(range(1, len(numbers) + 1))
 

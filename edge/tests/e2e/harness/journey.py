@@ -57,7 +57,7 @@ class Journey:
         return ok(self.user.get(self.path))["bookings"]
 
     def events(self, position=0):
-        sql = "SELECT kind FROM order_events WHERE booking_id = ? ORDER BY seq"
+        sql = "SELECT kind FROM order_events WHERE booking_id = ? ORDER BY seq, arrival"
         return [row["kind"] for row in self.shop.db.query(sql, self.booking_ids[position])]
 
     def assert_settled(self, *statuses):
