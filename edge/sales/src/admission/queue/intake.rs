@@ -3,7 +3,7 @@
 //! The shares of an organisation and of a buyer shrink with the free room, so that a busy one
 //! leaves room for the others.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 
 use axum::response::Response;
 use base::crash;
@@ -40,8 +40,6 @@ impl BatchWrite for Intake {
     type Outcome = bool;
 
     async fn write(&self, requests: &[Request]) -> Result<Vec<bool>> {
-        let count = "SELECT tenant_id, COUNT(*) FROM reservation_requests WHERE status = 'queued'
-            GROUP BY tenant_id";
         let insert = "INSERT INTO reservation_requests
                 (id, seq, tenant_id, user_id, items, incarnations, run_at, created_at)
             SELECT $1, $2, $3, $4, $5, $6, 0, $7 WHERE $8 > (
@@ -50,7 +48,7 @@ impl BatchWrite for Intake {
         let mut tx = self.store.begin().await?;
         // The counter's lock also makes the bound exact across processes.
         let first = counters::draw(&mut tx, "reservation_requests", requests.len()).await?;
-        let mut queued = HashMap::<String, i64>::from_iter(sql!(count).all(&mut *tx).await?);
+        let mut queued = super::depth_by_tenant(&mut *tx).await?;
         let mut room = self.capacity - queued.values().sum::<i64>();
         let (mut outcomes, mut tenants) = (Vec::with_capacity(requests.len()), BTreeSet::new());
         for (request, seq) in requests.iter().zip(first..) {

@@ -7,6 +7,8 @@ pub mod intake;
 pub mod routes;
 pub mod worker;
 
+use std::collections::HashMap;
+
 use base::config::Config;
 use base::error::{Error, Result};
 use base::store::columns::{from_json, stored_as, to_json};
@@ -15,6 +17,7 @@ use base::time::Time;
 use client_sdk::ids::HoldId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use self::intake::Intake;
@@ -100,6 +103,11 @@ async fn find(store: &Store, id: HoldId) -> Result<Option<Request>> {
 }
 
 pub async fn depth(store: &Store) -> Result<i64> {
-    let select = "SELECT COUNT(*) FROM reservation_requests WHERE status = 'queued'";
-    sql!(select).count(&store.reader).await
+    Ok(depth_by_tenant(&store.reader).await?.values().sum())
+}
+
+async fn depth_by_tenant(db: impl AnyExecutor<'_>) -> Result<HashMap<String, i64>> {
+    let select = "SELECT tenant_id, COUNT(*) FROM reservation_requests WHERE status = 'queued'
+        GROUP BY tenant_id";
+    Ok(HashMap::from_iter(sql!(select).all(db).await?))
 }
