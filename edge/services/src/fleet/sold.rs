@@ -35,6 +35,8 @@ async fn count(app: &App, show: &Show) -> Result<i64> {
         page_size: 1000,
         ..Default::default()
     };
-    let add = |sum: i64, hold: pb::GetHoldResponse| ready(Ok(sum + i64::from(hold.quantity)));
+    let add = |sum: i64, hold: pb::GetHoldResponse| {
+        ready(Ok(sum + i64::from(hold.quantity.max(hold.seats.len() as u32))))
+    };
     app.cluster.call(&show.trip_id, |client| client.list_holds(request).try_fold(0, add)).await
 }
