@@ -25,6 +25,8 @@ use crate::time::Time;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A lease outlasts the step timeout, so that a live worker can record its result.
 const LEASE_MARGIN_MS: u64 = 1000;
+/// How soon another process takes over a long job after a crash.
+const MAX_RENEWED_LEASE_MS: u64 = 15_000;
 const MAX_RETRY_DELAY_MS: u64 = 600_000;
 
 pub(super) type Handler = dyn Fn(&Lease) -> BoxFuture<'static, Result<Progress>> + Send + Sync;
@@ -83,7 +85,7 @@ pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
             if app.shutdown.is_cancelled() {
                 break;
             }
-            let taken = Lease::take(&app.store, kind, &tenant, lease_ms(&app)).await;
+            let taken = Lease::take(&app.store, kind, &tenant, lease_ms(&app, policy.long)).await;
             let Ok(Some(lease)) = taken.inspect_err(failed) else { continue };
             worker.due.notify_one();
             let (app, worker) = (app.clone(), worker.clone());
@@ -103,8 +105,9 @@ pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
     let _drained = slots.acquire_many(policy.in_flight).await;
 }
 
-fn lease_ms(app: &App) -> u64 {
-    u64::from(app.config.saga.step_timeout_ms.get()) + LEASE_MARGIN_MS
+fn lease_ms(app: &App, is_renewed: bool) -> u64 {
+    let step_ms = u64::from(app.config.saga.step_timeout_ms.get()) + LEASE_MARGIN_MS;
+    if is_renewed { step_ms.min(MAX_RENEWED_LEASE_MS) } else { step_ms }
 }
 
 async fn attempt(app: &App, worker: &Worker, lease: &Lease) -> Result<()> {
@@ -135,8 +138,8 @@ async fn attempt(app: &App, worker: &Worker, lease: &Lease) -> Result<()> {
 
 async fn renew_until_lost(app: &App, lease: &Lease) {
     loop {
-        sleep(Duration::from_millis(lease_ms(app) / 3)).await;
-        match lease.renew(&app.store, lease_ms(app)).await {
+        sleep(Duration::from_millis(lease_ms(app, true) / 3)).await;
+        match lease.renew(&app.store, lease_ms(app, true)).await {
             Ok(true) => {}
             Ok(false) => return,
             Err(error) => tracing::warn!(job = lease.job.id, %error, "cannot renew the lease"),

@@ -199,6 +199,8 @@ impl Receipt {
     /// Fails, with the receipt as details, if its places are gone.
     pub(super) fn into_outcome(mut self) -> Result<Outcome<Self>> {
         let Some(error) = self.error.take() else { return Ok(Outcome::new(self.replayed, self)) };
+        // The details of a partly cancelled hold keep their released fields.
+        self.places.take_if(|places| !places.moved);
         let details = serde_json::to_value(self).and_then(serde_json::from_value);
         Err(error.with_details(details.map_err(Error::internal)?))
     }
