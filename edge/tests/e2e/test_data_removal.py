@@ -59,7 +59,7 @@ def test_old_rows_are_purged(new_shop: Callable[..., Shop], backend: str) -> Non
     for table in tables:
         shop.db.query(f"UPDATE {table} SET expires_at = 1 WHERE user_id = ?", old.id)
     shop.edge.kill()
-    shop.db.query("DELETE FROM schedules")
+    shop.db.query("UPDATE schedules SET last_run_at = 1")
     shop.edge.start()
     for table in [*tables, "deliveries"]:
         select = f"SELECT DISTINCT user_id FROM {table} WHERE user_id IS NOT NULL"

@@ -8,6 +8,7 @@ from httpx import Response
 from harness.accounts import verify
 from harness.client import ok, refused, unique
 from harness.shop import PASSWORD, Shop, User, address
+from harness.tenancy import lift, suspend
 from harness.waitlist import SoldOut
 
 
@@ -36,6 +37,17 @@ def test_a_former_organizer_gets_no_replay(shop: Shop) -> None:
         ok(shop.admin.put(f"admin/users/{user.id}/role", role=role))
         response = shop.login(user.email).keyed("k").post("events", slug=slug, name="Concert")
         assert response.status_code == status
+
+
+def test_a_suspension_stops_replays_until_it_is_lifted(shop: Shop) -> None:
+    org = shop.org()
+    invitation = stored(org.owner, "orgs/invites", email=address(), role="analyst")
+    event = stored(shop.staff("organizer"), "events", slug=unique("event"), name="Concert")
+    for retry, org_id in ((invitation, org.id), (event, ok(event(), 201)["organisation_id"])):
+        suspend(shop, org_id)
+        refused(retry(), 403, "FORBIDDEN")
+        lift(shop, org_id)
+        ok(retry(), 201)
 
 
 def test_leaving_an_organisation_can_be_retried(shop: Shop) -> None:

@@ -5,7 +5,7 @@ use base::config::retention;
 use base::error::Result;
 use base::http::{Page, Paging, Query};
 use base::ids;
-use base::jobs::Job;
+use base::jobs::{Job, timers};
 use base::store::{Sealed, Store, Table, row, sql};
 use base::time::Time;
 use identity::auth::Admin;
@@ -16,7 +16,8 @@ use utoipa_axum::routes;
 
 use crate::app::{App, Routes};
 
-pub(super) const PURGE_INTERVAL_MS: u64 = 3_600_000;
+pub(super) const PURGE_POLL_MS: u64 = 60_000;
+pub(super) const PURGE_TASK: &str = "delivery retention";
 
 /// A message to an address belongs to an account only if that has verified the address.
 pub(super) const TABLE: Table = Table {
@@ -103,6 +104,12 @@ pub(super) async fn record(
 
 /// Deletes old rows in batches, so that other writers do not wait long.
 pub(super) async fn purge(app: App) -> Result<()> {
+    // The first claim only starts the timer, which leaves an hour after an upgrade to set the days.
+    let timer = sql!("SELECT COUNT(*) FROM schedules WHERE name = $1", PURGE_TASK);
+    let is_first = timer.count(&app.store.reader).await? == 0;
+    if !timers::claim(&app.store, PURGE_TASK, 3600).await? || is_first {
+        return Ok(());
+    }
     let delete = "DELETE FROM deliveries WHERE id IN (
             SELECT id FROM deliveries WHERE created_at < $1 ORDER BY created_at LIMIT 500)";
     let before = retention::cutoff(app.config.retention.deliveries_days);

@@ -36,7 +36,7 @@ pub const SERVICE: Service = Service {
 const BOOKING_CONFIRMED: &str = "booking_confirmed";
 
 fn tasks(tasks: &mut Tasks<'_>) {
-    tasks.every("delivery retention", log::PURGE_INTERVAL_MS, log::purge);
+    tasks.every(log::PURGE_TASK, log::PURGE_POLL_MS, log::purge);
     let retries = tasks.app.config.notifications.max_retries;
     for (channel, per_second) in channels(&tasks.app.config) {
         let policy = Policy { per_second: Some(per_second), ..Policy::retries(retries) };
