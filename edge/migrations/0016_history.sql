@@ -77,8 +77,6 @@ CREATE TABLE retention_cursors (
 ALTER TABLE shows ADD COLUMN kept BIGINT NOT NULL DEFAULT 0;
 CREATE INDEX shows_to_purge ON shows (kept, listed_until, id)
     WHERE trip_state = 'removed' AND kept = 0;
--- For the foreign key check when a show is deleted.
-CREATE INDEX waitlist_entries_of_show ON waitlist_entries (show_id);
 
 CREATE INDEX IF NOT EXISTS shows_by_tenant_departure ON shows (tenant_id, listed_until);
 CREATE INDEX shows_by_duration ON shows (tenant_id, (listed_until - starts_at));
