@@ -21,7 +21,7 @@ export async function catalogPage({ query }) {
     "div",
     "spread",
     h("h2", {}, "Upcoming trips and events"),
-    h("p", "muted", count(meta.total, "result")),
+    h("p", "muted", (meta.total_capped ? "At least " : "") + count(meta.total, "result")),
   );
   const results = shows.length
     ? [h("ul", "listings", ...shows.map(listing)), pager(meta, "/", query)]

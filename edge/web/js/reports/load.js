@@ -46,7 +46,7 @@ export async function loadPage(context) {
       { label: "Load factor", value: percent(total.load_factor) },
       { label: "Seats sold, all legs", value: `${total.sold}` },
       { label: "Capacity, all legs", value: `${total.capacity}` },
-      { label: "Trips", value: `${legs.meta.total}` },
+      { label: "Trips", value: `${legs.meta.total}${legs.meta.total_capped ? "+" : ""}` },
     ]),
     barChart(`Load factor by ${range.by}`, bars, percent, 1),
     tablePanel(

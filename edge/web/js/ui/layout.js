@@ -61,7 +61,7 @@ export function dateTile(time, timeZone) {
 }
 
 /** @param {Paging} paging @param {string} path @param {URLSearchParams} query */
-export function pager({ page, per_page, total }, path, query) {
+export function pager({ page, per_page, total, total_capped }, path, query) {
   const last = Math.ceil(total / per_page);
   if (last <= 1) return null;
   /** @param {string} label @param {number} target */
@@ -74,7 +74,7 @@ export function pager({ page, per_page, total }, path, query) {
     "nav",
     { class: "pager", "aria-label": "Pages" },
     link("Previous", page - 1),
-    h("span", "muted", `Page ${page} of ${last}`),
+    h("span", "muted", `Page ${page} of ${last}${total_capped ? "+" : ""}`),
     link("Next", page + 1),
   );
 }
