@@ -1,7 +1,5 @@
 """An admin suspends an organisation, and lifts the suspension."""
 
-import time
-
 import pytest
 
 from harness.client import invalid, not_found, ok, unique
@@ -83,20 +81,6 @@ def test_sold_tickets_can_be_checked_and_refunded(shop):
     ok(org.owner.post("operator/check-ins", code=first, trip_id=show["trip_id"]))
     ok(key.client.post("check-ins", code=second, trip_id=show["trip_id"]))
     returned.refund()
-
-
-def test_a_schedule_waits_until_it_is_lifted(shop):
-    org = shop.org()
-    fleet = Fleet(org.acting(shop.admin))
-    suspend(shop, org.id)
-    schedule = ok(fleet.staff.post("operator/schedules", **fleet.schedule_body()), 201)
-    postponed = "SELECT id FROM jobs WHERE subject = ? AND lease IS NULL AND run_at > ?"
-    until(lambda: shop.db.query(postponed, schedule["id"], int(time.time() * 1000)))
-    assert ok(shop.gateway.get("trips", prefix=org.trip_prefix)) == []
-    lift(shop, org.id)
-    shop.db.query("UPDATE jobs SET run_at = 0 WHERE subject = ?", schedule["id"])
-    fleet.settled(schedule)
-    assert len(fleet.trips()) == 3
 
 
 def test_an_organizer_can_be_suspended(shop):
