@@ -76,3 +76,27 @@ test("an operator sees who waits, and can remove a party", async (t) => {
   await operator.assertSees("Closed");
   await shop.mail(session.user.email, /No longer on the waitlist/);
 });
+
+test("a buyer sees that an offer exceeded a limit", async (t) => {
+  const [owner, session] = [await shop.register(), await shop.register()];
+  const org = { id: "hills", name: "Hill Coaches", time_zone: "Europe/Berlin", currency: "EUR" };
+  await shop.api("/orgs", org, owner.access_token);
+  await fetch(`${shop.url}/api/v1/operator/fraud`, {
+    method: "PUT",
+    headers: { Authorization: `Bearer ${owner.access_token}`, "Content-Type": "application/json" },
+    body: JSON.stringify({ limits: { tickets_per_day: 2 } }),
+  });
+  const trips = ["org.hills:early", "org.hills:late"];
+  for (const trip_id of trips) await shop.api("/trips", { trip_id, layout, stops });
+  await shop.publish(trips);
+  const show = await shop.show(trips[0]);
+  const hold = await shop.hold(show, { seats: ["1A", "1B"] });
+  const party = { show_id: show.id, passengers: ["adult"] };
+  const entry = await shop.api("/waitlist", party, session.access_token);
+  await shop.api("/bookings/reserve", { trip_id: trips[1], quantity: 2 }, session.access_token);
+  await shop.api(`${hold}/release`, {});
+
+  const buyer = await visit(t, `/waitlist/${entry.id}`, { session });
+  await buyer.assertSees("one buyer can reserve in a day");
+  await buyer.audit("waitlist-over-limit");
+});
