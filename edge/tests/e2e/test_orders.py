@@ -1,8 +1,14 @@
 """Orders with their tickets, payments and refunds, against a real provider's ledger."""
 
 import re
+import sqlite3
+from contextlib import closing
+from threading import Timer
+
+import pytest
 
 from harness.client import ok, refused
+from harness.journey import org_show
 from harness.order import Order, await_saga
 from harness.shop import standing
 from harness.waiting import until, until_equal
@@ -13,7 +19,7 @@ def buy(shop, show, *seats, **fields):
     booking = ok(user.reserve(show, *seats, **fields), 201)
     payment = ok(user.pay(booking), 201)
     shop.stripe.capture(payment)
-    ok(user.post(f"bookings/{booking['id']}/confirm"))
+    assert user.post(f"bookings/{booking['id']}/confirm").is_success
     return user, booking["id"], payment
 
 
@@ -43,6 +49,63 @@ def test_each_cancelled_seat_is_refunded_once(shop):
     assert {ticket["state"] for ticket in order["tickets"]} == {"void"}
     assert sum(refund["amount"] for refund in order["refunds"]) == payment["amount"]
     assert sum(shop.stripe.refunds(payment)) == payment["amount"]
+
+
+@pytest.mark.parametrize("new_seat", ["2A", "1A"])
+def test_cancel_and_swap_seen_together_void_the_cancelled_ticket(new_shop, new_seat):
+    shop = new_shop()
+    show = shop.show()
+    user, booking, _ = buy(shop, show, "1A", "1B")
+    shop.edge.stop()
+    shop.cluster.cli("cancel", show["trip_id"], booking, "1A")
+    shop.cluster.cli("swap", show["trip_id"], booking, "--give=1B", f"--take={new_seat}")
+    shop.edge.start()
+    [ticket] = ok(user.get(f"bookings/{booking}/tickets"))["tickets"]
+    assert (ticket["id"], ticket["seat"]) == (f"{booking}.2", new_seat)
+
+
+def test_seat_cancelled_under_review_leaves_the_others(shop):
+    org = shop.org()
+    ok(
+        org.owner.put(
+            "operator/fraud", rules=[{"name": "All", "when": "true", "decision": "review"}]
+        )
+    )
+    show = org_show(org)
+    user, booking, payment = buy(shop, show, "1A", "1B")
+    ok(shop.inventory(show).command({"hold_id": booking}, "cancel", seats=["1A"]))
+    [review] = ok(org.owner.get("operator/reviews"))
+    ok(org.owner.post(f"operator/reviews/{review['id']}/approve"))
+    user.await_status(f"bookings/{booking}", "confirmed")
+    assert ok(user.get(f"bookings/{booking}"))["seats"] == ["1B"]
+    until_equal(lambda: shop.stripe.refunds(payment), [payment["amount"] // 2])
+
+
+def test_busy_database_does_not_admit_a_cancelled_ticket(sqlite_shop):
+    shop, show = sqlite_shop, sqlite_shop.show()
+    user, booking, _ = buy(shop, show, "1A", "1B")
+    ticket = ok(user.get(f"bookings/{booking}/tickets"))["tickets"][0]
+    with closing(sqlite3.connect(shop.db.path, check_same_thread=False)) as database:
+        database.execute("BEGIN IMMEDIATE")
+        shop.cluster.cli("cancel", show["trip_id"], booking, "1A")
+        Timer(2.5, database.rollback).start()
+        answer = until(
+            lambda: shop.gateway.post("check-ins", code=ticket["code"]),
+            lambda it: it.status_code < 500,
+        )
+    refused(answer, 410, "TICKET_CANCELLED")
+
+
+def test_change_offers_no_refund_after_check_in(sqlite_shop):
+    shop, show = sqlite_shop, sqlite_shop.show()
+    user, booking, _ = buy(shop, show, "1A")
+    shop.mail.wait(user.email)
+    [ticket] = ok(user.get(f"bookings/{booking}/tickets"))["tickets"]
+    ok(shop.gateway.post("check-ins", code=ticket["code"]))
+    ok(shop.inventory(show).command({"hold_id": booking}, "swap", give=["1A"], take=["2A"]))
+    text = shop.mail.wait(user.email, 2).get_body(["plain"]).get_content()
+    assert "2A (were 1A)" in text
+    assert "refund" not in text
 
 
 def test_group_code_admits_only_the_places_that_are_left(shop):

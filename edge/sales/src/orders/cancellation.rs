@@ -35,7 +35,7 @@ pub async fn cancel_as(
     only: Option<HoldId>,
 ) -> Result<()> {
     for booking in order.affected(only) {
-        sync::try_now(app, booking.id).await;
+        sync::try_now(app, booking).await?;
     }
     let mut locked = Locked::begin(app, order.id()).await?;
     if locked.change.order.status() == BookingStatus::Confirming {
@@ -66,7 +66,7 @@ pub async fn cancel_as(
 }
 
 /// Keeps a buyer from travelling and then taking a refund.
-fn ensure_returnable(order: &Order, booking: &Booking) -> Result<()> {
+pub(super) fn ensure_returnable(order: &Order, booking: &Booking) -> Result<()> {
     if booking.status == BookingStatus::Confirmed && booking.ride.has_started(Time::now()) {
         return Err(Code::FORBIDDEN.error("a ticket cannot be cancelled after its start time"));
     }

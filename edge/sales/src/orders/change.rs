@@ -100,12 +100,8 @@ impl Change {
             Cancelled => Some(CANCELLED),
             Expired => Some(SEATS_LOST),
         });
-        for mut priced in self.order.bookings.clone() {
-            // The payment also covers the tickets that have become void.
-            let issued = Vec::from_iter(self.order.tickets_of(priced.id).cloned());
-            if !issued.is_empty() {
-                tickets::summarize(&mut priced, &issued);
-            }
+        for booking in self.order.bookings.clone() {
+            let priced = self.order.as_priced(booking);
             self.log(EventKind::Paid, &priced);
             if let Some(reason) = objection {
                 self.refund(id, &priced, reason);

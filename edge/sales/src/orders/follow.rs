@@ -22,6 +22,8 @@ pub(super) struct Observation {
     pub(super) hold: Hold,
     /// The booking's own if its stops or its trip are gone.
     pub(super) ride: Ride,
+    /// Those of its seats that were cancelled rather than swapped, oldest first, as far as known.
+    pub(super) cancelled_seats: Vec<String>,
     pub(super) is_event: bool,
     /// When the places were lost, if the feed has reported that, and otherwise now.
     pub(super) at: Time,
@@ -68,7 +70,7 @@ impl Change {
                 if is_ticketed {
                     return self.move_tickets(old, new, places, seen);
                 }
-                return self.move_reservation(&old, new, places);
+                return self.move_reservation(&old, new, places, seen);
             }
             Hold::Missing => return,
             // A ride that has taken place stays paid.
@@ -86,16 +88,24 @@ impl Change {
         self.cancel(Some(id), reason);
     }
 
-    /// A reservation that has lost some places stays as it is, and cannot be confirmed.
-    fn move_reservation(&mut self, old: &Booking, mut new: Booking, places: &[Place]) {
-        if places.len() == old.quantity as usize {
-            let priced = tickets::issue(old);
-            let (moved, _) = assign(priced.clone(), places);
-            if moved != priced {
-                tickets::summarize(&mut new, &moved);
-            }
-            self.replace(new);
+    /// A booking that has lost some places while it is unpaid stays as it was priced.
+    fn move_reservation(
+        &mut self,
+        old: &Booking,
+        mut new: Booking,
+        places: &[Place],
+        seen: &Observation,
+    ) {
+        let priced = tickets::issue(old);
+        let (kept, mut lost) = assign(priced.clone(), places, &seen.cancelled_seats);
+        if old.is_unpaid() && !lost.is_empty() {
+            return;
         }
+        if kept != priced {
+            tickets::summarize(&mut new, &kept);
+        }
+        self.void(old, &mut lost);
+        self.replace(new);
     }
 
     fn move_tickets(
@@ -107,7 +117,14 @@ impl Change {
     ) {
         let live =
             Vec::from_iter(self.order.tickets_of(old.id).filter(|it| !it.is_void()).cloned());
-        let (mut kept, mut lost) = assign(live.clone(), places);
+        // A seat can come back through a swap, and then has an earlier ticket's cancellation.
+        let mut cancelled = seen.cancelled_seats.clone();
+        for void in self.order.tickets_of(old.id).filter(|ticket| ticket.is_void()) {
+            if let Some(at) = cancelled.iter().position(|seat| Some(seat) == void.seat.as_ref()) {
+                cancelled.remove(at);
+            }
+        }
+        let (mut kept, mut lost) = assign(live.clone(), places, &cancelled);
         if !lost.is_empty() && new.ride.is_over(seen.at) {
             (kept, lost) = (live.clone(), Vec::new());
         }
@@ -159,9 +176,16 @@ impl Change {
 
 /// Returns the tickets on their present places, and those without one, each sorted by number.
 ///
-/// A ticket keeps a seat that the booking still has. If there are too few other places, unused
-/// tickets go first, and among those the dearest, which favours the buyer.
-fn assign(tickets: Vec<Ticket>, places: &[Place]) -> (Vec<Ticket>, Vec<Ticket>) {
+/// A ticket that was not `cancelled` keeps a seat that the booking still has. If there are too few
+/// other places, unused tickets go first, and among those the dearest, which favours the buyer.
+fn assign(
+    tickets: Vec<Ticket>,
+    places: &[Place],
+    cancelled: &[String],
+) -> (Vec<Ticket>, Vec<Ticket>) {
+    let cancelled = &cancelled[..cancelled.len().min(tickets.len().saturating_sub(places.len()))];
+    let is_cancelled = |it: &Ticket| it.seat.as_ref().is_some_and(|seat| cancelled.contains(seat));
+    let (mut lost, tickets): (Vec<_>, Vec<_>) = tickets.into_iter().partition(is_cancelled);
     let name = |seat: &Option<String>| seat.as_ref().map(|seat| String::from_iter(seat.nfc()));
     let named = places.iter().zip(0..).filter_map(|(place, at)| Some((name(&place.seat)?, at)));
     let positions: HashMap<String, usize> = named.collect();
@@ -176,7 +200,7 @@ fn assign(tickets: Vec<Ticket>, places: &[Place]) -> (Vec<Ticket>, Vec<Ticket>) 
         }
     }
     others.sort_by_key(|ticket| (ticket.state != TicketState::Used, ticket.price));
-    let mut lost = others.split_off(others.len().min(places.len() - kept.len()));
+    lost.extend(others.split_off(others.len().min(places.len() - kept.len())));
     others.sort_by_key(|ticket| ticket.id);
     for (ticket, place) in others.into_iter().zip(vacant.into_iter().flatten().cloned()) {
         kept.push(Ticket { seat: place.seat, zone: place.zone.unwrap_or(ticket.zone), ..ticket });

@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::Order;
 use super::bookings::Booking;
+use super::cancellation::ensure_returnable;
 use super::ride::{Call, Ride};
 
 pub(super) enum Notice {
@@ -43,6 +44,7 @@ impl Notice {
                 .value("retimed", !former.has_times_of(ride))
                 .value("relocated", former.venue != ride.venue)
                 .value("former_venue", former.venue)
+                .value("returnable", ensure_returnable(order, booking).is_ok())
                 .value("swapped", swapped),
             Self::Cancelled { whole_trip, explanation } => message("trip_cancelled")
                 .value("whole_trip", whole_trip)

@@ -9,6 +9,7 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::bookings::{Booking, BookingStatus};
 use super::follow::{Hold, Observation, Place};
 use super::ride::Ride;
+use super::tickets::MAX_CODES;
 use crate::app::App;
 use crate::catalog::shows::{self, Show};
 use crate::catalog::sync;
@@ -79,12 +80,16 @@ impl Read {
         }
         let trip = self.trip.as_ref().filter(|_| !self.is_replaced(booking));
         let is_cancelled = self.hold.as_ref().is_some_and(|it| it.state() == HoldState::Cancelled);
+        let mut cancelled_seats = Vec::new();
         let hold = match (self.live_hold(booking), trip) {
             (Some(hold), _) if !booking.owns(hold) => Hold::Transferred,
             (Some(hold), _) => {
                 let legs = hold.legs.unwrap_or_default();
                 let (from_stop, to_stop) = (legs.from as u16, legs.to as u16);
                 ride = Ride::new(show, from_stop, to_stop, &app.config);
+                if hold.seats.len() < booking.seats.len() {
+                    cancelled_seats = cancellations(app, show, booking).await?;
+                }
                 Hold::Live { places: places(app, show, hold).await?, from_stop, to_stop }
             }
             (None, Some(trip)) if trip.cancelled => {
@@ -95,7 +100,7 @@ impl Read {
             (None, _) => Hold::Missing,
         };
         let (is_event, at) = (show.event_id.is_some(), ended_at.unwrap_or_else(Time::now));
-        Ok(Observation { hold, ride, is_event, at })
+        Ok(Observation { hold, ride, cancelled_seats, is_event, at })
     }
 }
 
@@ -116,4 +121,29 @@ async fn places(app: &App, show: &Show, hold: &pb::GetHoldResponse) -> Result<Ve
         Place { seat: Some(seat.clone()), zone: zone.cloned() }
     };
     Ok(hold.seats.iter().map(place).collect())
+}
+
+/// After a cancel and a swap, the hold alone does not tell which ticket has lost its seat. A group
+/// with one code is not looked up.
+async fn cancellations(app: &App, show: &Show, booking: &Booking) -> Result<Vec<String>> {
+    if booking.seats.len() > MAX_CODES {
+        return Ok(Vec::new());
+    }
+    let (trip, mut found) = (&show.trip_id, Vec::new());
+    for seat in &booking.seats {
+        let history = match app.cluster.call(trip, |it| it.explain_seat(trip, seat, None)).await {
+            // The seat is one of a former vehicle.
+            Err(error) if error.status() < 500 => continue,
+            explained => explained?.story,
+        };
+        for change in history {
+            if change.kind() == pb::ChangeKind::Cancelled
+                && change.hold_id[..] == booking.id.as_bytes()[..]
+            {
+                found.push((change.version, seat.clone()));
+            }
+        }
+    }
+    found.sort();
+    Ok(found.into_iter().map(|(_, seat)| seat).collect())
 }

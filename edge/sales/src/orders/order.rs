@@ -63,6 +63,22 @@ impl Order {
         self.payments.iter_mut().find(|payment| payment.id == id)
     }
 
+    /// The booking with the quantity and amount that it had before any places were refunded.
+    pub(super) fn as_priced(&self, mut booking: Booking) -> Booking {
+        if booking.refund_status.is_some() {
+            (booking.quantity, booking.amount) = (0, 0);
+        } else if booking.is_unpaid() || booking.has_ended() {
+            return booking;
+        }
+        for refund in &self.refunds {
+            if (refund.booking_id, Some(refund.payment_id)) == (booking.id, booking.payment_id) {
+                booking.quantity += refund.quantity;
+                booking.amount += refund.amount;
+            }
+        }
+        booking
+    }
+
     /// Including the void ones.
     pub fn tickets_of(&self, booking: HoldId) -> impl Iterator<Item = &Ticket> {
         self.tickets.iter().filter(move |ticket| ticket.id.booking == booking)

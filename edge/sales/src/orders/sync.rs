@@ -21,7 +21,7 @@ use crate::app::App;
 use crate::catalog::sync::FollowShow;
 
 /// A request uses the stored booking rather than wait longer for a shard that is down.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 const BOOKINGS_IN_FLIGHT: usize = 4;
 
 pub(super) struct Synced {
@@ -73,12 +73,17 @@ pub(super) async fn show(app: App, FollowShow(show): FollowShow) -> Result<()> {
 
 /// Follows the cluster if it answers in time. Returns whether the trip's id is then known to stand
 /// for another trip than the booking's.
-pub async fn try_now(app: &App, id: HoldId) -> bool {
-    let synced = tokio::time::timeout(REQUEST_TIMEOUT, run(app, id, None)).await;
-    let synced = synced.unwrap_or_else(|_| Err(Error::timed_out()));
-    synced
-        .inspect_err(|error| tracing::warn!(booking = %id, %error, "using the stored booking"))
-        .is_ok_and(|Synced { booking, read, .. }| read.is_replaced(&booking))
+pub async fn try_now(app: &App, booking: &Booking) -> Result<bool> {
+    let show = app.shows.get(&booking.show_id).await?;
+    // Only the cluster is timed: a busy database is no reason to trust an outdated ticket.
+    let probe =
+        tokio::time::timeout(REQUEST_TIMEOUT, app.cluster.find_hold(&show.trip_id, booking.id));
+    if let Err(error) = probe.await.unwrap_or_else(|_| Err(Error::timed_out())) {
+        tracing::warn!(booking = %booking.id, %error, "using the stored booking");
+        return Ok(false);
+    }
+    let Synced { booking, read, .. } = run(app, booking.id, None).await?;
+    Ok(read.is_replaced(&booking))
 }
 
 /// Follows a change of the show ahead of its job, so that a reader sees both change together.
@@ -91,7 +96,7 @@ pub async fn with_show(app: &App, booking: Booking) -> Result<Booking> {
     {
         return Ok(booking);
     }
-    try_now(app, booking.id).await;
+    try_now(app, &booking).await?;
     bookings::get(&app.store, booking.id).await
 }
 

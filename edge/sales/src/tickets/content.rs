@@ -57,7 +57,7 @@ impl Content {
     /// Like [`Self::load`], after a comparison with the cluster. Fails if there are no tickets.
     pub async fn current(app: &App, booking: Booking) -> Result<Self> {
         use BookingStatus::{Cancelled, Confirmed, Expired};
-        sync::try_now(app, booking.id).await;
+        sync::try_now(app, &booking).await?;
         Self::load(app, &booking).await?.ok_or_else(|| match booking.status {
             Cancelled | Confirmed | Expired => TICKET_CANCELLED.error("the booking has ended"),
             _ => Code::CONFLICT.error("the booking is not confirmed yet"),

@@ -59,7 +59,7 @@ pub(super) async fn admit(
         return Err(FOREIGN_TICKET.error("the ticket is another operator's"));
     }
     // The feed may not have reported a change yet.
-    let is_replaced = sync::try_now(app, booking.id).await;
+    let is_replaced = sync::try_now(app, &booking).await?;
     let show = shows::get(store, &booking.show_id).await?;
     let mut locked = Locked::begin(app, booking.order_id()).await?;
     let order = &mut locked.change.order;
