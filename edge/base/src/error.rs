@@ -79,10 +79,14 @@ impl From<pb::Code> for Code {
 #[error("{message}{}", cause.as_ref().map(|cause| format!(": {cause}")).unwrap_or_default())]
 #[non_exhaustive]
 pub struct Error {
+    #[doc(hidden)]
     pub code: Code,
+    #[doc(hidden)]
     pub message: String,
+    #[doc(hidden)]
     pub details: Map<String, Value>,
     /// Shown to operators, never to HTTP clients.
+    #[doc(hidden)]
     pub cause: Option<String>,
 }
 
@@ -93,52 +97,64 @@ impl Error {
         self.code.status
     }
 
+    #[doc(hidden)]
     pub fn invalid(field: &str, reason: impl Display) -> Self {
         Code::VALIDATION_ERROR.error(format!("{field}: {reason}")).detail("field", field)
     }
 
+    #[doc(hidden)]
     pub fn not_found(what: &str) -> Self {
         Code::NOT_FOUND.error(format!("{what} not found"))
     }
 
+    #[doc(hidden)]
     pub fn key_reused() -> Self {
         Code::IDEMPOTENCY_MISMATCH.error("the Idempotency-Key was used for a different request")
     }
 
+    #[doc(hidden)]
     pub fn overloaded() -> Self {
         Code::from(pb::Code::Overloaded).error("the server is overloaded; retry shortly")
     }
 
+    #[doc(hidden)]
     pub fn timed_out() -> Self {
         Code::from(pb::Code::DeadlineExceeded).error("timed out; the outcome is unknown")
     }
 
+    #[doc(hidden)]
     pub fn internal(cause: impl Display) -> Self {
         Code::INTERNAL_ERROR.error("internal error").caused_by(cause)
     }
 
+    #[doc(hidden)]
     pub fn unavailable(dependency: &str, cause: impl Display) -> Self {
         Code::UNAVAILABLE.error(format!("{dependency} is unavailable")).caused_by(cause)
     }
 
+    #[doc(hidden)]
     pub fn caused_by(self, cause: impl Display) -> Self {
         Self { cause: Some(cause.to_string()), ..self }
     }
 
+    #[doc(hidden)]
     pub fn detail(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.details.insert(name.to_owned(), value.into());
         self
     }
 
+    #[doc(hidden)]
     pub fn with_details(self, details: Map<String, Value>) -> Self {
         Self { details, ..self }
     }
 
+    #[doc(hidden)]
     pub fn is(&self, code: pb::Code) -> bool {
         self.code == code.into()
     }
 
     /// Whether a dependency failed to answer. Backpressure is an answer.
+    #[doc(hidden)]
     pub fn is_outage(&self) -> bool {
         self.status() >= 503 && !self.is(pb::Code::Overloaded)
     }

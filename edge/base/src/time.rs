@@ -18,6 +18,7 @@ thread_local! {
 pub struct Time(#[doc(hidden)] pub i64);
 
 impl Time {
+    #[doc(hidden)]
     pub fn now() -> Self {
         #[cfg(debug_assertions)]
         if let Some(unix_ms) = TEST_CLOCK.with_borrow(|clock| clock.as_ref().map(|read| read())) {
@@ -34,38 +35,47 @@ impl Time {
     }
 
     /// Converts a protobuf time, in which zero means unknown.
+    #[doc(hidden)]
     pub fn from_wire(unix_ms: u64) -> Option<Self> {
         (unix_ms > 0).then(|| Self(0).plus_ms(unix_ms))
     }
 
+    #[doc(hidden)]
     pub fn to_wire(time: Option<Self>) -> u64 {
         time.map_or(0, |time| time.0.max(1).unsigned_abs())
     }
 
+    #[doc(hidden)]
     pub fn plus_ms(self, ms: u64) -> Self {
         Self(self.0.saturating_add_unsigned(ms))
     }
 
+    #[doc(hidden)]
     pub fn plus_s(self, seconds: u32) -> Self {
         self.plus_ms(u64::from(seconds) * 1000)
     }
 
+    #[doc(hidden)]
     pub fn minus_s(self, seconds: u32) -> Self {
         Self(self.0 - i64::from(seconds) * 1000)
     }
 
+    #[doc(hidden)]
     pub fn from_unix_s(seconds: i64) -> Self {
         Self(seconds.saturating_mul(1000))
     }
 
+    #[doc(hidden)]
     pub fn unix_s(self) -> i64 {
         self.0 / 1000
     }
 
+    #[doc(hidden)]
     pub fn has_passed(self) -> bool {
         self <= Self::now()
     }
 
+    #[doc(hidden)]
     pub fn timestamp(self) -> Timestamp {
         Timestamp::from_millisecond(self.0).unwrap_or(Timestamp::MAX)
     }

@@ -21,7 +21,7 @@ use crate::audit::{Entry, origin};
 use crate::auth::Admin;
 use crate::orgs::{Staff, can};
 
-pub const SERVICE: Service = Service { direct_routes: routes, ..Service::NONE };
+pub(crate) const SERVICE: Service = Service { direct_routes: routes, ..Service::NONE };
 
 fn routes() -> Routes {
     Routes::new()

@@ -5,7 +5,7 @@
 pub mod accounts;
 pub mod app;
 pub mod audit;
-pub mod audit_search;
+mod audit_search;
 pub mod auth;
 pub mod message;
 pub mod orgs;

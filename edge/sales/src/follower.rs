@@ -29,7 +29,7 @@ const BATCH_CHANGES: u32 = 10_000;
 const RESYNC_INTERVAL: Duration = Duration::from_secs(2);
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(10);
 
-pub const SERVICE: Service = Service { tasks, ..Service::NONE };
+pub(crate) const SERVICE: Service = Service { tasks, ..Service::NONE };
 
 fn tasks(tasks: &mut Tasks<'_>) {
     for shard in 0..tasks.app.cluster.client.shard_count() {

@@ -5,10 +5,10 @@
 pub mod admission;
 pub mod app;
 pub mod catalog;
-pub mod follower;
+mod follower;
 pub mod hooks;
 pub mod ids;
-pub mod journeys;
+mod journeys;
 pub mod orders;
 pub mod payments;
 pub mod pricing;

@@ -3,13 +3,13 @@
 //! A layer of `seatgrid-edge`, with no stable API of its own.
 
 pub mod app;
-pub mod fleet;
-pub mod fraud;
-pub mod hooks;
+mod fleet;
+mod fraud;
+mod hooks;
 pub mod notifications;
-pub mod pdfs;
-pub mod reports;
+mod pdfs;
+mod reports;
 mod retention;
-pub mod search;
+mod search;
 pub mod waiting_room;
-pub mod waitlist;
+mod waitlist;

@@ -48,31 +48,55 @@ pub struct Config {
     pub cluster: ClusterAccess,
     /// Serves the inventory API without the shop.
     pub gateway_only: bool,
+    #[doc(hidden)]
     pub tls: Option<Tls>,
     public_url: Option<String>,
     time_zone: String,
+    #[doc(hidden)]
     pub database_url: SecretString,
+    #[doc(hidden)]
     pub shop_name: String,
+    #[doc(hidden)]
     pub http: Http,
+    #[doc(hidden)]
     pub rate_limits: RateLimits,
+    #[doc(hidden)]
     pub auth: Auth,
+    #[doc(hidden)]
     pub oidc: Option<Oidc>,
+    #[doc(hidden)]
     pub checkout: Checkout,
+    #[doc(hidden)]
     pub payments: Payments,
+    #[doc(hidden)]
     pub stripe: Option<Stripe>,
+    #[doc(hidden)]
     pub saga: Saga,
+    #[doc(hidden)]
     pub email: Option<Email>,
+    #[doc(hidden)]
     pub sms: Option<Sms>,
+    #[doc(hidden)]
     pub notifications: Notifications,
+    #[doc(hidden)]
     pub waiting_room: WaitingRoom,
+    #[doc(hidden)]
     pub fraud: fraud::Fraud,
+    #[doc(hidden)]
     pub reserve_queue: reserve_queue::ReserveQueue,
+    #[doc(hidden)]
     pub tickets: tickets::Tickets,
+    #[doc(hidden)]
     pub waitlist: waitlist::Waitlist,
+    #[doc(hidden)]
     pub orgs: orgs::Orgs,
+    #[doc(hidden)]
     pub retention: retention::Retention,
+    #[doc(hidden)]
     pub encryption: Encryption,
+    #[doc(hidden)]
     pub webhook_origins: Vec<String>,
+    #[doc(hidden)]
     pub sinks: BTreeMap<String, sinks::Sink>,
 }
 
@@ -193,6 +217,7 @@ impl Config {
         Ok(())
     }
 
+    #[doc(hidden)]
     pub fn public_url(&self) -> String {
         match &self.public_url {
             Some(url) => url.trim_end_matches('/').to_owned(),
@@ -200,10 +225,12 @@ impl Config {
         }
     }
 
+    #[doc(hidden)]
     pub fn listen_url(&self) -> String {
         format!("{}://{}", if self.tls.is_some() { "https" } else { "http" }, self.listen)
     }
 
+    #[doc(hidden)]
     pub fn time_zone(&self) -> Result<TimeZone> {
         TimeZone::get(&self.time_zone)
             .map_err(|_| Error::invalid("edge.time_zone", "must be a name such as Europe/Berlin"))

@@ -10,7 +10,7 @@ use super::definition::TripDefinition;
 use super::views::{Places, id_text, non_empty};
 
 #[derive(Serialize, ToSchema)]
-pub struct Change {
+pub(crate) struct Change {
     version: u64,
     pub kind: String,
     pub at: Option<Time>,
@@ -68,7 +68,7 @@ impl Change {
 }
 
 #[derive(Serialize, ToSchema)]
-pub struct FeedChange {
+pub(crate) struct FeedChange {
     /// Unique, also if a rebuilt cluster uses the offset again.
     pub id: String,
     shard: u32,
@@ -87,7 +87,7 @@ pub struct FeedChange {
 }
 
 impl FeedChange {
-    pub fn new(shard: u32, record: pb::FeedChange) -> Self {
+    pub(crate) fn new(shard: u32, record: pb::FeedChange) -> Self {
         let change = record.change.unwrap_or_default();
         Self {
             id: format!("{shard}-{}-{}", record.offset, change.at_ms),

@@ -10,7 +10,7 @@ use super::views::{Channel, Rules, Seat, Stop, non_empty};
 
 /// Owners keep their seat names. Their stops and general-admission zones follow the mappings.
 #[derive(Serialize, ToSchema)]
-pub struct TripDefinition {
+pub(crate) struct TripDefinition {
     title: String,
     incarnation: u64,
     source_key: Option<String>,
@@ -29,7 +29,7 @@ pub struct TripDefinition {
 }
 
 impl TripDefinition {
-    pub fn omit_layout(&mut self) {
+    pub(crate) fn omit_layout(&mut self) {
         self.layout_omitted |= self.layout.take().is_some();
     }
 }

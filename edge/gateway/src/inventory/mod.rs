@@ -2,10 +2,10 @@
 
 mod access;
 pub mod cache;
-pub mod changes;
+pub(crate) mod changes;
 mod command_routes;
 mod commands;
-pub mod definition;
+pub(crate) mod definition;
 mod feed_routes;
 pub mod general_sale;
 mod hold_routes;

@@ -13,7 +13,7 @@ use crate::app::App;
 const BATCH_CHANGES: u32 = 1000;
 
 /// Delivers this process's shards concurrently, until the edge stops.
-pub async fn run(app: App, sink: Arc<Sink>) {
+pub(crate) async fn run(app: App, sink: Arc<Sink>) {
     let join =
         sink.attempts.until_ok(|| async { Ok(app.cluster.client.consumer(options(&sink)).await?) });
     let Some(mut consumer) = app.shutdown.run_until_cancelled(join).await else { return };

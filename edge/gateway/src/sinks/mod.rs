@@ -1,7 +1,7 @@
 //! Sinks copy the change feed to a webhook or a message broker. Each is one consumer group.
 
 mod attempts;
-pub mod consumer;
+pub(crate) mod consumer;
 mod dead_letters;
 #[cfg(feature = "kafka")]
 mod kafka;

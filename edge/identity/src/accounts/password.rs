@@ -25,7 +25,7 @@ pub enum Password {
 }
 
 impl Password {
-    pub async fn into_hash(self) -> Result<String> {
+    pub(crate) async fn into_hash(self) -> Result<String> {
         match self {
             Self::Plain(text) if (8..=128).contains(&text.chars().count()) => hash(text).await,
             Self::Plain(_) => Err(Error::invalid("password", "must be 8 to 128 characters long")),

@@ -47,12 +47,12 @@ pub struct User {
     /// What the user may do.
     pub role: Role,
     #[serde(skip)]
-    pub password_hash: Option<String>,
+    pub(crate) password_hash: Option<String>,
 }
 
 impl User {
     /// Passes for an account that has no password.
-    pub async fn check_password(&self, given: String) -> Result<()> {
+    pub(crate) async fn check_password(&self, given: String) -> Result<()> {
         if self.password_hash.is_none()
             || password::verify(given, self.password_hash.clone()).await?
         {

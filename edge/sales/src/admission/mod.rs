@@ -15,9 +15,9 @@ pub mod limits;
 pub mod pass;
 pub mod queue;
 mod reserve;
-pub mod reserve_routes;
+pub(crate) mod reserve_routes;
 mod surplus;
-pub mod writer;
+pub(crate) mod writer;
 
 use base::store::Table;
 

@@ -28,7 +28,7 @@ use crate::orders::bookings::{self, Booking, BookingStatus};
 use crate::orders::ride::Ride;
 use crate::orders::{Order, deadlines};
 
-pub struct Placed {
+pub(crate) struct Placed {
     pub order: Arc<Order>,
     /// Whether an earlier request with this id placed the order.
     pub replayed: bool,

@@ -18,19 +18,19 @@ use crate::admission::pass::QueueHeaders;
 use crate::app::{App, Routes};
 use crate::orders::BookingView;
 
-pub fn routes() -> Routes {
+pub(crate) fn routes() -> Routes {
     Routes::new().routes(routes!(reserve_seats)).routes(routes!(lock_inventory))
 }
 
 /// The signed-in buyer and the headers of a request that reserves.
-pub struct Buyer {
+pub(crate) struct Buyer {
     user: SignedIn,
     key: IdempotencyKey,
     queue: QueueHeaders,
     prefers_async: bool,
 }
 
-pub enum Outcome {
+pub(crate) enum Outcome {
     Placed(Placed),
     Queued(Response),
 }
@@ -54,7 +54,7 @@ impl FromRequestParts<App> for Buyer {
 }
 
 impl Buyer {
-    pub async fn order(&self, app: &App, items: &[Item]) -> Result<Outcome> {
+    pub(crate) async fn order(&self, app: &App, items: &[Item]) -> Result<Outcome> {
         let user = &self.user.0.id;
         let key = self.key.command_id(user);
         let admitted = gate::admit(app, user, items, Access::Pass(&self.queue)).await?;
@@ -65,7 +65,7 @@ impl Buyer {
         reserve::place(app, admitted, key.map(Into::into)).await.map(Outcome::Placed)
     }
 
-    pub fn reject(&self, error: Error) -> Response {
+    pub(crate) fn reject(&self, error: Error) -> Response {
         counter!("booking_reservation_failures", "code" => error.code.name).increment(1);
         self.queue.reject(error)
     }

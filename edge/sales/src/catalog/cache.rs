@@ -25,7 +25,7 @@ const MAX_LISTS: u64 = 256;
 const MAX_SEATS: u64 = 2_000_000;
 
 /// Each seat's index into its show's zones, by its name in Unicode NFC.
-pub type SeatZones = Arc<HashMap<String, usize>>;
+pub(crate) type SeatZones = Arc<HashMap<String, usize>>;
 
 pub struct ShowCache {
     store: Store,

@@ -1,13 +1,13 @@
 //! What the shop sells: events, and shows, which are trips with prices.
 
-pub mod cache;
+pub(crate) mod cache;
 pub mod changes;
 pub mod edit;
 mod event_routes;
 pub mod events;
 mod listing;
 pub mod local;
-pub mod offsets;
+pub(crate) mod offsets;
 pub mod performances;
 pub mod plan;
 pub mod pricing;

@@ -251,6 +251,7 @@ impl ShowView {
 #[non_exhaustive]
 pub struct Offer {
     currency: String,
+    #[doc(hidden)]
     pub prices: Vec<Price>,
     pub(super) waiting_room: bool,
     pub(super) close_at_departure: bool,
@@ -279,6 +280,7 @@ impl Offer {
         Self { close_at_departure, ..self }
     }
 
+    #[doc(hidden)]
     pub fn time_zones(self, time_zones: impl Into<Arc<TimeZones>>) -> Self {
         Self { time_zones: time_zones.into(), ..self }
     }

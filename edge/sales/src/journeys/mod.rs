@@ -8,5 +8,5 @@ mod routes;
 
 use crate::app::Service;
 
-pub const SERVICE: Service =
+pub(crate) const SERVICE: Service =
     Service { routes: routes::routes, direct_routes: routes::reserve_route, ..Service::NONE };

@@ -19,7 +19,7 @@ const MAX_OVERDUE_S: u32 = 86_400;
 const LIST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The booking's order. Its deadline is read from the cluster if the stored one has passed.
-pub async fn current_order(app: &App, booking: Booking) -> Result<Order> {
+pub(crate) async fn current_order(app: &App, booking: Booking) -> Result<Order> {
     let booking = super::sync::with_show(app, booking).await?;
     let mut order = orders::of(&app.store, booking).await?;
     let overdue = Time::now().minus_s(MAX_OVERDUE_S)..=Time::now();
@@ -53,7 +53,7 @@ async fn earliest_deadline(app: &App, order: &Order) -> Result<Option<Time>> {
 }
 
 /// Refreshes the user's most recently overdue reservations, as far as the cluster answers.
-pub async fn refresh_user(app: &App, user: &str) -> Result<()> {
+pub(crate) async fn refresh_user(app: &App, user: &str) -> Result<()> {
     let select = "SELECT * FROM bookings WHERE user_id = $1 AND status IN ('reserved', 'paying')
         AND id = COALESCE(journey_id, id) AND expires_at <= $2 ORDER BY expires_at DESC LIMIT 20";
     let overdue: Vec<Booking> = sql!(select, user, Time::now()).all(&app.store.reader).await?;

@@ -8,7 +8,7 @@ mod booking_routes;
 pub mod bookings;
 pub mod cancellation;
 mod change;
-pub mod deadlines;
+pub(crate) mod deadlines;
 pub mod events;
 mod follow;
 pub mod jobs;

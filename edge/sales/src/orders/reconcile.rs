@@ -32,7 +32,7 @@ pub struct Reconciliation {
 }
 
 impl Reconciliation {
-    pub fn log(&self) {
+    pub(super) fn log(&self) {
         self.repaired.iter().for_each(|finding| tracing::info!(finding, "reconciled"));
         self.unresolved.iter().for_each(|finding| tracing::error!(finding, "cannot reconcile"));
         metrics::gauge!("reconciliation_unresolved").set(self.unresolved.len() as f64);
@@ -42,7 +42,7 @@ impl Reconciliation {
         self.note(&format!("payment {}, booking {booking}", payment.id), finding);
     }
 
-    pub fn note(&mut self, subject: &str, finding: Result<Finding>) {
+    pub(super) fn note(&mut self, subject: &str, finding: Result<Finding>) {
         let line = |text: &str| format!("{subject}: {text}");
         match finding {
             Ok(Finding::Consistent) => {}

@@ -1,10 +1,10 @@
 //! Payment providers. The buyer pays the provider directly, so no card data reaches the edge.
 
-pub mod records;
-pub mod sandbox;
+pub(crate) mod records;
+pub(crate) mod sandbox;
 pub mod signature;
 mod stripe;
-pub mod webhook;
+pub(crate) mod webhook;
 
 use std::collections::HashMap;
 

@@ -71,17 +71,17 @@ impl Payment {
     }
 }
 
-pub async fn get(db: impl AnyExecutor<'_>, id: PaymentId) -> Result<Payment> {
+pub(crate) async fn get(db: impl AnyExecutor<'_>, id: PaymentId) -> Result<Payment> {
     let payment = sql!("SELECT * FROM payments WHERE id = $1", id).optional(db).await?;
     payment.ok_or_else(|| Error::not_found("payment"))
 }
 
-pub async fn by_intent(store: &Store, intent: &str) -> Result<Option<Payment>> {
+pub(crate) async fn by_intent(store: &Store, intent: &str) -> Result<Option<Payment>> {
     sql!("SELECT * FROM payments WHERE transaction_id = $1", intent).optional(&store.reader).await
 }
 
 /// The caller holds the lock of the payment's order.
-pub async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> {
+pub(crate) async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> {
     let upsert = "INSERT INTO payments (id, tenant_id, booking_id, attempt, amount, currency,
             provider, created_at, status, failed_reason, refund_due, refunded_amount)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
@@ -95,7 +95,7 @@ pub async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> {
 }
 
 /// Records the payment's intent, unless a concurrent request has recorded one.
-pub async fn attach(store: &Store, id: PaymentId, intent: &Intent) -> Result<Payment> {
+pub(crate) async fn attach(store: &Store, id: PaymentId, intent: &Intent) -> Result<Payment> {
     let update = "UPDATE payments
         SET transaction_id = $2, client_secret = $3, status = 'pending', failed_reason = NULL
         WHERE id = $1 AND transaction_id IS NULL";
@@ -104,6 +104,6 @@ pub async fn attach(store: &Store, id: PaymentId, intent: &Intent) -> Result<Pay
 }
 
 /// The caller holds the order's lock, and has cancelled the intents.
-pub async fn delete_of(tx: &mut Transaction, order: OrderId) -> Result<()> {
+pub(crate) async fn delete_of(tx: &mut Transaction, order: OrderId) -> Result<()> {
     sql!("DELETE FROM payments WHERE booking_id = $1", order).execute(&mut **tx).await.map(drop)
 }

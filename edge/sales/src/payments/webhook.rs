@@ -15,7 +15,7 @@ use utoipa_axum::routes;
 use super::{Provider, SyncPayment, records, signature};
 use crate::app::{App, Routes};
 
-pub fn routes() -> Routes {
+pub(crate) fn routes() -> Routes {
     Routes::new().routes(routes!(receive_stripe_event))
 }
 

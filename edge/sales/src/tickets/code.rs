@@ -48,7 +48,7 @@ pub struct Claims {
 
 impl Claims {
     /// Checks the signature only: online, the booking's present state decides the rest.
-    pub fn verify(scanned: &str, keys: &JwkSet) -> Result<Self> {
+    pub(super) fn verify(scanned: &str, keys: &JwkSet) -> Result<Self> {
         let not_a_ticket = || INVALID_TICKET.error("this is not a ticket's code");
         let code = scanned.trim_start_matches('\u{feff}').trim();
         // The prefix is zbarimg's.
@@ -118,7 +118,7 @@ impl From<Claims> for Ticket {
 
 impl Ticket {
     /// The checks that need no database. `trip` is the one being boarded, if known.
-    pub fn ensure_valid_on(&self, trip: Option<&str>) -> Result<()> {
+    pub(super) fn ensure_valid_on(&self, trip: Option<&str>) -> Result<()> {
         if trip.is_some_and(|trip| trip != self.trip_id) {
             return Err(self.refusal(WRONG_TRIP, "the ticket is for another trip"));
         }
@@ -128,11 +128,11 @@ impl Ticket {
         Ok(())
     }
 
-    pub fn used(&self, at: Time) -> Error {
+    pub(super) fn used(&self, at: Time) -> Error {
         self.refusal(TICKET_USED, "the ticket was already used").detail("checked_in_at", json!(at))
     }
 
-    pub fn refusal(&self, code: Code, message: &str) -> Error {
+    pub(super) fn refusal(&self, code: Code, message: &str) -> Error {
         code.error(message).detail("ticket", json!(self))
     }
 }

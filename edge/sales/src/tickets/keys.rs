@@ -12,7 +12,7 @@ use serde_json::json;
 use super::code::Claims;
 use crate::app::App;
 
-pub const TABLE: Table =
+pub(crate) const TABLE: Table =
     Table { name: "ticket_keys", key: "kid", sealed: &["pkcs8_hex"], export: None, erase: &[] };
 
 /// Every code carries the id.
@@ -24,14 +24,14 @@ struct KeyRow {
 }
 row!(KeyRow: kid, pkcs8_hex);
 
-pub struct Key {
+pub(crate) struct Key {
     kid: String,
     private: EncodingKey,
 }
 
 impl Key {
     /// Ed25519 is deterministic, so equal claims give an equal code.
-    pub fn sign(&self, claims: &Claims) -> Result<String> {
+    pub(crate) fn sign(&self, claims: &Claims) -> Result<String> {
         let mut header = Header::new(Algorithm::EdDSA);
         (header.typ, header.kid) = (None, Some(self.kid.clone()));
         jsonwebtoken::encode(&header, claims, &self.private).map_err(Error::internal)
@@ -46,11 +46,11 @@ impl Key {
     }
 }
 
-pub async fn newest(store: &Store) -> Result<Key> {
+pub(crate) async fn newest(store: &Store) -> Result<Key> {
     load(store).await?.pop().ok_or_else(|| Error::internal("no ticket key"))
 }
 
-pub async fn public(store: &Store) -> Result<JwkSet> {
+pub(crate) async fn public(store: &Store) -> Result<JwkSet> {
     Ok(JwkSet { keys: load(store).await?.iter().map(Key::public).collect::<Result<_>>()? })
 }
 
@@ -63,7 +63,7 @@ async fn load(store: &Store) -> Result<Vec<Key>> {
     select.all(&store.reader).await?.into_iter().map(open).collect()
 }
 
-pub async fn ensure(store: &Store) -> Result<()> {
+pub(crate) async fn ensure(store: &Store) -> Result<()> {
     if last_generation(store).await? == 0 {
         insert(store, 1)?.execute(&store.writer).await?;
     }
@@ -71,7 +71,7 @@ pub async fn ensure(store: &Store) -> Result<()> {
 }
 
 /// Adds a key. Revoking the others voids every code issued so far, so buyers are sent new ones.
-pub async fn rotate(app: &App, actor: Actor<'_>, revoke_previous: bool) -> Result<()> {
+pub(crate) async fn rotate(app: &App, actor: Actor<'_>, revoke_previous: bool) -> Result<()> {
     let generation = last_generation(&app.store).await? + 1;
     let mut tx = app.store.begin().await?;
     insert(&app.store, generation)?.execute(&mut *tx).await?;

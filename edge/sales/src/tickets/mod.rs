@@ -6,7 +6,7 @@ mod check_in_routes;
 mod code;
 pub mod content;
 mod door;
-pub mod keys;
+pub(crate) mod keys;
 pub mod link;
 mod reissue;
 mod routes;

@@ -32,7 +32,7 @@ use sales::catalog::{edit, plan};
 
 use crate::app::{App, Routes, Service, Tasks};
 
-pub const SERVICE: Service = Service {
+pub(crate) const SERVICE: Service = Service {
     routes,
     direct_routes: import_routes::upload_route,
     uploads: &[Upload {

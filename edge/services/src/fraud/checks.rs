@@ -46,7 +46,7 @@ impl From<Decision> for Status {
 }
 
 /// One organisation's verdict on its part of an order.
-pub struct Check {
+pub(crate) struct Check {
     pub(super) id: String,
     pub(super) tenant_id: String,
     pub(super) order_id: OrderId,
@@ -71,7 +71,7 @@ pub(super) async fn exist(store: &Store, order: OrderId) -> Result<bool> {
 }
 
 /// The first result for an order stays. Returns whether a new one denies the order.
-pub async fn insert(tx: &mut Transaction, checks: &[Check]) -> Result<bool> {
+pub(crate) async fn insert(tx: &mut Transaction, checks: &[Check]) -> Result<bool> {
     let insert = "INSERT INTO risk_checks
         (id, tenant_id, order_id, status, reasons, facts, created_at, due_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT DO NOTHING";
@@ -91,7 +91,7 @@ pub async fn insert(tx: &mut Transaction, checks: &[Check]) -> Result<bool> {
     Ok(denied)
 }
 
-pub async fn is_pending(tx: &mut Transaction, order: OrderId) -> Result<bool> {
+pub(crate) async fn is_pending(tx: &mut Transaction, order: OrderId) -> Result<bool> {
     let select = "SELECT COUNT(*) FROM risk_checks WHERE order_id = $1 AND status = 'pending'";
     Ok(sql!(select, order).count(&mut **tx).await? > 0)
 }
@@ -114,7 +114,7 @@ pub(super) async fn purge(app: App) -> Result<()> {
 }
 
 /// Takes an order that has ended out of the review queues.
-pub async fn withdraw(tx: &mut Transaction, order: OrderId) -> Result<()> {
+pub(crate) async fn withdraw(tx: &mut Transaction, order: OrderId) -> Result<()> {
     let update = "UPDATE risk_checks SET status = $2, decided_at = $3
         WHERE order_id = $1 AND status = 'pending'";
     sql!(update, order, Status::Withdrawn, Time::now()).execute(&mut **tx).await.map(drop)

@@ -3,7 +3,7 @@
 //! An order that needs a review has its seats confirmed in the cluster but gets no tickets. The
 //! review can therefore outlast the hold without the seats being sold to another buyer.
 
-pub mod checks;
+pub(crate) mod checks;
 mod facts;
 mod hook;
 mod policy;
@@ -22,9 +22,9 @@ use self::hook::Hook;
 use self::policy::Policy;
 use crate::app::Service;
 
-pub use self::screening::screen;
+pub(crate) use self::screening::screen;
 
-pub const SERVICE: Service = Service {
+pub(crate) const SERVICE: Service = Service {
     routes: routes::routes,
     tasks: |tasks| {
         tasks.jobs(jobs::Policy::UNTIL_DONE, reviews::expire);

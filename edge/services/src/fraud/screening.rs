@@ -16,7 +16,7 @@ use super::facts::Facts;
 use crate::app::App;
 
 /// Records the checks, unless a concurrent step has. Returns whether to go on confirming.
-pub async fn screen(app: &App, order: &Order) -> Result<bool> {
+pub(crate) async fn screen(app: &App, order: &Order) -> Result<bool> {
     if checks::exist(&app.store, order.id()).await? {
         return Ok(true);
     }

@@ -27,7 +27,7 @@ use self::render::Fonts;
 use self::storage::Storage;
 use crate::app::{App, Service, Tasks};
 
-pub const SERVICE: Service = Service {
+pub(crate) const SERVICE: Service = Service {
     direct_routes: routes::routes,
     tasks,
     erase: Some(|app, user| Box::pin(erase(app, user))),

@@ -23,7 +23,7 @@ use crate::app::{Service, Tasks};
 pub(crate) use self::orders::purge_events;
 pub(crate) use self::past_trips::{keep_load, purge_show};
 
-pub const SERVICE: Service = Service {
+pub(crate) const SERVICE: Service = Service {
     direct_routes: || routes::routes().merge(admin_routes::routes()),
     tasks,
     ..Service::NONE

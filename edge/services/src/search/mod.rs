@@ -26,7 +26,7 @@ use self::stations::Suggester;
 use self::timetable::Timetable;
 use crate::app::{App, Service};
 
-pub const SERVICE: Service = Service {
+pub(crate) const SERVICE: Service = Service {
     direct_routes: routes::routes,
     browse: &["/search"],
     tasks: |tasks| tasks.every("search index", 1000, follow),

@@ -22,7 +22,7 @@ struct Queue {
 }
 row!(Queue: show_id, admitted_through, status, incarnation);
 
-pub async fn run(app: App) -> Result<()> {
+pub(crate) async fn run(app: App) -> Result<()> {
     let select = "SELECT * FROM queues q WHERE last_ticket > admitted_through AND EXISTS (
         SELECT 1 FROM queue_entries e WHERE e.show_id = q.show_id AND ticket > admitted_through)";
     let queues: Vec<Queue> = sql!(select).all(&app.store.reader).await?;

@@ -1,6 +1,6 @@
 //! A first-come, first-served queue per show. All of its state is in SQL.
 
-pub mod admission;
+pub(crate) mod admission;
 mod queue;
 mod routes;
 

@@ -26,7 +26,7 @@ base::job!(
 
 /// Makes the entries due that have ended in the cluster. The caller stores its feed offset
 /// afterwards, so an offer made while no edge was running is found at the next start.
-pub async fn notice(app: &App, changes: &[pb::FeedChange]) -> Result<()> {
+pub(crate) async fn notice(app: &App, changes: &[pb::FeedChange]) -> Result<()> {
     let holds = Vec::from_iter(changes.iter().filter_map(ended_entry));
     if holds.is_empty() {
         return Ok(());

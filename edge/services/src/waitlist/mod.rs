@@ -13,14 +13,14 @@ mod shop_routes;
 mod staff_routes;
 mod sync;
 
-pub use self::checks::notice;
+pub(crate) use self::checks::notice;
 use base::error::Result;
 use base::store::{Table, Transaction, sql};
 use sales::catalog::shows::Show;
 
 use crate::app::{Service, Tasks};
 
-pub const SERVICE: Service = Service {
+pub(crate) const SERVICE: Service = Service {
     routes: staff_routes::routes,
     direct_routes: shop_routes::routes,
     tasks,

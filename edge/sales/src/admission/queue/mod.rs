@@ -3,9 +3,9 @@
 //! Requests are rows, so that they can be counted against a bound and accepted in batches. One job
 //! per organisation runs them.
 
-pub mod intake;
-pub mod routes;
-pub mod worker;
+pub(crate) mod intake;
+pub(crate) mod routes;
+pub(crate) mod worker;
 
 use std::collections::HashMap;
 

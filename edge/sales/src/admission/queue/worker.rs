@@ -22,10 +22,13 @@ use crate::ids::OrderId;
 use crate::orders::bookings;
 
 /// The step timeout applies to each request, so that the others' results are recorded.
-pub const POLICY: Policy = Policy { in_flight: 16, ..Policy::LONG };
+pub(crate) const POLICY: Policy = Policy { in_flight: 16, ..Policy::LONG };
 const RETRY_DELAY_MS: u64 = 1000;
 
-pub async fn run(app: App, PlaceReservations(tenant): PlaceReservations) -> Result<Progress> {
+pub(crate) async fn run(
+    app: App,
+    PlaceReservations(tenant): PlaceReservations,
+) -> Result<Progress> {
     let start = "UPDATE reservation_requests SET attempts = attempts + 1 WHERE id IN (
             SELECT id FROM reservation_requests
             WHERE tenant_id = $1 AND status = 'queued' AND run_at <= $2 ORDER BY seq LIMIT $3)
