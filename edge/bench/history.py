@@ -90,9 +90,10 @@ async def main(args: argparse.Namespace) -> None:
         for numbers in range(1, args.shows + 1), range(args.shows + 1, total + 1):
             async with edge.stopped():
                 started = time.monotonic()
+                edge.database.executescript("PRAGMA journal_mode = OFF")
                 with edge.database:
                     Copies(edge.database, booking, numbers).add_history()
-                edge.database.executescript("PRAGMA wal_checkpoint(TRUNCATE)")
+                edge.database.executescript("PRAGMA journal_mode = WAL")
                 print(f"added {len(numbers):,} past shows in {time.monotonic() - started:.0f} s")
             costs.append(await measure(requests, args.repeats))
         report(args.shows, *costs)

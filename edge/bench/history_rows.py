@@ -28,15 +28,18 @@ class Copies:
         changed = dict.fromkeys(ids.split(), ID) | dict.fromkeys(times.split(), AT) | others
         columns = [row[1] for row in self.database.execute(f"PRAGMA table_info({table})")]
         insert = f"""INSERT INTO {table} WITH RECURSIVE
-            numbers (n) AS (SELECT :first UNION ALL SELECT n + 1 FROM numbers WHERE n < :last),
-            original AS MATERIALIZED (SELECT * FROM {table} WHERE {where})
+            numbers (n) AS (SELECT :first UNION ALL SELECT n + :step FROM numbers WHERE n < :last)
             SELECT {", ".join(changed.get(name, name) for name in columns)}
             FROM numbers CROSS JOIN original"""
         select = "SELECT user_id, show_id, tenant_id FROM bookings WHERE id = ?"
         [(user, show, org)] = self.database.execute(select, [self.booking])
         values = {"booking": self.booking, "user": user, "show": show, "org": org}
-        values |= {"first": self.numbers[0], "last": self.numbers[-1]}
+        values |= {"first": self.numbers[0], "last": self.numbers[-1], "step": self.numbers.step}
+        self.database.execute(
+            f"CREATE TEMP TABLE original AS SELECT * FROM {table} WHERE {where}", values
+        )
         assert self.database.execute(insert, values).rowcount > 0, f"no original in {table}"
+        self.database.execute("DROP TABLE original")
 
     def add_orders(self, show: str, user: str, at: str) -> None:
         common = {"show_id": show, "user_id": user, "holder_id": user}
@@ -58,12 +61,13 @@ class Copies:
         ids = "order_id booking_id show_id"
         self.add("order_events", "order_id = :booking", ids, "reserved_at at", seq="-n * 10 - seq")
         self.add("report_sales", "show_id = :show LIMIT 1", "show_id", "starts_at")
-        self.add("report_bookings", "hold_id = replace(:booking, '-', '')", trip_id=TRIP)
+        self.add("report_bookings", "hold_id = replace(:booking, '-', '')", "hold_id", trip_id=TRIP)
         first_entry = "tenant_id = :org AND sequence = 1"
         self.add("audit_entries", first_entry, "user_id subject", "created_at", sequence="-n")
         times = "created_at ended_at"
         ended = {"status": "'left'", "check_at": "NULL"}
-        self.add("waitlist_entries", "rowid = 1", "id user_id show_id hold_id", times, **ended)
+        sold_out = Copies(self.database, self.booking, self.numbers[::20])
+        sold_out.add("waitlist_entries", "rowid = 1", "id user_id show_id hold_id", times, **ended)
         # An edge that had run all along would have visited these bookings, and every timer is due.
         cursor = "REPLACE INTO retention_cursors (name, expires_at, booking_id) VALUES (?, ?, '')"
         self.database.executemany(cursor, [("abandoned orders", NEWEST_MS), ("PDFs", NEWEST_MS)])
