@@ -18,6 +18,7 @@ use super::locked::{self, Locked};
 use super::sync::{self, Synced};
 use crate::app::App;
 use crate::catalog::events::Status;
+use crate::catalog::shows;
 use crate::ids::{OrderId, PaymentId};
 use crate::payments::records::{Payment, PaymentStatus};
 use crate::payments::{IntentState, Provider, records as payments};
@@ -155,11 +156,9 @@ pub(super) async fn confirm_and_verify(app: &App, id: OrderId) -> Result<()> {
 
 /// Returns whether the cluster has sold exactly the booking's places.
 async fn confirm_seats(app: &App, booking: &Booking) -> Result<bool> {
-    let Synced { booking, read, .. } = sync::run(app, booking.id, None).await?;
-    if booking.has_ended() || read.is_replaced(&booking) {
-        return Ok(false);
-    }
-    let (show, trip) = (&read.show, &read.show.trip_id);
+    // Not cached: another process may just have taken the show off sale.
+    let show = shows::get(&app.store, &booking.show_id).await?;
+    let trip = &show.trip_id;
     let late =
         if show.sells_from(booking.from_stop) { LatePolicy::Reacquire } else { LatePolicy::Refuse };
     let confirm = Confirm::new(trip, booking.id).late(late);
@@ -169,8 +168,9 @@ async fn confirm_seats(app: &App, booking: &Booking) -> Result<bool> {
         _ => crash::point("seats_confirmed"),
     }
     let Synced { booking, read, .. } = sync::run(app, booking.id, None).await?;
-    let sold =
-        read.hold.is_some_and(|it| it.state() == HoldState::Confirmed && booking.matches(&it));
+    let sold = read
+        .live_hold(&booking)
+        .is_some_and(|it| it.state() == HoldState::Confirmed && booking.matches(it));
     Ok(sold && read.show.status != Status::Cancelled)
 }
 
