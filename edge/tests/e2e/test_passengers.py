@@ -109,7 +109,7 @@ def test_prices_and_bookings_follow_a_renamed_zone(shop, fleet, seated):
     booking = ok(user.reserve(trip, "1A") if seated else user.reserve(trip, quantity=2), 201)
     swapped = ok(fleet.staff.post(f"catalog/trips/{trip['id']}/vehicle", bus_id=bus["id"]))
     assert (swapped["state"], swapped["zones"], swapped["min_price"]) == ("on_sale", ["Deck"], 9)
-    assert ok(user.get(f"bookings/{booking['id']}"))["zone"] == "Deck"
+    until_equal(lambda: ok(user.get(f"bookings/{booking['id']}"))["zone"], "Deck")
 
 
 def test_edit_applies_only_the_previewed_plan(shop, fleet):
