@@ -8,8 +8,14 @@ type Schemas = components["schemas"];
 
 /** The optional fields that the shop's routes omit when empty. They send all others, as null. */
 type Omitted =
-  | "estimated" | "id" | "matches" | "platform"
-  | "source_key" | "station" | "total_capped" | `expected_${string}`;
+  | "estimated"
+  | "id"
+  | "matches"
+  | "platform"
+  | "source_key"
+  | "station"
+  | "total_capped"
+  | `expected_${string}`;
 
 /** A schema as a response has it. The document marks every nullable field as optional. */
 type Received<T> = T extends (infer Item)[]

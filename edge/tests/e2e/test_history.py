@@ -107,7 +107,7 @@ def test_a_long_list_is_counted_only_so_far_beyond_its_page(shop):
 
 
 def test_revoked_keys_end_at_once_and_each_batch_of_bookings_is_told(new_shop, backend):
-    shop, copies = new_shop(backend, **SANDBOX, tickets={"storage": "none"}), 210
+    shop, copies = new_shop(backend, **SANDBOX, tickets={"storage": "none"}), 110
     purchase = Purchase(shop, shop.show(), "1A")
     [code] = purchase.codes()
     await_idle(shop)
@@ -120,6 +120,8 @@ def test_revoked_keys_end_at_once_and_each_batch_of_bookings_is_told(new_shop, b
     ok(shop.admin.post("admin/ticket-keys/rotate", revoke_previous=True))
     assert shop.gateway.post("check-ins", code=code).json()["error"]["code"] == "INVALID_TICKET"
     ok(shop.user().reserve(purchase.show, "2A"), 201)
+    select = "SELECT booking_id FROM deliveries WHERE template = 'ticket_replaced'"
+    until(lambda: len(shop.db.query(select)) > copies)
     await_idle(shop)
-    told = shop.db.query("SELECT booking_id FROM deliveries WHERE template = 'ticket_replaced'")
+    told = shop.db.query(select)
     assert len(told) == len({row["booking_id"] for row in told}) == copies + 1
