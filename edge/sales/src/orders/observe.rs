@@ -88,7 +88,7 @@ impl Read {
                 let (from_stop, to_stop) = (legs.from as u16, legs.to as u16);
                 ride = Ride::new(show, from_stop, to_stop, &app.config);
                 if hold.seats.len() < booking.seats.len() {
-                    cancelled_seats = cancellations(app, show, booking).await?;
+                    cancelled_seats = cancellations(app, show, booking, hold).await?;
                 }
                 Hold::Live { places: places(app, show, hold).await?, from_stop, to_stop }
             }
@@ -125,23 +125,29 @@ async fn places(app: &App, show: &Show, hold: &pb::GetHoldResponse) -> Result<Ve
 
 /// After a cancel and a swap, the hold alone does not tell which ticket has lost its seat. A group
 /// with one code is not looked up.
-async fn cancellations(app: &App, show: &Show, booking: &Booking) -> Result<Vec<String>> {
+async fn cancellations(
+    app: &App,
+    show: &Show,
+    booking: &Booking,
+    hold: &pb::GetHoldResponse,
+) -> Result<Vec<String>> {
     if booking.seats.len() > MAX_CODES {
         return Ok(Vec::new());
     }
     let (trip, mut found) = (&show.trip_id, Vec::new());
-    for seat in &booking.seats {
-        let history = match app.cluster.call(trip, |it| it.explain_seat(trip, seat, None)).await {
-            // The seat is one of a former vehicle.
-            Err(error) if error.status() < 500 => continue,
-            explained => explained?.story,
-        };
-        for change in history {
-            if change.kind() == pb::ChangeKind::Cancelled
-                && change.hold_id[..] == booking.id.as_bytes()[..]
-            {
-                found.push((change.version, seat.clone()));
-            }
+    let layout = app.cluster.call(trip, |it| it.trip(trip, TripView::with_seats())).await?.seats;
+    for (seat, number) in layout.into_iter().zip(0_u32..) {
+        if !booking.seats.contains(&seat.name) {
+            continue;
+        }
+        let mut history =
+            app.cluster.call(trip, |it| it.explain_seat(trip, &seat.name, None)).await?.story;
+        // It also has what the seat's present owners did with their other seats.
+        history.retain(|it| it.hold_id == hold.hold_id && it.seats.contains(&number));
+        let came_back = history.iter().any(|it| it.kind() == pb::ChangeKind::SwappedIn);
+        if came_back || !hold.seats.contains(&seat.name) {
+            history.retain(|it| it.kind() == pb::ChangeKind::Cancelled);
+            found.extend(history.iter().map(|change| (change.version, seat.name.clone())));
         }
     }
     found.sort();
