@@ -1,4 +1,4 @@
-//! The one function that makes tickets follow the cluster. It is pure; `sync.rs` gives it its input.
+//! The one function that makes tickets follow the cluster. It is pure; `sync.rs` calls it.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -1,7 +1,7 @@
 //! Reconciliation after the cluster, the database or both were restored from a backup.
 //!
 //! Periodic reconciliation only reports what one side lacks, because the edge could be using the
-//! wrong cluster or database. Here the operator has confirmed the cause. Every step can be repeated.
+//! wrong cluster or database. Here the operator has confirmed the cause. Every step is repeatable.
 
 use std::collections::{HashMap, HashSet};
 
