@@ -3,6 +3,10 @@
 //! They require the `mutants` feature, which only the harness's tests enable. Without it,
 //! [`planted`] is always `false` and the bugs are compiled out.
 
+mod process;
+
+pub use process::{MUTANT_VARIABLE, ProcessMutant};
+
 #[cfg(feature = "mutants")]
 thread_local! {
     static PLANTED: std::cell::Cell<Option<Mutant>> = const { std::cell::Cell::new(None) };
