@@ -24,6 +24,9 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("schedules", include_str!("../migrations/0014_schedules.sql")),
     ("queued work", include_str!("../migrations/0015_queued_work.sql")),
     ("history", include_str!("../migrations/0016_history.sql")),
+    ("payment outcomes", include_str!("../migrations/0017_payment_outcomes.sql")),
+    ("cluster history", include_str!("../migrations/0018_cluster_history.sql")),
+    ("delivery", include_str!("../migrations/0019_delivery.sql")),
 ];
 
 pub(crate) async fn open(config: &Config) -> Result<Store> {
