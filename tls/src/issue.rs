@@ -18,6 +18,7 @@ use rcgen::{
 use rustls::pki_types::{CertificateDer, ServerName};
 
 use crate::certificate::{Certificate, Identity, NODE_URN, ROLE_URN, TENANT_URN};
+use crate::holder::HolderId;
 use crate::store::{FileError, PemFile};
 
 /// The bundle of trusted CA certificates.
@@ -76,6 +77,18 @@ impl Authority {
         hosts: &[String],
         expires: SystemTime,
     ) -> Result<Certificate, FileError> {
+        self.issue_to(None, name, identity, hosts, expires)
+    }
+
+    /// [`Self::issue`], for a new holder or as a renewal.
+    fn issue_to(
+        &self,
+        holder: Option<HolderId>,
+        name: &str,
+        identity: &Identity,
+        hosts: &[String],
+        expires: SystemTime,
+    ) -> Result<Certificate, FileError> {
         let path = self.path(&format!("{name}.crt"));
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
         if !(1..=64).contains(&name.len()) || !name.chars().all(is_plain) {
@@ -90,7 +103,9 @@ impl Authority {
         check_hosts(hosts).map_err(|why| FileError::new(&path, why))?;
         let (ca, ca_key) = self.signer(CA_KEY_FILE)?;
         let sign = || {
-            let (key, params) = (KeyPair::generate()?, leaf(name, identity, hosts, expires)?);
+            let (key, mut params) = (KeyPair::generate()?, leaf(name, identity, hosts, expires)?);
+            let serial = holder.map(|holder| holder.renewal_serial(key.public_key_raw()));
+            params.serial_number = serial.as_deref().map(rcgen::SerialNumber::from_slice);
             let signed = params.signed_by(&key, &Issuer::from_ca_cert_der(&ca, ca_key)?)?;
             Ok::<_, rcgen::Error>((key, signed))
         };
@@ -119,13 +134,14 @@ impl Authority {
         Ok(all)
     }
 
-    /// Replaces every node and client certificate with one for the same identity and hosts.
+    /// Replaces every node and client certificate with one for the same holder, identity and hosts.
     ///
     /// # Errors
     /// See [`Self::issue`].
     pub fn renew_all(&self, expires: SystemTime) -> Result<(), FileError> {
         self.issued()?.iter().try_for_each(|(name, old)| {
-            self.issue(name, &old.identity, &old.hosts, expires).map(drop)
+            let holder = HolderId::of_serial(&old.serial);
+            self.issue_to(Some(holder), name, &old.identity, &old.hosts, expires).map(drop)
         })
     }
 

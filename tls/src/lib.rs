@@ -9,6 +9,7 @@
 mod certificate;
 mod connector;
 mod explain;
+mod holder;
 #[cfg(feature = "issue")]
 pub mod issue;
 mod listener;
@@ -18,6 +19,7 @@ mod stream;
 
 pub use certificate::{Certificate, Identity};
 pub use connector::Connector;
+pub use holder::HolderId;
 pub use listener::{Acceptor, Clients, Listener, Protocol};
 pub use role::{Role, UnknownRole};
 pub use store::{CertStore, FileError, Stats};
