@@ -69,6 +69,7 @@ impl NodeState {
                 has_live_leader: Some(shard.replica.has_live_leader()),
                 voters: status.voters.into_keys().collect(),
                 catching_up: !shard.is_serving(),
+                full_disks: Vec::new(),
             });
         }
         pb::GetStatusResponse {
@@ -83,6 +84,7 @@ impl NodeState {
             replication_factor: self.shards.routing().replication_factor,
             non_members: self.shards.non_members().into_iter().collect(),
             audit_alarms: self.audits.lock().alarms.values().cloned().collect(),
+            ..Default::default()
         }
     }
 
