@@ -1,9 +1,8 @@
-//! A signed-in buyer, and bookings and tickets as the API shows them.
+//! A signed-in buyer.
 
 use anyhow::Result;
-use jiff::Timestamp;
-use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
+pub(crate) use shop_invariants::{Booking, Ticket};
 
 use super::TestApp;
 use super::http::{Http, Reply};
@@ -13,63 +12,6 @@ pub(crate) struct Buyer {
     pub(crate) id: String,
     pub(super) email: String,
     pub(crate) http: Http,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub(crate) struct Booking {
-    pub(crate) id: String,
-    journey_id: Option<String>,
-    pub(crate) trip_id: String,
-    pub(crate) title: String,
-    pub(crate) status: String,
-    pub(crate) seats: Vec<String>,
-    pub(crate) quantity: u32,
-    pub(crate) origin: String,
-    pub(crate) destination: String,
-    /// In Unix milliseconds, like the other times.
-    #[serde(deserialize_with = "unix_ms")]
-    pub(crate) departs_at: i64,
-    #[serde(deserialize_with = "unix_ms")]
-    pub(crate) arrives_at: i64,
-    #[serde(deserialize_with = "unix_ms")]
-    pub(crate) created_at: i64,
-    pub(crate) fares: Vec<Fare>,
-    pub(crate) amount: i64,
-    pub(crate) payment_id: Option<String>,
-    end_reason: Option<String>,
-}
-
-fn unix_ms<'de, D: Deserializer<'de>>(value: D) -> Result<i64, D::Error> {
-    let time = String::deserialize(value)?.parse::<Timestamp>();
-    time.map(Timestamp::as_millisecond).map_err(serde::de::Error::custom)
-}
-
-impl Booking {
-    pub(crate) fn order_id(&self) -> &str {
-        self.journey_id.as_ref().unwrap_or(&self.id)
-    }
-
-    pub(crate) fn is_confirmed(&self) -> bool {
-        self.status == "confirmed"
-    }
-
-    pub(crate) fn awaits_payment(&self) -> bool {
-        matches!(&*self.status, "reserved" | "paying")
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-pub(crate) struct Fare {
-    pub(crate) passenger: String,
-    pub(crate) price: i64,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-pub(crate) struct Ticket {
-    pub(crate) id: String,
-    pub(crate) seat: Option<String>,
-    pub(crate) passenger: String,
-    pub(crate) code: String,
 }
 
 impl Buyer {

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Result, ensure};
+pub(crate) use shop_invariants::Ledger;
 use sqlx::any::AnyPoolOptions;
 use sqlx::{AnyPool, AssertSqlSafe};
 
@@ -16,13 +17,6 @@ pub(crate) struct Database {
     pool: AnyPool,
     /// The PostgreSQL server and the database's name.
     server: Option<(AnyPool, String)>,
-}
-
-/// Money at the payment provider, in minor units.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Ledger {
-    pub(crate) captured: i64,
-    pub(crate) refunded: i64,
 }
 
 impl Database {

@@ -1,15 +1,15 @@
 //! What must hold once jobs have settled. An error's outermost context names the invariant.
 
 use anyhow::{Context as _, Result, ensure};
+use shop_invariants::places;
 
 use super::observation::{Observation, Sale};
-use super::world::{TICKETS_PER_DAY, UNPAID_TICKETS, World};
+use super::world::{LIMITS, World};
 use super::{check_in, money};
 
 /// Hold expiry and abandoned requests are not jobs, so this one can take longer. The others get no
 /// second attempt: reading a booking updates it, which would hide a missing job.
 pub(super) const EVENTUAL: &str = "every hold has a booking";
-const DAY_MS: i64 = 86_400_000;
 
 pub(super) async fn check_round(world: &World<'_>, now: &Observation) -> Result<()> {
     tickets_match_the_cluster(world, now).context("tickets equal the cluster's bookings")?;
@@ -39,12 +39,12 @@ fn tickets_match_the_cluster(world: &World<'_>, now: &Observation) -> Result<()>
         if is_over || was_removed && booking.departs_at <= now.time_ms {
             continue;
         }
-        let hold = hold.with_context(|| format!("the cluster lacks {booking:?}"))?;
-        let is_owned = hold.confirmed && hold.buyer_id == world.buyers[sale.buyer].id;
-        ensure!(is_owned && hold.ride == sale.ride(), "{booking:?} differs from {hold:?}");
-        let mut places = Vec::from_iter(sale.tickets.iter().map(|ticket| ticket.seat.clone()));
-        places.sort();
-        ensure!(places == hold.ride.places, "tickets for {places:?} differ from {hold:?}");
+        places::tickets_match_the_cluster(
+            booking,
+            &sale.tickets,
+            &world.buyers[sale.buyer].id,
+            hold,
+        )?;
     }
     Ok(())
 }
@@ -52,11 +52,7 @@ fn tickets_match_the_cluster(world: &World<'_>, now: &Observation) -> Result<()>
 fn holds_have_bookings(world: &World<'_>, now: &Observation) -> Result<()> {
     for (id, hold) in &now.holds {
         if world.buyers.iter().any(|buyer| buyer.id == hold.buyer_id) {
-            let booking =
-                &now.sale(id).with_context(|| format!("the shop lacks {hold:?}"))?.booking;
-            let agrees =
-                if hold.confirmed { booking.is_confirmed() } else { booking.awaits_payment() };
-            ensure!(agrees, "{booking:?} has {hold:?}");
+            places::hold_has_booking(hold, now.sale(id).map(|sale| &sale.booking))?;
         }
     }
     Ok(())
@@ -102,16 +98,8 @@ fn changes_were_announced(world: &World<'_>, now: &Observation) -> Result<()> {
 
 fn limits_hold(world: &World<'_>, now: &Observation) -> Result<()> {
     for buyer in 0..world.buyers.len() {
-        let (mut unpaid, mut paid) = (0, 0);
-        for sale in now.sales.iter().filter(|sale| sale.buyer == buyer) {
-            if sale.booking.awaits_payment() {
-                unpaid += sale.booking.quantity;
-            } else if sale.booking.created_at > now.time_ms - DAY_MS {
-                paid += sale.paid_places();
-            }
-        }
-        let is_within = unpaid <= UNPAID_TICKETS && unpaid + paid <= TICKETS_PER_DAY;
-        ensure!(is_within, "buyer {buyer} has {unpaid} unpaid and {paid} paid tickets");
+        let sales = now.sales.iter().filter(|sale| sale.buyer == buyer);
+        LIMITS.check(sales.map(|sale| &sale.booking), now.time_ms)?;
     }
     Ok(())
 }

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context as _, Result};
-use client_sdk::ids::{HoldId, TripId};
+use anyhow::Result;
+use client_sdk::ids::TripId;
 use client_sdk::{TripView, pb};
+use shop_invariants::{Hold, Ride};
 
 use super::world::World;
 use crate::app::buyer::{Booking, Ticket};
@@ -25,23 +26,6 @@ pub(super) struct Observation {
     pub(super) first_codes: BTreeMap<String, String>,
 }
 
-#[derive(Clone, Debug)]
-pub(super) struct Hold {
-    trip: usize,
-    pub(super) buyer_id: String,
-    pub(super) confirmed: bool,
-    pub(super) ride: Ride,
-}
-
-/// What the shop and the cluster must agree on.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Ride {
-    /// Sorted. A standing place has no name.
-    pub(super) places: Vec<Option<String>>,
-    stops: [String; 2],
-    pub(super) times_ms: [i64; 2],
-}
-
 /// A booking of the shop.
 #[derive(Clone)]
 pub(super) struct Sale {
@@ -55,24 +39,12 @@ pub(super) struct Sale {
 
 impl Sale {
     pub(super) fn ride(&self) -> Ride {
-        let booking = &self.booking;
-        Ride {
-            places: places(&booking.seats, booking.quantity),
-            stops: [booking.origin.clone(), booking.destination.clone()],
-            times_ms: [booking.departs_at, booking.arrives_at],
-        }
+        Ride::of(&self.booking)
     }
 
     pub(super) fn paid_places(&self) -> u32 {
-        if self.booking.is_confirmed() { self.booking.quantity } else { 0 }
+        self.booking.paid_places()
     }
-}
-
-fn places(seats: &[String], quantity: u32) -> Vec<Option<String>> {
-    let mut places = Vec::from_iter(seats.iter().cloned().map(Some));
-    places.resize(seats.len().max(quantity as usize), None);
-    places.sort();
-    places
 }
 
 impl Observation {
@@ -101,21 +73,13 @@ impl Observation {
         };
         self.versions.insert(trip, (read.incarnation, read.version));
         if world.before.versions.get(&trip) == self.versions.get(&trip) {
-            let known = world.before.holds.iter().filter(|(_, hold)| hold.trip == trip);
+            let known = world.before.holds.iter().filter(|(_, hold)| hold.trip_id == show.trip_id);
             self.holds.extend(known.map(|(id, hold)| (id.clone(), hold.clone())));
             return Ok(());
         }
         for hold in world.app.holds(show).await? {
-            let legs = hold.legs.context("a hold has no legs")?;
-            let [from, to] = [legs.from, legs.to].map(|stop| &read.stops[stop as usize]);
-            let ride = Ride {
-                places: places(&hold.seats, hold.quantity),
-                stops: [from.name.clone(), to.name.clone()],
-                times_ms: [from.departure_ms, to.arrival_ms].map(u64::cast_signed),
-            };
-            let id = HoldId::from_slice(&hold.hold_id)?.to_string();
-            let confirmed = hold.state() == pb::HoldState::Confirmed;
-            self.holds.insert(id, Hold { trip, buyer_id: hold.buyer_id, confirmed, ride });
+            let hold = Hold::new(&show.trip_id, &read.stops, hold)?;
+            self.holds.insert(hold.id.clone(), hold);
         }
         Ok(())
     }

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use anyhow::{Context as _, Result};
 use serde_json::{Value, json};
+use shop_invariants::places::Limits;
 
 use super::invariants;
 use super::observation::{Observation, Sale};
@@ -16,8 +17,7 @@ use crate::app::clock::at;
 use crate::app::http::Refusal;
 use crate::app::org::{Org, Show};
 
-pub(super) const TICKETS_PER_DAY: u32 = 6;
-pub(super) const UNPAID_TICKETS: u32 = 4;
+pub(super) const LIMITS: Limits = Limits { tickets_per_day: 6, unpaid_tickets: 4 };
 /// Indexes of the schedule's trips, on days 1 and 2 from 08:00 to 10:00.
 pub(super) const SCHEDULED: Range<usize> = 0..2;
 /// Index of the gateway's trip, on day 1 from 10:30 to 12:30.
@@ -79,8 +79,7 @@ impl std::fmt::Display for Skipped {
 impl<'a> World<'a> {
     pub(super) async fn create(app: &'a TestApp) -> Result<Self> {
         let org = Org::create(app).await?;
-        let limits = json!({"tickets_per_day": TICKETS_PER_DAY, "unpaid_tickets": UNPAID_TICKETS});
-        org.set_limits(limits).await?;
+        org.set_limits(json!(LIMITS)).await?;
         let timetable = Timetable::create(app, &org).await?;
         let mut shows: Vec<Show> = org.staff.get("catalog/trips").await?.parse()?;
         assert_eq!(shows.len(), SCHEDULED.len());

@@ -1,0 +1,65 @@
+//! Bookings and tickets as the HTTP API shows them.
+
+use jiff::Timestamp;
+use serde::{Deserialize, Deserializer};
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct Booking {
+    pub id: String,
+    journey_id: Option<String>,
+    pub trip_id: String,
+    pub title: String,
+    pub status: String,
+    pub seats: Vec<String>,
+    pub quantity: u32,
+    pub origin: String,
+    pub destination: String,
+    /// In Unix milliseconds, like the other times.
+    #[serde(deserialize_with = "unix_ms")]
+    pub departs_at: i64,
+    #[serde(deserialize_with = "unix_ms")]
+    pub arrives_at: i64,
+    #[serde(deserialize_with = "unix_ms")]
+    pub created_at: i64,
+    pub fares: Vec<Fare>,
+    pub amount: i64,
+    pub payment_id: Option<String>,
+    end_reason: Option<String>,
+}
+
+fn unix_ms<'de, D: Deserializer<'de>>(value: D) -> Result<i64, D::Error> {
+    let time = String::deserialize(value)?.parse::<Timestamp>();
+    time.map(Timestamp::as_millisecond).map_err(serde::de::Error::custom)
+}
+
+impl Booking {
+    pub fn order_id(&self) -> &str {
+        self.journey_id.as_ref().unwrap_or(&self.id)
+    }
+
+    pub fn is_confirmed(&self) -> bool {
+        self.status == "confirmed"
+    }
+
+    pub fn paid_places(&self) -> u32 {
+        if self.is_confirmed() { self.quantity } else { 0 }
+    }
+
+    pub fn awaits_payment(&self) -> bool {
+        matches!(&*self.status, "reserved" | "paying")
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct Fare {
+    pub passenger: String,
+    pub price: i64,
+}
+
+#[derive(Clone, Debug, Deserialize)]
+pub struct Ticket {
+    pub id: String,
+    pub seat: Option<String>,
+    pub passenger: String,
+    pub code: String,
+}

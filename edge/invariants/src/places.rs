@@ -1,0 +1,112 @@
+//! The invariants that compare bookings and tickets with the cluster.
+
+use anyhow::{Context as _, Result, ensure};
+use client_sdk::ids::HoldId;
+use client_sdk::pb;
+
+use crate::{Booking, Ticket};
+
+const DAY_MS: i64 = 86_400_000;
+
+/// A live hold or booking of the cluster.
+#[derive(Clone, Debug)]
+pub struct Hold {
+    pub id: String,
+    pub trip_id: String,
+    pub buyer_id: String,
+    pub confirmed: bool,
+    pub ride: Ride,
+}
+
+impl Hold {
+    pub fn new(trip_id: &str, stops: &[pb::Stop], hold: pb::GetHoldResponse) -> Result<Self> {
+        let legs = hold.legs.context("a hold has no legs")?;
+        let stop = |index: u32| stops.get(index as usize).context("a hold has an unknown stop");
+        let (from, to) = (stop(legs.from)?, stop(legs.to)?);
+        Ok(Self {
+            id: HoldId::from_slice(&hold.hold_id)?.to_string(),
+            trip_id: trip_id.to_owned(),
+            confirmed: hold.state() == pb::HoldState::Confirmed,
+            ride: Ride {
+                places: places(&hold.seats, hold.quantity),
+                stops: [from.name.clone(), to.name.clone()],
+                times_ms: [from.departure_ms, to.arrival_ms].map(u64::cast_signed),
+            },
+            buyer_id: hold.buyer_id,
+        })
+    }
+}
+
+/// What the shop and the cluster must agree on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Ride {
+    /// Sorted. A standing place has no name.
+    pub places: Vec<Option<String>>,
+    stops: [String; 2],
+    pub times_ms: [i64; 2],
+}
+
+impl Ride {
+    pub fn of(booking: &Booking) -> Self {
+        Self {
+            places: places(&booking.seats, booking.quantity),
+            stops: [booking.origin.clone(), booking.destination.clone()],
+            times_ms: [booking.departs_at, booking.arrives_at],
+        }
+    }
+}
+
+fn places(seats: &[String], quantity: u32) -> Vec<Option<String>> {
+    let mut places = Vec::from_iter(seats.iter().cloned().map(Some));
+    places.resize(seats.len().max(quantity as usize), None);
+    places.sort();
+    places
+}
+
+/// A confirmed booking is its buyer's in the cluster, and has one ticket per place.
+pub fn tickets_match_the_cluster(
+    booking: &Booking,
+    tickets: &[Ticket],
+    buyer_id: &str,
+    hold: Option<&Hold>,
+) -> Result<()> {
+    let hold = hold.with_context(|| format!("the cluster lacks {booking:?}"))?;
+    let is_owned = hold.confirmed && hold.buyer_id == buyer_id;
+    ensure!(is_owned && hold.ride == Ride::of(booking), "{booking:?} differs from {hold:?}");
+    let mut places = Vec::from_iter(tickets.iter().map(|ticket| ticket.seat.clone()));
+    places.sort();
+    ensure!(places == hold.ride.places, "tickets for {places:?} differ from {hold:?}");
+    Ok(())
+}
+
+/// A hold of one of the shop's buyers has a booking in the same state.
+pub fn hold_has_booking(hold: &Hold, booking: Option<&Booking>) -> Result<()> {
+    let booking = booking.with_context(|| format!("the shop lacks {hold:?}"))?;
+    let agrees = if hold.confirmed { booking.is_confirmed() } else { booking.awaits_payment() };
+    ensure!(agrees, "{booking:?} has {hold:?}");
+    Ok(())
+}
+
+/// An organisation's limits for each buyer.
+#[derive(Clone, Copy, Debug, serde::Serialize)]
+pub struct Limits {
+    pub tickets_per_day: u32,
+    pub unpaid_tickets: u32,
+}
+
+impl Limits {
+    /// Checks one buyer's bookings at the organisation.
+    pub fn check<'a>(self, bookings: impl Iterator<Item = &'a Booking>, now_ms: i64) -> Result<()> {
+        let (mut unpaid, mut paid) = (0, 0);
+        for booking in bookings {
+            if booking.awaits_payment() {
+                unpaid += booking.quantity;
+            } else if booking.created_at > now_ms - DAY_MS {
+                paid += booking.paid_places();
+            }
+        }
+        let is_within = unpaid <= self.unpaid_tickets && unpaid + paid <= self.tickets_per_day;
+        ensure!(is_within, "a buyer has {unpaid} unpaid and {paid} paid tickets");
+        Ok(())
+    }
+}
