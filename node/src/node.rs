@@ -232,6 +232,7 @@ impl Node {
             peers: Arc::default(),
             wal: raft.wal().clone(),
             recent_flushes: Arc::default(),
+            archive_retention: crate::backup::ArchiveRetention::new(config, &options),
             audits: Arc::default(),
             traffic: Arc::default(),
             clock,
@@ -310,7 +311,7 @@ impl Node {
         control::spawn_tasks(&state, handle, &mut self.tasks);
         state.spawn_tasks(options, &mut self.tasks);
         self.tasks.spawn(membership::warn_about_non_members(state.id, state.shards.clone()));
-        self.tasks.spawn(snapshots::run(state.shards.clone(), state.wal.clone(), after, schedule));
+        self.tasks.spawn(snapshots::run(state.clone(), after, schedule));
         self.listen(client, admin)
     }
 

@@ -94,6 +94,8 @@ pub struct RetentionOptions {
     pub feed_s: u32,
     /// Size of the feed, split evenly between the node's replicas.
     pub feed_mib: u32,
+    /// Log that is kept for an archiver, in addition to two snapshot intervals.
+    pub archive_mib: u32,
 }
 
 impl Default for RetentionOptions {
@@ -103,6 +105,7 @@ impl Default for RetentionOptions {
             max_outage_credit_s: 900,
             feed_s: 604_800,
             feed_mib: 2_048,
+            archive_mib: 4_096,
         }
     }
 }

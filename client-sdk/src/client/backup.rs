@@ -8,6 +8,7 @@ use proto::limits::MAX_PEER_MESSAGE_BYTES;
 use proto::pb;
 use proto::pb::backup_client::BackupClient;
 use proto::pb::export_shard_response::Part;
+use proto::pb::record_backup_request::Event;
 use tonic::Streaming;
 
 use crate::client::Client;
@@ -114,6 +115,24 @@ impl Client {
         };
         // Any node can answer; the shard only selects the first one to ask.
         self.shared.unary_within(self.shared.options.deadline, ShardId::new(0), call).await
+    }
+
+    /// Records a complete backup or an archive's progress in the cluster's metadata.
+    pub async fn record_backup(&self, event: Event) -> Result<(), Error> {
+        let request = pb::RecordBackupRequest { event: Some(event) };
+        let mut result = Err(Error::Unavailable { message: "no node is known".to_owned() });
+        // During an upgrade, only some nodes have this call.
+        let mut nodes = self.shared.topology.nodes();
+        nodes.sort_by_cached_key(|node| node.health.is_troubled());
+        for node in nodes {
+            let request = timed(request.clone(), self.shared.options.deadline);
+            let mut backup = BackupClient::new(node.channel.clone());
+            result = self.call_node(&node, backup.record_backup(request)).await.map(drop);
+            if result.is_ok() {
+                break;
+            }
+        }
+        result
     }
 }
 

@@ -3,11 +3,15 @@
 //! Storing, checksumming and encrypting the copies is the job of the command line.
 
 mod directory;
+mod records;
 mod replay;
 mod restore;
+mod retention;
 mod service;
 
 pub(crate) use directory::ensure_not_restoring;
+pub(crate) use records::Records;
 pub use replay::{RecordLoader, Replay};
 pub use restore::{Restore, RestoreError};
+pub(crate) use retention::ArchiveRetention;
 pub(crate) use service::server;

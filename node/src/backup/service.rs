@@ -19,6 +19,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 use tracing::{info, warn};
 
+use super::records;
 use crate::metadata::{self, Transaction};
 use crate::shards::Shard;
 use crate::state::{NodeState, closed};
@@ -148,6 +149,15 @@ impl Backup for BackupService {
     ) -> Result<Response<pb::ExportMetadataResponse>, Status> {
         let metadata = self.metadata().await.map_err(Problem::into_status)?;
         Ok(Response::new(pb::ExportMetadataResponse { metadata }))
+    }
+
+    async fn record_backup(
+        &self,
+        request: Request<pb::RecordBackupRequest>,
+    ) -> Result<Response<pb::RecordBackupResponse>, Status> {
+        let recorded = records::record(&self.node, request.into_inner().event).await;
+        recorded.map_err(Problem::into_status)?;
+        Ok(Response::new(pb::RecordBackupResponse {}))
     }
 }
 

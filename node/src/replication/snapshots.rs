@@ -4,10 +4,9 @@
 
 use std::time::Duration;
 
-use raft::wal::Wal;
 use tracing::{info, warn};
 
-use crate::state::table::ShardTable;
+use crate::state::NodeState;
 
 /// How often the WAL position is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -35,7 +34,8 @@ impl Schedule {
 }
 
 /// Snapshots all shards every `after_bytes` of WAL, and any that asks in between. Never returns.
-pub(crate) async fn run(shards: ShardTable, wal: Wal, after_bytes: u64, schedule: Schedule) {
+pub(crate) async fn run(node: NodeState, after_bytes: u64, schedule: Schedule) {
+    let (shards, wal) = (&node.shards, &node.wal);
     let mut next = schedule.next(after_bytes, wal.stats().position);
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
@@ -44,10 +44,10 @@ pub(crate) async fn run(shards: ShardTable, wal: Wal, after_bytes: u64, schedule
         next = schedule.next(after_bytes, position);
         for shard in shards.local().iter().filter(|it| is_due || it.handle.wants_snapshot()) {
             let number = shard.handle.shard();
-            match shard.replica.write_snapshot(TIMEOUT).await {
-                Ok(index) => info!(shard = %number, index, "wrote a snapshot"),
-                Err(_) if shard.is_removed() => {}
-                Err(_) => warn!(shard = %number, "snapshot timed out"),
+            match node.write_snapshot(shard, TIMEOUT).await {
+                Some(index) => info!(shard = %number, index, "wrote a snapshot"),
+                None if shard.is_removed() => {}
+                None => warn!(shard = %number, "snapshot timed out"),
             }
         }
     }

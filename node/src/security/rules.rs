@@ -227,8 +227,8 @@ fn backup(method: &str) -> Option<Rule> {
                 .stream()
         }
         "ExportMetadata" => audited!(OPERATE, Cluster, |_: ExportMetadataRequest| String::new()),
-        // Log archiving polls it continuously.
-        "ReadLog" => needs(OPERATE),
+        // Log archiving calls them continuously.
+        "ReadLog" | "RecordBackup" => needs(OPERATE),
         _ => return None,
     })
 }

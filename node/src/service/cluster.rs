@@ -97,8 +97,8 @@ impl Cluster for ClusterService {
         _request: Request<pb::SnapshotNowRequest>,
     ) -> Result<Response<pb::SnapshotNowResponse>, Status> {
         for shard in self.node.shards.local() {
-            let written = shard.replica.write_snapshot(SNAPSHOT_TIMEOUT).await;
-            if written.is_err() && !shard.is_removed() {
+            let written = self.node.write_snapshot(&shard, SNAPSHOT_TIMEOUT).await;
+            if written.is_none() && !shard.is_removed() {
                 let why = format!("the snapshot of shard {} timed out", shard.handle.shard());
                 return Err(Problem::new(Code::Unavailable, why).into_status());
             }

@@ -35,6 +35,7 @@ pub(crate) struct NodeState {
     pub(crate) peers: Arc<Peers>,
     pub(crate) wal: Wal,
     pub(crate) recent_flushes: Arc<RecentFlushes>,
+    pub(crate) archive_retention: crate::backup::ArchiveRetention,
     pub(crate) audits: Arc<SharedOutcomes>,
     pub(crate) traffic: Arc<Traffic>,
     /// The clock of the shards.

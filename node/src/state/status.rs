@@ -72,7 +72,11 @@ impl NodeState {
                 full_disks: Vec::new(),
             });
         }
+        let backups = crate::backup::Records::read(&self.metadata.state());
         pb::GetStatusResponse {
+            last_backup_at_ms: backups.last_backup_ms(),
+            last_archive_at_ms: backups.last_archive_ms(),
+            archive_needs_backup: backups.archive_needs_backup(),
             node_id: self.id,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),

@@ -49,6 +49,7 @@ async fn metrics_text(State(node): State<NodeState>) -> String {
         super::membership::publish(&node.control, &targets);
         node.tls.publish();
         node.access.publish();
+        crate::backup::Records::read(&node.metadata.state()).publish();
     });
     let mut text = recorder.handle().render();
     reading.write_histograms(traffic, &mut text);

@@ -356,6 +356,19 @@ impl<M: Machine> Replica<M> {
     /// # Errors
     /// When the replica has stopped or `timeout` expires.
     pub async fn write_snapshot(&self, timeout: Duration) -> Result<u64, Stopped> {
+        self.write_snapshot_keeping(timeout, || None).await
+    }
+
+    /// Like [`Replica::write_snapshot`], but also keeps the log from the index that `first_kept`
+    /// returns once the snapshot is written.
+    ///
+    /// # Errors
+    /// When the replica has stopped or `timeout` expires.
+    pub async fn write_snapshot_keeping(
+        &self,
+        timeout: Duration,
+        first_kept: impl FnOnce() -> Option<u64>,
+    ) -> Result<u64, Stopped> {
         let raft = &self.inner.raft;
         let (before, applied) = {
             let metrics = raft.metrics();
@@ -373,6 +386,7 @@ impl<M: Machine> Replica<M> {
         if let Some(before) = before {
             let upto =
                 self.inner.snapshots.pinned_index().map_or(before, |index| index.min(before));
+            let upto = first_kept().map_or(upto, |first| first.saturating_sub(1).min(upto));
             raft.trigger().purge_log(upto).await.map_err(|_| Stopped)?;
         }
         Ok(metrics.snapshot.map_or(0, |id| id.index))

@@ -1,0 +1,49 @@
+//! Keeps the log that a live archiver has not stored yet.
+//!
+//! Every replica reads the archiver's position from the metadata, so the log is also kept across
+//! leader changes and restarts.
+
+use std::time::Duration;
+
+use tracing::warn;
+
+use super::Records;
+use crate::shards::Shard;
+use crate::state::NodeState;
+use crate::{Config, StartOptions};
+
+/// The size of the WAL up to which it is kept for an archiver.
+#[derive(Clone, Copy)]
+pub(crate) struct ArchiveRetention {
+    max_segments: u64,
+}
+
+impl ArchiveRetention {
+    pub(crate) fn new(config: &Config, options: &StartOptions) -> Self {
+        let usual_mib = 2 * u64::from(*config.storage.snapshot_after_mib.get_ref());
+        let segment_mib = u64::from(*config.storage.segment_mib.get_ref());
+        let max_segments = match u64::from(options.retention.archive_mib) {
+            0 => 0,
+            extra_mib => (usual_mib + extra_mib).div_ceil(segment_mib),
+        };
+        Self { max_segments }
+    }
+}
+
+impl NodeState {
+    /// Writes a snapshot, and purges the log that neither it nor an archiver needs. Returns its
+    /// index, or `None` if the replica has stopped or the time is up.
+    pub(crate) async fn write_snapshot(&self, shard: &Shard, timeout: Duration) -> Option<u64> {
+        shard.replica.write_snapshot_keeping(timeout, || self.first_kept(shard)).await.ok()
+    }
+
+    fn first_kept(&self, shard: &Shard) -> Option<u64> {
+        let (shard, now_ms) = (shard.handle.shard().get(), self.clock.wall_ms());
+        let needed = Records::read(&self.metadata.state()).first_needed(shard, now_ms)?;
+        if self.wal.stats().segments as u64 > self.archive_retention.max_segments {
+            warn!(shard, "the log is not kept for the archiver: it exceeds retention.archive_mib");
+            return None;
+        }
+        Some(needed)
+    }
+}
