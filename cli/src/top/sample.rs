@@ -251,6 +251,7 @@ pub(super) mod tests {
             }],
             reply_histogram: [&[0; 10][..], &[commands]].concat(),
             fsync_histogram: Vec::new(),
+            metrics: String::new(),
         };
         Counters { topology, nodes: [(1, Ok(activity)), (2, Err("refused".into()))].into() }
     }

@@ -46,9 +46,23 @@ impl Client {
 
     /// Returns the counters and the busiest trips of the node at `endpoint`.
     pub async fn activity(&self, endpoint: &str) -> Result<pb::GetActivityResponse, Error> {
+        self.get_activity(endpoint, false).await
+    }
+
+    /// Returns the Prometheus metrics of the node at `endpoint`. Older nodes return none.
+    pub async fn node_metrics(&self, endpoint: &str) -> Result<String, Error> {
+        Ok(self.get_activity(endpoint, true).await?.metrics)
+    }
+
+    async fn get_activity(
+        &self,
+        endpoint: &str,
+        with_metrics: bool,
+    ) -> Result<pb::GetActivityResponse, Error> {
         let node = self.node(endpoint)?;
         let mut monitoring = pb::monitoring_client::MonitoringClient::new(node.channel.clone());
-        self.call_node(&node, monitoring.get_activity(pb::GetActivityRequest {})).await
+        self.call_node(&node, monitoring.get_activity(pb::GetActivityRequest { with_metrics }))
+            .await
     }
 
     /// Transfers leadership of a shard to `to`, or to any other voter if `None`.

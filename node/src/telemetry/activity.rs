@@ -2,6 +2,7 @@
 
 use actors::shard::Counts;
 use actors::telemetry::metrics::ShardMetrics;
+use axum::extract::State;
 use proto::pb;
 use proto::pb::monitoring_server::{Monitoring, MonitoringServer};
 use tonic::{Request, Response, Status};
@@ -19,8 +20,12 @@ pub(crate) fn server(node: NodeState) -> MonitoringServer<MonitoringService> {
 impl Monitoring for MonitoringService {
     async fn get_activity(
         &self,
-        _request: Request<pb::GetActivityRequest>,
+        request: Request<pb::GetActivityRequest>,
     ) -> Result<Response<pb::GetActivityResponse>, Status> {
+        let metrics = match request.into_inner().with_metrics {
+            true => super::admin::metrics_text(State(self.0.clone())).await,
+            false => String::new(),
+        };
         let reading = self.0.reading().await;
         let shards = reading.shards.iter();
         Ok(Response::new(pb::GetActivityResponse {
@@ -28,6 +33,7 @@ impl Monitoring for MonitoringService {
             reply_histogram: self.0.traffic.answer_micros().counts.to_vec(),
             fsync_histogram: reading.wal.flush_time_steps.to_vec(),
             status: Some(reading.status),
+            metrics,
         }))
     }
 }

@@ -38,7 +38,7 @@ fn readiness(is_ready: bool, otherwise: &'static str) -> (StatusCode, &'static s
 
 /// Collects the metrics from their components at scrape time. Each scrape has its own recorder,
 /// because a shared one would keep the series of shards that have moved away.
-async fn metrics_text(State(node): State<NodeState>) -> String {
+pub(super) async fn metrics_text(State(node): State<NodeState>) -> String {
     let (reading, traffic) = (node.reading().await, &node.traffic);
     let targets = node.control.targets(&node.control.directory.map()).await;
     let recorder = PrometheusBuilder::new().build_recorder();
