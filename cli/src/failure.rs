@@ -172,11 +172,15 @@ impl From<Error> for Failure {
             Error::Unknown { .. } => {
                 hint = Some("retry with the same id to learn the outcome safely".to_owned());
             }
-            Error::CursorExpired { shard, first_offset, .. } => {
+            Error::CursorExpired { shard, first_offset, lost_history, .. } => {
                 detail["shard"] = json!(shard.get());
                 detail["first_offset"] = json!(first_offset);
                 let reset = format!("seatgrid feed reset GROUP --shard {shard} --to oldest");
-                hint = Some(format!("`{reset}` skips the gap; `seatgrid holds` lists the state"));
+                let next = match lost_history {
+                    true => "run it again to continue from the restored state".to_owned(),
+                    false => format!("`{reset}` skips the gap"),
+                };
+                hint = Some(format!("{next}; `seatgrid holds` lists the state"));
             }
             _ => {}
         }

@@ -61,19 +61,25 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// A connection that adds the client's token to each call.
-pub(crate) type Channel = InterceptedService<tonic::transport::Channel, Bearer>;
+/// A connection that adds the client's token and history id to each call.
+pub(crate) type Channel = InterceptedService<tonic::transport::Channel, Headers>;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Bearer(Option<MetadataValue<Ascii>>);
+pub(crate) struct Headers {
+    bearer: Option<MetadataValue<Ascii>>,
+    history: Option<MetadataValue<Ascii>>,
+}
 
-impl Interceptor for Bearer {
+impl Interceptor for Headers {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
         // A fault injection call brings its own token.
-        if let Some(value) = &self.0
+        if let Some(value) = &self.bearer
             && !request.metadata().contains_key("authorization")
         {
             request.metadata_mut().insert("authorization", value.clone());
+        }
+        if let Some(history) = &self.history {
+            request.metadata_mut().insert(proto::metadata::HISTORY_KEY, history.clone());
         }
         Ok(request)
     }
@@ -94,7 +100,7 @@ pub(crate) fn bearer(token: &str) -> Result<MetadataValue<Ascii>, Error> {
 pub(crate) struct Dialer {
     pub(crate) options: Options,
     tls: Option<Connector>,
-    bearer: Bearer,
+    headers: Headers,
 }
 
 impl Dialer {
@@ -109,8 +115,14 @@ impl Dialer {
         let own = certificate.as_ref().map(|(cert, key)| (cert.as_path(), key.as_path()));
         let store = CertStore::open(Some(ca_file), own);
         let store = store.map_err(|error| Error::invalid("", error.to_string()))?;
-        let bearer = Bearer(token.as_deref().map(bearer).transpose()?);
-        Ok(Self { options, tls: Some(Connector::new(store)), bearer })
+        let headers = Headers { bearer: token.as_deref().map(bearer).transpose()?, history: None };
+        Ok(Self { options, tls: Some(Connector::new(store)), headers })
+    }
+
+    /// Limits all calls to one history.
+    pub(crate) fn in_history(mut self, history: u64) -> Self {
+        self.headers.history = Some(history.into());
+        self
     }
 
     /// Gives `uri` the scheme that this client will use.
@@ -130,7 +142,7 @@ impl Dialer {
             Some(tls) => tls.channel(endpoint),
             None => endpoint.connect_lazy(),
         };
-        InterceptedService::new(channel, self.bearer.clone())
+        InterceptedService::new(channel, self.headers.clone())
     }
 }
 

@@ -65,13 +65,22 @@ pub enum Error {
     },
     /// The change feed no longer has the requested changes. Note its end offset, reload the state
     /// with [`list_holds`](crate::Client::list_holds), and continue from that offset.
-    #[error("the feed of shard {shard} no longer has the changes before offset {first_offset}")]
+    #[error(
+        "the feed of shard {shard} {} offset {first_offset}",
+        if *.lost_history {
+            "lost the changes at this cursor in a restore or unsafe recovery; it continues at"
+        } else {
+            "no longer has the changes before"
+        }
+    )]
     #[non_exhaustive]
     CursorExpired {
         /// The shard.
         shard: ShardId,
-        /// The oldest retained change.
+        /// The oldest retained change, or the first one after a lost history.
         first_offset: u64,
+        /// Whether a restore or unsafe recovery has undone changes before the cursor.
+        lost_history: bool,
     },
 }
 
@@ -177,6 +186,14 @@ impl Error {
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         meaning(self.code()).retry == Retry::SameId
+    }
+
+    /// Whether the call or its feed cursor belongs to a [history](crate::Client::history) that has
+    /// ended.
+    #[must_use]
+    pub fn is_history_changed(&self) -> bool {
+        self.code() == Code::HistoryChanged
+            || matches!(self, Self::CursorExpired { lost_history: true, .. })
     }
 
     /// Whether the error comes from the stored result of an earlier command with the same id.

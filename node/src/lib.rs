@@ -14,6 +14,7 @@ mod faults;
 #[cfg(feature = "fuzzing")]
 #[doc(hidden)]
 pub mod fuzzing;
+mod history;
 mod lifecycle;
 pub mod memory;
 mod metadata;

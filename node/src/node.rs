@@ -34,6 +34,8 @@ use crate::config::Config;
 use crate::control::discovery::Discovery;
 use crate::control::service::ControlService;
 use crate::control::{self, Control};
+use crate::history::exchange::Exchange;
+use crate::history::layer::HistoryLayer;
 use crate::lifecycle::drain;
 use crate::lifecycle::startup::{Prepared, prepare};
 use crate::lifecycle::supervisor::Supervisor;
@@ -201,7 +203,8 @@ impl Node {
         // Fail on a bad token or address before the slow WAL recovery.
         let Prepared { directory, faults, tls, ports } =
             prepare(config, id, data_dir, &options).await?;
-        let raft_config = raft_config(config, id, data_dir, &directory.addresses());
+        let mut raft_config = raft_config(config, id, data_dir, &directory.addresses());
+        raft_config.cluster_id = directory.peer_cluster_id();
         let (disk, transport) = (Arc::new(RealDisk::new()), directory.raft_transport(None));
         let (raft, recovery) = RaftNode::open(raft_config.clone(), disk, transport)?;
         let version = options.max_cluster_version.unwrap_or(u32::MAX);
@@ -274,6 +277,8 @@ impl Node {
     ) -> Result<(), StartError> {
         self.listen_for_peers(peer)?;
         stop_when_the_log_fails(self.raft.wal(), failed.clone());
+        let exchange = Exchange::start(Arc::clone(&self.state.control), self.raft.clone()).await;
+        self.tasks.spawn(exchange.map_err(StartError::Membership)?.run(failed.clone()));
         let (state, stored) = (self.state.clone(), self.raft.stored_groups());
         if let Some(group) = self.metadata.clone() {
             stop_when_the_log_fails(group.raft.wal(), failed.clone());
@@ -297,7 +302,7 @@ impl Node {
             remember_bytes: config.remember_bytes(),
             create_shards: options.membership.create_shards,
         });
-        host.follow_map(&stored).await?;
+        host.follow_map().await?;
         // Not among the tasks, because aborting it could leave a replica half started.
         self.servers.spawn(host.run(self.closing.clone()));
 
@@ -429,7 +434,7 @@ fn stop_when_the_log_fails(wal: &Wal, failed: mpsc::Sender<String>) {
     });
 }
 
-type ClientLayers = Stack<AccessLayer, Stack<CallLimitsLayer, NoLayer>>;
+type ClientLayers = Stack<HistoryLayer, Stack<AccessLayer, Stack<CallLimitsLayer, NoLayer>>>;
 
 fn client_services(state: &NodeState) -> Result<Router<ClientLayers>, StartError> {
     let reflection = || {
@@ -449,6 +454,7 @@ fn client_services(state: &NodeState) -> Result<Router<ClientLayers>, StartError
         .http2_keepalive_interval(Some(Duration::from_secs(10)))
         .layer(CallLimitsLayer)
         .layer(AccessLayer(Arc::clone(&state.access)))
+        .layer(HistoryLayer(Arc::clone(state.history())))
         .add_service(inventory_server(state.clone()).accept_compressed(Gzip))
         .add_service(management_server(state.clone()).accept_compressed(Gzip))
         .add_service(waitlist_server(state.clone()).accept_compressed(Gzip))

@@ -130,6 +130,7 @@ table! {
     PermissionDenied     "PERMISSION_DENIED"      PermissionDenied   403 Never  Caller;
     Unauthenticated      "UNAUTHENTICATED"        Unauthenticated    401 Never  Caller;
     QuotaExceeded        "QUOTA_EXCEEDED"         ResourceExhausted  409 Never  Caller;
+    HistoryChanged       "HISTORY_CHANGED"        FailedPrecondition 409 Never  Caller;
 }
 
 #[cfg(test)]

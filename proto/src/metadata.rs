@@ -14,6 +14,9 @@ pub const NO_FORWARD_KEY: &str = "seatgrid-no-forward";
 /// which shard `n` is bit `n % 8` of byte `n / 8`.
 pub const SHARDS_KEY: &str = "seatgrid-shards-bin";
 
+/// The history id, in decimal, to which a request is limited or to which a watch belongs.
+pub const HISTORY_KEY: &str = "seatgrid-history";
+
 /// Set by gRPC libraries on automatic retries. The C core strips it if the application sets it.
 const ATTEMPTS_KEY: &str = "grpc-previous-rpc-attempts";
 

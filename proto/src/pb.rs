@@ -14,3 +14,11 @@ impl std::fmt::Debug for CreateTokenResponse {
         f.debug_struct("CreateTokenResponse").field("token", &self.token).finish_non_exhaustive()
     }
 }
+
+impl GroupState {
+    /// The number of changes before `end_offset` that the group has not committed.
+    #[must_use]
+    pub fn lag(&self, end_offset: u64) -> u64 {
+        end_offset.saturating_sub(self.offset).saturating_sub(self.skipped_offsets)
+    }
+}

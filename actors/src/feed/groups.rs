@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::gaps::Gaps;
 use crate::ids::Timestamp;
 use crate::request::Failure;
 
@@ -120,6 +121,14 @@ impl Groups {
 
     pub(crate) fn to_vec(&self) -> Vec<Group> {
         self.0.values().cloned().collect()
+    }
+
+    /// Ends every lease. A group that has read all changes moves past the newest gap.
+    pub(crate) fn revoke_all(&mut self, epoch: u64, gaps: &Gaps) {
+        for group in self.0.values_mut() {
+            (group.offset, group.epoch, group.lease_until_ms) = (gaps.pass(group.offset), epoch, 0);
+            group.consumer.clear();
+        }
     }
 
     /// Applies a committed command. `epoch` must be greater than for any earlier command.

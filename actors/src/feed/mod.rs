@@ -4,12 +4,14 @@
 //! only appends and selects pages; readers load and decode them on other threads.
 
 mod definition;
+mod gaps;
 mod groups;
 mod reader;
 mod record;
 mod writer;
 
 pub use definition::Definition;
+pub(crate) use gaps::Gap;
 pub(crate) use groups::Groups;
 pub use groups::{Group, GroupAction, GroupCommand, GroupError, MAX_GROUPS, MAX_LEASE_MS};
 pub use reader::{Cursor, FeedBatch, FeedError, TripState};
@@ -69,4 +71,13 @@ pub struct FeedInfo {
     pub bytes: usize,
     /// Ordered by name.
     pub groups: Vec<Group>,
+    pub(crate) gaps: gaps::Gaps,
+}
+
+impl FeedInfo {
+    /// The number of offsets from `offset` on that restores and unsafe recoveries have skipped.
+    #[must_use]
+    pub fn skipped_after(&self, offset: u64) -> u64 {
+        self.gaps.after(offset)
+    }
 }

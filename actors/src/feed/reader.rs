@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use raft::snapshot::ShardSnapshots;
 
+use super::gaps::Gaps;
 use super::record::{FeedChange, decode_page};
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::seat_map::codec::Resolver;
@@ -46,6 +47,11 @@ pub enum FeedError {
         /// The oldest one that is.
         first_offset: u64,
     },
+    /// The cursor follows a change that a restore or unsafe recovery has lost.
+    LostHistory {
+        /// The first change of the history that replaced it.
+        next_offset: u64,
+    },
     /// Cluster version 3 is not active.
     Inactive,
     /// The shard could not serve the read.
@@ -78,6 +84,7 @@ impl TripState {
 pub(crate) struct Selection {
     pub(super) pages: Vec<(Range<u64>, PageRef)>,
     pub(super) end_offset: u64,
+    pub(super) gaps: Gaps,
 }
 
 impl Selection {
@@ -109,7 +116,7 @@ impl Selection {
             .try_for_each(|one| one.load_definition(layouts))
             .ok_or_else(|| ReadFailure::Damaged("a definition in the feed is malformed".into()))?;
         Ok(FeedBatch {
-            next_offset: first + changes.len() as u64,
+            next_offset: changes.last().map_or(first, |last| self.gaps.pass(last.offset + 1)),
             changes,
             end_offset: self.end_offset,
         })

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use prost::Message as _;
 
+use super::gaps::{Gap, Gaps};
 use super::reader::{Cursor, FeedError, Selection};
 use super::record::{PageHeader, StoredChange, replaced_layout};
 use crate::ids::{Timestamp, TripId};
@@ -27,6 +28,7 @@ pub(crate) struct Feed {
     scratch: StoredChange,
     /// Every change after this time is retained.
     pub(crate) complete_after: Timestamp,
+    pub(crate) gaps: Gaps,
 }
 
 impl Default for Feed {
@@ -37,6 +39,7 @@ impl Default for Feed {
             open: Vec::new(),
             scratch: StoredChange::default(),
             complete_after: Timestamp::default(),
+            gaps: Gaps::default(),
         }
     }
 }
@@ -80,6 +83,14 @@ impl Feed {
         self.resume(offset, at);
     }
 
+    /// Continues at `offset`, and keeps the earlier changes.
+    pub(crate) fn leave_gap(&mut self, offset: u64) {
+        self.seal();
+        let gap = Gap { start: self.end_offset(), end: offset.max(self.end_offset()) };
+        self.header = PageHeader::new(gap.end);
+        self.gaps.0.push(gap);
+    }
+
     /// Continues at `offset`, after the restored pages.
     pub(crate) fn resume(&mut self, offset: u64, complete_after: Timestamp) {
         (self.header, self.complete_after) = (PageHeader::new(offset), complete_after);
@@ -115,7 +126,9 @@ impl Feed {
     /// The pages for one read from `cursor`.
     pub(crate) fn select(&self, cursor: Cursor) -> Result<Selection, FeedError> {
         let first_offset = self.first_offset();
-        if matches!(cursor, Cursor::Offset(offset) if offset < first_offset) {
+        if let Cursor::Offset(offset) = cursor
+            && self.gaps.resolve(offset)? < first_offset
+        {
             return Err(FeedError::Expired { first_offset });
         }
         let is_behind = |page: &PageHeader| match cursor {
@@ -160,6 +173,7 @@ impl Feed {
         Selection {
             pages: indexes.map(|index| (self.header_at(index).offsets(), locate(index))).collect(),
             end_offset: self.end_offset(),
+            gaps: self.gaps.clone(),
         }
     }
 

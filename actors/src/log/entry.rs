@@ -19,6 +19,7 @@ use prost::Message as _;
 use crate::collections::prefetch::{fetch_to_read, fetch_to_write};
 use crate::feed::GroupCommand;
 use crate::ids::{Timestamp, TripId, text_of};
+pub use crate::log::history::History;
 use crate::seat_map::codec::{self, Layouts};
 use crate::seat_map::{ClusterVersion, Command, EntrySettings};
 
@@ -39,6 +40,8 @@ struct Trailer {
     idempotency_window_ms: u64,
     #[prost(message, repeated, tag = "4")]
     group_commands: Vec<GroupCommand>,
+    #[prost(message, optional, tag = "5")]
+    history: Option<History>,
 }
 
 /// An entry being filled. The header is completed when the entry is sealed.
@@ -47,6 +50,7 @@ pub(crate) struct EntryWriter {
     bytes: Vec<u8>,
     commands: u32,
     pub(super) group_commands: Vec<GroupCommand>,
+    pub(super) history: History,
 }
 
 impl EntryWriter {
@@ -54,7 +58,7 @@ impl EntryWriter {
     pub(crate) fn with_capacity(bytes: usize) -> Self {
         let mut bytes = Vec::with_capacity(bytes);
         bytes.resize(HEADER_BYTES, 0);
-        Self { bytes, commands: 0, group_commands: Vec::new() }
+        Self { bytes, commands: 0, group_commands: Vec::new(), history: History::default() }
     }
 
     /// Reopens a sealed entry. Returns `None` unless it is a command entry.
@@ -65,6 +69,7 @@ impl EntryWriter {
             bytes: sealed[..HEADER_BYTES + reader.rest.len()].to_vec(),
             commands: reader.left,
             group_commands: reader.group_commands,
+            history: reader.history,
         })
     }
 
@@ -111,7 +116,7 @@ impl EntryWriter {
     fn finish(mut self, kind: u8, at: Timestamp, proposal: u64, settings: EntrySettings) -> Bytes {
         let EntrySettings { version, outage_ms, idempotency_window_ms } = settings;
         let mut header = &mut self.bytes[..HEADER_BYTES];
-        let has_trailer = version > ClusterVersion::V1;
+        let has_trailer = version > ClusterVersion::V1 || self.history.id > 0;
         header.put_u8(if has_trailer { FORMAT_V2 } else { FORMAT_V1 });
         header.put_u8(kind);
         header.put_u64_le(at.as_unix_ms());
@@ -123,6 +128,7 @@ impl EntryWriter {
                 outage_ms,
                 idempotency_window_ms,
                 group_commands: self.group_commands,
+                history: self.history.stored(),
             }
             .encode_to_vec();
             self.bytes.put_slice(&trailer);
@@ -137,8 +143,10 @@ pub(crate) fn audit_mark(
     at: Timestamp,
     proposal: u64,
     settings: impl Into<EntrySettings>,
+    history: History,
 ) -> Bytes {
-    EntryWriter::with_capacity(HEADER_BYTES).finish(AUDIT, at, proposal, settings.into())
+    let writer = EntryWriter { history, ..EntryWriter::with_capacity(HEADER_BYTES) };
+    writer.finish(AUDIT, at, proposal, settings.into())
 }
 
 /// The type of an entry.
@@ -163,6 +171,8 @@ pub struct EntryReader<'a> {
     pub settings: EntrySettings,
     /// Consumer group commands, applied before the others.
     pub group_commands: Vec<GroupCommand>,
+    /// The history that it belongs to, which determines the positions of its commands.
+    pub history: History,
     pub(crate) proposal: u64,
     left: u32,
     rest: &'a [u8],
@@ -195,7 +205,8 @@ impl<'a> EntryReader<'a> {
             FORMAT_V2 => split_trailer(rest)?,
             _ => return Err(TOO_NEW),
         };
-        let Trailer { cluster_version, outage_ms, idempotency_window_ms, group_commands } = trailer;
+        let Trailer { cluster_version, outage_ms, idempotency_window_ms, group_commands, history } =
+            trailer;
         let version = ClusterVersion::new(cluster_version).ok_or(TOO_NEW)?;
         let kind = match header[1] {
             COMMANDS => Kind::Commands,
@@ -213,6 +224,7 @@ impl<'a> EntryReader<'a> {
             version,
             settings: EntrySettings { version, outage_ms, idempotency_window_ms },
             group_commands,
+            history: history.unwrap_or_default(),
             proposal: u64_at(10),
             left: u32::from_le_bytes(count),
             rest,

@@ -2,6 +2,7 @@
 
 pub mod clock;
 pub mod entry;
+pub(crate) mod history;
 pub mod machine;
 pub(crate) mod outage;
 pub(crate) mod rounds;

@@ -12,6 +12,7 @@ use crate::limits::{
     MAX_WAITING_BYTES, MAX_WAITING_COMMANDS, queue_limit,
 };
 use crate::log::entry::{self, EntryWriter};
+use crate::log::history::HistoryWriter;
 use crate::log::outage::Outage;
 use crate::log::rounds::Backlog;
 use crate::request::{Failure, Waiter};
@@ -34,6 +35,7 @@ pub(crate) struct Sequencer {
     /// The cluster version of new entries.
     version: ClusterVersion,
     pub(crate) outage: Outage,
+    pub(crate) history: HistoryWriter,
     pub(crate) idempotency_window_ms: u64,
     /// Number of entries created.
     entries_created: u64,
@@ -87,6 +89,7 @@ impl Sequencer {
             next_proposal: first_proposal,
             version: ClusterVersion::V1,
             outage: Outage::default(),
+            history: HistoryWriter::default(),
             idempotency_window_ms: 0,
             entries_created: 0,
             waiting: 0,
@@ -197,12 +200,13 @@ impl Sequencer {
         if self.in_flight.len() >= MAX_ENTRIES_IN_FLIGHT {
             return None;
         }
-        let Some(PendingEntry { entry, waiters, arrival }) = self.pending.pop_front() else {
+        let Some(PendingEntry { mut entry, waiters, arrival }) = self.pending.pop_front() else {
             let proposal = self.marks.pop_front()?;
             let (at, proposed_at_micros) = stamp();
             let proposed = Proposed { waiters: Vec::new(), proposed_at_micros };
             self.in_flight.push_back(InFlight { proposal, arrival: Arrival::default(), proposed });
-            return Some((proposal, entry::audit_mark(at, proposal, self.settings(at))));
+            let mark = entry::audit_mark(at, proposal, self.settings(at), self.history.next(at));
+            return Some((proposal, mark));
         };
         self.waiting -= entry.commands();
         self.waiting_bytes = match self.pending.is_empty() {
@@ -212,6 +216,7 @@ impl Sequencer {
         let (at, proposed_at_micros) = stamp();
         (self.last_commands, self.last_bytes) = (entry.commands(), entry.bytes());
         let proposal = self.track(arrival, Proposed { waiters, proposed_at_micros });
+        entry.history = self.history.next(at);
         Some((proposal, entry.seal(at, proposal, self.settings(at))))
     }
 

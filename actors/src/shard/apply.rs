@@ -8,7 +8,7 @@ use super::admit::{Response, decided};
 use super::lookahead::{Lookahead, Upcoming};
 use super::{Applied, Shard};
 use crate::collections::prefetch::fetch_to_read;
-use crate::ids::{LogIndex, LogPosition, Timestamp, TripId};
+use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::entry::{EntryReader, Kind};
 use crate::request::{Answer, Failure, Waiter};
 use crate::seat_map::{
@@ -76,9 +76,9 @@ impl Shard {
         };
         let mut waiters = proposed.unwrap_or_default().waiters.into_iter();
         let (mut slot, removed) = (0, self.directory.removed.len());
-        let mut commands = Lookahead::new(reader, at);
+        let (history, mut commands) = (reader.history, Lookahead::new(reader, at));
         while let Some(Upcoming { trip, number, command, .. }) = commands.next(&self.directory)? {
-            let position = LogPosition::new(LogIndex::new(entry.index), slot);
+            let position = history.position(entry.index, slot);
             slot += 1;
             let waiter = waiters.next().flatten();
             fetch_to_read(waiters.as_slice());
@@ -96,6 +96,7 @@ impl Shard {
         if !is_covered {
             self.applied = Applied { index, at: entry.at, outage_ms: entry.settings.outage_ms };
             self.sequencer.outage.applied(entry.at, entry.settings.outage_ms);
+            self.enter_history(index, entry.history);
             self.apply_group_commands(index, entry);
         }
         let mut spill = self.directory.spill.lock();
@@ -113,7 +114,7 @@ impl Shard {
             && (!context.is_covered || planted(Mutant::RepeatsFeedOnReplay))
         {
             if context.settings.version < ClusterVersion::V3 {
-                self.feed.skip_to(0, context.at);
+                self.feed.skip_to(self.feed.end_offset(), context.at);
             } else if self.retention.feed_bytes == 0 {
                 self.feed.skip_to(self.feed.end_offset() + changes.len() as u64, context.at);
             } else {

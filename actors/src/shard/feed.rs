@@ -10,7 +10,7 @@ use super::{ReadFailure, Shard, ShardHandle, ShardMessage};
 use crate::feed::{
     Cursor, FeedBatch, FeedChange, FeedError, FeedInfo, Group, GroupCommand, GroupError, TripState,
 };
-use crate::ids::{LogIndex, LogPosition, Timestamp, TripId};
+use crate::ids::{Timestamp, TripId};
 use crate::log::entry::EntryReader;
 use crate::request::Failure;
 use crate::seat_map::{Change, ClusterVersion, Rewind, SeatMap};
@@ -140,6 +140,7 @@ impl Shard {
             end_offset: self.feed.end_offset(),
             bytes: self.feed.bytes(),
             groups: self.groups.to_vec(),
+            gaps: self.feed.gaps.clone(),
         }
     }
 
@@ -165,7 +166,7 @@ impl Shard {
 
     pub(super) fn apply_group_commands(&mut self, index: u64, entry: &EntryReader<'_>) {
         for (slot, command) in (0..).zip(&entry.group_commands) {
-            let epoch = LogPosition::new(LogIndex::new(index), slot).packed();
+            let epoch = entry.history.position(index, slot).packed();
             let result = self.groups.apply(command, entry.at, epoch, self.feed.end_offset());
             if let Some(reply) = self.group_replies.remove(&command.token) {
                 drop(reply.send(result));

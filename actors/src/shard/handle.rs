@@ -356,7 +356,7 @@ impl ShardHandle {
         seen.ok_or(ReadFailure::Stopped)
     }
 
-    fn tell(&self, message: ShardMessage) {
+    pub(super) fn tell(&self, message: ShardMessage) {
         // An actor that has stopped drops the message and with it the caller's reply channel.
         let _ = self.actor.cast(message);
     }

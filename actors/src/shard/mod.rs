@@ -15,6 +15,7 @@ mod expire;
 mod fairness;
 mod feed;
 mod handle;
+mod history;
 mod lease_backoff;
 mod lookahead;
 mod mailbox;
@@ -58,10 +59,10 @@ use self::retention::Signals;
 use self::scheduler::{Member, Proposal, run_other_tasks};
 use self::snapshot::SnapshotThrottle;
 use crate::feed::{Feed, GroupCommand, Groups};
-use crate::ids::{ShardId, Timestamp, TripId};
+use crate::ids::{LogPosition, ShardId, Timestamp, TripId};
 use crate::limits::MAX_JOURNAL_CHANGES;
 use crate::log::clock::{Clock, LogClock};
-use crate::log::entry::EntryReader;
+use crate::log::entry::{EntryReader, History};
 use crate::log::machine::Restored;
 use crate::log::rounds::Backlog;
 use crate::log::sequencer::Sequencer;
@@ -111,6 +112,8 @@ pub(crate) enum ShardMessage {
     Read(Read, ReadPermit),
     /// Serves queued reads.
     ReadStep,
+    /// Sets the node's history id, and the position after which a new history starts.
+    SetHistory(u64, LogPosition),
     /// Replaces the tenants.
     SetTenants(Arc<[TenantLimits]>),
     /// Proposes a consumer group command.
@@ -236,6 +239,8 @@ pub(crate) struct Shard {
     /// The newest entry that the state includes. After a restore, older ones are replayed, because
     /// trip records can be older than the rest of their snapshot.
     applied: Applied,
+    /// The history of that entry.
+    history: History,
     /// Removed trips that the snapshot being written has deleted.
     removals_written: usize,
     audits: Audits,
@@ -302,6 +307,7 @@ impl Actor for ShardActor {
             retention: args.retention,
             signals: args.signals,
             applied: Applied::default(),
+            history: History::default(),
             removals_written: 0,
             replies: ReplyBatch::default(),
             hot_trips: HotTrips::default(),
@@ -366,6 +372,9 @@ impl Shard {
             ShardMessage::ExpiryStep => self.expiry_step(),
             ShardMessage::Read(read, permit) => self.enqueue_read(read, permit),
             ShardMessage::ReadStep => self.read_step(),
+            ShardMessage::SetHistory(id, after) => {
+                (self.sequencer.history.wanted, self.sequencer.history.after) = (id, after);
+            }
             ShardMessage::SetTenants(tenants) => self.tenants.set(tenants),
             ShardMessage::Group(command, reply) => self.propose_group_command(command, reply),
             ShardMessage::StartAudit(reply) => self.start_audit(reply),
@@ -437,12 +446,15 @@ impl Shard {
     fn observe_last_entry(&mut self, newest: Option<Bytes>) {
         let newest = newest.filter(|_| !planted(Mutant::IgnoresOldStamps));
         let mut last = (self.applied.at, self.applied.outage_ms);
+        let mut history = self.history;
         // A malformed entry is reported when it is applied.
         if let Some(Ok(entry)) = newest.as_deref().map(EntryReader::new) {
             self.clock.observe(entry.at, false);
             self.sequencer.raise_version(entry.version);
             last = (entry.at, entry.settings.outage_ms);
+            history = history.max(entry.history);
         }
+        self.sequencer.history.last = (history, last.0);
         self.sequencer.outage.begin_term(last, self.clock.uncertainty_ms());
     }
 

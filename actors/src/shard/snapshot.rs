@@ -125,10 +125,12 @@ impl Shard {
     /// as every trip record.
     fn take_shard_records(&mut self, records: &mut Vec<Changed>) {
         let mut shard = ShardRecord::new(self.applied.at, self.version);
+        shard.history = self.history.stored();
+        shard.feed_gaps.clone_from(&self.feed.gaps.0);
+        shard.feed_end_offset = self.feed.end_offset();
         if self.version >= ClusterVersion::V3 {
             shard.applied_index = self.applied.index;
             shard.outage_ms = self.applied.outage_ms;
-            shard.feed_end_offset = self.feed.end_offset();
             shard.feed_complete_after_ms = self.feed.complete_after.as_unix_ms();
             shard.groups = self.groups.to_vec();
         }
@@ -207,7 +209,9 @@ impl Shard {
             at: shard.log_time(),
             outage_ms: shard.outage_ms,
         };
-        self.audits.restart(restored.upto.max(shard.applied_index));
+        self.history = shard.history.unwrap_or_default();
+        let upto = restored.upto.saturating_sub(self.history.skipped);
+        self.audits.restart(upto.max(shard.applied_index));
         let version = ClusterVersion::new(shard.cluster_version).unwrap_or_default();
         self.activate_version(version);
         self.clock.observe(shard.log_time(), false);
@@ -218,6 +222,7 @@ impl Shard {
             shard.log_time_ms
         };
         self.feed.resume(shard.feed_end_offset, Timestamp::from_unix_ms(complete_after));
+        self.feed.gaps.0 = shard.feed_gaps;
         self.publish_feed_end();
         self.groups = Groups::restored(shard.groups);
         for layout in restored.layouts {

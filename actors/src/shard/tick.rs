@@ -14,6 +14,7 @@ impl Shard {
         self.notice_leader(leadership.leader);
         if leadership.leads {
             self.propose_upgrade();
+            self.propose_history();
             self.expire();
             self.evict();
             self.mark_time();

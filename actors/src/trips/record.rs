@@ -9,8 +9,9 @@
 use bytes::{Buf as _, BufMut as _};
 use prost::Message as _;
 
-use crate::feed::Group;
+use crate::feed::{Gap, Group};
 use crate::ids::{LogPosition, Timestamp, TripId};
+use crate::log::history::History;
 use crate::seat_map::{ClusterVersion, Layout, LayoutDigest, SeatMap, codec};
 use crate::trips::audit::Tally;
 
@@ -181,6 +182,11 @@ pub(crate) struct ShardRecord {
     /// The consumer groups.
     #[prost(message, repeated, tag = "7")]
     pub(crate) groups: Vec<Group>,
+    /// This and the gaps are set after a restore or unsafe recovery, at any version.
+    #[prost(message, optional, tag = "8")]
+    pub(crate) history: Option<History>,
+    #[prost(message, repeated, tag = "9")]
+    pub(crate) feed_gaps: Vec<Gap>,
 }
 
 impl ShardRecord {
@@ -195,7 +201,7 @@ impl ShardRecord {
 
 /// Encodes the shard's record in a format that all its replicas can read.
 pub(crate) fn encode_shard(record: &ShardRecord) -> Vec<u8> {
-    if record.cluster_version == ClusterVersion::V1.get() {
+    if record.cluster_version == ClusterVersion::V1.get() && record.history.is_none() {
         return [&[VERSION][..], &record.log_time_ms.to_le_bytes()].concat();
     }
     [vec![TAGGED_SHARD_VERSION], record.encode_to_vec()].concat()

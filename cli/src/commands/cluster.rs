@@ -182,7 +182,8 @@ struct NodeStatus {
 
 impl Status {
     fn new(health: &Health) -> Self {
-        let pb::GetTopologyResponse { cluster_id, shard_count, nodes, shards } = &health.topology;
+        let pb::GetTopologyResponse { cluster_id, shard_count, nodes, shards, .. } =
+            &health.topology;
         let node = |pb::NodeInfo { node_id, endpoint }| {
             let status = NodeStatus::new(node_id, endpoint, health.statuses[&node_id].clone());
             let member = !health.non_members.contains(&node_id);

@@ -46,7 +46,7 @@ pub(crate) mod tenant;
 mod timetable;
 pub(crate) mod token;
 pub(crate) mod trip;
-mod unsafe_recover;
+pub(crate) mod unsafe_recover;
 pub(crate) mod update;
 pub(crate) mod user;
 pub(crate) mod waitlist;

@@ -84,8 +84,8 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
                 running.drain_and_stop().await;
                 return context.output.done(&why, &json!({ "node": args.id, "removed": true }));
             }
-            let hint = match why.contains("unsafe recovery") {
-                true => "see `seatgrid cluster unsafe-recover --help`",
+            let hint = match why.contains("data predates") {
+                true => "a restart does not help; see docs/RECOVERY.md",
                 false => "restart the node; acknowledged commands are on disk",
             };
             return Err(Failure::with_exit(Exit::Failed, why).hint(hint));

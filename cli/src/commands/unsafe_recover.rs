@@ -34,6 +34,18 @@ pub(crate) struct Args {
     /// Delete this node's replicas of these shards, because another survivor continues them.
     #[arg(long, value_name = "SHARDS", value_delimiter = ',')]
     discard: Vec<u32>,
+    #[command(flatten)]
+    fence: FenceArg,
+}
+
+/// The option of the commands that begin a history.
+#[derive(Debug, clap::Args)]
+pub(crate) struct FenceArg {
+    /// Keep new fences above this one, the greatest that your systems have stored. Needed only
+    /// if another restore or recovery has happened since the state that you return to.
+    #[arg(long, value_name = "FENCE", default_value_t = 0, hide_default_value = true)]
+    #[arg(value_parser = clap::value_parser!(u64).range(..1 << 60))]
+    pub(crate) after_fence: u64,
 }
 
 pub(crate) fn run(context: &Context, args: &Args) -> Result<(), Failure> {
@@ -62,7 +74,7 @@ pub(crate) fn run(context: &Context, args: &Args) -> Result<(), Failure> {
             let why = format!("the directory belongs to cluster {cluster:?}, not {confirmed:?}");
             return Err(Failure::usage(why).hint("nothing was changed"));
         }
-        recovery.apply().map_err(failure)?;
+        recovery.after_fence(args.fence.after_fence).apply().map_err(failure)?;
     }
     context.print(&report)
 }
@@ -182,7 +194,10 @@ impl Show for Report {
                  2. Start new nodes with `seatgrid node --join`, then run `seatgrid member remove \
                  --no-wait` for each of {lost}.\n\
                  3. Never start a lost node with its old data. Seats sold in lost writes are on \
-                 sale again."
+                 sale again.\n\
+                 4. Repeat recent changes to tokens, certificate revocations and tenants: a \
+                 revoked credential may work again.\n\
+                 5. Create a new backup, and start a new log archive."
             )
         } else {
             format!(

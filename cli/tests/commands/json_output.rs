@@ -128,7 +128,7 @@ fn every_command_prints_json() {
         assert!(is_covered && !command.is_empty(), "add `{command}` to the script");
     }
 
-    drop(scratch.start_node(1, 1));
+    drop(scratch.start_node(1, 2));
     let port = scratch.ports.first;
     let _dev =
         scratch.start(&format!("dev --port {port} --http-port 0 --shards 1 --faults --no-samples"));

@@ -27,10 +27,10 @@ impl Client {
         let mut last = Error::Unavailable { message: "no known nodes".into() };
         for node in self.shared.topology.sources() {
             match refresh::fetch(&node).await {
-                Ok(view) => {
-                    self.shared.topology.merge(&view)?;
-                    return Ok(view);
-                }
+                Ok(view) => match self.shared.topology.merge(&view) {
+                    Err(error) if error.is_retryable() => last = error,
+                    merged => return merged.map(|()| view),
+                },
                 Err(error) => last = error,
             }
         }

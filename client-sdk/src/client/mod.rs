@@ -7,6 +7,7 @@ mod commands;
 pub(crate) mod faults;
 pub(crate) mod guard;
 mod guarded;
+mod history;
 pub(crate) mod lane;
 mod manage;
 mod membership;
@@ -70,8 +71,12 @@ impl Client {
             }
             tokio::time::sleep(pause).await;
         }
+        Ok(Self::start(shared))
+    }
+
+    fn start(shared: Arc<Shared>) -> Self {
         tokio::spawn(refresh::keep_fresh(Arc::downgrade(&shared)));
-        Ok(Self { shared, guarded: Arc::default() })
+        Self { shared, guarded: Arc::default() }
     }
 
     /// The shard that owns a trip.

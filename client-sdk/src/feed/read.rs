@@ -124,6 +124,7 @@ impl Client {
                     tracing::warn!(%shard, %error, "failed to read the feed; retrying");
                     sleep(self.options().backoff_cap).await;
                 }
+                Err(error) if error.is_history_changed() => return Err(error),
                 Err(error) => return others().await.ok_or(error),
             }
         }
@@ -174,7 +175,8 @@ fn read_request(
 pub(super) fn feed_error(shard: ShardId, error: Error) -> Error {
     match error {
         Error::Refused(refusal) if refusal.code == Code::CursorExpired => {
-            Error::CursorExpired { shard, first_offset: refusal.available }
+            let lost_history = refusal.field.as_deref() == Some("history");
+            Error::CursorExpired { shard, first_offset: refusal.available, lost_history }
         }
         other => other,
     }

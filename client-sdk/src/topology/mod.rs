@@ -36,6 +36,8 @@ pub(crate) struct Topology<N: Member> {
 
 struct State<N> {
     cluster_id: String,
+    /// The greatest history id that a node has reported.
+    history: u64,
     /// The nodes that calls are routed to, in discovery order. Never empty.
     nodes: Vec<Arc<N>>,
     /// The configured endpoints. They are asked for the topology even after they have left `nodes`,
@@ -81,6 +83,7 @@ impl<N: Member> Topology<N> {
     pub(crate) fn new(endpoints: &[String], setting: N::Setting) -> Result<Self, Error> {
         let mut state = State {
             cluster_id: String::new(),
+            history: 0,
             nodes: Vec::new(),
             seeds: Vec::new(),
             by_endpoint: HashMap::new(),
@@ -194,6 +197,14 @@ impl<N: Member> Topology<N> {
             self.shard_count.store(count, Ordering::Relaxed);
         } else if state.shards.len() != count as usize || state.cluster_id != view.cluster_id {
             return Err(Error::protocol("a node belongs to another cluster"));
+        }
+        if view.history < state.history {
+            let message = "a node predates a restore or unsafe recovery".to_owned();
+            return Err(Error::Unavailable { message });
+        }
+        if std::mem::replace(&mut state.history, view.history) < view.history {
+            // Terms of different histories are not comparable.
+            state.shards.iter_mut().for_each(|shard| shard.term = 0);
         }
         let mut places = HashMap::new();
         for node in view.nodes.iter().filter(|node| !node.endpoint.is_empty()) {
@@ -331,6 +342,7 @@ mod tests {
     fn view(leaders: &[(u64, u64)]) -> GetTopologyResponse {
         GetTopologyResponse {
             cluster_id: "c".into(),
+            history: 0,
             shard_count: leaders.len() as u32,
             nodes: (1..=3).map(|n| NodeInfo { node_id: n, endpoint: endpoint(n) }).collect(),
             shards: leaders
@@ -415,6 +427,15 @@ mod tests {
 
         topology.prune(&nodes[..1], &nodes[2..], &HashSet::new());
         assert_eq!(endpoints(topology.nodes()), [endpoint(1)]);
+    }
+
+    #[tokio::test]
+    async fn a_later_history_wins_over_higher_terms() {
+        let topology = Topology::new(&[endpoint(1)], Dialer::default()).unwrap();
+        topology.merge(&view(&[(2, 9)])).unwrap();
+        topology.merge(&GetTopologyResponse { history: 7, ..view(&[(3, 1)]) }).unwrap();
+        assert!(topology.merge(&view(&[(2, 10)])).is_err());
+        assert_eq!(leader(&topology, 0), endpoint(3));
     }
 
     #[tokio::test]

@@ -2,6 +2,7 @@
 
 pub(crate) mod view;
 
+use std::cmp::Ordering;
 use std::time::{Duration, Instant};
 
 use proto::ids::{ShardId, TripId};
@@ -21,7 +22,8 @@ use crate::retry::backoff::Backoff;
 #[expect(clippy::large_enum_variant, reason = "almost every event is a change")]
 pub enum Event {
     /// The trip's full state. Sent at the start, after an update of the trip, and whenever missed
-    /// changes are no longer retained. Versions restart if the trip was deleted and opened again.
+    /// changes are no longer retained. Versions restart if the trip was deleted and opened again,
+    /// and can go back after a restore.
     Snapshot(Box<pb::GetTripResponse>),
     /// The next change.
     Change(pb::Change),
@@ -34,6 +36,8 @@ pub struct Watch {
     trip: TripId,
     shard: ShardId,
     sequence: Sequence,
+    /// The history that the sequence belongs to, once a stream has been opened.
+    history: Option<u64>,
     owners: bool,
     stream: Option<Streaming<pb::WatchResponse>>,
     backoff: Backoff,
@@ -58,6 +62,7 @@ impl Client {
             trip: trip.clone(),
             shard: self.shard_of(trip),
             sequence: Sequence { last: from_version, incarnation },
+            history: None,
             owners: false,
             stream: None,
             backoff: Backoff::new(options.backoff_base, options.backoff_cap),
@@ -141,7 +146,7 @@ impl Watch {
         let timeout = shared.options.attempt_timeout + shared.options.connect_timeout;
         match tokio::time::timeout(timeout, changes.watch(request)).await {
             Ok(Ok(stream)) => {
-                self.stream = Some(stream.into_inner());
+                self.accept(stream).await;
                 Ok(())
             }
             Ok(Err(status)) => {
@@ -155,6 +160,20 @@ impl Watch {
                 route.node.health.failure(Instant::now());
                 self.lost(Duration::ZERO).await;
                 Ok(())
+            }
+        }
+    }
+
+    /// Takes the stream if it continues the watch's history. A later one needs a new snapshot.
+    async fn accept(&mut self, stream: tonic::Response<Streaming<pb::WatchResponse>>) {
+        let header = stream.metadata().get(proto::metadata::HISTORY_KEY);
+        let history: u64 = header.and_then(|id| id.to_str().ok()?.parse().ok()).unwrap_or(0);
+        match history.cmp(self.history.get_or_insert(history)) {
+            Ordering::Equal => self.stream = Some(stream.into_inner()),
+            Ordering::Less => self.lost(Duration::ZERO).await,
+            Ordering::Greater => {
+                self.history = Some(history);
+                self.sequence = Sequence { last: 0, incarnation: 0 };
             }
         }
     }

@@ -3,8 +3,10 @@
 
 use std::fmt::Display;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use actors::entry::EntryReader;
 use actors::machine::ShardMachine;
 use actors::shard::{ShardHandle, ShardSettings};
 use proto::ids::ShardId;
@@ -144,6 +146,9 @@ impl Replay<'_> {
             }
             if !entry.payload.is_empty() {
                 batch.push(Committed { index: entry.index, payload: entry.payload.clone() });
+            }
+            if let Ok(read) = EntryReader::new(&entry.payload) {
+                self.restore.history.fetch_max(read.history.id, Ordering::Relaxed);
             }
             self.unsaved_bytes += entry.payload.len();
             self.time_ms = self.time_ms.max(entry.time_ms);

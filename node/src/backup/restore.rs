@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use actors::machine::ShardMachine;
 use actors::shard::Retention;
@@ -18,12 +19,13 @@ use thiserror::Error;
 
 use super::RecordLoader;
 use super::directory::ClaimedDirectory;
+use crate::history::record;
 use crate::lifecycle::identity::{self, Identity};
 use crate::{Config, StartOptions};
 
-/// Log indexes that a restore skips. Fences and other positions of the new cluster then exceed
-/// those that the old one issued after the restored point.
-const SKIPPED_INDEXES: u64 = 1 << 32;
+/// Log indexes that a restore skips, so that the new log does not look like a continuation of the
+/// old one. The first leader skips further positions.
+const SKIPPED_INDEXES: u64 = 1 << 20;
 
 /// Terms that it skips, so that clients prefer the new cluster's leaders to cached ones.
 const SKIPPED_TERMS: u64 = 10_000;
@@ -86,6 +88,11 @@ pub struct Restore {
     shards: BTreeMap<u32, BTreeMap<u64, String>>,
     identity: Identity,
     directory: ClaimedDirectory,
+    /// The greatest history id in the replayed entries.
+    pub(super) history: AtomicU64,
+    /// The node that chooses the new history id.
+    first_node: u64,
+    after_fence: u64,
 }
 
 impl Restore {
@@ -132,7 +139,23 @@ impl Restore {
             shards: *config.cluster.shards.get_ref(),
         };
         let remember_bytes = config.remember_bytes() / shares;
-        Ok(Self { raft, retention, remember_bytes, shards, identity, directory })
+        Ok(Self {
+            raft,
+            retention,
+            remember_bytes,
+            shards,
+            identity,
+            directory,
+            history: AtomicU64::new(0),
+            first_node: nodes.into_keys().fold(id, u64::min),
+            after_fence: 0,
+        })
+    }
+
+    /// Makes all new fences greater than `fence`.
+    #[must_use]
+    pub fn after_fence(self, fence: u64) -> Self {
+        Self { after_fence: fence, ..self }
     }
 
     /// Whether the new cluster places a replica of the shard on this node.
@@ -164,7 +187,11 @@ impl Restore {
         }
         raft.close();
         let path = &directory.path;
+        let history =
+            record::restored(self.history.into_inner(), identity.node_id, self.first_node);
+        let history = pb::History { after_fence: self.after_fence, ..history };
         crate::seed_metadata(path, metadata)
+            .and_then(|()| record::save(path, &history))
             .and_then(|()| identity.claim(path).map_err(std::io::Error::other))
             .map_err(|source| RestoreError::Directory { path: path.clone(), source })?;
         directory.release()

@@ -22,6 +22,7 @@ use tonic::transport::Channel;
 use super::map_file;
 use crate::StartOptions;
 use crate::config::{Config, NodeSpec};
+use crate::history::Histories;
 use crate::net::dial_overrides::DialOverrides;
 use crate::placement::map;
 use crate::state::table::Routing;
@@ -35,6 +36,7 @@ const MAX_ANNOUNCEMENTS: usize = 256;
 pub(crate) struct Directory {
     pub(crate) id: u64,
     pub(crate) cluster_id: String,
+    pub(crate) history: Arc<Histories>,
     pub(crate) shard_count: u32,
     pub(crate) configured: BTreeMap<u64, NodeSpec>,
     data_dir: PathBuf,
@@ -59,10 +61,11 @@ impl Directory {
         configured: BTreeMap<u64, NodeSpec>,
         data_dir: &Path,
         transport: GrpcTransport,
-    ) -> Arc<Self> {
+    ) -> io::Result<Arc<Self>> {
         let directory = Self {
             id,
             cluster_id: config.cluster.id.clone(),
+            history: Arc::new(Histories::open(data_dir)?),
             shard_count: *config.cluster.shards.get_ref(),
             configured,
             data_dir: data_dir.to_owned(),
@@ -79,7 +82,15 @@ impl Directory {
             Some(stored) => directory.place_initially(stored.replication_factor),
             None => {}
         }
-        Arc::new(directory)
+        Ok(Arc::new(directory))
+    }
+
+    /// The cluster id in requests between nodes, which includes the history.
+    pub(crate) fn peer_cluster_id(&self) -> String {
+        match self.history.peer_id() {
+            0 => self.cluster_id.clone(),
+            history => format!("{}@{history}", self.cluster_id),
+        }
     }
 
     pub(crate) fn map(&self) -> Arc<ClusterMap> {

@@ -28,14 +28,14 @@ const STARTUP_PERIOD: Duration = Duration::from_secs(5);
 const LONE_NODE_WAIT: Duration = Duration::from_secs(5);
 
 /// A node's answer to `DescribeCluster`.
-pub(super) enum Answer {
+pub(crate) enum Answer {
     Described(pb::DescribeClusterResponse),
     /// The address is served by an older release, or is not a peer port.
     Unimplemented,
     Failed(Problem),
 }
 
-pub(super) async fn describe(
+pub(crate) async fn describe(
     client: Result<ControlClient<Channel>, String>,
     request: pb::DescribeClusterRequest,
 ) -> Answer {
@@ -107,6 +107,9 @@ impl Discovery {
 
     pub(crate) async fn run(mut self) {
         let Some(group) = self.group.clone() else { return };
+        let mut history = self.control.directory.history.watch();
+        // The directory owns the sender, so the channel cannot close.
+        let _ = history.wait_for(|history| history.waits_for == 0).await;
         let mut is_first = true;
         loop {
             let is_connected = self.control.metadata.live_leader().is_some();
@@ -136,16 +139,19 @@ impl Discovery {
         nodes.extend(self.seeds.iter().filter(|_| all).map(|seed| (0, seed.url())));
         let sender = NodeAddress { node_id: directory.id, peer: directory.own_member().peer };
         let request = pb::DescribeClusterRequest {
-            cluster_id: directory.cluster_id.clone(),
+            cluster_id: directory.peer_cluster_id(),
             sender: is_member(directory.id).then_some(sender),
             cluster_uid: known.cluster_uid,
             revision: known.revision,
+            history: None,
         };
         let calls =
             nodes.iter().map(|(id, at)| describe(directory.client(*id, at), request.clone()));
         let mut round = Round::default();
         for (answer, (id, peer)) in join_all(calls).await.into_iter().zip(&nodes) {
             match answer {
+                // The answer belongs to the history that this node has left meanwhile.
+                _ if request.cluster_id != directory.peer_cluster_id() => {}
                 Answer::Described(response) => self.learn(response, peer, &mut round),
                 Answer::Unimplemented => round.has_older_release |= *id != 0,
                 Answer::Failed(problem) if problem.code() == pb::Code::MembershipRefused => {

@@ -33,7 +33,16 @@ pub(crate) async fn join(
 ) -> Result<(), StartError> {
     let own = &directory.own_member();
     let attempt = |seed| async move {
-        let (peer, response) = contact(transport, seed, &directory.cluster_id).await?;
+        let (_, described) = contact(transport, seed, "").await?;
+        if let Some(history) = described.history
+            && described.cluster_id == directory.cluster_id
+            && history.waits_for == 0
+            && history.id > directory.history.id()
+        {
+            let failed = |error| Problem::invalid("", format!("cannot store the history: {error}"));
+            directory.history.adopt(&history).map_err(failed)?;
+        }
+        let (peer, response) = contact(transport, seed, &directory.peer_cluster_id()).await?;
         let Some(found) = response.map else {
             return Err(unavailable(
                 "its cluster has no metadata group yet; all its nodes must run this release \
@@ -153,7 +162,7 @@ pub(super) async fn register(
     client: Result<ControlClient<Channel>, String>,
     join: bool,
 ) -> Result<(), Problem> {
-    let (cluster_id, member) = (directory.cluster_id.clone(), Some(directory.own_member()));
+    let (cluster_id, member) = (directory.peer_cluster_id(), Some(directory.own_member()));
     let mut client = client.map_err(|why| unavailable(&why))?;
     let call = client.register_node(pb::RegisterNodeRequest { cluster_id, member, join });
     let response = tokio::time::timeout(REGISTER_TIMEOUT, call).await;

@@ -32,6 +32,7 @@ use tracing::{debug, info, warn};
 use super::actor::NodeActor;
 use super::message::{Body, Packet};
 use super::{Control, PEER_TIMEOUT};
+use crate::history::layer::PEER_KEY;
 use crate::placement::map;
 use crate::replication::host::HostHandle;
 use crate::state::{NodeState, closed};
@@ -214,6 +215,7 @@ async fn dial(
         let (outbound, frames) = mpsc::channel(FRAMES_QUEUED);
         let mut request = tonic::Request::new(ReceiverStream::new(frames));
         request.metadata_mut().insert(NODE_KEY, control.directory.id.into());
+        request.metadata_mut().insert(PEER_KEY, control.directory.history.peer_id().into());
         let response = control.directory.client_of(peer)?.open_link(request).await;
         let inbound = response.map_err(|status| status.message().to_owned())?.into_inner();
         Ok::<_, String>(Stream { peer, inbound, outbound })

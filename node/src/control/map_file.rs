@@ -2,10 +2,9 @@
 //!
 //! The file is a `ClusterMap` followed by its little-endian CRC-32.
 
+use std::io;
 use std::path::Path;
-use std::{fs, io};
 
-use prost::Message as _;
 use proto::pb::ClusterMap;
 use tracing::warn;
 
@@ -14,30 +13,22 @@ use crate::lifecycle::durable_file;
 const FILE: &str = "CLUSTER_MAP";
 
 /// `None` if there is no usable copy. The metadata group or a peer then provides the map.
-pub(super) fn load(data_dir: &Path) -> Option<ClusterMap> {
+pub(crate) fn load(data_dir: &Path) -> Option<ClusterMap> {
     let path = data_dir.join(FILE);
-    let read = fs::read(&path).and_then(|bytes| match bytes.split_last_chunk() {
-        Some((map, &crc)) if crc32fast::hash(map) == u32::from_le_bytes(crc) => {
-            Ok(ClusterMap::decode(map)?)
-        }
-        _ => Err(io::Error::other("checksum mismatch")),
-    });
-    if let Err(error) = &read
-        && error.kind() != io::ErrorKind::NotFound
-    {
+    durable_file::read_message(&path).unwrap_or_else(|error| {
         warn!(path = %path.display(), %error, "ignoring an unreadable cluster map");
-    }
-    read.ok()
+        None
+    })
 }
 
 pub(super) fn save(data_dir: &Path, map: &ClusterMap) -> io::Result<()> {
-    let mut bytes = map.encode_to_vec();
-    bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
-    durable_file::replace(&data_dir.join(FILE), &bytes)
+    durable_file::write_message(&data_dir.join(FILE), map)
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
     use crate::placement::map::tests::cluster;
 

@@ -8,7 +8,7 @@ pub(crate) mod directory;
 pub(crate) mod discovery;
 pub(crate) mod join;
 mod links;
-mod map_file;
+pub(crate) mod map_file;
 mod message;
 pub(crate) mod options;
 mod rebalancer;

@@ -11,6 +11,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::directory::is_everywhere;
 use super::{Control, links};
+use crate::history::layer;
 use crate::placement::map;
 
 /// Serves `seatgrid.v1.Control`.
@@ -26,11 +27,20 @@ impl ControlService {
 
     fn check_cluster(&self, cluster_id: &str) -> Result<(), Status> {
         let own = &self.control.directory.cluster_id;
-        if cluster_id == own {
+        if cluster_id == self.control.directory.peer_cluster_id() {
             return Ok(());
+        }
+        if cluster_id.strip_prefix(own).is_some_and(|it| it.is_empty() || it.starts_with('@')) {
+            return Err(other_history());
         }
         Err(refused(format!("it belongs to cluster {own:?}, but cluster.id is {cluster_id:?}")))
     }
+}
+
+/// Temporary, because one of the two nodes may still join the other's history.
+fn other_history() -> Status {
+    let why = "it has another history: one of the nodes predates a restore or unsafe recovery";
+    Problem::new(Code::Unavailable, why).into_status()
 }
 
 fn refused(why: String) -> Status {
@@ -57,6 +67,10 @@ impl control_server::Control for ControlService {
                 directory.cluster_id
             )));
         }
+        if let Some(report) = request.history.filter(|it| it.cluster_id == directory.cluster_id) {
+            caller.check(report.node_id)?;
+            directory.history.note(report.node_id, report.history.unwrap_or_default());
+        }
         if let Some(sender) = request.sender {
             caller.check(sender.node_id)?;
             if self.control.survey().runs_elsewhere(sender.node_id, &sender.peer).is_none() {
@@ -73,6 +87,7 @@ impl control_server::Control for ControlService {
             replicates_everywhere: is_placed && is_everywhere(&known),
             supports_metadata: self.supports_metadata,
             has_metadata_group: self.control.metadata.state().is_adopted(),
+            history: Some(directory.history.own()),
         }))
     }
 
@@ -109,6 +124,12 @@ impl control_server::Control for ControlService {
         let peer = peer.and_then(|id| id.parse().ok());
         let peer = peer.ok_or_else(|| Status::invalid_argument("the link names no node"))?;
         Sender::of(&request).check(peer)?;
+        let history = layer::header(request.metadata().as_ref(), layer::PEER_KEY);
+        if history.map_err(Problem::into_status)?.unwrap_or(0)
+            != self.control.directory.history.peer_id()
+        {
+            return Err(other_history());
+        }
         let outbound = self.control.links.accept(peer, request.into_inner());
         let outbound =
             outbound.ok_or_else(|| Status::unavailable("the node accepts no link now"))?;

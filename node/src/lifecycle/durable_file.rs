@@ -5,6 +5,8 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
+use prost::Message;
+
 pub(crate) fn replace(path: &Path, contents: &[u8]) -> io::Result<()> {
     let staged = path.with_extension("new");
     let mut file =
@@ -13,4 +15,25 @@ pub(crate) fn replace(path: &Path, contents: &[u8]) -> io::Result<()> {
     file.sync_all()?;
     fs::rename(&staged, path)?;
     path.parent().map_or(Ok(()), |dir| File::open(dir)?.sync_all())
+}
+
+/// Stores a protobuf message, followed by its little-endian CRC-32.
+pub(crate) fn write_message(path: &Path, message: &impl Message) -> io::Result<()> {
+    let mut bytes = message.encode_to_vec();
+    bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
+    replace(path, &bytes)
+}
+
+/// `None` if there is no such file.
+pub(crate) fn read_message<M: Message + Default>(path: &Path) -> io::Result<Option<M>> {
+    let bytes = match fs::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        read => read?,
+    };
+    match bytes.split_last_chunk() {
+        Some((message, &crc)) if crc32fast::hash(message) == u32::from_le_bytes(crc) => {
+            Ok(Some(M::decode(message)?))
+        }
+        _ => Err(io::Error::other("checksum mismatch")),
+    }
 }

@@ -1,7 +1,6 @@
 //! Prevents a node from opening the data directory of another node or cluster.
 
 use std::fs;
-use std::io::Write as _;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -66,6 +65,10 @@ impl Identity {
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => return Ok(None),
             read => read.map_err(|e| format!("{shown}: {e}"))?,
         };
+        // Earlier releases left an empty file if the disk was full at the first start.
+        if text.is_empty() && !dir.join("wal").exists() {
+            return Ok(None);
+        }
         match Self::parse(&text).map_err(|e| format!("{shown}: {e}"))? {
             found if found.format == FORMAT => Ok(Some(found)),
             Self { format, .. } => {
@@ -82,10 +85,7 @@ impl Identity {
     fn write(&self, dir: &Path, path: &Path) -> std::io::Result<()> {
         fs::create_dir_all(dir)?;
         let text = toml::to_string(self).map_err(std::io::Error::other)?;
-        let mut file = fs::File::create(path)?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::File::open(dir)?.sync_all()
+        super::durable_file::replace(path, text.as_bytes())
     }
 }
 
@@ -102,6 +102,19 @@ mod tests {
         mine.claim(dir.path()).unwrap();
         fs::write(dir.path().join(FILE), format!("{text}format = 2")).unwrap();
         assert!(mine.claim(dir.path()).unwrap_err().contains("unsupported format 2"));
+    }
+
+    #[test]
+    fn a_first_start_on_a_full_disk_does_not_block_the_next() {
+        let dir = tempfile::tempdir().unwrap();
+        let (dir, staged) = (dir.path(), dir.path().join("IDENTITY.new"));
+        let mine = Identity { format: FORMAT, cluster_id: "c".into(), node_id: 1, shards: 8 };
+        std::os::unix::fs::symlink("/dev/full", &staged).unwrap();
+        assert!(mine.claim(dir).is_err() && !dir.join(FILE).exists());
+        fs::remove_file(staged).unwrap();
+        fs::write(dir.join(FILE), "").unwrap();
+        mine.claim(dir).unwrap();
+        assert_eq!(Identity::read(dir).unwrap(), mine);
     }
 
     #[test]

@@ -1,14 +1,16 @@
 //! Recovers the data directory of a stopped node after a permanent loss of quorum.
 //!
-//! Only Raft membership is rewritten. The metadata follows it once the nodes run again.
+//! Raft membership is rewritten and a new history begins. The metadata follows the membership once
+//! the nodes run again.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use actors::entry::EntryReader;
 use actors::machine::ShardMachine;
+use proto::pb::History;
 use raft::disk::RealDisk;
 use raft::network::grpc::GrpcTransport;
 pub use raft::node::{RecoveryAction, RecoveryMode, RecoveryPlan};
@@ -17,6 +19,8 @@ use raft::{OpenError, RaftConfig, RaftNode};
 use thiserror::Error;
 
 use super::identity::Identity;
+use crate::control::map_file;
+use crate::history::record;
 
 /// The subdirectory of the metadata group.
 const METADATA: &str = "metadata";
@@ -37,6 +41,9 @@ pub enum RecoveryError {
     /// The log or the snapshots failed.
     #[error(transparent)]
     Storage(#[from] OpenError),
+    /// The history file cannot be read or written.
+    #[error("cannot access the history id: {0}")]
+    History(std::io::Error),
 }
 
 /// The planned recovery of one data directory, which stays locked until this is dropped.
@@ -45,6 +52,9 @@ pub struct UnsafeRecovery {
     shards: Store,
     /// Absent in a directory from before the metadata group.
     metadata: Option<Store>,
+    data_dir: PathBuf,
+    /// The history that begins if any group changes.
+    history: History,
 }
 
 /// An open store with a plan for each of its groups. No replica is started, so the machine type is
@@ -84,7 +94,33 @@ impl UnsafeRecovery {
         let open_metadata =
             || Store::open(offline_config(&dir, node_id, 1), lost, &BTreeMap::new());
         let metadata = dir.join("wal").is_dir().then(open_metadata).transpose()?;
-        Ok(Self { identity, shards, metadata })
+        let map = map_file::load(data_dir).unwrap_or_default();
+        let own = record::load(data_dir).map_err(RecoveryError::History)?;
+        let history = record::recovered(&own, lost, map.cluster_uid);
+        let recovery = Self { identity, shards, metadata, data_dir: data_dir.to_owned(), history };
+
+        let mut members: BTreeSet<u64> = map.members.iter().map(|it| it.node_id).collect();
+        members.extend(recovery.plans().flat_map(|plan| &plan.voters));
+        members.extend(own.lost.iter().map(|it| it.node_id));
+        if let Some(unknown) = lost.difference(&members).next() {
+            let members = Vec::from_iter(members.iter().map(u64::to_string)).join(",");
+            return Err(RecoveryError::Invalid(format!(
+                "node {unknown} is listed as lost, but is not a member; this data directory knows \
+                 the nodes {members}"
+            )));
+        }
+        Ok(recovery)
+    }
+
+    /// Makes all new fences greater than `fence`.
+    #[must_use]
+    pub fn after_fence(mut self, fence: u64) -> Self {
+        self.history.after_fence = self.history.after_fence.max(fence);
+        self
+    }
+
+    fn plans(&self) -> impl Iterator<Item = &RecoveryPlan> {
+        self.metadata.iter().chain([&self.shards]).flat_map(|store| &store.plans)
     }
 
     /// The cluster that the directory belongs to.
@@ -118,6 +154,11 @@ impl UnsafeRecovery {
     /// # Errors
     /// When a store fails.
     pub fn apply(self) -> Result<(), RecoveryError> {
+        let unchanged = [RecoveryAction::NotStored, RecoveryAction::HasQuorum];
+        // First, because a repeated plan finds nothing to do once the groups are forced.
+        if self.plans().any(|plan| !unchanged.contains(&plan.action)) {
+            record::save(&self.data_dir, &self.history).map_err(RecoveryError::History)?;
+        }
         for store in self.metadata.iter().chain([&self.shards]) {
             store.plans.iter().try_for_each(|plan| store.raft.apply_unsafe_recovery(plan))?;
         }

@@ -57,7 +57,7 @@ impl MetadataGroup {
         replication: &Handle,
     ) -> Result<Self, OpenError> {
         let config = RaftConfig {
-            cluster_id: format!("{}/metadata", shards.cluster_id),
+            cluster_id: cluster_id(&shards.cluster_id),
             shards: 1,
             data_dir: shards.data_dir.join(DIRECTORY),
             heartbeat: shards.heartbeat.max(HEARTBEAT),
@@ -152,6 +152,11 @@ impl MetadataGroup {
         }
         self.raft.close();
     }
+}
+
+/// The cluster id in the group's messages, given that of the shards.
+pub(crate) fn cluster_id(shards: &str) -> String {
+    format!("{shards}/metadata")
 }
 
 async fn snapshot_if_due(replica: &Replica<MetadataMachine>) {

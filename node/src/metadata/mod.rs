@@ -162,7 +162,7 @@ impl Metadata {
             return self.append(entry).await;
         }
         let request =
-            pb::ProposeMetadataRequest { cluster_id: self.directory.cluster_id.clone(), entry };
+            pb::ProposeMetadataRequest { cluster_id: self.directory.peer_cluster_id(), entry };
         let response = self.directory.client_of(leader)?.propose_metadata(request).await;
         response.map(tonic::Response::into_inner).map_err(|status| status.message().to_owned())
     }

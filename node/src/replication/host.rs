@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use actors::machine::ShardMachine;
 use actors::shard::{Retention, ShardHandle, ShardScheduler, ShardSettings};
-use proto::ids::ShardId;
+use proto::ids::{Fence, ShardId};
 use proto::pb::{ClusterMap, MemberState};
 use ractor::ActorCell;
 use raft::{Machine, RaftNode, Replica, ReplicaOrigin};
@@ -20,7 +20,7 @@ use tracing::{info, warn};
 
 use super::threads;
 use crate::StartError;
-use crate::metadata::group::MetadataGroup;
+use crate::metadata::group::{self, MetadataGroup};
 use crate::placement::{map, members};
 use crate::shards::Shard;
 use crate::state::{NodeState, closed};
@@ -72,6 +72,8 @@ pub(crate) struct Host {
     scheduler: ShardScheduler,
     /// The tasks of each running replica. Dropping them aborts them.
     running: BTreeMap<u32, JoinSet<()>>,
+    /// The replicas on disk that have not been started yet.
+    stored: Vec<u32>,
     /// The map that was last followed.
     map: Arc<ClusterMap>,
     /// The number of parts into which the node's budgets are divided.
@@ -85,22 +87,25 @@ impl Host {
         let ((revision, seen), (orders, deletions)) =
             (watch::channel(0), mpsc::channel(DELETIONS_QUEUED));
         let (running, map) = (BTreeMap::new(), Arc::default());
-        let scheduler = ShardScheduler::start();
-        let host = Self { resources, scheduler, running, map, shares: 0, revision, deletions };
+        let (scheduler, stored) = (ShardScheduler::start(), resources.raft.stored_groups());
+        let host =
+            Self { resources, scheduler, running, stored, map, shares: 0, revision, deletions };
         (host, HostHandle { revision: seen, deletions: orders })
     }
 
     /// Follows the map until the node closes. After a failure or a removal, closes the node.
     pub(crate) async fn run(mut self, closing: watch::Sender<bool>) {
         let mut maps = self.resources.node.control.directory.watch();
+        let mut histories = self.resources.node.control.directory.history.watch();
         let error = loop {
-            if let Err(error) = self.follow_map(&[]).await {
+            if let Err(error) = self.follow_map().await {
                 break error;
             }
             tokio::select! {
                 biased;
                 () = closed(closing.subscribe()) => return,
                 Ok(()) = maps.changed() => {}
+                Ok(()) = histories.changed() => {}
                 Some((shard, revision)) = self.deletions.recv() => {
                     if let Err(error) = self.delete(shard, revision).await {
                         break error;
@@ -114,8 +119,8 @@ impl Host {
         let _ = self.resources.failed.try_send(error.to_string());
     }
 
-    /// Starts the replicas that the map assigns to this node, and those in `stored`.
-    pub(crate) async fn follow_map(&mut self, stored: &[u32]) -> Result<(), StartError> {
+    /// Starts the replicas that the map assigns to this node, and those on disk.
+    pub(crate) async fn follow_map(&mut self) -> Result<(), StartError> {
         let node = self.resources.node.clone();
         let directory = &node.control.directory;
         let known = directory.map();
@@ -133,10 +138,14 @@ impl Host {
             group.raft.set_addresses(directory.addresses());
         }
         node.shards.set_routing(directory.routing());
+        if directory.history.waits_for().is_some() {
+            return Ok(());
+        }
+        self.follow_history();
 
         let assigned = known.placements.iter().filter(|it| map::is_assigned(it, node.id));
         let mut missing: BTreeSet<u32> =
-            assigned.map(|it| it.shard).chain(stored.iter().copied()).collect();
+            assigned.map(|it| it.shard).chain(self.stored.drain(..)).collect();
         missing.retain(|shard| !self.running.contains_key(shard));
         self.divide_budgets(self.running.len() + missing.len());
         let first_leaders =
@@ -147,6 +156,20 @@ impl Host {
         self.revision
             .send_if_modified(|it| std::mem::replace(it, known.revision) != known.revision);
         Ok(())
+    }
+
+    /// Passes the node's history on to the replicas that are running.
+    fn follow_history(&self) {
+        let Resources { node, raft, metadata, .. } = &self.resources;
+        let cluster_id = node.control.directory.peer_cluster_id();
+        node.shards.local().iter().for_each(|shard| self.set_history(&shard.handle));
+        metadata.iter().for_each(|it| it.raft.set_cluster_id(group::cluster_id(&cluster_id)));
+        raft.set_cluster_id(cluster_id);
+    }
+
+    fn set_history(&self, shard: &ShardHandle) {
+        let history = self.resources.node.control.directory.history.own();
+        shard.set_history(history.id, Fence::new(history.after_fence));
     }
 
     fn divide_budgets(&mut self, replicas: usize) {
@@ -186,6 +209,7 @@ impl Host {
         let scheduler = self.scheduler.clone();
         let handle =
             ShardHandle::spawn_in(scheduler, settings, retention, supervisor.clone()).await?;
+        self.set_history(&handle);
         let initial = self.initial_voters(shard).filter(|_| self.resources.create_shards);
         let origin = initial.clone().map_or(ReplicaOrigin::Joining, ReplicaOrigin::Initial);
         let start = raft.start_replica(shard, Arc::new(handle.machine()), origin);

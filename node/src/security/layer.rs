@@ -97,7 +97,7 @@ where
             }
             if rule.streams && failure.is_none() {
                 let revoked = caller.revoked().boxed();
-                response = response.map(|body| Body::new(UntilRevoked(Some((body, revoked)))));
+                response = response.map(|body| UntilRevoked::body(body, revoked));
             }
             Ok(response)
         }))
@@ -184,8 +184,14 @@ impl Decoder for Undecoded {
     }
 }
 
-/// A response stream that ends with an error when its credential does. `None` after its end.
-struct UntilRevoked(Option<(Body, BoxFuture<'static, Problem>)>);
+/// A response stream that ends with an error when a future yields one. `None` after its end.
+pub(crate) struct UntilRevoked(Option<(Body, BoxFuture<'static, Problem>)>);
+
+impl UntilRevoked {
+    pub(crate) fn body(body: Body, revoked: BoxFuture<'static, Problem>) -> Body {
+        Body::new(Self(Some((body, revoked))))
+    }
+}
 
 impl http_body::Body for UntilRevoked {
     type Data = Bytes;

@@ -21,6 +21,6 @@ pub(crate) use access::Access;
 pub(crate) use audit_log::{AuditNote, entries as audit_entries};
 pub(crate) use caller::Caller;
 pub(crate) use directory::{Tenant, TripCount};
-pub(crate) use layer::{AccessLayer, guard_admin_port};
+pub(crate) use layer::{AccessLayer, UntilRevoked, guard_admin_port};
 pub use options::{AuthOptions, TlsMode, TlsOptions};
 pub(crate) use transport::NodeTls;

@@ -8,6 +8,7 @@ use actors::watch::TripEvent;
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
 use proto::ids::ShardId;
+use proto::metadata::HISTORY_KEY;
 use proto::pb::changes_server::Changes;
 use proto::pb::watch_response::Event;
 use proto::pb::{self, Code, Problem};
@@ -60,7 +61,9 @@ impl Changes for ChangesService {
         let local = |body| self.watch_local(body);
         let events = self.forwarder.run(call, request.into_inner(), local, watch_remote).await;
         let closing = closed(self.node.closing.clone());
-        respond(events.map(|events| events.take_until(closing).boxed()))
+        let mut response = respond(events.map(|events| events.take_until(closing).boxed()))?;
+        response.metadata_mut().insert(HISTORY_KEY, self.node.history().id().into());
+        Ok(response)
     }
 }
 

@@ -117,6 +117,14 @@ impl NodeState {
     pub(super) fn feed_problem(&self, shard: ShardId, error: FeedError) -> Problem {
         match error {
             FeedError::Read(failure) => self.shards.read_problem(shard, failure),
+            FeedError::LostHistory { next_offset } => {
+                let message = format!(
+                    "shard {shard} lost the changes at this cursor in a restore or unsafe \
+                     recovery; its feed continues at offset {next_offset}"
+                );
+                let expired = Problem::new(Code::CursorExpired, message);
+                Problem { available: next_offset, field: "history".to_owned(), ..expired }
+            }
             FeedError::Expired { first_offset } => Problem {
                 available: first_offset,
                 ..Problem::new(

@@ -127,7 +127,8 @@ async fn poll(node: &NodeState, peer: u64, shards: Vec<ShardId>) -> u64 {
     let view = async {
         let mut cluster = node.client(peer)?.cluster();
         let view = timeout(POLL_TIMEOUT, cluster.get_topology(request)).await.ok()?.ok()?;
-        Some(view.into_inner()).filter(|view| *view.cluster_id == *node.cluster_id)
+        let own = (&*node.cluster_id, node.history().id());
+        Some(view.into_inner()).filter(|view| (&*view.cluster_id, view.history) == own)
     };
     let (view, cache) = (view.await, node.shards.cache());
     cache.set_reachable(peer, view.is_some());

@@ -69,6 +69,10 @@ impl NodeState {
 
     /// A client for another node, if its address is known.
     pub(crate) fn client(&self, node: u64) -> Option<Client> {
-        self.peers.client(&self.tls, node, &self.shards.endpoint(node)?)
+        self.peers.client(self, node, &self.shards.endpoint(node)?)
+    }
+
+    pub(crate) fn history(&self) -> &Arc<crate::history::Histories> {
+        &self.control.directory.history
     }
 }

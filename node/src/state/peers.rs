@@ -13,9 +13,13 @@ use proto::pb::inventory_client::InventoryClient;
 use proto::pb::management_client::ManagementClient;
 use proto::pb::security_client::SecurityClient;
 use proto::pb::waitlist_client::WaitlistClient;
-use tonic::transport::{Channel, Endpoint};
+use tonic::service::interceptor::InterceptedService;
+use tonic::transport::Endpoint;
 
-use crate::security::NodeTls;
+use super::NodeState;
+use crate::history::layer::HistoryLayer;
+
+type Channel = InterceptedService<tonic::transport::Channel, HistoryLayer>;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -69,12 +73,12 @@ pub(crate) struct Peers(Mutex<BTreeMap<u64, (String, Client)>>);
 
 impl Peers {
     /// The client for `node` at `endpoint`, or `None` if that is not a valid URI.
-    pub(crate) fn client(&self, tls: &NodeTls, node: u64, endpoint: &str) -> Option<Client> {
+    pub(crate) fn client(&self, own: &NodeState, node: u64, endpoint: &str) -> Option<Client> {
         let mut clients = self.0.lock();
         if let Some((_, client)) = clients.get(&node).filter(|(dials, _)| dials == endpoint) {
             return Some(client.clone());
         }
-        let client = connect(tls, node, endpoint)?;
+        let client = connect(own, node, endpoint)?;
         clients.insert(node, (endpoint.to_owned(), client.clone()));
         Some(client)
     }
@@ -86,7 +90,7 @@ impl Peers {
 }
 
 /// A DNS name is resolved whenever the channel reconnects.
-fn connect(tls: &NodeTls, node: u64, endpoint: &str) -> Option<Client> {
+fn connect(own: &NodeState, node: u64, endpoint: &str) -> Option<Client> {
     let endpoint = Endpoint::from_shared(endpoint.to_owned())
         .ok()?
         .connect_timeout(CONNECT_TIMEOUT)
@@ -95,5 +99,6 @@ fn connect(tls: &NodeTls, node: u64, endpoint: &str) -> Option<Client> {
         .http2_max_header_list_size(MAX_TRAILER_BYTES)
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-    Some(Client(tls.channel(&endpoint, node)))
+    let history = HistoryLayer(own.history().clone());
+    Some(Client(InterceptedService::new(own.tls.channel(&endpoint, node), history)))
 }

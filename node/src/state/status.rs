@@ -38,6 +38,7 @@ impl NodeState {
         let first_hand = |shard| Some(table.serving(shard)?.live_info());
         pb::GetTopologyResponse {
             cluster_id: self.cluster_id.to_string(),
+            history: self.history().id(),
             shard_count: table.count(),
             nodes: table.routing().endpoints.iter().map(node).collect(),
             shards: match selected {
@@ -77,6 +78,7 @@ impl NodeState {
             last_backup_at_ms: backups.last_backup_ms(),
             last_archive_at_ms: backups.last_archive_ms(),
             archive_needs_backup: backups.archive_needs_backup(),
+            history: self.history().id(),
             node_id: self.id,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),

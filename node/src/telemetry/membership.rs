@@ -21,6 +21,8 @@ pub(crate) fn publish(control: &Control, targets: &[Vec<u64>]) {
         describe_gauge!(name, help);
         gauge!(name).set(value as f64);
     };
+    let history = &control.directory.history;
+    put("seatgrid_foreign_history_peers", "Peers with another history.", history.foreign().len());
     let (known, survey) = (control.directory.map(), control.survey());
     describe_gauge!("seatgrid_members", "Members by state.");
     for (state, name) in STATES {

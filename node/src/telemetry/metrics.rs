@@ -185,7 +185,8 @@ impl Reading {
         *text += &format!("# HELP {name} Changes not yet committed.\n# TYPE {name} gauge\n");
         for (shard, _, measures) in &self.shards {
             for Group { name: group, offset, .. } in &measures.feed.groups {
-                let lag = measures.feed.end_offset.saturating_sub(*offset);
+                let passed = offset + measures.feed.skipped_after(*offset);
+                let lag = measures.feed.end_offset.saturating_sub(passed);
                 *text += &format!("{name}{{shard=\"{shard}\",group=\"{group}\"}} {lag}\n");
             }
         }

@@ -67,19 +67,20 @@ pub(crate) fn group_command(r: pb::UpdateGroupRequest) -> Result<GroupCommand, P
 pub(crate) fn group(
     Group { name, offset, epoch, consumer, lease_until_ms, .. }: Group,
 ) -> pb::GroupState {
-    pb::GroupState { name, offset, epoch, consumer, lease_until_ms }
+    pb::GroupState { name, offset, epoch, consumer, lease_until_ms, skipped_offsets: 0 }
 }
 
-pub(crate) fn info(
-    FeedInfo { first_offset, end_offset, bytes, groups, .. }: FeedInfo,
-    shard: ShardId,
-) -> pb::ShardFeed {
+pub(crate) fn info(feed: FeedInfo, shard: ShardId) -> pb::ShardFeed {
+    let state = |it: &Group| pb::GroupState {
+        skipped_offsets: feed.skipped_after(it.offset),
+        ..group(it.clone())
+    };
     pb::ShardFeed {
         shard: shard.get(),
-        first_offset,
-        end_offset,
-        bytes: bytes as u64,
-        groups: groups.into_iter().map(group).collect(),
+        first_offset: feed.first_offset,
+        end_offset: feed.end_offset,
+        bytes: feed.bytes as u64,
+        groups: feed.groups.iter().map(state).collect(),
     }
 }
 

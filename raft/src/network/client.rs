@@ -91,7 +91,8 @@ impl RaftNetworkFactory<TypeConfig> for GroupNetwork {
             log: self.log.clone(),
             probe: MatchProbe::new(self.ack_reuse_window),
             ack_reuse_window: self.ack_reuse_window,
-            envelope: self.links.envelope(target, self.group),
+            links: Arc::clone(&self.links),
+            group: self.group,
             refusal: None,
             timer: LazyTimer::default(),
             quorum: Arc::clone(&self.quorum),
@@ -120,7 +121,8 @@ pub struct PeerClient {
     log: LogStore,
     probe: MatchProbe,
     ack_reuse_window: Duration,
-    envelope: pb::Envelope,
+    links: Arc<Links>,
+    group: GroupId,
     /// The last rejection that was logged.
     refusal: Option<String>,
     /// Expires a held commit-only request.
@@ -157,6 +159,10 @@ fn broken() -> RpcError {
 }
 
 impl PeerClient {
+    fn envelope(&self) -> pb::Envelope {
+        self.links.envelope(self.target, self.group)
+    }
+
     /// Decodes a response and records the lease that it grants. `sent` is the term and send time of
     /// the request. A rejection is logged only once, as retries are frequent.
     fn handle_response(
@@ -173,12 +179,7 @@ impl PeerClient {
         if self.refusal.as_ref() != refusal {
             if let Some(why) = refusal {
                 self.fence.note_rejection(why);
-                warn!(
-                    shard = self.envelope.group,
-                    peer = self.target,
-                    why,
-                    "peer rejected AppendEntries"
-                );
+                warn!(shard = self.group, peer = self.target, why, "peer rejected AppendEntries");
             }
             self.refusal = refusal.cloned();
         }
@@ -208,7 +209,7 @@ impl PeerClient {
 
     fn frame(&self, request: AppendRequest) -> pb::ReplicateRequest {
         pb::ReplicateRequest {
-            envelope: Some(self.envelope.clone()),
+            envelope: Some(self.envelope()),
             session: 0,
             vote: Some(codec::vote_to_wire(&request.vote)),
             prev: request.prev_log_id.map(codec::log_id_to_wire),
@@ -321,8 +322,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         // Held until the response, because the peer then needs the log that follows the snapshot.
         let pin = (*snapshot.snapshot).pin();
-        let parts =
-            send_snapshot(self.envelope.clone(), vote, pin.clone(), Arc::clone(&self.throttle));
+        let parts = send_snapshot(self.envelope(), vote, pin.clone(), Arc::clone(&self.throttle));
         let send = self.transport.install_snapshot(&self.link.addr(), parts);
         let answer = tokio::select! {
             biased;
@@ -340,7 +340,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         _option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RpcError> {
         let request = pb::HandOverRequest {
-            envelope: Some(self.envelope.clone()),
+            envelope: Some(self.envelope()),
             from_leader: Some(codec::vote_to_wire(request.from_leader())),
             last: request.last_log_id().copied().map(codec::log_id_to_wire),
             to: *request.to_node_id(),
@@ -366,7 +366,7 @@ impl PeerClient {
         pre_vote: bool,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
         let request = pb::VoteRequest {
-            envelope: Some(self.envelope.clone()),
+            envelope: Some(self.envelope()),
             vote: Some(codec::vote_to_wire(&rpc.vote)),
             last: rpc.last_log_id.map(codec::log_id_to_wire),
             leadership_transfer: rpc.leadership_transfer,
@@ -378,7 +378,7 @@ impl PeerClient {
         let answer = call.await.map_err(|_| {
             RPCError::Timeout(Timeout {
                 action: RPCTypes::Vote,
-                id: self.envelope.from,
+                id: self.envelope().from,
                 target: self.target,
                 timeout,
             })

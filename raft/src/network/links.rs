@@ -22,7 +22,7 @@ const RECALL_TIMEOUT: Duration = Duration::from_millis(500);
 /// The links of a node, one per peer, shared by all groups.
 #[derive(Debug)]
 pub struct Links {
-    cluster_id: String,
+    pub(crate) cluster_id: Mutex<String>,
     node_id: u64,
     settings: PeerSettings,
     pub(super) transport: Arc<dyn Transport>,
@@ -53,7 +53,7 @@ impl Links {
         settings: PeerSettings,
     ) -> Arc<Self> {
         Arc::new(Self {
-            cluster_id,
+            cluster_id: Mutex::new(cluster_id),
             node_id,
             settings,
             transport,
@@ -122,7 +122,7 @@ impl Links {
     }
 
     pub(super) fn envelope(&self, to: u64, group: GroupId) -> pb::Envelope {
-        let (cluster_id, from) = (self.cluster_id.clone(), self.node_id);
+        let (cluster_id, from) = (self.cluster_id.lock().clone(), self.node_id);
         let PeerSettings { shards, election_timeout_ms, .. } = self.settings;
         pb::Envelope {
             cluster_id,

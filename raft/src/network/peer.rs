@@ -36,7 +36,7 @@ const INCOMPATIBLE_LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// Handles peer requests for every group of a node.
 #[derive(Debug)]
 pub struct PeerHandler<M: Machine> {
-    cluster_id: String,
+    pub(crate) cluster_id: RwLock<String>,
     node_id: u64,
     settings: PeerSettings,
     groups: RwLock<BTreeMap<GroupId, Replica<M>>>,
@@ -60,7 +60,7 @@ impl<M: Machine> PeerHandler<M> {
     ) -> Arc<Self> {
         let (groups, closing) = (RwLock::default(), watch::Sender::new(false));
         Arc::new(Self {
-            cluster_id,
+            cluster_id: RwLock::new(cluster_id),
             node_id,
             settings,
             groups,
@@ -107,10 +107,11 @@ impl<M: Machine> PeerHandler<M> {
     /// disrupt this node.
     fn check<'a>(&self, envelope: Option<&'a pb::Envelope>) -> Result<&'a pb::Envelope, LinkError> {
         let envelope = envelope.ok_or_else(|| LinkError("the message has no envelope".into()))?;
-        if envelope.cluster_id != self.cluster_id || envelope.to != self.node_id {
+        let cluster_id = self.cluster_id.read();
+        if envelope.cluster_id != *cluster_id || envelope.to != self.node_id {
             return Err(LinkError(format!(
                 "the message is for node {} of cluster {:?}, this is node {} of {:?}",
-                envelope.to, envelope.cluster_id, self.node_id, self.cluster_id
+                envelope.to, envelope.cluster_id, self.node_id, *cluster_id
             )));
         }
         version::check((self.node_id, PROTOCOL), (envelope.from, envelope.protocol))

@@ -234,6 +234,12 @@ impl<M: Machine> RaftNode<M> {
         self.links.set_addresses(peers);
     }
 
+    /// Replaces [`RaftConfig::cluster_id`] in messages. Peers with another id are refused.
+    pub fn set_cluster_id(&self, cluster_id: String) {
+        self.links.cluster_id.lock().clone_from(&cluster_id);
+        *self.handler.cluster_id.write() = cluster_id;
+    }
+
     /// Limits the total rate at which this node sends snapshots. 0, the default, is unlimited.
     pub fn set_snapshot_rate(&self, bytes_per_second: u64) {
         self.links.snapshot_throttle.set_rate(bytes_per_second);

@@ -58,10 +58,10 @@ impl From<Vec<pb::ShardFeed>> for Overview {
         for pb::ShardFeed { shard, first_offset, end_offset, bytes, groups } in feeds {
             overview.shards.push(Shard { shard, first_offset, end_offset, bytes });
             overview.groups.extend(groups.into_iter().map(|state| Group {
+                lag: state.lag(end_offset),
                 group: state.name,
                 shard,
                 offset: state.offset,
-                lag: end_offset.saturating_sub(state.offset),
                 expired: state.offset < first_offset,
                 consumer: (state.lease_until_ms > now_ms).then_some(state.consumer),
             }));

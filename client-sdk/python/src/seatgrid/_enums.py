@@ -72,6 +72,7 @@ class Code(_WireEnum):
     PERMISSION_DENIED = 68
     UNAUTHENTICATED = 69
     QUOTA_EXCEEDED = 70
+    HISTORY_CHANGED = 71
 
 
 class SeatState(_WireEnum):

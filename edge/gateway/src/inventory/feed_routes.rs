@@ -101,7 +101,7 @@ impl Group {
             epoch: group.epoch,
             consumer: non_empty(&group.consumer),
             lease_until: Time::from_wire(group.lease_until_ms),
-            lag: end_offset.map(|end| end.saturating_sub(group.offset)),
+            lag: end_offset.map(|end| group.lag(end)),
         })
     }
 }

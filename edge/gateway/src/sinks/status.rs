@@ -50,7 +50,7 @@ async fn status(sink: &Sink, shards: &[pb::ShardFeed]) -> Result<SinkStatus> {
     let (mut lag, mut leased, mut expired_shards) = (0, 0, Vec::new());
     for shard in shards {
         let Some(group) = shard.groups.iter().find(|group| group.name == name) else { continue };
-        lag += shard.end_offset.saturating_sub(group.offset);
+        lag += group.lag(shard.end_offset);
         leased += usize::from(Time::from_wire(group.lease_until_ms) > Some(Time::now()));
         expired_shards.extend((group.offset < shard.first_offset).then_some(shard.shard));
     }

@@ -1,0 +1,37 @@
+//! Detects restores and unsafe recoveries.
+
+use futures::future::join_all;
+use proto::pb::GetTopologyResponse;
+
+use crate::client::Client;
+use crate::client::call::Shared;
+use crate::error::Error;
+use crate::topology::refresh;
+
+impl Client {
+    /// The cluster's history id: 0 at first, and greater after each restore or unsafe recovery,
+    /// which may have lost acknowledged commands. Asks all nodes and returns the greatest.
+    pub async fn history(&self) -> Result<u64, Error> {
+        let nodes = self.shared.topology.sources();
+        let views = join_all(nodes.iter().map(|node| refresh::fetch(node))).await;
+        let ids = views.into_iter().map(|view| view.map(|view| view.history));
+        ids.max_by_key(|id| id.as_ref().ok().copied()).expect("a topology always has a node")
+    }
+
+    /// A client with its own connections, whose calls execute only in the given
+    /// [history](Client::history). In a later one they fail with [`Error::is_history_changed`].
+    /// Needs a tokio runtime.
+    #[must_use]
+    pub fn in_history(&self, history: u64) -> Self {
+        let topology = &self.shared.topology;
+        let endpoints = Vec::from_iter(topology.sources().iter().map(|it| it.endpoint.clone()));
+        let dialer = topology.setting.clone().in_history(history);
+        let shared = Shared::new(&endpoints, dialer, self.options().clone(), rand::random)
+            .expect("this client uses the same endpoints");
+        let (cluster_id, shard_count) = (self.cluster_id(), self.shard_count());
+        let known = GetTopologyResponse { cluster_id, shard_count, ..Default::default() };
+        shared.topology.merge(&known).expect("this client has the same shards");
+        shared.topology.stale.notify_one();
+        Self::start(shared)
+    }
+}
