@@ -120,7 +120,11 @@ impl Attempts {
                 }
             }
             // The node has not looked for the result of the earlier attempt.
-            Failure::Problem(problem) if self.maybe_done && is_about_access(problem.code()) => {
+            Failure::Problem(problem)
+                if self.maybe_done
+                    && (is_about_access(problem.code())
+                        || problem.code() == Code::HistoryChanged) =>
+            {
                 let message = format!("{}; an earlier attempt got no reply", problem.sentence());
                 Verdict::Final(Error::Unknown { message })
             }
@@ -209,9 +213,11 @@ mod tests {
     }
 
     #[test]
-    fn a_revoked_credential_does_not_settle_a_lost_attempt() {
-        let verdict = Attempts::new(true).classify(problem(Code::Unauthenticated));
-        assert!(matches!(verdict, Verdict::Final(Error::Unknown { .. })));
+    fn a_revoked_credential_or_a_restore_does_not_settle_a_lost_attempt() {
+        for code in [Code::Unauthenticated, Code::HistoryChanged] {
+            let verdict = Attempts::new(true).classify(problem(code));
+            assert!(matches!(verdict, Verdict::Final(Error::Unknown { .. })));
+        }
     }
 
     #[test]
