@@ -69,7 +69,7 @@ impl Search {
     async fn index_stations(&self) -> Result<()> {
         let Some(stations) = self.timetable.write().changed_stations() else { return Ok(()) };
         let built = spawn_blocking(move || Suggester::new(stations)).await;
-        let suggester = built.map_err(Error::internal)?.map_err(Error::internal)?;
+        let suggester = built.map_err(Error::internal)?;
         self.suggester.send_replace(Some(Arc::new(suggester)));
         Ok(())
     }

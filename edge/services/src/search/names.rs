@@ -1,6 +1,5 @@
 //! How station names are compared.
 
-use tantivy::tokenizer::{AsciiFoldingFilter, RawTokenizer, TextAnalyzer};
 use unicode_normalization::UnicodeNormalization as _;
 use unicode_normalization::char::is_combining_mark;
 
@@ -14,10 +13,43 @@ pub(super) fn key(name: &str) -> String {
 
 /// The key without accents, as it is typed on any keyboard.
 pub(super) fn fold(name: &str) -> String {
-    let bare = String::from_iter(key(name).nfkd().filter(|c| !is_combining_mark(*c)));
-    // Letters such as ß, ø and ł have no decomposition.
-    let mut analyzer =
-        TextAnalyzer::builder(RawTokenizer::default()).filter(AsciiFoldingFilter).build();
-    let mut tokens = analyzer.token_stream(&bare);
-    tokens.next().map(|token| token.text.to_lowercase()).unwrap_or_default()
+    let mut folded = String::new();
+    for letter in key(name).nfkd().filter(|c| !is_combining_mark(*c)) {
+        match ascii_spelling(letter) {
+            Some(ascii) => folded.push_str(ascii),
+            None => folded.push(letter),
+        }
+    }
+    folded
+}
+
+/// For lower-case Latin letters and punctuation that have no Unicode decomposition.
+fn ascii_spelling(letter: char) -> Option<&'static str> {
+    Some(match letter {
+        'ə' | 'ǝ' => "a",
+        'æ' => "ae",
+        'ɓ' => "b",
+        'ð' | 'đ' | 'ɖ' | 'ɗ' => "d",
+        'ɛ' => "e",
+        'ƒ' => "f",
+        'ǥ' => "g",
+        'ħ' => "h",
+        'ı' | 'ɨ' => "i",
+        'ƙ' => "k",
+        'ł' => "l",
+        'ŋ' | 'ɲ' => "n",
+        'ø' | 'ɔ' => "o",
+        'œ' => "oe",
+        'ĸ' => "q",
+        'ß' => "ss",
+        'ŧ' => "t",
+        'þ' => "th",
+        'ʉ' => "u",
+        'ʋ' => "v",
+        'ƴ' => "y",
+        'ƶ' => "z",
+        '‐' | '‒' => " ",
+        '«' | '»' | '“' | '”' | '„' | '‘' => "",
+        _ => return None,
+    })
 }

@@ -173,7 +173,7 @@ async fn unknown_station(suggester: Arc<Suggester>, field: &str, name: String) -
 
 async fn suggest(suggester: Arc<Suggester>, text: String, limit: u32) -> Result<Vec<Station>> {
     let found = spawn_blocking(move || suggester.suggest(&text, limit as usize)).await;
-    found.map_err(Error::internal)?.map_err(Error::internal)
+    found.map_err(Error::internal)
 }
 
 #[derive(Deserialize, IntoParams)]

@@ -1,19 +1,15 @@
 //! Station autocomplete that tolerates typos and missing accents.
 
+use std::array;
+use std::cmp::Reverse;
+use std::collections::HashMap;
+
 use serde::Serialize;
-use tantivy::collector::TopDocs;
-use tantivy::query::{BooleanQuery, ConstScoreQuery, FuzzyTermQuery, Occur, Query, TermQuery};
-use tantivy::schema::{
-    Field, IndexRecordOption, STORED, STRING, Schema, TextFieldIndexing, TextOptions, Value as _,
-};
-use tantivy::{Index, IndexWriter, ReloadPolicy, Searcher, TantivyDocument, Term, doc};
 use utoipa::ToSchema;
 
 use super::names;
 
-/// The least that tantivy accepts.
-const WRITER_MEMORY_BYTES: usize = 15_000_000;
-/// These bound the work of a query, which builds an automaton for each word.
+/// These bound the work of a query: each of its words is compared with each distinct word once.
 const MAX_WORDS: usize = 6;
 const MAX_WORD_CHARS: usize = 24;
 
@@ -23,73 +19,115 @@ pub(super) struct Station {
     pub(super) time_zone: String,
 }
 
+struct Entry {
+    station: Station,
+    folded: String,
+    /// Indexes into the vocabulary.
+    words: Vec<usize>,
+}
+
 pub(super) struct Suggester {
-    stations: Vec<Station>,
-    searcher: Searcher,
-    /// The folded name, whole and split into words.
-    name: Field,
-    words: Field,
-    position: Field,
+    entries: Vec<Entry>,
+    /// The distinct words of all folded names.
+    vocabulary: Vec<String>,
 }
 
 impl Suggester {
     /// Of stations that match equally well, the earlier one is suggested first.
-    pub(super) fn new(stations: Vec<Station>) -> tantivy::Result<Self> {
-        let mut schema = Schema::builder();
-        let split = TextFieldIndexing::default().set_tokenizer("whitespace");
-        let words =
-            schema.add_text_field("words", TextOptions::default().set_indexing_options(split));
-        let name = schema.add_text_field("name", STRING);
-        let position = schema.add_u64_field("position", STORED);
-        let index = Index::create_in_ram(schema.build());
-        let mut writer: IndexWriter = index.writer_with_num_threads(1, WRITER_MEMORY_BYTES)?;
-        for (at, station) in (0_u64..).zip(&stations) {
+    pub(super) fn new(stations: Vec<Station>) -> Self {
+        let (mut vocabulary, mut indexes) = (Vec::new(), HashMap::new());
+        let mut index_of = |word: &str| {
+            *indexes.entry(word.to_owned()).or_insert_with(|| {
+                vocabulary.push(word.to_owned());
+                vocabulary.len() - 1
+            })
+        };
+        let entries = Vec::from_iter(stations.into_iter().map(|station| {
             let folded = names::fold(&station.name);
-            writer.add_document(doc!(words => folded.clone(), name => folded, position => at))?;
-        }
-        writer.commit()?;
-        let reader: tantivy::IndexReader =
-            index.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()?;
-        Ok(Self { stations, searcher: reader.searcher(), name, words, position })
+            let words = folded.split_whitespace().map(&mut index_of).collect();
+            Entry { station, folded, words }
+        }));
+        Self { entries, vocabulary }
     }
 
     /// The best matches first. Without words, the stations with the most calls.
-    pub(super) fn suggest(&self, text: &str, limit: usize) -> tantivy::Result<Vec<Station>> {
+    pub(super) fn suggest(&self, text: &str, limit: usize) -> Vec<Station> {
         let folded = names::fold(text);
-        let words = folded.split_whitespace().take(MAX_WORDS);
-        let mut clauses = Vec::from_iter(words.map(|word| (Occur::Must, self.word_query(word))));
-        if clauses.is_empty() {
-            return Ok(self.stations.iter().take(limit).cloned().collect());
+        let bonus = |entry: &Entry| usize::from(entry.folded.starts_with(&folded));
+        let mut found = Vec::from_iter(self.entries.iter().map(|entry| (bonus(entry), entry)));
+        for word in folded.split_whitespace().take(MAX_WORDS) {
+            let typed = Vec::from_iter(word.chars().take(MAX_WORD_CHARS));
+            let mut scores = vec![None; self.vocabulary.len()];
+            let mut cached = |&at: &usize| {
+                *scores[at].get_or_insert_with(|| score(&typed, &self.vocabulary[at]))
+            };
+            found.retain_mut(|(total, entry)| {
+                let best = entry.words.iter().map(&mut cached).max().unwrap_or(0);
+                *total += best;
+                best > 0
+            });
         }
-        let whole = Term::from_field_text(self.name, &folded);
-        clauses.push((Occur::Should, scored(FuzzyTermQuery::new_prefix(whole, 0, true), 1.0)));
-        let best = TopDocs::with_limit(limit).order_by_score();
-        let mut found = Vec::new();
-        for (_, address) in self.searcher.search(&BooleanQuery::new(clauses), &best)? {
-            let document: TantivyDocument = self.searcher.doc(address)?;
-            let position = document.get_first(self.position).and_then(|value| value.as_u64());
-            found.extend(position.and_then(|at| self.stations.get(at as usize)).cloned());
-        }
-        Ok(found)
-    }
-
-    /// Matches the words that start like this one. The score falls with each typo.
-    fn word_query(&self, word: &str) -> Box<dyn Query> {
-        let word = String::from_iter(word.chars().take(MAX_WORD_CHARS));
-        let typos = match word.chars().count() {
-            0..=3 => 0,
-            4..=6 => 1,
-            _ => 2,
-        };
-        let term = Term::from_field_text(self.words, &word);
-        let prefix = |typos| scored(FuzzyTermQuery::new_prefix(term.clone(), typos, true), 4.0);
-        let mut matches = Vec::from_iter((0..=typos).map(prefix));
-        matches.push(scored(FuzzyTermQuery::new(term.clone(), typos.min(1), true), 1.0));
-        matches.push(scored(TermQuery::new(term, IndexRecordOption::Basic), 1.0));
-        Box::new(BooleanQuery::union(matches))
+        found.sort_by_key(|&(total, _)| Reverse(total));
+        found.iter().take(limit).map(|(_, entry)| entry.station.clone()).collect()
     }
 }
 
-fn scored(query: impl Query, score: f32) -> Box<dyn Query> {
-    Box::new(ConstScoreQuery::new(Box::new(query), score))
+/// Zero unless `word` starts like `typed`. Fewer typos count most, then a match of the whole word.
+fn score(typed: &[char], word: &str) -> usize {
+    let typos = match typed.len() {
+        0..=3 => 0,
+        4..=6 => 1,
+        _ => 2,
+    };
+    let (prefix, whole) = distances(typed, word, typos);
+    4 * (typos + 1).saturating_sub(prefix)
+        + usize::from(whole <= typos.min(1))
+        + usize::from(whole == 0)
+}
+
+/// The optimal string alignment distances from `typed` to the closest prefix of `word` and to all
+/// of it, exact up to `max`. `strsim` has neither prefix distances nor an early exit.
+fn distances(typed: &[char], word: &str, max: usize) -> (usize, usize) {
+    let end = typed.len();
+    let mut row: [usize; MAX_WORD_CHARS + 1] = array::from_fn(|column| column);
+    let (mut above, mut previous, mut prefix) = (row, None, end);
+    for letter in word.chars() {
+        let two_above = std::mem::replace(&mut above, row);
+        row[0] += 1;
+        for (at, &wanted) in typed.iter().enumerate() {
+            let replaced = above[at] + usize::from(wanted != letter);
+            row[at + 1] = replaced.min(above[at + 1] + 1).min(row[at] + 1);
+            if at > 0 && previous == Some(wanted) && typed[at - 1] == letter {
+                row[at + 1] = row[at + 1].min(two_above[at - 1] + 1);
+            }
+        }
+        if row[..=end].iter().all(|&distance| distance > max) {
+            break;
+        }
+        prefix = prefix.min(row[end]);
+        previous = Some(letter);
+    }
+    (prefix, row[end])
+}
+
+#[cfg(test)]
+mod tests {
+    use strsim::osa_distance;
+
+    #[test]
+    fn distances_agree_with_strsim_for_all_short_words() {
+        let mut words = vec![String::new()];
+        for at in 0..40 {
+            words.extend(['a', 'b', 'c'].map(|letter| format!("{}{letter}", words[at])));
+        }
+        for (typed, word) in words.iter().flat_map(|a| words.iter().map(move |b| (a, b))) {
+            let prefixes = (0..=word.len()).map(|end| osa_distance(typed, &word[..end]));
+            let expected = (prefixes.min().unwrap(), osa_distance(typed, word));
+            for max in 0..=2 {
+                let cap = |(a, b): (usize, usize)| (a.min(max + 1), b.min(max + 1));
+                let found = super::distances(&Vec::from_iter(typed.chars()), word, max);
+                assert_eq!(cap(found), cap(expected), "{typed} {word} {max}");
+            }
+        }
+    }
 }
