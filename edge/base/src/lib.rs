@@ -13,6 +13,7 @@ pub mod http_client;
 pub mod ids;
 pub mod jobs;
 pub mod money;
+pub mod outside;
 pub mod s3;
 pub mod service;
 pub mod spans;

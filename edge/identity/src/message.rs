@@ -142,9 +142,10 @@ impl Message {
     }
 
     pub fn recipient<'a>(&'a self, channel: Channel, user: Option<&'a User>) -> Option<&'a str> {
+        let has_no_address = |user: &User| user.email.is_none() && user.pending_email.is_none();
         match channel {
             // An erased account gets no mail, not even at another address.
-            Channel::Email if user.is_some_and(|user| user.email.is_none()) => None,
+            Channel::Email if user.is_some_and(has_no_address) => None,
             Channel::Email => self.address.as_deref().or_else(|| user?.email.as_deref()),
             Channel::Sms => user?.phone.as_deref(),
         }

@@ -23,6 +23,7 @@ static RECORDER: LazyLock<PrometheusHandle> = LazyLock::new(|| {
         tracing::warn!("another metrics recorder is installed; /metrics will be empty");
     }
     describe();
+    base::outside::register_metrics();
     tokio::spawn(async {
         loop {
             tokio::time::sleep(UPKEEP_INTERVAL).await;
@@ -55,6 +56,8 @@ fn describe() {
     describe_gauge!("upstream_watches", "Trips watched for change streams");
     describe_counter!("sink_delivered_total", "Messages acknowledged by a sink's target");
     describe_counter!("sink_failures_total", "Failed attempts of a sink");
+    describe_gauge!("sink_paused", "Whether a sink waits for an admin to resume it");
+    describe_gauge!("sink_failing", "Whether this process is retrying a sink's operation");
     describe_gauge!("sink_lag", "Changes that a sink has not committed");
     describe_gauge!("sink_cursor_expired", "Shards on which a sink's offset is no longer retained");
     describe_gauge!("sink_dead_letters", "Webhook messages that ran out of retries");

@@ -95,6 +95,13 @@ pub struct Oidc {
     pub issuer: String,
     pub audience: String,
     pub jwks_url: String,
+    pub name_claim: Option<String>,
+    pub email_claim: Option<String>,
+    pub email_verified_claim: Option<String>,
+    #[serde(default)]
+    pub trust_email: bool,
+    #[serde(default = "positive::<5000>")]
+    pub timeout_ms: NonZeroU32,
 }
 
 section!(Checkout {
@@ -137,6 +144,8 @@ pub struct Email {
     pub from: String,
     pub smtp_url: Option<SecretString>,
     pub directory: Option<PathBuf>,
+    #[serde(default = "positive::<20_000>")]
+    pub timeout_ms: NonZeroU32,
     #[serde(default = "positive::<10>")]
     pub per_second: NonZeroU32,
 }
@@ -148,6 +157,8 @@ pub struct Sms {
     pub auth_token: SecretString,
     pub from: String,
     pub api_url: Option<String>,
+    #[serde(default = "positive::<10_000>")]
+    pub timeout_ms: NonZeroU32,
     #[serde(default = "positive::<1>")]
     pub per_second: NonZeroU32,
 }

@@ -13,6 +13,7 @@ section!(Sink {
     kinds: Vec<String> = Vec::new(),
     trip_prefix: String = String::new(),
     retry_delay_ms: NonZeroU32 = positive::<1000>(),
+    timeout_ms: NonZeroU32 = positive::<10_000>(),
     lease_ms: u32 = 15_000,
     max_definition_bytes: u32 = 512 << 10,
     webhook: Option<Webhook> = None,

@@ -9,6 +9,7 @@ use super::sections::{positive, section};
 
 section!(Tickets {
     storage: Option<String> = None,
+    storage_timeout_ms: NonZeroU32 = positive::<10_000>(),
     redirect: bool = false,
     link_ttl_s: NonZeroU32 = positive::<604_800>(),
     grace_s: u32 = 86_400,

@@ -1,35 +1,37 @@
 //! Produces to a Kafka topic, keyed by trip.
 
-use std::pin::pin;
+use std::collections::HashMap;
+use std::num::NonZeroU32;
 use std::time::Duration;
 
 use base::config::sinks as config;
 use base::config::sinks::Mechanism;
 use base::error::{Error, Result};
-use krafka::Record;
+use base::outside::{self, Class, Connection, Failure, Peer};
+use futures::StreamExt as _;
+use futures::stream::FuturesUnordered;
 use krafka::auth::{AuthConfig, TlsConfig};
+use krafka::error::KrafkaError;
 use krafka::producer::Producer;
+use krafka::{CloseOptions, Record};
 use secrecy::ExposeSecret as _;
-use tokio::sync::OnceCell;
-use tokio::time::timeout;
 
 use super::attempts::Attempts;
 use super::is_identifier;
 use super::message::Message;
 
-/// The producer retries in order. A record that timed out could be overtaken by its successors.
-const DELIVERY_TIMEOUT: Duration = Duration::from_secs(7 * 86_400);
-/// How often a missing acknowledgement is reported.
-const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+/// The unacknowledged messages that are sent together, by trip.
+type Round<'a> = HashMap<&'a str, &'a Message>;
 
 pub(super) struct Kafka {
     config: config::Kafka,
     /// Connected on first use, so that the edge starts without the brokers.
-    producer: OnceCell<Producer>,
+    connection: Connection<Producer>,
+    peer: Peer,
 }
 
 impl Kafka {
-    pub(super) fn new(config: &config::Kafka) -> Result<Self> {
+    pub(super) fn new(config: &config::Kafka, timeout_ms: NonZeroU32) -> Result<Self> {
         let valid = |server: &String| {
             let (host, port) = server.rsplit_once(':').unwrap_or_default();
             !host.is_empty() && !host.contains('/') && port.parse::<u16>().is_ok()
@@ -43,36 +45,60 @@ impl Kafka {
                 "must be 1 to 249 letters, digits, ., _ or -",
             ));
         }
-        Ok(Self { config: config.clone(), producer: OnceCell::new() })
+        let peer = Peer::new(outside::KAFKA, timeout_ms);
+        Ok(Self { config: config.clone(), connection: Connection::default(), peer })
     }
 
     pub(super) async fn deliver(&self, messages: &[Message], attempts: &Attempts) {
-        let producer = attempts.until_ok(|| self.producer.get_or_try_init(|| self.connect())).await;
-        let mut produced = pin!(attempts.until_ok(|| self.produce(producer, messages)));
-        let mut waiting = attempts.begin();
-        while timeout(REPORT_INTERVAL, &mut produced).await.is_err() {
-            waiting.failed(&failed(format!("no acknowledgement for topic {}", self.config.topic)));
+        for mut round in rounds(messages) {
+            let (mut operation, count) = (attempts.begin(), round.len());
+            while let Err(error) = self.attempt(&mut round).await {
+                operation.failed(&error);
+                operation.back_off(Duration::ZERO).await;
+            }
+            attempts.delivered(count as u64);
         }
-        attempts.delivered(messages.len() as u64);
     }
 
-    async fn produce(&self, producer: &Producer, messages: &[Message]) -> Result<()> {
-        let mut acknowledgements = Vec::new();
-        for message in messages {
+    async fn attempt(&self, round: &mut Round<'_>) -> Result<()> {
+        let current = self.connection.current();
+        let call =
+            async { self.produce(current.get_or_try_init(|| self.connect()).await?, round).await };
+        let Err(failure) = self.peer.call(call).await else { return Ok(()) };
+        // The producer may be in a fatal state, or wait on a silent connection.
+        if let Some(producer) = self.connection.discard(&current) {
+            // An error means that queued records were dropped. Their rounds send them again.
+            drop(producer.close_with(CloseOptions::new().timeout(Duration::ZERO)).await);
+        }
+        Err(failure.into())
+    }
+
+    /// Removes the acknowledged messages from `round`.
+    async fn produce(&self, producer: &Producer, round: &mut Round<'_>) -> Result<(), Failure> {
+        let mut sends = FuturesUnordered::new();
+        for (&trip, message) in &*round {
             let record = Record::new(&self.config.topic, message.body.clone())
                 .key(message.trip_id.clone())
                 .header("id", message.id.clone())
                 .header("kind", message.kind.clone());
-            acknowledgements.push(producer.enqueue(record).await.map_err(failed)?);
+            sends.push(async move { producer.send(record).await.and(Ok(trip)) });
         }
-        futures::future::try_join_all(acknowledgements).await.map(drop).map_err(failed)
+        let mut result = Ok(());
+        while let Some(sent) = sends.next().await {
+            match sent {
+                Ok(trip) => _ = round.remove(trip),
+                Err(error) => result = result.and(Err(failure(error))),
+            }
+        }
+        result
     }
 
-    async fn connect(&self) -> Result<Producer> {
+    async fn connect(&self) -> Result<Producer, Failure> {
         let builder = krafka::Kafka::builder(self.config.servers.join(",")).client_id("seatgrid");
-        let kafka = builder.security(self.security()).connect().await.map_err(failed)?;
-        let producer = kafka.producer().idempotent(true).delivery_timeout(DELIVERY_TIMEOUT);
-        producer.metrics_push(false).build().await.map_err(failed)
+        let kafka = builder.security(self.security()).connect().await.map_err(failure)?;
+        let producer = kafka.producer().idempotent(true).linger(Duration::ZERO).metrics_push(false);
+        // Shorter than the deadline, so that the error names a missing topic.
+        producer.max_block(self.peer.timeout / 2).build().await.map_err(failure)
     }
 
     fn security(&self) -> AuthConfig {
@@ -92,6 +118,25 @@ impl Kafka {
     }
 }
 
-fn failed(cause: impl std::fmt::Display) -> Error {
-    Error::unavailable("Kafka", cause)
+/// A round has one message per trip. The producer continues after a failed batch, so a second
+/// message could overtake the first.
+fn rounds(messages: &[Message]) -> Vec<Round<'_>> {
+    let mut rounds = Vec::<Round<'_>>::new();
+    for message in messages {
+        let trip = message.trip_id.as_str();
+        let next = rounds.partition_point(|round| round.contains_key(trip));
+        if next == rounds.len() {
+            rounds.push(Round::new());
+        }
+        rounds[next].insert(trip, message);
+    }
+    rounds
+}
+
+fn failure(error: KrafkaError) -> Failure {
+    use KrafkaError::{Closed, DeliveryTimeout, Fenced};
+    let is_transient = error.is_retriable()
+        || matches!(error, Closed { .. } | DeliveryTimeout { .. } | Fenced { .. });
+    let class = if is_transient { Class::Transient } else { Class::Misconfigured };
+    class.because(error)
 }

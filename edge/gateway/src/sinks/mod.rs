@@ -7,6 +7,7 @@ mod dead_letters;
 mod kafka;
 mod message;
 mod nats;
+mod pause;
 mod routes;
 pub mod status;
 pub mod webhook;
@@ -16,6 +17,7 @@ use std::sync::Arc;
 use base::config::{Config, sinks as config};
 use base::error::{Error, Result};
 use base::jobs::{Policy, Progress};
+use base::outside::Class;
 use base::store::Store;
 use base::validate;
 use client_sdk::pb;
@@ -24,6 +26,7 @@ use reqwest::Url;
 use self::attempts::Attempts;
 use self::dead_letters::{DeadLetters, Redeliver};
 use self::message::{Message, in_trip_order};
+use self::pause::Pause;
 use crate::app::{App, Service, Tasks};
 use crate::inventory::SINK_GROUP_PREFIX;
 use crate::inventory::changes::FeedChange;
@@ -37,7 +40,15 @@ fn tasks(tasks: &mut Tasks<'_>) {
     // A process without sinks leaves the jobs to the others.
     if !tasks.app.sinks.is_empty() {
         tasks.jobs(Policy { long: true, ..Policy::UNTIL_DONE }, redeliver);
+        tasks.every("sink pauses", pause::POLL_MS, reload_pauses);
     }
+}
+
+async fn reload_pauses(app: App) -> Result<()> {
+    for sink in &app.sinks {
+        sink.pause.reload().await?;
+    }
+    Ok(())
 }
 
 /// Makes one attempt for each queued letter. There is one job per sink, which keeps their order.
@@ -48,9 +59,13 @@ async fn redeliver(app: App, Redeliver(name): Redeliver) -> Result<Progress> {
         return Ok(Progress::waiting());
     };
     while let Some(letter) = dead_letters.next_queued().await? {
-        match webhook.deliver(&letter, 0, attempts).await {
-            Ok(()) => dead_letters.remove(&letter.id).await.map(drop)?,
-            Err(error) => dead_letters.failed_again(&letter.id, &error).await?,
+        if let Err(undelivered) = webhook.post(&letter).await {
+            let error = undelivered.failure.into();
+            attempts.begin().failed(&error);
+            dead_letters.failed_again(&letter.id, &error).await?;
+        } else {
+            attempts.delivered(1);
+            dead_letters.remove(&letter.id).await?;
         }
     }
     Ok(Progress::Done)
@@ -63,6 +78,7 @@ pub struct Sink {
     target: Target,
     attempts: Attempts,
     dead_letters: DeadLetters,
+    pause: Pause,
 }
 
 enum Target {
@@ -80,12 +96,16 @@ impl Sink {
         let sinks = config.sinks.iter().map(|(name, sink)| {
             let invalid =
                 |error| Error::invalid(&format!("edge.sinks.{}", name.escape_debug()), error);
-            Self::new(name, sink, &origins, store).map(Arc::new).map_err(invalid)
+            let target = Target::new(name, sink, config, &origins);
+            target
+                .and_then(|target| Self::new(name, sink, target, store))
+                .map(Arc::new)
+                .map_err(invalid)
         });
         sinks.collect()
     }
 
-    fn new(name: &str, config: &config::Sink, origins: &[Url], store: &Store) -> Result<Self> {
+    fn new(name: &str, config: &config::Sink, target: Target, store: &Store) -> Result<Self> {
         if name.len() > 48 || !is_identifier(name) {
             return Err(Error::invalid("name", "must be 1 to 48 letters, digits, _ or -"));
         }
@@ -98,7 +118,8 @@ impl Sink {
             name: name.into(),
             config: config.clone(),
             kinds: kinds.collect::<Result<_>>()?,
-            target: Target::new(config, origins)?,
+            target,
+            pause: Pause::new(store, name),
             attempts: Attempts::new(name, config.retry_delay_ms),
             dead_letters: DeadLetters { store: store.clone(), sink: name.into() },
         })
@@ -122,6 +143,7 @@ impl Sink {
         let messages = Vec::from_iter(
             wanted.map(|record| Message::new(FeedChange::new(shard, record), max_bytes)),
         );
+        self.pause.until_running().await;
         match &self.target {
             Target::Webhook(webhook) => {
                 in_trip_order(&messages, |message| self.post(webhook, shard, message)).await;
@@ -133,20 +155,45 @@ impl Sink {
     }
 
     async fn post(&self, webhook: &webhook::Webhook, shard: u32, message: &Message) {
-        if let Err(error) = webhook.deliver(message, webhook.max_retries, &self.attempts).await {
-            tracing::error!(sink = self.name, id = message.id, %error, "storing a dead letter");
-            self.attempts.until_ok(|| self.dead_letters.add(shard, message, &error)).await;
-        }
+        let mut operation = self.attempts.begin();
+        let error = loop {
+            self.pause.until_running().await;
+            let Err(undelivered) = webhook.post(message).await else {
+                return self.attempts.delivered(1);
+            };
+            let (class, error) = (undelivered.failure.class, Error::from(undelivered.failure));
+            operation.failed(&error);
+            if undelivered.is_gone {
+                self.attempts.until_ok(|| self.pause.begin()).await;
+                // The message has all its retries again after the pause.
+                operation = self.attempts.begin();
+            } else if class == Class::Rejected || operation.failures > webhook.max_retries {
+                break error;
+            } else {
+                operation.back_off(undelivered.retry_after).await;
+            }
+        };
+        drop(operation);
+        tracing::error!(sink = self.name, id = message.id, %error, "storing a dead letter");
+        self.attempts.until_ok(|| self.dead_letters.add(shard, message, &error)).await;
     }
 }
 
 impl Target {
-    fn new(config: &config::Sink, origins: &[Url]) -> Result<Self> {
+    fn new(name: &str, config: &config::Sink, edge: &Config, origins: &[Url]) -> Result<Self> {
+        let timeout_ms = config.timeout_ms;
         match (&config.webhook, &config.nats, &config.kafka) {
-            (Some(hook), None, None) => Ok(Self::Webhook(webhook::Webhook::new(hook, origins)?)),
-            (None, Some(nats), None) => Ok(Self::Nats(nats::Nats::new(nats)?.into())),
+            (Some(hook), None, None) => {
+                Ok(Self::Webhook(webhook::Webhook::new(hook, origins, timeout_ms)?))
+            }
+            (None, Some(nats), None) => {
+                let id_prefix = nats::id_prefix(name, nats, edge);
+                Ok(Self::Nats(nats::Nats::new(nats, id_prefix, timeout_ms)?.into()))
+            }
             #[cfg(feature = "kafka")]
-            (None, None, Some(kafka)) => Ok(Self::Kafka(kafka::Kafka::new(kafka)?.into())),
+            (None, None, Some(kafka)) => {
+                Ok(Self::Kafka(kafka::Kafka::new(kafka, timeout_ms)?.into()))
+            }
             #[cfg(not(feature = "kafka"))]
             (None, None, Some(_)) => {
                 Err(Error::invalid("kafka", "this binary was built without `--features kafka`"))

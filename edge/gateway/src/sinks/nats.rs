@@ -1,11 +1,14 @@
 //! Publishes to NATS JetStream, which drops repeated message ids.
 
+use std::num::NonZeroU32;
+
+use async_nats::jetstream::context::{PublishError, PublishErrorKind};
 use async_nats::jetstream::{self, Context};
-use async_nats::{ConnectOptions, HeaderMap, ServerAddr, header};
-use base::config::sinks as config;
+use async_nats::{ConnectError, ConnectErrorKind, ConnectOptions, HeaderMap, ServerAddr, header};
+use base::config::{Config, sinks as config};
 use base::error::{Error, Result};
+use base::outside::{self, Class, Connection, Failure, Peer};
 use secrecy::ExposeSecret as _;
-use tokio::sync::OnceCell;
 
 use super::attempts::Attempts;
 use super::is_identifier;
@@ -13,12 +16,26 @@ use super::message::{Message, in_trip_order};
 
 pub(super) struct Nats {
     config: config::Nats,
-    /// Connected on first use, so that the edge starts without the server. It reconnects by itself.
-    context: OnceCell<Context>,
+    id_prefix: String,
+    peer: Peer,
+    /// Connected on first use, so that the edge starts without the server.
+    connection: Connection<Context>,
+}
+
+/// JetStream drops repeated ids across all subjects of a stream, so ids must differ between sinks.
+/// A single sink with the default subject needs no prefix for that.
+pub(super) fn id_prefix(sink: &str, config: &config::Nats, edge: &Config) -> String {
+    let is_single = edge.sinks.values().filter(|sink| sink.nats.is_some()).count() == 1;
+    let is_default = config.subject == config::Nats::default().subject;
+    if is_single && is_default { String::new() } else { format!("{sink}:") }
 }
 
 impl Nats {
-    pub(super) fn new(config: &config::Nats) -> Result<Self> {
+    pub(super) fn new(
+        config: &config::Nats,
+        id_prefix: String,
+        timeout_ms: NonZeroU32,
+    ) -> Result<Self> {
         let valid = |url: &String| url.parse().is_ok_and(|url: ServerAddr| !url.has_user_pass());
         if config.servers.is_empty() || !config.servers.iter().all(valid) {
             let reason = "must list URLs such as nats://HOST:4222, without credentials";
@@ -28,29 +45,43 @@ impl Nats {
             let reason = "must be words of letters, digits, _ or -, separated by dots";
             return Err(Error::invalid("nats.subject", reason));
         }
-        Ok(Self { config: config.clone(), context: OnceCell::new() })
+        let peer = Peer::new(outside::NATS, timeout_ms);
+        Ok(Self { config: config.clone(), id_prefix, peer, connection: Connection::default() })
     }
 
     /// A trip's messages are not pipelined: a later one could overtake one that failed.
     pub(super) async fn deliver(&self, messages: &[Message], attempts: &Attempts) {
-        let context = attempts.until_ok(|| self.context.get_or_try_init(|| self.connect())).await;
         let send = |message| async move {
-            attempts.until_ok(|| self.publish(context, message)).await;
+            attempts.until_ok(|| self.attempt(message)).await;
             attempts.delivered(1);
         };
         in_trip_order(messages, send).await;
     }
 
-    async fn publish(&self, context: &Context, message: &Message) -> Result<()> {
-        let subject = format!("{}.{}", self.config.subject, message.kind);
-        let mut headers = HeaderMap::new();
-        headers.insert(header::NATS_MESSAGE_ID, message.id.as_str());
-        let sent = context.publish_with_headers(subject, headers, message.body.clone().into());
-        sent.await.map_err(failed)?.await.map(drop).map_err(failed)
+    async fn attempt(&self, message: &Message) -> Result<()> {
+        let current = self.connection.current();
+        let call = async {
+            self.publish(current.get_or_try_init(|| self.connect()).await?, message).await
+        };
+        let Err(failure) = self.peer.call(call).await else { return Ok(()) };
+        // The client takes minutes to notice a silent connection, and hides a refused login.
+        if failure.class == Class::Transient {
+            self.connection.discard(&current);
+        }
+        Err(failure.into())
     }
 
-    async fn connect(&self) -> Result<Context> {
-        let mut options = ConnectOptions::new().name("seatgrid");
+    async fn publish(&self, context: &Context, message: &Message) -> Result<(), Failure> {
+        let subject = format!("{}.{}", self.config.subject, message.kind);
+        let mut headers = HeaderMap::new();
+        headers.insert(header::NATS_MESSAGE_ID, format!("{}{}", self.id_prefix, message.id));
+        let sent = context.publish_with_headers(subject, headers, message.body.clone().into());
+        sent.await.map_err(publish_failure)?.await.map(drop).map_err(publish_failure)
+    }
+
+    async fn connect(&self) -> Result<Context, Failure> {
+        let mut options =
+            ConnectOptions::new().name("seatgrid").connection_timeout(self.peer.timeout / 2);
         if let Some(config::Login { username, password }) = &self.config.login {
             options = options.user_and_password(username.clone(), password.expose_secret().into());
         }
@@ -60,10 +91,25 @@ impl Nats {
         if let Some(file) = &self.config.ca_file {
             options = options.add_root_certificates(file.clone()).require_tls(true);
         }
-        options.connect(self.config.servers.clone()).await.map(jetstream::new).map_err(failed)
+        let client = options.connect(self.config.servers.clone()).await.map_err(connect_failure)?;
+        let mut context = jetstream::new(client);
+        context.set_timeout(self.peer.timeout);
+        Ok(context)
     }
 }
 
-fn failed(cause: impl std::fmt::Display) -> Error {
-    Error::unavailable("NATS JetStream", cause)
+fn connect_failure(error: ConnectError) -> Failure {
+    use ConnectErrorKind::{Dns, Io, MaxReconnects, TimedOut};
+    match error.kind() {
+        Dns | Io | MaxReconnects | TimedOut => Class::Transient.because(error),
+        _ => Class::Misconfigured.because(error),
+    }
+}
+
+fn publish_failure(error: PublishError) -> Failure {
+    use PublishErrorKind::{MaxPayloadExceeded, StreamNotFound};
+    match error.kind() {
+        MaxPayloadExceeded | StreamNotFound => Class::Misconfigured.because(error),
+        _ => Class::Transient.because(error),
+    }
 }

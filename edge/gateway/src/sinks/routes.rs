@@ -11,21 +11,23 @@ use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::dead_letters::{DeadLetter, DeadLetters};
+use super::Sink;
+use super::dead_letters::DeadLetter;
 use super::status::{self, SinkStatus};
 use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(list_sinks))
+        .routes(routes!(resume_sink))
         .routes(routes!(list_dead_letters))
         .routes(routes!(redeliver))
         .routes(routes!(discard_dead_letter))
 }
 
-fn dead_letters<'a>(app: &'a App, name: &str) -> Result<&'a DeadLetters> {
+fn find<'a>(app: &'a App, name: &str) -> Result<&'a Sink> {
     let sink = app.sinks.iter().find(|sink| sink.name == name);
-    sink.map(|sink| &sink.dead_letters).ok_or_else(|| Error::not_found("sink"))
+    sink.map(AsRef::as_ref).ok_or_else(|| Error::not_found("sink"))
 }
 
 /// List the sinks with their state and lag
@@ -33,6 +35,32 @@ fn dead_letters<'a>(app: &'a App, name: &str) -> Result<&'a DeadLetters> {
     responses((status = 200, body = Data<Vec<SinkStatus>>)))]
 async fn list_sinks(State(app): State<App>, _: Admin) -> Result<Data<Vec<SinkStatus>>> {
     Ok(status::read(&app).await?.into())
+}
+
+#[derive(Serialize, ToSchema)]
+struct SinkResumed {
+    /// False if the sink was not paused.
+    resumed: bool,
+}
+
+/// Resume a paused sink where it stopped
+#[utoipa::path(post, path = "/api/v1/admin/sinks/{sink}/resume",
+    security(("token" = ["admin"])), responses((status = 200, body = Data<SinkResumed>)))]
+async fn resume_sink(
+    State(app): State<App>,
+    Admin(admin): Admin,
+    Path(sink): Path<String>,
+) -> Result<Data<SinkResumed>> {
+    let pause = &find(&app, &sink)?.pause;
+    let mut tx = app.store.begin().await?;
+    let resumed = pause.end(&mut tx).await?;
+    if resumed {
+        let actor = Actor::user(PLATFORM, &admin.id);
+        audit::record(&mut tx, actor, "sink.resume", &sink, json!({})).await?;
+    }
+    tx.commit().await?;
+    pause.reload().await?;
+    Ok(SinkResumed { resumed }.into())
 }
 
 /// List a webhook's dead letters in feed order
@@ -44,7 +72,7 @@ async fn list_dead_letters(
     Path(sink): Path<String>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<DeadLetter>> {
-    dead_letters(&app, &sink)?.list(paging).await
+    find(&app, &sink)?.dead_letters.list(paging).await
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -68,7 +96,7 @@ async fn redeliver(
     Path(sink): Path<String>,
     Json(body): Json<RedeliverRequest>,
 ) -> Result<Data<DeadLetterCount>> {
-    match dead_letters(&app, &sink)?.queue(body.id.as_deref()).await? {
+    match find(&app, &sink)?.dead_letters.queue(body.id.as_deref()).await? {
         0 if body.id.is_some() => Err(Error::not_found("dead letter")),
         count => Ok(DeadLetterCount { count }.into()),
     }
@@ -82,7 +110,7 @@ async fn discard_dead_letter(
     Admin(admin): Admin,
     Path((sink, id)): Path<(String, String)>,
 ) -> Result<Data<DeadLetterCount>> {
-    let count = dead_letters(&app, &sink)?.remove(&id).await?;
+    let count = find(&app, &sink)?.dead_letters.remove(&id).await?;
     if count > 0 {
         let (actor, details) = (Actor::user(PLATFORM, &admin.id), json!({"sink": sink}));
         audit::submit(&app.store, actor, "dead_letter.discard", &id, details).await?;

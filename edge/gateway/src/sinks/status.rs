@@ -26,6 +26,8 @@ pub(super) struct SinkStatus {
     expired_shards: Vec<u32>,
     /// The failure that this process is retrying.
     error: Option<String>,
+    /// When the receiver answered 410, unless the sink was resumed since.
+    paused_at: Option<Time>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -35,6 +37,7 @@ enum SinkState {
     Starting,
     Failing,
     CursorExpired,
+    Paused,
 }
 
 pub(super) async fn read(app: &App) -> Result<Vec<SinkStatus>> {
@@ -54,17 +57,35 @@ async fn status(sink: &Sink, shards: &[pb::ShardFeed]) -> Result<SinkStatus> {
         leased += usize::from(Time::from_wire(group.lease_until_ms) > Some(Time::now()));
         expired_shards.extend((group.offset < shard.first_offset).then_some(shard.shard));
     }
+    let paused_at = sink.pause.reload().await?;
     let state = match error {
+        _ if paused_at.is_some() => SinkState::Paused,
         _ if !expired_shards.is_empty() => SinkState::CursorExpired,
         Some(_) => SinkState::Failing,
         None if leased < shards.len() => SinkState::Starting,
         None => SinkState::Running,
     };
     let dead_letters = sink.dead_letters.count().await?;
-    Ok(SinkStatus { name: sink.name.clone(), state, lag, dead_letters, expired_shards, error })
+    Ok(SinkStatus {
+        name: sink.name.clone(),
+        state,
+        lag,
+        dead_letters,
+        expired_shards,
+        error,
+        paused_at,
+    })
 }
 
 pub async fn update_gauges(app: &App) {
+    // These need neither the cluster nor the database.
+    for sink in &app.sinks {
+        let labels = [("sink", sink.name.clone())];
+        gauge!("sink_paused", &labels).set(f64::from(sink.pause.is_paused()));
+        gauge!("sink_failing", &labels).set(f64::from(sink.attempts.error().is_some()));
+        counter!("sink_delivered_total", &labels).increment(0);
+        counter!("sink_failures_total", &labels).increment(0);
+    }
     let Ok(Ok(sinks)) = tokio::time::timeout(SCRAPE_TIMEOUT, read(app)).await else {
         return tracing::warn!("cannot update sink gauges");
     };
@@ -73,7 +94,5 @@ pub async fn update_gauges(app: &App) {
         gauge!("sink_lag", &labels).set(sink.lag as f64);
         gauge!("sink_cursor_expired", &labels).set(sink.expired_shards.len() as f64);
         gauge!("sink_dead_letters", &labels).set(sink.dead_letters as f64);
-        counter!("sink_delivered_total", &labels).increment(0);
-        counter!("sink_failures_total", &labels).increment(0);
     }
 }

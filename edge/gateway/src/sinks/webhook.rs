@@ -1,30 +1,45 @@
 //! Signed HTTP requests according to Standard Webhooks 1.0.0.
 
+use std::num::NonZeroU32;
 use std::time::Duration;
 
 use aws_lc_rs::hmac;
 use base::config::sinks as config;
-use base::error::{Code, Error, Result};
+use base::error::{Error, Result};
 use base::http::header;
 use base::http_client;
+use base::outside::{self, Class, Failure, Peer};
 use base::time::Time;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use reqwest::{Client, RequestBuilder, Response, Url};
+use reqwest::{Client, RequestBuilder, StatusCode, Url};
 use secrecy::{ExposeSecret as _, SecretString};
 
-use super::attempts::Attempts;
 use super::message::Message;
 
 pub(super) struct Webhook {
     client: Client,
+    peer: Peer,
     url: Url,
     /// More than one while a secret is being rotated.
     keys: Vec<hmac::Key>,
     pub(super) max_retries: u32,
 }
 
+/// An attempt that the receiver did not acknowledge.
+pub(super) struct Undelivered {
+    pub(super) failure: Failure,
+    /// The receiver wants no more messages.
+    pub(super) is_gone: bool,
+    /// The shortest delay that the receiver asks for.
+    pub(super) retry_after: Duration,
+}
+
 impl Webhook {
-    pub(super) fn new(config: &config::Webhook, allowed: &[Url]) -> Result<Self> {
+    pub(super) fn new(
+        config: &config::Webhook,
+        allowed: &[Url],
+        timeout_ms: NonZeroU32,
+    ) -> Result<Self> {
         let url = http_client::parse_url("webhook.url", config.url.expose_secret())?;
         if !allowed.iter().any(|target| target.origin() == url.origin()) {
             let origin = url.origin().ascii_serialization();
@@ -36,43 +51,30 @@ impl Webhook {
             let reason = "must list secrets of the form whsec_ and 24 to 64 bytes in base64";
             Error::invalid("webhook.secrets", reason)
         })?;
-        Ok(Self { client: http_client::new()?, url, keys, max_retries: config.max_retries })
+        let (client, peer) = (http_client::for_peer()?, Peer::new(outside::WEBHOOK, timeout_ms));
+        Ok(Self { client, peer, url, keys, max_retries: config.max_retries })
     }
 
-    /// Fails when the message is out of retries or the receiver rejects its content.
-    pub(super) async fn deliver(
-        &self,
-        message: &Message,
-        max_retries: u32,
-        attempts: &Attempts,
-    ) -> Result<()> {
-        let mut operation = attempts.begin();
-        loop {
-            let (error, retry_after) = match self.post(message).await {
-                Ok(response) if response.status().is_success() => {
-                    attempts.delivered(1);
-                    return Ok(());
-                }
-                Ok(response) => {
-                    let reason = format!("the receiver answered HTTP {}", response.status());
-                    (Code::UNAVAILABLE.error(reason), retry_after(&response))
-                }
-                Err(error) => {
-                    (http_client::unreachable("the receiver", error), Some(Duration::ZERO))
-                }
+    /// Makes one attempt.
+    pub(super) async fn post(&self, message: &Message) -> Result<(), Undelivered> {
+        let request = self.client.post(self.url.clone());
+        let request = sign(request, &self.keys, &message.id, message.body.clone());
+        let (mut is_gone, mut retry_after) = (false, Duration::ZERO);
+        let call = async {
+            let response = request.send().await?;
+            let status = response.status();
+            let class = match status.as_u16() {
+                200..300 => return Ok(()),
+                413 | 422 => Class::Rejected,
+                _ => http_client::classify(status),
             };
-            operation.failed(&error);
-            match retry_after.filter(|_| operation.failures <= max_retries) {
-                Some(delay) => operation.back_off(delay).await,
-                None => return Err(error),
-            }
-        }
-    }
-
-    async fn post(&self, message: &Message) -> reqwest::Result<Response> {
-        sign(self.client.post(self.url.clone()), &self.keys, &message.id, message.body.clone())
-            .send()
-            .await
+            let seconds = header(response.headers(), "retry-after").and_then(|it| it.parse().ok());
+            retry_after = Duration::from_secs(seconds.unwrap_or(0));
+            is_gone = status == StatusCode::GONE;
+            Err(class.because(format!("HTTP {status}")))
+        };
+        let result = self.peer.call(call).await;
+        result.map_err(|failure| Undelivered { failure, is_gone, retry_after })
     }
 }
 
@@ -88,13 +90,6 @@ pub fn sign(request: RequestBuilder, keys: &[hmac::Key], id: &str, body: String)
         .header("webhook-timestamp", timestamp)
         .header("webhook-signature", Vec::from_iter(keys.iter().map(sign)).join(" "))
         .body(body)
-}
-
-/// The shortest delay that the receiver asks for, or `None` if a retry cannot succeed.
-fn retry_after(response: &Response) -> Option<Duration> {
-    let seconds = header(response.headers(), "retry-after").and_then(|text| text.parse().ok());
-    let rejected = matches!(response.status().as_u16(), 413 | 422);
-    (!rejected).then_some(Duration::from_secs(seconds.unwrap_or(0)))
 }
 
 pub fn signing_key(secret: &SecretString) -> Option<hmac::Key> {

@@ -46,6 +46,10 @@ pub struct User {
     pub phone_verified: bool,
     /// What the user may do.
     pub role: Role,
+    /// False for an OIDC account.
+    pub has_password: bool,
+    /// Whether the OIDC issuer supplies `email`, so that it cannot be changed here.
+    pub email_from_issuer: bool,
     #[serde(skip)]
     pub(crate) password_hash: Option<String>,
 }
@@ -67,6 +71,7 @@ pub struct Record {
     id: String,
     email: Option<Sealed>,
     email_verified_at: Option<Time>,
+    email_changed_at: Option<Time>,
     pending_email: Option<Sealed>,
     full_name: Sealed,
     phone: Option<Sealed>,
@@ -75,12 +80,17 @@ pub struct Record {
     password_hash: Option<String>,
 }
 row!(Record: id, email, email_verified_at, pending_email, full_name, phone, phone_verified_at,
-    role, password_hash);
+    role, password_hash, email_changed_at);
 
 impl Record {
     pub fn decrypt(self, store: &Store) -> Result<User> {
         reads::record(&self.id);
+        let has_password = self.password_hash.is_some();
         Ok(User {
+            has_password,
+            email_from_issuer: !has_password
+                && self.email.is_some()
+                && self.email_changed_at.is_none(),
             id: self.id,
             email: store.vault.open_optional(self.email)?,
             email_verified: self.email_verified_at.is_some(),
@@ -151,7 +161,7 @@ fn email_taken() -> Error {
     Code::EMAIL_TAKEN.error("an account with this e-mail address exists")
 }
 
-/// `email` is an address that the issuer has verified.
+/// `email` is an address that the issuer has verified. It replaces one that the user has added.
 pub async fn upsert_external(
     store: &Store,
     login: &str,
@@ -162,7 +172,9 @@ pub async fn upsert_external(
         (id, login, email, email_index, full_name, role, created_at, email_verified_at)
         VALUES ($1, $2, $3, $4, $5, 'user', $6, $7) ON CONFLICT (login, tenant_id) DO UPDATE
         SET email = COALESCE($3, users.email), email_index = COALESCE($4, users.email_index),
-            email_verified_at = COALESCE(users.email_verified_at, $7)
+            email_verified_at = COALESCE(users.email_verified_at, $7),
+            email_changed_at = CASE WHEN excluded.email IS NULL THEN users.email_changed_at END,
+            pending_email = CASE WHEN excluded.email IS NULL THEN users.pending_email END
         RETURNING *";
     let verified_at = email.is_some().then(Time::now);
     let vault = &store.vault;
@@ -212,28 +224,39 @@ pub(crate) async fn mark_phone_verified(tx: &mut Transaction, id: &str) -> Resul
     sql!(update, id, Time::now()).execute(&mut **tx).await.map(drop)
 }
 
+/// Stores `user.pending_email`.
 pub(crate) async fn set_pending_email(
     store: &Store,
     tx: &mut Transaction,
-    id: &str,
-    email: Option<&str>,
+    user: &User,
 ) -> Result<()> {
+    let email = user.pending_email.as_deref();
     if let Some(email) = email {
-        ensure_email_unused(tx, &store.vault.index(email)).await?;
+        ensure_login_unused(tx, user, &store.vault.index(email)).await?;
     }
     let update = "UPDATE users SET pending_email = $2 WHERE id = $1";
-    sql!(update, id, email.map(|email| store.vault.seal(email))).execute(&mut **tx).await.map(drop)
+    let sealed = email.map(|email| store.vault.seal(email));
+    sql!(update, user.id, sealed).execute(&mut **tx).await.map(drop)
 }
 
 /// Makes the pending address, whose keyed hash is `index`, the account's verified address.
-pub(crate) async fn apply_pending_email(tx: &mut Transaction, id: &str, index: &str) -> Result<()> {
-    ensure_email_unused(tx, index).await?;
-    let update = "UPDATE users SET login = $2, email_index = $2, email = pending_email,
-        pending_email = NULL, email_verified_at = $3 WHERE id = $1";
-    sql!(update, id, index, Time::now()).execute(&mut **tx).await.map(drop)
+pub(crate) async fn apply_pending_email(
+    tx: &mut Transaction,
+    user: &User,
+    index: &str,
+) -> Result<()> {
+    ensure_login_unused(tx, user, index).await?;
+    let update = "UPDATE users SET email_index = $2, email = pending_email, pending_email = NULL,
+        login = CASE WHEN password_hash IS NULL THEN login ELSE $2 END,
+        email_verified_at = $3, email_changed_at = $3 WHERE id = $1";
+    sql!(update, user.id, index, Time::now()).execute(&mut **tx).await.map(drop)
 }
 
-async fn ensure_email_unused(tx: &mut Transaction, index: &str) -> Result<()> {
+async fn ensure_login_unused(tx: &mut Transaction, user: &User, index: &str) -> Result<()> {
+    // An OIDC account is found by its subject, so it can share an address with another account.
+    if !user.has_password {
+        return Ok(());
+    }
     match sql!("SELECT COUNT(*) FROM users WHERE login = $1", index).count(&mut **tx).await? {
         0 => Ok(()),
         _ => Err(email_taken()),

@@ -5,6 +5,7 @@ mod account_routes;
 mod admin_routes;
 pub mod api_keys;
 mod credentials;
+mod issuer_keys;
 mod oidc;
 pub mod reset;
 mod sessions;
@@ -82,6 +83,10 @@ const PERSONAL: &[Table] = &[
 fn tasks(tasks: &mut Tasks<'_>) {
     tasks.every("credential refresh", 1000, async |app: App| {
         app.auth.credentials.reload().await.map(drop)
+    });
+    tasks.every("OIDC key refresh", issuer_keys::REFRESH_MS, async |app: App| {
+        let Some(oidc) = &app.auth.oidc else { return Ok(()) };
+        oidc.keys.refresh().await
     });
 }
 
@@ -166,9 +171,13 @@ impl Authenticator {
     }
 
     async fn verify(&self, token: &str) -> Result<Arc<Principal>> {
-        let user = Arc::new(match &self.oidc {
-            Some(oidc) if oidc.claims_issuer(token) => oidc.verify(token).await?,
-            _ => sessions::verify(&self.credentials, token).await?,
+        let external = match &self.oidc {
+            Some(oidc) => oidc.verify(token).await?,
+            None => None,
+        };
+        let user = Arc::new(match external {
+            Some(user) => user,
+            None => sessions::verify(&self.credentials, token).await?,
         });
         self.verified.insert(token.to_owned(), user.clone()).await;
         Ok(user)

@@ -1,98 +1,117 @@
 //! Accepts tokens of an external OpenID Connect issuer.
 
+use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use base::error::Result;
+use base::error::{Error, Result};
 use base::store::Store;
 use base::time::Time;
-use base::{config, http_client, ids, validate};
-use jsonwebtoken::jwk::{AlgorithmParameters, Jwk, JwkSet};
+use base::{config, ids, validate};
+use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{DecodingKey, dangerous};
+use parking_lot::Mutex;
 use serde::Deserialize;
-use tokio::sync::Mutex;
+use serde_json::{Map, Value};
 
+use super::issuer_keys::IssuerKeys;
 use super::{Principal, invalid_token, sessions, signing};
 use crate::accounts::users;
 
-/// How long a key that the issuer has withdrawn stays in use.
-const KEYS_TTL: Duration = Duration::from_secs(300);
-/// Limits the requests to the issuer that unknown key ids can cause.
-const MIN_FETCH_INTERVAL: Duration = Duration::from_secs(5);
+/// Invalid tokens need no account, so each reason for refusing them is logged only this often.
+const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(super) struct Oidc {
     config: config::Oidc,
     store: Store,
-    http: reqwest::Client,
-    /// When the keys were last requested, and the last good set or else the error.
-    keys: Mutex<Option<(Instant, Result<JwkSet>)>>,
+    pub(super) keys: IssuerKeys,
+    logged_at: Mutex<HashMap<&'static str, Instant>>,
 }
 
 #[derive(Deserialize)]
 struct Claims {
     iss: String,
     sub: String,
-    exp: i64,
-    name: Option<String>,
-    email: Option<String>,
-    /// Some issuers send a string instead of a boolean.
-    #[serde(default)]
-    email_verified: serde_json::Value,
+    /// RFC 7519 allows fractions of a second.
+    exp: f64,
+    #[serde(flatten)]
+    others: Map<String, Value>,
+}
+
+impl Claims {
+    fn name(&self, config: &config::Oidc) -> Option<String> {
+        let name = self.others.get(config.name_claim.as_deref().unwrap_or("name"))?;
+        users::full_name(name.as_str()?).ok()
+    }
+
+    fn verified_email(&self, config: &config::Oidc) -> Option<String> {
+        let flag = config.email_verified_claim.as_deref().unwrap_or("email_verified");
+        // Some issuers send a string instead of a boolean.
+        let is_true = |flag: &Value| flag.as_bool().unwrap_or(flag == "true" || flag == "1");
+        let is_verified = self.others.get(flag).map_or(config.trust_email, is_true);
+        let email = self.others.get(config.email_claim.as_deref().unwrap_or("email"))?;
+        validate::email(email.as_str().filter(|_| is_verified)?).ok()
+    }
 }
 
 impl Oidc {
     pub(super) fn new(config: &config::Oidc, store: &Store) -> Result<Self> {
-        let (config, store) = (config.clone(), store.clone());
-        Ok(Self { config, store, http: http_client::new()?, keys: Mutex::default() })
+        let keys = IssuerKeys::new(config)?;
+        Ok(Self { config: config.clone(), store: store.clone(), keys, logged_at: Mutex::default() })
     }
 
-    /// Whether the token names this issuer. This only selects the verifier.
-    pub(super) fn claims_issuer(&self, token: &str) -> bool {
-        dangerous::insecure_decode::<Claims>(token)
-            .is_ok_and(|token| token.claims.iss == self.config.issuer)
-    }
-
-    pub(super) async fn verify(&self, token: &str) -> Result<Principal> {
-        let header = jsonwebtoken::decode_header(token).map_err(|_| invalid_token())?;
-        let jwk = self.key(&header.kid.ok_or_else(invalid_token)?).await?;
+    /// `None` for a token that is malformed or the edge's own.
+    pub(super) async fn verify(&self, token: &str) -> Result<Option<Principal>> {
+        // The unverified issuer only selects the verifier.
+        let Ok(unverified) = dangerous::insecure_decode::<Value>(token) else { return Ok(None) };
+        match unverified.claims["iss"].as_str() {
+            Some(issuer) if issuer == self.config.issuer => {}
+            Some(signing::ISSUER) => return Ok(None),
+            _ => return Err(self.refuse("iss differs from edge.oidc.issuer")),
+        }
+        let header = unverified.header;
+        let kid = header.kid.ok_or_else(|| self.refuse("the header has no kid"))?;
+        let jwk = self.keys.find(&kid).await?;
+        let jwk = jwk.ok_or_else(|| self.refuse("kid is not listed at edge.oidc.jwks_url"))?;
         // jsonwebtoken rejects an algorithm that does not belong to the key's family.
         let rules = signing::validation(header.alg, &self.config.issuer, &self.config.audience);
         let decoded =
             DecodingKey::from_jwk(&jwk).and_then(|key| jsonwebtoken::decode(token, &key, &rules));
-        let claims: Claims = decoded.map_err(|_| invalid_token())?.claims;
+        let claims: Claims = decoded.map_err(|error| self.refuse(reason(error.kind())))?.claims;
+        self.sign_in(token, &claims).await.map(Some)
+    }
 
+    async fn sign_in(&self, token: &str, claims: &Claims) -> Result<Principal> {
         let login = format!("oidc:{}", ids::derive(&[&claims.iss, &claims.sub]));
-        let verified = claims.email_verified == true || claims.email_verified == "true";
-        let email =
-            claims.email.filter(|_| verified).and_then(|email| validate::email(&email).ok());
-        let name = claims.name.and_then(|name| users::full_name(&name).ok()).unwrap_or_default();
+        let email = claims.verified_email(&self.config);
+        let name = claims.name(&self.config).unwrap_or_default();
         let user = users::upsert_external(&self.store, &login, email, &name).await?;
         // ECDSA signatures are malleable, so only the signed part identifies the token.
         let session = ids::hash(token.rsplit_once('.').map_or(token, |(signed, _)| signed));
-        let expires_at = Time::from_unix_s(claims.exp);
+        let expires_at = Time::from_unix_s(claims.exp as i64);
         sessions::record(&session, &user.id, expires_at, expires_at)
             .execute(&self.store.writer)
             .await?;
         Ok(Principal { id: user.id, role: user.role, session, expires_at })
     }
 
-    async fn key(&self, kid: &str) -> Result<Jwk> {
-        let find = |keys: &Result<JwkSet>| {
-            let key = keys.as_ref().map_err(Clone::clone)?.find(kid);
-            // A published symmetric key would let any reader sign tokens.
-            let key = key.filter(|key| !matches!(key.algorithm, AlgorithmParameters::OctetKey(_)));
-            key.cloned().ok_or_else(invalid_token)
-        };
-        let mut cached = self.keys.lock().await;
-        if let Some((at, keys)) = &*cached {
-            let key = find(keys);
-            if at.elapsed() < if key.is_ok() { KEYS_TTL } else { MIN_FETCH_INTERVAL } {
-                return key;
-            }
+    fn refuse(&self, reason: &'static str) -> Error {
+        let mut logged_at = self.logged_at.lock();
+        if logged_at.get(reason).is_none_or(|at| at.elapsed() >= LOG_INTERVAL) {
+            logged_at.insert(reason, Instant::now());
+            tracing::warn!(reason, "refused an OIDC token");
         }
-        let fetched =
-            http_client::fetch("the OIDC issuer", self.http.get(&self.config.jwks_url)).await;
-        let keys =
-            fetched.or_else(|error| cached.take().and_then(|(_, keys)| keys.ok()).ok_or(error));
-        find(&cached.insert((Instant::now(), keys)).1)
+        invalid_token()
+    }
+}
+
+fn reason(error: &ErrorKind) -> &'static str {
+    match error {
+        ErrorKind::InvalidAudience => "aud differs from edge.oidc.audience",
+        ErrorKind::ExpiredSignature => "exp has passed",
+        ErrorKind::ImmatureSignature => "nbf is in the future",
+        ErrorKind::MissingRequiredClaim(_)
+        | ErrorKind::InvalidClaimFormat(_)
+        | ErrorKind::Json(_) => "aud, sub, exp or nbf is missing or malformed",
+        _ => "the signature or algorithm does not match the key",
     }
 }

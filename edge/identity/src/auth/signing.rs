@@ -18,7 +18,7 @@ use super::credentials::Credentials;
 use super::invalid_token;
 use crate::audit::{self, Actor};
 
-const ISSUER: &str = "seatgrid";
+pub(super) const ISSUER: &str = "seatgrid";
 /// Tolerated clock difference between the issuer and this process, for `nbf`.
 const CLOCK_SKEW_S: u32 = 30;
 

@@ -63,21 +63,23 @@ async fn enqueue_link(
 /// Starts a change of address, replacing an unconfirmed one. The present address cancels it.
 pub(super) async fn request_change(
     app: &App,
-    mut user: User,
+    user: User,
     email: &str,
     password: String,
 ) -> Result<User> {
     let email = validate::email(email)?;
-    if user.password_hash.is_none() {
-        return Err(Code::CONFLICT.error("change the address at your identity provider"));
-    }
     user.check_password(password).await?;
+    let checked_hash = user.password_hash;
     let mut tx = app.store.begin().await?;
-    if users::lock_with_password(&mut tx, &user).await?.is_none() {
+    let mut user = users::read_locked(&app.store, &mut tx, &user.id).await?;
+    if user.password_hash != checked_hash {
         return Err(Error::invalid("password", "has just been changed"));
     }
+    if user.email_from_issuer {
+        return Err(Code::CONFLICT.error("change the address at your identity provider"));
+    }
     user.pending_email = (user.email.as_ref() != Some(&email)).then_some(email);
-    users::set_pending_email(&app.store, &mut tx, &user.id, user.pending_email.as_deref()).await?;
+    users::set_pending_email(&app.store, &mut tx, &user).await?;
     if user.pending_email.is_some() {
         enqueue_link(app, &mut tx, &user, Channel::Email).await?;
     }
@@ -113,8 +115,11 @@ pub(super) async fn confirm(app: &App, id: &str, token: &str) -> Result<()> {
 }
 
 async fn change_email(app: &App, tx: &mut Transaction, user: &User, index: &str) -> Result<()> {
-    users::apply_pending_email(tx, &user.id, index).await?;
+    users::apply_pending_email(tx, user, index).await?;
     reset::revoke_all(tx, &user.id).await?;
+    if user.email.is_none() {
+        return Ok(());
+    }
     // An unverified address may be a stranger's, so it is not told the new one.
     let new_email = user.pending_email.as_ref().filter(|_| user.email_verified);
     let notice = Message::to_user("email_changed", &user.id).address(user.email.as_deref());

@@ -63,10 +63,12 @@ struct EmailChangeRequest {
     /// The present address cancels a pending change.
     #[schema(format = Email)]
     email: String,
+    /// Not needed for an OIDC account.
+    #[serde(default)]
     password: String,
 }
 
-/// Change the e-mail address, once a link to the new one is confirmed
+/// Add or change the e-mail address, once a link to the new one is confirmed
 #[utoipa::path(post, path = "/api/v1/auth/me/email", security(("token" = [])),
     responses((status = 200, body = Data<User>)))]
 async fn change_email(

@@ -1,13 +1,12 @@
 //! The external risk service that the edge's operator can configure. Organisations cannot set its
 //! URL, so they cannot direct the edge's requests.
 
-use std::time::Duration;
-
 use aws_lc_rs::hmac;
 use base::config::fraud as config;
 use base::config::fraud::Decision;
 use base::error::{Error, Result};
 use base::http_client;
+use base::outside::{self, Peer};
 use gateway::sinks::webhook;
 use identity::accounts::users::User;
 use reqwest::{Client, Url};
@@ -17,7 +16,6 @@ use serde_json::json;
 
 use super::checks::Check;
 
-const NAME: &str = "the risk hook";
 const MAX_ANSWER_BYTES: usize = 16 << 10;
 const MAX_REASON_CHARS: usize = 200;
 
@@ -25,7 +23,7 @@ pub(super) struct Hook {
     client: Client,
     url: Url,
     keys: [hmac::Key; 1],
-    timeout: Duration,
+    peer: Peer,
     on_error: Decision,
 }
 
@@ -43,10 +41,10 @@ impl Hook {
             Error::invalid("edge.fraud.hook_secret", reason)
         })?;
         Ok(Some(Self {
-            client: http_client::new()?,
+            client: http_client::for_peer()?,
             url: http_client::parse_url("edge.fraud.hook_url", url.expose_secret())?,
             keys: [key],
-            timeout: Duration::from_millis(config.hook_timeout_ms.get().into()),
+            peer: Peer::new(outside::RISK_HOOK, config.hook_timeout_ms),
             on_error: config.on_hook_error,
         }))
     }
@@ -75,20 +73,8 @@ impl Hook {
             "facts": check.facts,
         });
         let body = json!({"type": "order.paid", "timestamp": check.created_at, "data": data});
-        let request = self.client.post(self.url.clone()).timeout(self.timeout);
+        let request = self.client.post(self.url.clone());
         let request = webhook::sign(request, &self.keys, &check.id, body.to_string());
-        let failed = |error| http_client::unreachable(NAME, error);
-        let response = request.send().await.map_err(failed)?;
-        if !response.status().is_success() {
-            return Err(Error::unavailable(NAME, format!("HTTP {}", response.status())));
-        }
-        let (mut response, mut answer) = (response, Vec::new());
-        while let Some(chunk) = response.chunk().await.map_err(failed)? {
-            answer.extend_from_slice(&chunk);
-            if answer.len() > MAX_ANSWER_BYTES {
-                return Err(Error::unavailable(NAME, "its answer is too large"));
-            }
-        }
-        serde_json::from_slice(&answer).map_err(|error| Error::unavailable(NAME, error))
+        Ok(self.peer.call(http_client::request_json(request, MAX_ANSWER_BYTES)).await?)
     }
 }

@@ -4,20 +4,23 @@ use std::path::{Path, PathBuf};
 
 use base::config;
 use base::error::{Error, Result};
+use base::outside::{self, Class, Failure, Peer};
+use futures::TryFutureExt as _;
+use lettre::Message;
 use lettre::message::{Mailbox, MultiPart};
-use lettre::{AsyncSmtpTransport, AsyncTransport as _, Message, Tokio1Executor};
 use secrecy::ExposeSecret as _;
 use tokio::fs;
 
-type Smtp = AsyncSmtpTransport<Tokio1Executor>;
+use super::smtp::Smtp;
 
 pub(super) struct Mailer {
     from: Mailbox,
     transport: Transport,
+    peer: Peer,
 }
 
 enum Transport {
-    Smtp(Smtp),
+    Smtp(Box<Smtp>),
     Directory(PathBuf),
 }
 
@@ -25,33 +28,36 @@ impl Mailer {
     pub(super) fn new(config: &config::Email) -> Result<Self> {
         let from = config.from.parse().map_err(|error| Error::invalid("edge.email.from", error))?;
         let transport = match (&config.smtp_url, &config.directory) {
-            (Some(url), _) => {
-                let smtp = Smtp::from_url(url.expose_secret());
-                Transport::Smtp(smtp.map_err(|e| Error::invalid("edge.email.smtp_url", e))?.build())
-            }
+            (Some(url), _) => Transport::Smtp(Smtp::new(url.expose_secret())?.into()),
             (None, Some(directory)) => Transport::Directory(directory.clone()),
             (None, None) => return Err(Error::invalid("edge.email", "set smtp_url or directory")),
         };
-        Ok(Self { from, transport })
+        Ok(Self { from, transport, peer: Peer::new(outside::EMAIL, config.timeout_ms) })
     }
 
     /// The first line of `text` is the subject. `id` stays the same across retries.
-    pub(super) async fn send(&self, id: &str, to: &str, text: &str, html: String) -> Result<()> {
+    pub(super) async fn send(
+        &self,
+        id: &str,
+        to: &str,
+        text: &str,
+        html: String,
+    ) -> Result<(), Failure> {
         let (subject, body) = text.trim_start().split_once('\n').unwrap_or((text, ""));
         let message = Message::builder()
             .from(self.from.clone())
-            .to(Mailbox::new(None, to.parse().map_err(Error::internal)?))
+            .to(Mailbox::new(None, to.parse().map_err(|error| Class::Rejected.because(error))?))
             .subject(subject.trim())
             .message_id(Some(format!("<{id}@{}>", self.from.email.domain())))
             .multipart(MultiPart::alternative_plain_html(body.trim_start().to_owned(), html))
-            .map_err(Error::internal)?;
+            .map_err(|error| Class::Rejected.because(error))?;
         match &self.transport {
-            Transport::Smtp(smtp) => {
-                smtp.send(message).await.map(drop).map_err(|e| Error::unavailable("SMTP", e))
+            Transport::Smtp(smtp) => smtp.send(self.peer, message).await,
+            Transport::Directory(directory) => {
+                let failure =
+                    |error| Class::Misconfigured.because(format!("edge.email.directory: {error}"));
+                self.peer.call(write(directory, id, &message).map_err(failure)).await
             }
-            Transport::Directory(directory) => write(directory, id, &message)
-                .await
-                .map_err(|error| Error::unavailable("edge.email.directory", error)),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use base::config::retention;
-use base::error::Result;
+use base::error::{Error, Result};
 use base::http::{Page, Paging, Query};
 use base::ids;
 use base::jobs::{Job, timers};
@@ -85,14 +85,14 @@ pub(super) async fn record(
     job: &Job,
     message: &Message,
     to: &str,
-    result: &Result<()>,
+    error: Option<&Error>,
 ) -> Result<()> {
     let insert = "INSERT INTO deliveries
         (id, channel, template, recipient, user_id, booking_id, attempt, status, error, created_at,
             email_index)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)";
     let Message { template, user, booking, .. } = message;
-    let error = result.as_ref().err().map(|error| store.vault.seal(&error.to_string()));
+    let error = error.map(|error| store.vault.seal(&error.to_string()));
     let status = if error.is_none() { "sent" } else { "failed" };
     let index = user.is_none().then(|| store.vault.index(to));
     let (id, to, now) = (ids::new(), store.vault.seal(to), Time::now());

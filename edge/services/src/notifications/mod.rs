@@ -3,6 +3,7 @@
 mod email;
 mod log;
 mod sms;
+mod smtp;
 mod templates;
 mod variables;
 
@@ -10,6 +11,7 @@ use base::config::Config;
 use base::crash;
 use base::error::{Error, Result};
 use base::jobs::{self, Job, Policy};
+use base::outside::Class;
 use base::store::{Table, sql};
 use base::time::Time;
 use identity::accounts::users;
@@ -67,6 +69,13 @@ async fn discard_unsent(app: App, user: String) -> Result<()> {
     Ok(())
 }
 
+/// How an attempt ended that needs no retry.
+enum Outcome {
+    Sent,
+    /// The recipient cannot get this message.
+    Rejected(Error),
+}
+
 pub struct Notifier {
     templates: Templates,
     mailer: Option<Mailer>,
@@ -89,15 +98,22 @@ impl Notifier {
         to: &str,
         template: &str,
         variables: &Value,
-    ) -> Result<()> {
+    ) -> Result<Outcome> {
         let render =
             |extension: &str| self.templates.render(&format!("{template}.{extension}"), variables);
-        match (channel, &self.mailer, &self.sms) {
+        let sent = match (channel, &self.mailer, &self.sms) {
             (Channel::Email, Some(mailer), _) => {
                 mailer.send(id, to, &render("txt")?, render("html")?).await
             }
             (Channel::Sms, _, Some(sms)) => sms.send(to, render("sms")?.trim()).await,
-            _ => Err(Error::internal(format!("[edge.{channel}] is not configured"))),
+            _ => return Err(Error::internal(format!("[edge.{channel}] is not configured"))),
+        };
+        match sent {
+            Ok(()) => Ok(Outcome::Sent),
+            Err(failure) if failure.class == Class::Rejected => {
+                Ok(Outcome::Rejected(failure.into()))
+            }
+            Err(failure) => Err(failure.into()),
         }
     }
 }
@@ -117,6 +133,15 @@ async fn send(app: &App, channel: Channel, job: &Job, message: &Message) -> Resu
     };
     let result = app.notifier.deliver(channel, &job.id, to, &message.template, &variables).await;
     crash::point("message_sent");
-    log::record(&app.store, channel, job, message, to, &result).await?;
-    result
+    let error = match &result {
+        Ok(Outcome::Sent) => None,
+        Ok(Outcome::Rejected(error)) => {
+            // The error can quote the recipient, so only the encrypted delivery log has it.
+            tracing::info!(job = job.id, %channel, "message rejected; it is not retried");
+            Some(error)
+        }
+        Err(error) => Some(error),
+    };
+    log::record(&app.store, channel, job, message, to, error).await?;
+    result.map(drop)
 }

@@ -1,27 +1,21 @@
 //! The download of a booking's PDF.
 
-use std::time::Duration;
-
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::http::header::{ACCEPT, CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Redirect, Response};
-use base::error::{Error, Result};
+use base::error::Result;
 use base::http::{Path, Query, header};
 use client_sdk::ids::HoldId;
 use sales::orders::bookings;
 use sales::tickets::content::Content;
 use sales::tickets::link;
 use serde::Deserialize;
-use tokio::time::timeout;
 use utoipa::IntoParams;
 use utoipa_axum::routes;
 
 use super::storage::{DISPOSITION, Download, MEDIA_TYPE};
 use crate::app::{App, Routes};
-
-/// Rendering is quicker than waiting longer for the storage.
-const STORAGE_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(download_tickets))
@@ -66,8 +60,7 @@ async fn pdf(app: &App, id: HoldId) -> Result<Download> {
     let content = Content::current(app, booking).await?;
     if let Some(storage) = &app.pdfs.storage {
         let file = app.pdfs.file_of(&content);
-        let stored = timeout(STORAGE_TIMEOUT, storage.download(&file)).await;
-        match stored.unwrap_or_else(|_| Err(Error::timed_out())) {
+        match storage.download(&file).await {
             Ok(Some(download)) => return Ok(download),
             Ok(None) => {}
             Err(error) => tracing::warn!(booking = %id, %error, "cannot read the stored ticket"),

@@ -7,11 +7,12 @@ use std::time::Duration;
 
 use base::config::Config;
 use base::error::{Error, Result};
+use base::outside::{self, Class, Failure, Peer};
 use base::store::columns::to_json;
 use base::store::sqlite_file;
 use base::{ids, s3};
 use bytes::Bytes;
-use futures::TryStreamExt as _;
+use futures::{FutureExt as _, TryFutureExt as _, TryStreamExt as _};
 use object_store::aws::{AmazonS3, AmazonS3Builder};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
@@ -21,6 +22,8 @@ use sales::tickets::content::Content;
 
 const KEY: &str = "edge.tickets.storage";
 const PRESIGNED_TTL: Duration = Duration::from_secs(60);
+/// Rendering is quicker than waiting longer for the storage.
+const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) const MEDIA_TYPE: &str = "application/pdf";
 pub(super) const DISPOSITION: &str = "attachment; filename=\"tickets.pdf\"";
 
@@ -43,6 +46,7 @@ pub(super) enum Download {
 
 pub(super) struct Storage {
     objects: Arc<dyn ObjectStore>,
+    peer: Peer,
     prefix: Path,
     /// A directory cannot store any.
     attributes: Attributes,
@@ -58,8 +62,9 @@ impl Storage {
         if location == Some("none") {
             return Ok(None);
         }
+        let peer = Peer::new(outside::STORAGE, settings.storage_timeout_ms);
         let directory = match location.and_then(|text| text.split_once("://")) {
-            Some(("s3", rest)) => return Self::bucket(rest, settings.redirect).map(Some),
+            Some(("s3", rest)) => return Self::bucket(rest, settings.redirect, peer).map(Some),
             Some(_) => {
                 return Err(Error::invalid(KEY, "must be a directory or s3://BUCKET/PREFIX"));
             }
@@ -69,16 +74,17 @@ impl Storage {
             None => location.map(std::path::PathBuf::from),
         };
         let default = sqlite_file(config)?.map(|file| file.with_file_name("tickets"));
-        directory.or(default).map(|path| Self::directory(&path)).transpose()
+        directory.or(default).map(|path| Self::directory(&path, peer)).transpose()
     }
 
-    fn directory(path: &std::path::Path) -> Result<Self> {
+    fn directory(path: &std::path::Path, peer: Peer) -> Result<Self> {
         let failed = |error: String| Error::invalid(KEY, format!("{}: {error}", path.display()));
         let created = DirBuilder::new().recursive(true).mode(0o700).create(path);
         created.map_err(|error| failed(error.to_string()))?;
         let files = LocalFileSystem::new_with_prefix(path).map_err(|e| failed(e.to_string()))?;
         Ok(Self {
             objects: Arc::new(files.with_fsync(true).with_automatic_cleanup(true)),
+            peer,
             prefix: Path::default(),
             attributes: Attributes::new(),
             signer: None,
@@ -86,7 +92,7 @@ impl Storage {
     }
 
     /// Sends no request.
-    fn bucket(location: &str, redirect: bool) -> Result<Self> {
+    fn bucket(location: &str, redirect: bool, peer: Peer) -> Result<Self> {
         let (builder, prefix) = s3::locate(location, AmazonS3Builder::from_env())
             .map_err(|error| Error::invalid(KEY, error))?;
         let s3 = builder
@@ -97,6 +103,7 @@ impl Storage {
         Ok(Self {
             signer: redirect.then(|| s3.clone()),
             objects: Arc::new(s3),
+            peer,
             prefix,
             attributes: Attributes::from_iter([
                 (Attribute::ContentType, MEDIA_TYPE),
@@ -107,7 +114,8 @@ impl Storage {
 
     pub(super) async fn put(&self, file: &File, pdf: Bytes) -> Result<()> {
         let (path, options) = (self.path(&file.0), self.attributes.clone().into());
-        self.objects.put_opts(&path, pdf.into(), options).await.map(drop).map_err(failure)
+        self.peer.call(self.objects.put_opts(&path, pdf.into(), options).map_err(failure)).await?;
+        Ok(())
     }
 
     /// `None` if the file is not stored.
@@ -121,20 +129,21 @@ impl Storage {
             let url = signer.signed_url(Method::GET, &path, PRESIGNED_TTL).await?;
             Ok(Download::Redirect(url.into()))
         };
-        unless_missing(found.await)
+        Ok(self.peer.at_most(DOWNLOAD_TIMEOUT).call(found.map(unless_missing)).await?)
     }
 
     /// The files of a user, or of a user's booking.
     pub(super) async fn list(&self, folders: &[&str]) -> Result<Vec<File>> {
         let folder = self.path(&Path::from_iter(folders.iter().copied()));
-        let objects: Vec<_> =
-            self.objects.list(Some(&folder)).try_collect().await.map_err(failure)?;
+        let listing = self.objects.list(Some(&folder)).try_collect::<Vec<_>>();
+        let objects = self.peer.call(listing.map_err(failure)).await?;
         let depth = self.prefix.parts().count();
         Ok(objects.iter().map(|it| File(it.location.parts().skip(depth).collect())).collect())
     }
 
     pub(super) async fn delete(&self, file: &File) -> Result<()> {
-        unless_missing(self.objects.delete(&self.path(&file.0)).await).map(drop)
+        self.peer.call(self.objects.delete(&self.path(&file.0)).map(unless_missing)).await?;
+        Ok(())
     }
 
     /// Deletes the files of a user, or of a user's booking.
@@ -150,7 +159,7 @@ impl Storage {
     }
 }
 
-fn unless_missing<T>(result: object_store::Result<T>) -> Result<Option<T>> {
+fn unless_missing<T>(result: object_store::Result<T>) -> Result<Option<T>, Failure> {
     match result {
         Err(object_store::Error::NotFound { .. }) => Ok(None),
         result => result.map(Some).map_err(failure),
@@ -158,9 +167,23 @@ fn unless_missing<T>(result: object_store::Result<T>) -> Result<Option<T>> {
 }
 
 /// Keeps only the code of an S3 error response, since the rest can repeat a session token.
-fn failure(error: object_store::Error) -> Error {
+fn failure(error: object_store::Error) -> Failure {
+    use object_store::Error::{NotFound, PermissionDenied, Unauthenticated};
     let text = error.to_string();
     let code = text.split_once("<Code>").and_then(|(_, rest)| rest.split('<').next());
     let summary = text.split('<').next().unwrap_or_default();
-    Error::unavailable(KEY, format!("{summary}{}", code.unwrap_or_default()))
+    let class = match (error, code) {
+        (
+            _,
+            Some(
+                "InternalError" | "OperationAborted" | "RequestTimeout" | "ServiceUnavailable"
+                | "SlowDown",
+            ),
+        ) => Class::Transient,
+        (NotFound { .. } | PermissionDenied { .. } | Unauthenticated { .. }, _) | (_, Some(_)) => {
+            Class::Misconfigured
+        }
+        _ => Class::Transient,
+    };
+    class.because(format!("{summary}{}", code.unwrap_or_default()))
 }
