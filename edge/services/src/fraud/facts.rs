@@ -84,7 +84,8 @@ impl Facts {
         let select = "SELECT created_at,
             (SELECT COUNT(*) FROM payments p JOIN bookings b ON b.id = p.booking_id
                 WHERE b.user_id = $1 AND b.tenant_id = $2 AND p.status = 'failed'
-                AND p.created_at > $3),
+                AND p.created_at > $3
+                AND COALESCE(p.failed_reason, '') <> 'The payment was cancelled.'),
             (SELECT COUNT(*) FROM bookings
                 WHERE user_id = $1 AND tenant_id = $2 AND status = 'confirmed'),
             (SELECT COUNT(*) FROM bookings
