@@ -289,7 +289,7 @@ impl Node {
             self.tasks.spawn(adoption::run(metadata, shards, factor, data_dir.to_owned()));
         }
         let (control, group) = (Arc::clone(&state.control), self.metadata.clone());
-        let discovery = Discovery::start(control, group, options.join.clone(), stored.len()).await;
+        let discovery = Discovery::start(control, group, options, stored.len()).await;
         let (mut host, handle) = Host::new(Resources {
             node: state.clone(),
             raft: self.raft.clone(),

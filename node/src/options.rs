@@ -19,6 +19,9 @@ pub struct StartOptions {
     /// Peer addresses of a running cluster that this node joins, instead of creating one.
     #[serde(skip)]
     pub join: Vec<config::HostPort>,
+    /// Become a member if the other configured nodes already form a cluster without this one.
+    #[serde(skip)]
+    pub auto_join: bool,
     /// The `[membership]` section of the configuration file.
     pub membership: crate::MembershipOptions,
     /// The `[retention]` section of the configuration file.

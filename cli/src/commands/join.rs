@@ -21,6 +21,11 @@ pub(super) struct JoinArgs {
     #[arg(long, env = "SEATGRID_JOIN", value_name = "HOST:PORT,…")]
     #[arg(value_delimiter = ',', value_parser = address)]
     join: Vec<HostPort>,
+    /// Join without `member add` if the other configured nodes already form a cluster.
+    ///
+    /// Unlike --join, this also suits the nodes that create the cluster, so all can use it.
+    #[arg(long, env = "SEATGRID_AUTO_JOIN")]
+    auto_join: bool,
     /// This node's address for clients. With the addresses given as options, a configuration file
     /// is optional and its `[cluster]` section is not used.
     #[arg(long, value_name = "HOST:PORT", value_parser = address)]
@@ -64,6 +69,7 @@ impl JoinArgs {
         let with_seeds = |options: Result<StartOptions, ConfigError>| {
             let mut options = options.map_err(config_failure)?;
             options.join.clone_from(&self.join);
+            options.auto_join = self.auto_join;
             Ok::<_, Failure>(options)
         };
         if self.client.is_none() {

@@ -24,6 +24,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 6] {
         tracing: _,
         max_cluster_version: _,
         join: _,
+        auto_join: _,
     } = options;
     [
         ("[tls]", tls.is_some()),

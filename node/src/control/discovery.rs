@@ -12,6 +12,7 @@ use tonic::transport::Channel;
 use tracing::{error, info, warn};
 
 use super::Control;
+use crate::StartOptions;
 use crate::config::HostPort;
 use crate::metadata::group::MetadataGroup;
 use crate::placement::map;
@@ -76,6 +77,8 @@ pub(crate) struct Discovery {
     group: Option<MetadataGroup>,
     /// The addresses of `--join`.
     seeds: Vec<HostPort>,
+    /// Whether the node becomes a member without `member add`.
+    may_join: bool,
     /// Shards that were on disk at startup.
     stored: usize,
     started: Instant,
@@ -88,11 +91,13 @@ impl Discovery {
     pub(crate) async fn start(
         control: Arc<Control>,
         group: Option<MetadataGroup>,
-        seeds: Vec<HostPort>,
+        options: &StartOptions,
         stored: usize,
     ) -> Self {
         let (started, logged) = (Instant::now(), BTreeSet::new());
-        let mut discovery = Self { control, group, seeds, stored, started, logged };
+        let seeds = options.join.clone();
+        let may_join = options.auto_join || !seeds.is_empty();
+        let mut discovery = Self { control, group, seeds, may_join, stored, started, logged };
         let directory = Arc::clone(&discovery.control.directory);
         if discovery.group.is_none() {
             directory.place_everywhere();
@@ -229,7 +234,7 @@ impl Discovery {
     fn needs_registration(&self) -> bool {
         let (known, own) = (self.control.directory.map(), self.control.directory.own_member());
         map::is_adopted(&known)
-            && map::member(&known, own.node_id).map_or(!self.seeds.is_empty(), |member| {
+            && map::member(&known, own.node_id).map_or(self.may_join, |member| {
                 member.state() != MemberState::Removed && !super::join::is_registered(member, &own)
             })
     }
@@ -238,7 +243,7 @@ impl Discovery {
         if !self.needs_registration() {
             return;
         }
-        let (directory, join) = (&self.control.directory, !self.seeds.is_empty());
+        let (directory, join) = (&self.control.directory, self.may_join);
         let helpers = round.described.iter().filter(|(_, it)| it.has_metadata_group);
         let helper = helpers.map(|(id, _)| *id).max_by_key(|_| rand::random::<u32>());
         let registered = match helper.filter(|_| self.control.metadata.live_leader().is_none()) {
