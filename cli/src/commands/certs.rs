@@ -76,6 +76,9 @@ enum CertsCommand {
     /// List the certificates in the directory.
     List,
     /// Make the cluster reject a client certificate, and end its open streams.
+    ///
+    /// This covers every certificate that `certs rotate` has issued or will issue to the same
+    /// holder. To admit the holder again, move its files away and run `certs client`.
     Revoke {
         /// The certificate's file, or its serial number as the audit log shows it.
         #[arg(value_name = "FILE|SERIAL")]

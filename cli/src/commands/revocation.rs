@@ -18,7 +18,10 @@ pub(super) async fn revoke(context: &Context, certificate: &Path) -> Result<(), 
         None => read(certificate)?,
     };
     let row = Row::from(context.client().await?.revoke_certificate(record).await?);
-    let message = format!("revoked the certificate with the serial number {}", row.serial);
+    let message = format!(
+        "revoked the certificate with the serial number {}, and its earlier and later renewals",
+        row.serial
+    );
     context.output.done(&message, &serde_json::json!(row))
 }
 

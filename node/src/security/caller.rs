@@ -7,6 +7,7 @@ use std::time::Duration;
 use actors::limits::OVERLOAD_RETRY_MS;
 use actors::seat_map::CommandBody;
 use proto::pb::{Code, Problem};
+use tls::HolderId;
 
 use super::access::{Access, unix_ms};
 use super::directory::Tenant;
@@ -58,6 +59,8 @@ pub(crate) struct Caller {
     pub(super) is_forwarded: bool,
     pub(super) access: Arc<Access>,
     permissions: Permissions,
+    /// Set for a client certificate.
+    holder: Option<HolderId>,
 }
 
 impl Caller {
@@ -66,7 +69,8 @@ impl Caller {
             Some(_) => Permissions::ALL,
             None => Permissions::of(&claims.roles, !claims.tenant.is_empty()),
         };
-        Self { claims, is_forwarded, access, permissions }
+        let holder = (!claims.serial.is_empty()).then(|| HolderId::of_serial(&claims.serial));
+        Self { claims, is_forwarded, access, permissions, holder }
     }
 
     /// Checks that the credential is still valid.
@@ -85,7 +89,7 @@ impl Caller {
             }
             _ => {}
         }
-        if directory.revoked.contains_key(&claims.serial) {
+        if self.holder.is_some_and(|holder| directory.revoked_holders.contains(&holder)) {
             return rejected("has been revoked");
         }
         let tenant = directory.tenants.get(&claims.tenant).cloned();

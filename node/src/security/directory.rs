@@ -1,12 +1,13 @@
 //! The tokens, revoked certificates and tenants of the metadata group, decoded for look-up.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message;
 use proto::ids::TripId;
 use proto::pb;
+use tls::HolderId;
 use tokio::time::Instant;
 
 use super::rate::RateLimiter;
@@ -52,6 +53,8 @@ pub(super) struct Directory {
     pub(super) tokens: BTreeMap<String, StoredToken>,
     /// By serial number.
     pub(super) revoked: BTreeMap<String, pb::RevokedCertificate>,
+    /// The holders of those certificates. All their renewals are rejected too.
+    pub(super) revoked_holders: BTreeSet<HolderId>,
     /// By name.
     pub(super) tenants: BTreeMap<String, Arc<Tenant>>,
 }
@@ -68,11 +71,13 @@ impl Directory {
                 old.map(|old| (old.limiter.clone(), old.trips.clone())).unwrap_or_default();
             (name, Arc::new(Tenant { settings, limiter, trips }))
         };
+        let revoked = decode(state, REVOKED);
         Self {
             is_loaded: state.is_adopted(),
             revision: state.get(REVISION).cloned(),
             tokens: decode(state, TOKENS),
-            revoked: decode(state, REVOKED),
+            revoked_holders: revoked.keys().map(|serial| HolderId::of_serial(serial)).collect(),
+            revoked,
             tenants: decode(state, TENANTS).into_iter().map(tenant).collect(),
         }
     }

@@ -138,8 +138,10 @@ impl Access {
                 return Ok((transaction, known.clone()));
             }
             if directory.revoked.len() >= MAX_REVOKED {
-                let mut all = directory.revoked.values();
-                let expired = all.find(|it| (1..unix_ms()).contains(&it.expires_at_ms));
+                let all = directory.revoked.values();
+                let expired = all.filter(|it| (1..unix_ms()).contains(&it.expires_at_ms));
+                // The oldest is the least likely to have a renewal that is still valid.
+                let expired = expired.min_by_key(|it| it.expires_at_ms);
                 let expired = expired.ok_or_else(|| full("revoked certificates", MAX_REVOKED))?;
                 transaction = transaction.delete(format!("{REVOKED}{}", expired.serial));
             }
