@@ -53,6 +53,7 @@ use crate::service::{
     inventory_server, management_server, membership_server, security_server, waitlist_server,
 };
 use crate::state::NodeState;
+use crate::state::disk::DiskSpace;
 use crate::state::table::ShardTable;
 
 /// HTTP/2 stream limit. Each pipeline and each unary call uses one stream.
@@ -234,6 +235,7 @@ impl Node {
             control,
             peers: Arc::default(),
             wal: raft.wal().clone(),
+            disk: Arc::new(DiskSpace::new(data_dir, config, &options.disk)),
             recent_flushes: Arc::default(),
             archive_retention: crate::backup::ArchiveRetention::new(config, &options),
             audits: Arc::default(),

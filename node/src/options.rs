@@ -34,14 +34,16 @@ pub struct StartOptions {
     pub auth: crate::AuthOptions,
     /// The `[audit]` section of the configuration file.
     pub audit: AuditOptions,
+    /// The `[disk]` section.
+    pub disk: DiskOptions,
     /// See [`StartOptions::nodes`].
     pub(crate) cluster: NodeTables,
 }
 
 impl StartOptions {
     /// The sections of the file that belong to this type.
-    pub(crate) const SECTIONS: [&str; 6] =
-        ["membership", "retention", "tracing", "tls", "auth", "audit"];
+    pub(crate) const SECTIONS: [&str; 7] =
+        ["membership", "retention", "tracing", "tls", "auth", "audit", "disk"];
 
     /// Whether the maximum cluster version has a metadata group.
     pub(crate) fn allows_metadata(&self) -> bool {
@@ -63,6 +65,16 @@ impl StartOptions {
         options.tls.iter_mut().for_each(|tls| tls.resolve(path));
         Ok(options)
     }
+}
+
+/// `[disk]`
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct DiskOptions {
+    /// Free space below which the disk counts as full; 0 never does. The default depends on the
+    /// sizes of the volume and of a WAL segment.
+    pub reserve_mib: Option<u32>,
 }
 
 /// `[audit]`

@@ -4,6 +4,8 @@
 //! snapshot then moves them to disk, and only their index stays in memory. If the limit is reached
 //! all the same, new holds are shed. Before cluster version 3, `Forget` drops the records instead.
 
+use std::sync::atomic::Ordering;
+
 use super::Shard;
 use crate::ids::Timestamp;
 use crate::limits::{FORGET_PAUSE_MS, FORGET_STEP_BYTES, FORGET_STEP_COMMANDS, FORGET_STEP_TRIPS};
@@ -16,7 +18,7 @@ use crate::trips::directory::Slot;
 #[derive(Clone, Copy)]
 pub(super) enum Shedding {
     Nothing,
-    /// At the limit.
+    /// At the limit, or without disk space.
     Holds,
     /// At 1.5 times the limit. Only commands that settle a hold or booking pass.
     AllButCheckout,
@@ -104,6 +106,7 @@ impl Shard {
             .checked_sub(self.eviction.limit)
             .filter(|_| self.version >= ClusterVersion::V3)
         {
+            None if self.mailbox.sheds_holds.load(Ordering::Relaxed) => Shedding::Holds,
             None => Shedding::Nothing,
             Some(excess) if excess < self.eviction.limit / 2 => Shedding::Holds,
             Some(_) => Shedding::AllButCheckout,

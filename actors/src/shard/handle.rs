@@ -196,6 +196,11 @@ impl ShardHandle {
         Vec::new()
     }
 
+    /// While set, commands that create a hold get `OVERLOADED`. Retries of known ones do not.
+    pub fn shed_holds(&self, shed: bool) {
+        self.mailbox.sheds_holds.store(shed, Ordering::Relaxed);
+    }
+
     /// Replaces the tenants, which must be sorted and whose prefixes must not overlap.
     pub fn set_tenants(&self, tenants: Arc<[TenantLimits]>) {
         self.tell(ShardMessage::SetTenants(tenants));

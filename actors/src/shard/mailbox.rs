@@ -1,7 +1,7 @@
 //! Backpressure on a shard's mailbox.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 
@@ -18,6 +18,8 @@ pub(crate) struct Mailbox {
     pub(super) refused: AtomicU64,
     /// Published by the actor, and read only when commands have to be shed.
     pub(super) hot: Mutex<Arc<HotSet>>,
+    /// Set by the node while the shard lacks disk space.
+    pub(super) sheds_holds: AtomicBool,
 }
 
 impl Mailbox {

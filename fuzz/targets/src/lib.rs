@@ -14,6 +14,7 @@ pub mod gtfs_records;
 pub mod history;
 pub mod identity;
 pub mod layout_file;
+pub mod log_line;
 mod managed;
 pub mod manifest;
 pub mod operator;
@@ -76,6 +77,7 @@ pub const TARGETS: &[Target] = targets![
     history,
     identity,
     layout_file,
+    log_line,
     manifest,
     operator,
     peer_frame,

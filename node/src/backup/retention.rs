@@ -44,6 +44,10 @@ impl NodeState {
             warn!(shard, "the log is not kept for the archiver: it exceeds retention.archive_mib");
             return None;
         }
+        if self.disk.status().is_some_and(|disk| disk.low) {
+            warn!(shard, "the log is not kept for the archiver: disk space is low");
+            return None;
+        }
         Some(needed)
     }
 }

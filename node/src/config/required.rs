@@ -12,7 +12,7 @@ use crate::StartOptions;
 const MARKER: usize = usize::MAX / 2;
 
 /// The settings that a node reads from `options`, and whether each differs from its default.
-fn settings(options: &StartOptions) -> [(&'static str, bool); 6] {
+fn settings(options: &StartOptions) -> [(&'static str, bool); 7] {
     // The program installs the `[tracing]` exporter, and the last two are not in the file.
     let StartOptions {
         tls,
@@ -20,6 +20,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 6] {
         membership,
         retention,
         audit,
+        disk,
         cluster,
         tracing: _,
         max_cluster_version: _,
@@ -32,6 +33,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 6] {
         ("[membership]", *membership != Default::default()),
         ("[retention]", *retention != Default::default()),
         ("[audit]", *audit != Default::default()),
+        ("[disk]", *disk != Default::default()),
         ("a node's listen address, zone or weight", cluster.has_optional_keys()),
     ]
 }

@@ -31,6 +31,7 @@ pub(super) async fn run(node: NodeState, mut host: HostHandle) {
             hosted: local.iter().map(|shard| number(shard)).collect(),
             recovering: recovering.map(|shard| number(shard)).collect(),
             led: local.iter().filter_map(|shard| led(&node, shard)).collect(),
+            disk_full: node.disk.is_full(),
             trips: totals.0,
             live_holds: totals.1,
             peer: control.directory.own_member().peer,

@@ -34,6 +34,9 @@ pub(crate) async fn run(metadata: Metadata, shards: ShardTable, factor: u32, dat
         is_seeded = true;
         let Some(map) = missing_map(&metadata, &shards, factor) else { continue };
         let (members, factor) = (map.members.len(), map.replication_factor);
+        if members > 1 && !(2..=members).contains(&(factor as usize)) {
+            warn!(members, factor, "the replication factor is 1 or exceeds the number of members");
+        }
         let cookie = format!("{:032x}{:032x}", rand::random::<u128>(), rand::random::<u128>());
         match metadata.propose(Command::Adopt(Adopt { map, cookie })).await {
             Ok(()) => info!(members, replication_factor = factor, "adopted the metadata group"),

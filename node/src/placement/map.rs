@@ -40,9 +40,14 @@ pub(crate) fn is_assigned(placement: &Placement, node: u64) -> bool {
     placement.voters.contains(&node) || placement.target.contains(&node)
 }
 
+/// The number of members that can keep replicas.
+pub(crate) fn staying(map: &ClusterMap) -> usize {
+    present(map).filter(|member| !member.forced).count()
+}
+
 /// The replication factor, capped by the members that stay.
 pub(crate) fn wanted_voters(map: &ClusterMap) -> usize {
-    present(map).filter(|member| !member.forced).count().min(map.replication_factor as usize)
+    staying(map).min(map.replication_factor as usize)
 }
 
 /// What a member may hold; `None` if nothing.

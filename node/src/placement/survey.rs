@@ -34,6 +34,9 @@ pub(crate) struct Report {
     /// The peer address that the node advertises.
     #[prost(string, tag = "9")]
     pub(crate) peer: String,
+    /// Free disk space is below the reserve.
+    #[prost(bool, tag = "15")]
+    pub(crate) disk_full: bool,
 }
 
 /// A leader's view of its shard.

@@ -69,6 +69,14 @@ impl NodeTls {
         self.dial(endpoint, Arc::new(node.into()))
     }
 
+    /// When the node's certificate and the earliest CA expire, in Unix milliseconds; 0 without TLS.
+    pub(crate) fn expiries_ms(&self) -> [u64; 2] {
+        let Some((store, _)) = &self.0 else { return [0; 2] };
+        let stats = store.stats();
+        [stats.certificate.map(|own| own.expires_at_s), stats.ca_expires_at_s]
+            .map(|at_s| u64::try_from(at_s.unwrap_or(0)).unwrap_or(0) * 1_000)
+    }
+
     /// Publishes the TLS metrics to the current recorder.
     pub(crate) fn publish(&self) {
         const EXPIRY: &str = "seatgrid_tls_certificate_expiry_timestamp_seconds";
@@ -79,9 +87,8 @@ impl NodeTls {
         describe_gauge!(EXPIRY, "Expiry of the node's certificate and of the earliest CA.");
         describe_counter!(HANDSHAKES, "Failed TLS handshakes, inbound and outbound.");
         describe_counter!(RELOADS, "Changes of the TLS files that could not be applied.");
-        let own = stats.certificate.map(|own| own.expires_at_s);
-        for (certificate, at) in [("node", own), ("ca", stats.ca_expires_at_s)] {
-            gauge!(EXPIRY, "certificate" => certificate).set(at.unwrap_or(0) as f64);
+        for (certificate, at_ms) in ["node", "ca"].into_iter().zip(self.expiries_ms()) {
+            gauge!(EXPIRY, "certificate" => certificate).set((at_ms / 1_000) as f64);
         }
         counter!(HANDSHAKES).absolute(stats.handshake_failures);
         counter!(RELOADS).absolute(stats.reload_failures);

@@ -1,6 +1,7 @@
 //! State shared by the services.
 
 pub mod clock;
+pub(crate) mod disk;
 mod leader_cache;
 pub(crate) mod peers;
 mod recent_flushes;
@@ -34,6 +35,7 @@ pub(crate) struct NodeState {
     pub(crate) metadata: crate::metadata::Metadata,
     pub(crate) peers: Arc<Peers>,
     pub(crate) wal: Wal,
+    pub(crate) disk: Arc<disk::DiskSpace>,
     pub(crate) recent_flushes: Arc<RecentFlushes>,
     pub(crate) archive_retention: crate::backup::ArchiveRetention,
     pub(crate) audits: Arc<SharedOutcomes>,
@@ -61,6 +63,7 @@ impl NodeState {
     pub(crate) fn spawn_tasks(&self, options: &StartOptions, tasks: &mut JoinSet<()>) {
         tasks.spawn(leader_cache::keep_fresh(self.clone()));
         tasks.spawn(recent_flushes::sample(self.clone()));
+        tasks.spawn(disk::watch(self.clone()));
         if options.audit.interval_s > 0 {
             let interval = Duration::from_secs(options.audit.interval_s.into());
             tasks.spawn(periodic::run(self.clone(), interval));

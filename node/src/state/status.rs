@@ -6,6 +6,7 @@ use proto::ids::ShardId;
 use proto::pb::{self, Problem};
 
 use super::NodeState;
+use crate::placement::map;
 use crate::telemetry::Reading;
 
 impl NodeState {
@@ -49,6 +50,7 @@ impl NodeState {
     }
 
     pub(crate) async fn status(&self) -> pb::GetStatusResponse {
+        let [certificate_expires_at_ms, ca_expires_at_ms] = self.tls.expiries_ms();
         let mut replicas = Vec::new();
         for shard in self.shards.local() {
             let (counts, metrics) = shard.handle.measure().await.unwrap_or_default();
@@ -70,7 +72,7 @@ impl NodeState {
                 has_live_leader: Some(shard.replica.has_live_leader()),
                 voters: status.voters.into_keys().collect(),
                 catching_up: !shard.is_serving(),
-                full_disks: Vec::new(),
+                full_disks: if status.leadership.leads { shard.full_disks() } else { Vec::new() },
             });
         }
         let backups = crate::backup::Records::read(&self.metadata.state());
@@ -85,12 +87,15 @@ impl NodeState {
             draining: *self.draining.borrow(),
             replicas,
             log: Some(self.log()),
+            disk: self.disk.status(),
+            metadata: self.metadata_status(),
+            certificate_expires_at_ms,
+            ca_expires_at_ms,
             resident_bytes: crate::memory::resident_bytes(),
             wall_clock_ms: self.clock.wall_ms(),
             replication_factor: self.shards.routing().replication_factor,
             non_members: self.shards.non_members().into_iter().collect(),
             audit_alarms: self.audits.lock().alarms.values().cloned().collect(),
-            ..Default::default()
         }
     }
 
@@ -139,6 +144,19 @@ impl NodeState {
             audits: self.audits.lock().clone(),
             shards,
         }
+    }
+
+    fn metadata_status(&self) -> Option<pb::MetadataStatus> {
+        let known = self.control.directory.map();
+        map::is_adopted(&known).then(|| pb::MetadataStatus {
+            leader: self.metadata.live_leader().unwrap_or(0),
+            voters: self.metadata.voters(),
+            catching_up: self.metadata.replica().is_none_or(|replica| !replica.may_vote()),
+            revision: known.revision,
+            paused: known.paused,
+            replication_factor: known.replication_factor,
+            members: map::staying(&known) as u32,
+        })
     }
 
     fn log(&self) -> pb::LogStatus {

@@ -51,6 +51,8 @@ pub(crate) struct LocalShard {
     shard: Shard,
     node: u64,
     removed: watch::Sender<bool>,
+    /// The nodes whose full disks make the shard reject new holds.
+    full_disks: Mutex<Vec<u64>>,
 }
 
 impl Deref for LocalShard {
@@ -67,6 +69,16 @@ impl LocalShard {
     pub(crate) fn is_serving(&self) -> bool {
         let is_voter = || self.replica.status().voters.contains_key(&self.node);
         self.replica.leadership().leads || self.replica.may_vote() && is_voter()
+    }
+
+    pub(super) fn full_disks(&self) -> Vec<u64> {
+        self.full_disks.lock().clone()
+    }
+
+    pub(super) fn set_full_disks(&self, nodes: Vec<u64>) {
+        let mut full_disks = self.full_disks.lock();
+        self.handle.shed_holds(!nodes.is_empty());
+        *full_disks = nodes;
     }
 
     pub(crate) fn is_removed(&self) -> bool {
@@ -145,7 +157,12 @@ impl ShardTable {
     /// Starts routing calls to a shard whose replica is attached.
     pub(crate) fn insert(&self, shard: Shard) {
         let slot = &self.0.local[shard.handle.shard().get() as usize];
-        let local = LocalShard { shard, node: self.0.node, removed: watch::Sender::new(false) };
+        let local = LocalShard {
+            shard,
+            node: self.0.node,
+            removed: watch::Sender::new(false),
+            full_disks: Mutex::default(),
+        };
         let previous = slot.swap(Some(Arc::new(local)));
         debug_assert!(previous.is_none(), "a node has one replica of a shard");
     }
@@ -296,6 +313,12 @@ impl ShardTable {
 
     /// Converts the failure of a command that has not been executed.
     pub(crate) fn failure_problem(&self, shard: ShardId, failure: Failure) -> Problem {
+        if failure == Failure::Overloaded
+            && let Some(nodes) = self.get(shard.get()).map(|local| local.full_disks())
+            && !nodes.is_empty()
+        {
+            return super::disk::shed_problem(&nodes);
+        }
         match failure {
             Failure::Stopped if self.get(shard.get()).is_none() => self.not_here(shard),
             failure => wire::failure_problem(failure, |leader| self.hint(shard, leader)),

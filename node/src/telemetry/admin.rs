@@ -46,6 +46,7 @@ pub(super) async fn metrics_text(State(node): State<NodeState>) -> String {
         telemetry::describe();
         reading.publish(traffic);
         reading.overloads(traffic);
+        super::health::publish(&reading.status, &node.control.survey());
         super::membership::publish(&node.control, &targets);
         node.tls.publish();
         node.access.publish();

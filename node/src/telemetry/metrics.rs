@@ -75,11 +75,6 @@ impl Reading {
         gauge!("seatgrid_memory_limit_bytes").set(memory::limit_bytes().unwrap_or(0) as f64);
         gauge!("seatgrid_ready").set(f64::from(u8::from(self.ready)));
         gauge!("seatgrid_node_ready").set(f64::from(u8::from(self.can_serve)));
-        let under_replicated = self.status.replicas.iter().filter(|replica| {
-            replica.role == "leader"
-                && replica.voters.len() < self.status.replication_factor as usize
-        });
-        gauge!("seatgrid_under_replicated_shards").set(under_replicated.count() as f64);
         gauge!("seatgrid_faults_ordered").set(self.faults as f64);
         counter!("seatgrid_forwarded_calls_total").absolute(traffic.forwarded_calls());
         gauge!("seatgrid_pipelines_open").set(traffic.pipelines() as f64);
@@ -222,7 +217,6 @@ pub(crate) fn describe() {
         "1 if every shard has a leader and the node is not draining."
     );
     describe_gauge!("seatgrid_node_ready", "1 if this node can serve.");
-    describe_gauge!("seatgrid_under_replicated_shards", "Shards led here with too few voters.");
     describe_counter!("seatgrid_audits_total", "Periodic audits that this node has run.");
     describe_gauge!("seatgrid_audit_alarm", "1 if this node's audit of the shard failed.");
     describe_gauge!(
@@ -253,7 +247,7 @@ pub(crate) fn describe() {
     describe_gauge!("seatgrid_shard_remembered_bytes", "Memory used by idempotency records.");
     describe_gauge!("seatgrid_shard_remember_seconds", "Guaranteed idempotency window.");
     describe_gauge!("seatgrid_shard_spilled_bytes", "Size of spilled idempotency records.");
-    describe_counter!("seatgrid_shard_shed_commands_total", "Commands shed at the memory limit.");
+    describe_counter!("seatgrid_shard_shed_commands_total", "Commands shed for memory or disk.");
     describe_gauge!("seatgrid_feed_bytes", "Size of the retained changes.");
     describe_gauge!("seatgrid_feed_first_offset", "Offset of the oldest retained change.");
     describe_gauge!("seatgrid_feed_end_offset", "Offset of the next change.");

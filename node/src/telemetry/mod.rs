@@ -2,10 +2,13 @@
 
 pub(crate) mod activity;
 pub(crate) mod admin;
+mod health;
 mod histogram;
 mod logging;
 mod membership;
 mod metrics;
+#[doc(hidden)]
+pub mod redact;
 pub(crate) mod traces;
 pub(crate) mod traffic;
 

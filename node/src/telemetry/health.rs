@@ -1,0 +1,46 @@
+//! Metrics for the conditions that `seatgrid cluster health` reports.
+
+use metrics::{describe_gauge, gauge};
+use proto::pb;
+
+use crate::placement::survey::Survey;
+
+/// Publishes the metrics to the current recorder.
+pub(super) fn publish(status: &pb::GetStatusResponse, survey: &Survey) {
+    let put = |name: &'static str, help: &'static str, value: u64| {
+        describe_gauge!(name, help);
+        gauge!(name).set(value as f64);
+    };
+    let count = |test: &dyn Fn(&pb::ReplicaStatus) -> bool| {
+        status.replicas.iter().filter(|replica| test(replica)).count() as u64
+    };
+    let disk = status.disk.unwrap_or_default();
+    put("seatgrid_disk_total_bytes", "Size of the data volume.", disk.total_bytes);
+    put("seatgrid_disk_available_bytes", "Free space on the data volume.", disk.available_bytes);
+    put("seatgrid_disk_reserve_bytes", "Space that is kept for checkouts.", disk.reserve_bytes);
+    put("seatgrid_disk_low", "1 if free space is close to the reserve.", disk.low.into());
+    put("seatgrid_disk_full", "1 if free space is below the reserve.", disk.full.into());
+    let shedding = count(&|replica| !replica.full_disks.is_empty());
+    put("seatgrid_disk_shedding_shards", "Shards led here that reject new holds.", shedding);
+
+    let short = count(&|replica| {
+        // Without a cluster map, the other nodes may be of a release that sends no reports.
+        let works = |&&id: &&u64| {
+            status.metadata.is_none() || id == status.node_id || survey.votes(id, replica.shard)
+        };
+        replica.role == "leader"
+            && replica.voters.iter().filter(works).count() < status.replication_factor as usize
+    });
+    put("seatgrid_under_replicated_shards", "Shards led here with too few working voters.", short);
+    let catching_up = count(&|replica| replica.catching_up);
+    put("seatgrid_catching_up_replicas", "Local replicas that cannot vote yet.", catching_up);
+
+    let metadata = status.metadata.as_ref();
+    let factor = metadata.map_or(status.replication_factor, |it| it.replication_factor);
+    put("seatgrid_replication_factor", "The configured replicas per shard.", factor.into());
+    let is_unsafe =
+        metadata.is_some_and(|it| it.members > 1 && !(2..=it.members).contains(&factor));
+    let help = "1 if several members have a replication factor of 1 or above their number.";
+    put("seatgrid_replication_factor_unsafe", help, is_unsafe.into());
+    put("seatgrid_history_id", "Increases with each restore or unsafe recovery.", status.history);
+}
