@@ -122,6 +122,9 @@ pub(crate) enum Command {
     /// Back the cluster up, archive its log, and restore it.
     #[command(subcommand)]
     Backup(crate::backup::BackupCommand),
+    /// Collect information for a bug report.
+    #[command(subcommand)]
+    Debug(crate::commands::debug::DebugCommand),
     /// Inject faults into a staging cluster.
     Fault(fault::Args),
     /// Generate load and report throughput and latency.

@@ -27,8 +27,9 @@ pub(crate) enum ClusterCommand {
     Status,
     /// Look for problems and say what to do about them.
     ///
-    /// Exits with 5 if a node is unreachable or a shard lacks a leader or replicas, and with 1 after
-    /// a failed audit. Lag, slow disks and clock skew are warnings.
+    /// Exits with 5 after an error, such as an unreachable node, a missing leader or replica, or a
+    /// full disk, and with 1 after a failed audit. Lag, low disk space, expiring certificates, old
+    /// backups and paused repairs are among the warnings.
     Health(cluster_health::Args),
     /// Show each shard's leader and replication progress.
     Shards,
@@ -151,6 +152,7 @@ async fn snapshot_indexes(client: &Client, nodes: &[String]) -> BTreeMap<(String
 #[derive(Debug, Serialize)]
 struct Status {
     cluster: String,
+    history: u64,
     shards: u32,
     replication_factor: usize,
     nodes: Vec<NodeStatus>,
@@ -192,6 +194,7 @@ impl Status {
         let leaderless = shards.iter().filter(|shard| shard.leader == 0);
         Self {
             cluster: cluster_id.clone(),
+            history: health.history,
             shards: *shard_count,
             replication_factor: health.replication_factor,
             nodes: nodes.iter().cloned().map(node).collect(),
@@ -274,8 +277,11 @@ impl Show for Status {
             ]);
         }
         let Self { cluster, shards, replication_factor, .. } = self;
-        let title =
+        let mut title =
             format!("cluster {cluster}, {shards} shards, replication factor {replication_factor}");
+        if self.history > 0 {
+            title += &format!(", history {}", self.history);
+        }
         let mut blocks = vec![title, table_text(&table)];
         blocks.extend(self.warnings.iter().map(|warning| format!("warning: {warning}")));
         blocks.join("\n\n")

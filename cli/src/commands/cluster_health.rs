@@ -65,7 +65,16 @@ pub(super) async fn run(context: &Context, client: &Client, args: Args) -> Resul
 impl Report {
     async fn read(client: &Client, timeout: Duration, limits: Limits) -> Self {
         let report = Self::read_once(client, timeout, limits).await;
-        let may_pass = |it: &Finding| matches!(it.kind, Kind::NoLeader | Kind::UnderReplicated);
+        let may_pass = |it: &Finding| {
+            matches!(
+                it.kind,
+                Kind::NoLeader
+                    | Kind::UnderReplicated
+                    | Kind::NoMetadataLeader
+                    | Kind::MetadataLag
+                    | Kind::OtherHistory
+            )
+        };
         if !report.findings.iter().any(may_pass) {
             return report;
         }
@@ -102,8 +111,8 @@ impl Report {
     }
 
     /// What the findings are about, without the measurements that differ in every check.
-    fn subjects(&self) -> impl Iterator<Item = (Kind, &[u64], &[u64])> {
-        self.findings.iter().map(|finding| (finding.kind, &finding.nodes[..], &finding.shards[..]))
+    fn subjects(&self) -> impl Iterator<Item = (Kind, Severity, &[u64], &[u64])> {
+        self.findings.iter().map(|it| (it.kind, it.severity, &it.nodes[..], &it.shards[..]))
     }
 
     fn exit(&self, strict: bool) -> Option<Exit> {

@@ -13,6 +13,7 @@ pub(crate) mod cluster;
 mod cluster_health;
 pub(crate) mod cluster_init;
 pub(crate) mod completions;
+pub(crate) mod debug;
 mod definition;
 pub(crate) mod dev;
 pub(crate) mod edge;
@@ -97,6 +98,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Audit(args) => audit_log::run(context, args).await,
         Command::Member(args) => member::run(context, args).await,
         Command::Backup(args) => crate::backup::run(context, args).await,
+        Command::Debug(args) => debug::run(context, args).await,
         Command::Fault(args) => fault::run(context, args).await,
         Command::Bench(args) => bench::run(context, *args).await,
         Command::Capacity(args) => capacity::run(context, args).await,

@@ -9,6 +9,7 @@ use serde_json::json;
 use crate::context::Context;
 use crate::escape;
 use crate::failure::{Exit, Failure};
+use crate::health::control_plane::unsafe_factor;
 use crate::output::{Show, progress, table, table_text};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -63,7 +64,25 @@ pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Resul
         follow(context, client, client.rebalance(request).await?, &args.wait).await?;
     }
     let status = client.rebalance_status(pb::GetRebalanceRequest { replication_factor }).await?;
-    context.print(&Plan::from(status))
+    let warnings = redundancy_warnings(status.replication_factor, &client.members().await?);
+    context.print(&Plan { warnings, ..Plan::from(status) })
+}
+
+/// Why the cluster lacks redundancy even if nothing is left to move.
+fn redundancy_warnings(factor: u32, listed: &pb::ListMembersResponse) -> Vec<String> {
+    use pb::MemberState::{Active, Draining, Leaving};
+    let members = listed.members.iter().filter_map(|it| Some((it, it.member.as_ref()?)));
+    let staying = members
+        .clone()
+        .filter(|(_, it)| matches!(it.state(), Active | Draining | Leaving) && !it.forced);
+    let down = members
+        .filter(|(status, _)| !status.up && status.replicas > 0)
+        .map(|(_, it)| format!("node {} is down, so its shards are under-replicated", it.node_id));
+    unsafe_factor(factor, staying.count() as u32)
+        .iter()
+        .map(ToString::to_string)
+        .chain(down)
+        .collect()
 }
 
 /// Shows progress until the rebalancer has finished the work that `revision` of the map gave it.
@@ -135,6 +154,7 @@ struct Plan {
     moves: Vec<Move>,
     leader_transfers: Vec<Transfer>,
     blockers: Vec<String>,
+    warnings: Vec<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -170,6 +190,7 @@ impl From<pb::GetRebalanceResponse> for Plan {
             moves: status.moves.into_iter().map(planned).collect(),
             leader_transfers: status.leader_transfers.into_iter().map(transfer).collect(),
             blockers: status.blockers,
+            warnings: Vec::new(),
         }
     }
 }
@@ -201,11 +222,14 @@ impl Show for Plan {
         }
         let factor = self.replication_factor;
         let mut blocks = vec![match table.is_empty() {
+            true if !self.warnings.is_empty() || !self.blockers.is_empty() => {
+                format!("no move is planned; replication factor {factor}")
+            }
             true => format!("replicas and leaders are balanced; replication factor {factor}"),
             false => table_text(&table),
         }];
         let paused = self.paused.then_some("rebalancing is paused");
-        let warnings = self.blockers.iter().map(String::as_str).chain(paused);
+        let warnings = self.warnings.iter().chain(&self.blockers).map(String::as_str).chain(paused);
         blocks.extend(warnings.map(|warning| format!("warning: {}", escape::inline(warning))));
         blocks.join("\n\n")
     }

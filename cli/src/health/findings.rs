@@ -5,7 +5,7 @@ use std::time::Duration;
 use client_sdk::{Error, pb};
 use serde::Serialize;
 
-use super::{Check, Diagnosis, Health, list};
+use super::{Check, Diagnosis, Health, list, resources};
 use crate::output::unix_ms_text;
 use crate::value;
 
@@ -24,6 +24,15 @@ pub(crate) struct Limits {
     /// Warn if a node's clock differs from the others' by more.
     #[arg(long, value_name = "DURATION", default_value = "500ms", value_parser = value::duration)]
     max_clock_skew: Duration,
+    /// Warn if a node or CA certificate expires within this time.
+    #[arg(long, value_name = "DURATION", default_value = "14d", value_parser = value::duration)]
+    min_cert_validity: Duration,
+    /// Warn if there is no newer backup; 0 never warns. Default: 26h once there has been a backup.
+    #[arg(long, value_name = "DURATION", value_parser = value::duration)]
+    pub(super) max_backup_age: Option<Duration>,
+    /// Warn if the log archive is older; 0 never warns. Default: 15m once there is an archive.
+    #[arg(long, value_name = "DURATION", value_parser = value::duration)]
+    pub(super) max_archive_age: Option<Duration>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -38,6 +47,17 @@ pub(crate) enum Kind {
     Lag,
     SlowDisk,
     ClockSkew,
+    OtherHistory,
+    NoMetadataLeader,
+    MetadataLag,
+    RepairsPaused,
+    ReplicationFactor,
+    DiskFull,
+    LowDisk,
+    CertificateExpiry,
+    BackupAge,
+    ArchiveAge,
+    ArchiveGap,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -61,16 +81,20 @@ pub(crate) struct Finding {
 impl Finding {
     pub(crate) fn new(kind: Kind, message: String, hint: &str) -> Self {
         let severity = match kind {
-            Kind::AuditAlarm | Kind::NoLeader | Kind::Unreachable | Kind::UnderReplicated => {
-                Severity::Error
-            }
+            Kind::AuditAlarm
+            | Kind::NoLeader
+            | Kind::Unreachable
+            | Kind::UnderReplicated
+            | Kind::OtherHistory
+            | Kind::NoMetadataLeader
+            | Kind::DiskFull => Severity::Error,
             _ => Severity::Warning,
         };
         let (nodes, shards) = (Vec::new(), Vec::new());
         Self { kind, severity, nodes, shards, message, hint: hint.to_owned() }
     }
 
-    fn of_node(kind: Kind, node: u64, problem: &str, hint: &str) -> Self {
+    pub(super) fn of_node(kind: Kind, node: u64, problem: &str, hint: &str) -> Self {
         Self { nodes: vec![node], ..Self::new(kind, format!("node {node}: {problem}"), hint) }
     }
 
@@ -86,22 +110,29 @@ impl Health {
         let mut findings = self.audit_alarms();
         findings.extend(self.of_shards(Kind::NoLeader, Self::missing_leader));
         findings.extend(self.unreachable_nodes());
+        findings.extend(self.other_histories());
+        findings.extend(self.of_shards(Kind::DiskFull, Self::shedding));
         findings.extend(self.of_shards(Kind::UnderReplicated, Self::under_replication));
         findings.extend(self.of_shards(Kind::UnderReplicated, Self::idle_voters));
         findings.extend(self.spare_nodes().map(|Diagnosis { problem, hint }| Finding {
             nodes: self.non_members.iter().copied().collect(),
             ..Finding::new(Kind::NotMember, problem, &hint)
         }));
+        findings.extend(self.control_plane());
         for (node, status) in self.responses() {
+            findings.extend(resources::disk_space(node, status));
+            findings.extend(resources::certificates(node, status, limits.min_cert_validity));
             findings.extend(fenced_trips(node, status));
             findings.extend(self.lag(node, status, limits.max_lag));
             findings.extend(slow_disk(node, status, limits.max_fsync));
         }
         findings.extend(self.clock_skew(limits.max_clock_skew));
+        findings.extend(self.backups(limits));
+        findings.sort_by_key(|finding| finding.severity != Severity::Error);
         findings
     }
 
-    fn responses(&self) -> impl Iterator<Item = (u64, &pb::GetStatusResponse)> {
+    pub(super) fn responses(&self) -> impl Iterator<Item = (u64, &pb::GetStatusResponse)> {
         self.statuses.iter().filter_map(|(&node, status)| Some((node, status.as_ref().ok()?)))
     }
 
@@ -230,18 +261,23 @@ fn slow_disk(node: u64, status: &pb::GetStatusResponse, max: Duration) -> Option
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::super::{Clock, Statuses};
     use super::*;
 
-    const LIMITS: Limits = Limits {
+    pub(in crate::health) const LIMITS: Limits = Limits {
         max_lag: 2_000,
         max_fsync: Duration::from_millis(100),
         max_clock_skew: Duration::from_millis(500),
+        min_cert_validity: Duration::from_hours(14 * 24),
+        max_backup_age: None,
+        max_archive_age: None,
     };
 
     /// Four healthy nodes after `change`. Nodes 1 to 3 hold the only shard.
-    fn health(change: impl FnOnce(&mut Vec<pb::GetStatusResponse>)) -> Health {
+    pub(in crate::health) fn health(
+        change: impl FnOnce(&mut Vec<pb::GetStatusResponse>),
+    ) -> Health {
         let status = |node_id| {
             let replica = pb::ReplicaStatus {
                 leader: 1,
@@ -263,7 +299,7 @@ mod tests {
         Health::new(pb::GetTopologyResponse { nodes, shards, ..Default::default() }, statuses)
     }
 
-    fn messages(health: &Health) -> Vec<String> {
+    pub(in crate::health) fn messages(health: &Health) -> Vec<String> {
         health.findings(LIMITS).into_iter().map(|finding| finding.message).collect()
     }
 

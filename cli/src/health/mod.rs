@@ -1,6 +1,8 @@
 //! Combines the status of all nodes to find shards that lack a leader or replicas.
 
+pub(crate) mod control_plane;
 pub(crate) mod findings;
+mod resources;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -20,6 +22,8 @@ pub(crate) struct Health {
     pub(crate) replication_factor: usize,
     /// Configured nodes that are not members.
     pub(crate) non_members: BTreeSet<u64>,
+    /// The newest history id that a node reports.
+    pub(crate) history: u64,
 }
 
 /// A node's wall clock at the moment when the query of all nodes began.
@@ -79,7 +83,12 @@ impl Health {
     }
 
     /// Corrects `topology`, which comes from one node that may be isolated or not a member.
-    fn new(mut topology: pb::GetTopologyResponse, statuses: Statuses) -> Self {
+    fn new(mut topology: pb::GetTopologyResponse, mut statuses: Statuses) -> Self {
+        let history = statuses.values().flatten().map(|it| it.history).max().unwrap_or(0);
+        // The terms, voters and leaders of an earlier history say nothing about this one.
+        for status in statuses.values_mut().flatten().filter(|it| it.history != history) {
+            (status.replicas, status.metadata) = (Vec::new(), None);
+        }
         let mut by_shard: BTreeMap<u32, Vec<&pb::ReplicaStatus>> = BTreeMap::new();
         for replica in statuses.values().flatten().flat_map(|status| &status.replicas) {
             by_shard.entry(replica.shard).or_default().push(replica);
@@ -109,7 +118,14 @@ impl Health {
         non_members.retain(|node| {
             topology.shards.iter().all(|it| !it.voters.is_empty() && !it.voters.contains(node))
         });
-        Self { topology, statuses, clocks: BTreeMap::new(), replication_factor, non_members }
+        Self {
+            topology,
+            statuses,
+            clocks: BTreeMap::new(),
+            replication_factor,
+            non_members,
+            history,
+        }
     }
 
     /// The status of a node's replica, if the node responded and has one.
@@ -161,23 +177,47 @@ impl Health {
         if shard.leader != 0 {
             return None;
         }
-        let down: Vec<u64> = shard.voters.iter().copied().filter(|&id| self.is_down(id)).collect();
-        let (voters, up) = (shard.voters.len(), shard.voters.len() - down.len());
+        // The replicas of a new cluster are empty too.
+        let had_data = self.metadata_views().next().is_some()
+            || shard.voters.iter().any(|&node| {
+                self.replica(node, shard.shard).is_some_and(|it| it.last_log_index > 1)
+            });
+        let is_empty = |node| {
+            let replica = self.replica(node, shard.shard);
+            had_data && replica.is_some_and(|it| it.catching_up && it.last_log_index == 0)
+        };
+        Some(self.why_leaderless(&shard.voters, is_empty))
+    }
+
+    /// Diagnoses a Raft group without a leader. `is_empty` tells whether a voter lost its data.
+    fn why_leaderless(&self, voters: &[u64], is_empty: impl Fn(u64) -> bool) -> Diagnosis {
+        let (down, up): (Vec<u64>, Vec<u64>) = voters.iter().partition(|&&id| self.is_down(id));
+        let empty = Vec::from_iter(up.iter().copied().filter(|&id| is_empty(id)));
+        let (voters, up) = (voters.len(), up.len());
         let (why, hint) = if voters == 0 {
             let hint = "start and connect all configured nodes";
             ("no responding node is a member yet".to_owned(), hint.to_owned())
-        } else if up <= voters / 2 {
+        } else if voters - empty.len() <= voters / 2 {
+            let hint = "check that those nodes run on their own data directories; if the data is \
+                        lost, restore a backup or see `seatgrid cluster unsafe-recover --help`";
+            let nodes = list("node", &empty);
+            (format!("the data of {nodes} is gone, and the rest are no majority"), hint.to_owned())
+        } else if up - empty.len() <= voters / 2 {
             let hint = format!(
                 "start {}, or if that data is lost, see `seatgrid cluster unsafe-recover --help`",
                 list("node", &down)
             );
-            (format!("no majority with {up} of {voters} voters up"), hint)
+            let mut why = format!("no majority with {up} of {voters} voters up");
+            if !empty.is_empty() {
+                why += &format!(", and the data of {} is gone", list("node", &empty));
+            }
+            (why, hint)
         } else {
             let hint = "if this persists, check the links between the peer ports, disk latency, \
                         and the logs for replicas that are catching up";
             ("a majority is up but has not elected one".to_owned(), hint.to_owned())
         };
-        Some(Diagnosis { problem: format!("no leader: {why}"), hint })
+        Diagnosis { problem: format!("no leader: {why}"), hint }
     }
 
     /// Runs `check` on every shard and groups the shards by their diagnosis.

@@ -82,6 +82,7 @@ member undrain 3 --no-wait
 cluster unsafe-recover --data-dir 1 --lost 2 --dry-run
 completions bash
 man pages
+debug bundle
 top --interval 100ms
 cluster init 127.0.0.1 --dir new
 certs init
