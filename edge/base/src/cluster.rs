@@ -1,21 +1,64 @@
-//! The SDK clients, each behind one circuit breaker per shard.
+//! The SDK clients, each behind one circuit breaker per shard and bound to one history.
 
-use std::collections::HashMap;
-use std::sync::Arc;
+use std::collections::{HashMap, HashSet};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::{Client, TripView, pb};
 use futures::{TryFutureExt as _, TryStreamExt as _};
 use parking_lot::RwLock;
+use tokio::sync::watch;
 
 use crate::breaker::Breaker;
-use crate::error::Result;
+use crate::error::{Code, Error, Result};
 use crate::tenant;
+use crate::time::Time;
+
+pub const RECONCILING: Code = Code::new("RECONCILING", 503);
+/// How long a call waits for its trip. A process learns late that another one has unblocked it.
+const BLOCKED_WAIT: Duration = Duration::from_secs(1);
+
+tokio::task_local! {
+    static RECONCILED_HISTORY: u64;
+}
+
+/// Lets the calls of `work` reach blocked trips, in this history only. They use the edge's own
+/// credential, because a restore can lose a tenant's.
+pub async fn reconciling<T>(history: u64, work: impl Future<Output = T>) -> T {
+    RECONCILED_HISTORY.scope(history, work).await
+}
+
+/// What this process may ask of the cluster.
+#[derive(Default, PartialEq)]
+pub struct Gate {
+    /// The history that the database describes. Calls fail in any other.
+    pub history: u64,
+    /// When an edge first saw that history.
+    pub changed_at: Option<Time>,
+    /// The cluster's history, if it is older.
+    pub refused: Option<u64>,
+    /// The id of the latest reconciliation.
+    pub run: String,
+    /// The trips that await reconciliation.
+    pub blocked: HashSet<TripId>,
+    pub blocks_all: bool,
+}
+
+/// A list of clients by history. It only grows, because running calls borrow them.
+#[derive(Default)]
+struct Bound(OnceLock<(u64, Client, Box<Self>)>);
+
+fn blocked() -> Error {
+    RECONCILING.error("the trip is being reconciled after a restore; retry shortly")
+}
 
 #[derive(Clone)]
 pub struct Cluster {
-    /// Has the edge's own credential, which reaches all trips.
+    /// Has the edge's own credential, which reaches all trips in any history.
     pub client: Client,
+    bound: Arc<Bound>,
+    gate: watch::Sender<Arc<Gate>>,
     breakers: Arc<[Breaker]>,
     /// By organisation. Each has its own breakers, so that a revoked token affects no other.
     tenants: Arc<RwLock<HashMap<String, &'static Self>>>,
@@ -24,7 +67,78 @@ pub struct Cluster {
 impl Cluster {
     pub fn new(client: Client) -> Self {
         let breakers = (0..client.shard_count()).map(|_| Breaker::new("the trip's shard"));
-        Self { breakers: breakers.collect(), client, tenants: Arc::default() }
+        let (bound, gate, tenants) = Default::default();
+        Self { breakers: breakers.collect(), client, bound, gate, tenants }
+    }
+
+    pub fn gate(&self) -> Arc<Gate> {
+        self.gate.borrow().clone()
+    }
+
+    pub fn set_gate(&self, gate: Gate) {
+        self.gate.send_replace(Arc::new(gate));
+    }
+
+    /// Completes when a reconciliation other than `run` has begun.
+    pub async fn next_run(&self, run: &str) {
+        drop(self.gate.subscribe().wait_for(|gate| gate.run != run).await);
+    }
+
+    /// The history that the database describes.
+    pub fn history(&self) -> u64 {
+        self.gate.borrow().history
+    }
+
+    /// The edge's own client, bound to `history`.
+    pub fn in_history(&self, history: u64) -> &Client {
+        let mut list = &*self.bound;
+        loop {
+            let new = || (history, self.client.in_history(history), Box::default());
+            match list.0.get_or_init(new) {
+                (own, client, _) if *own == history => return client,
+                (_, _, rest) => list = rest,
+            }
+        }
+    }
+
+    /// The edge's own client, bound to the history that the database describes.
+    pub fn current(&self) -> &Client {
+        self.in_history(self.history())
+    }
+
+    /// Fails while a restore keeps this process from selling anything.
+    pub fn ensure_ready(&self) -> Result<()> {
+        let Gate { history, refused, blocked, blocks_all, .. } = &*self.gate();
+        if let Some(older) = refused {
+            return Err(Code::UNAVAILABLE.error(format!(
+                "the cluster has history {older}, which is older than the database's {history}; \
+                connect to the restored cluster, or accept this one with \
+                `seatgrid saga reconcile --after-restore`"
+            )));
+        }
+        if *blocks_all {
+            let count = blocked.len();
+            return Err(RECONCILING.error(format!("all trips await reconciliation ({count})")));
+        }
+        Ok(())
+    }
+
+    /// Fails if a trip with this prefix is blocked. Call it after [`Self::client_of`].
+    pub fn ensure_unblocked(&self, prefix: &str) -> Result<()> {
+        let is_blocked = self.gate().blocked.iter().any(|trip| trip.as_str().starts_with(prefix));
+        if is_blocked { Err(blocked()) } else { Ok(()) }
+    }
+
+    /// The history in which the trip may be used.
+    async fn admit(&self, trip: &TripId) -> Result<u64> {
+        let admit = |gate: &Gate| (!gate.blocked.contains(trip)).then_some(gate.history);
+        let admitted = admit(&self.gate.borrow());
+        if let Some(history) = admitted {
+            return Ok(history);
+        }
+        let mut gates = self.gate.subscribe();
+        let wait = async { Some(gates.wait_for(|it| admit(it).is_some()).await.ok()?.history) };
+        Box::pin(tokio::time::timeout(BLOCKED_WAIT, wait)).await.ok().flatten().ok_or_else(blocked)
     }
 
     /// Sends the calls for an organisation's trips through `client` from now on.
@@ -41,10 +155,11 @@ impl Cluster {
 
     /// The client of the organisation's tenant if it is connected, or else the edge's own.
     pub fn client_of(&self, org: &str) -> &Client {
-        &self.tenant(org).unwrap_or(self).client
+        self.tenant(org).unwrap_or(self).in_history(self.history())
     }
 
-    /// Runs `call` as the tenant of the trip's organisation, if it has one.
+    /// Runs `call` as the tenant of the trip's organisation, if it has one. Fails while the trip
+    /// is blocked.
     pub async fn call<'a, T, F>(
         &'a self,
         trip: &TripId,
@@ -53,8 +168,12 @@ impl Cluster {
     where
         F: Future<Output = Result<T, client_sdk::Error>>,
     {
-        let Self { client, breakers, .. } = self.tenant(tenant::of_trip(trip)).unwrap_or(self);
-        let breaker = &breakers[client.shard_of(trip).get() as usize];
+        let (owner, history) = match RECONCILED_HISTORY.try_with(|history| *history) {
+            Ok(history) => (self, history),
+            Err(_) => (self.tenant(tenant::of_trip(trip)).unwrap_or(self), self.admit(trip).await?),
+        };
+        let client = owner.in_history(history);
+        let breaker = &owner.breakers[client.shard_of(trip).get() as usize];
         // SDK futures are large; boxing keeps them from being copied through every caller.
         breaker.call(Box::pin(call(client)).err_into()).await
     }

@@ -200,6 +200,9 @@ impl From<client_sdk::Error> for Error {
         let code = Code::from(error.code());
         match error {
             _ if code == Code::IDEMPOTENCY_MISMATCH => Self::key_reused(),
+            _ if error.code() == pb::Code::HistoryChanged => {
+                Self::unavailable("the seat inventory", error)
+            }
             // The edge's own credential is at fault, not that of its caller.
             _ if error.code() == client_sdk::pb::Code::Unauthenticated => {
                 Self::unavailable("the seat inventory", error)
@@ -210,6 +213,10 @@ impl From<client_sdk::Error> for Error {
             Overloaded { retry_after, .. } => {
                 Self::overloaded().detail("retry_after_s", retry_after.as_secs() + 1)
             }
+            CursorExpired { first_offset, lost_history: true, .. } => code
+                .error("a restore of the cluster has undone changes before this offset")
+                .detail("first_offset", first_offset)
+                .detail("lost_history", true),
             CursorExpired { first_offset, .. } => code
                 .error("the change feed no longer reaches back that far")
                 .detail("first_offset", first_offset),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use base::error::Result;
 
+use crate::history::Monitor;
 use crate::inventory::cache::TripCache;
 use crate::inventory::watch::Watches;
 use crate::sinks::Sink;
@@ -13,10 +14,12 @@ pub type Routes = base::service::Routes<App>;
 pub type Service = base::service::Service<App>;
 pub type Tasks<'a> = base::jobs::Tasks<'a, App>;
 
-pub const SERVICES: &[Service] = &[crate::inventory::SERVICE, crate::sinks::SERVICE];
+pub const SERVICES: &[Service] =
+    &[crate::history::SERVICE, crate::inventory::SERVICE, crate::sinks::SERVICE];
 
 pub struct Services {
     below: identity::app::App,
+    pub history: Monitor,
     pub trips: TripCache,
     pub watches: Watches,
     pub sinks: Vec<Arc<Sink>>,
@@ -27,8 +30,9 @@ impl Services {
     pub fn new(below: identity::app::App) -> Result<App> {
         let (config, store) = (&below.config, &below.store);
         Ok(Arc::new(Self {
+            history: Monitor::default(),
             trips: TripCache::new(below.cluster.clone()),
-            watches: Watches::new(below.cluster.client.clone()),
+            watches: Watches::new(below.cluster.clone()),
             sinks: Sink::all(config, store)?,
             below,
         }))

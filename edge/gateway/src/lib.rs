@@ -3,5 +3,6 @@
 //! A layer of `seatgrid-edge`, with no stable API of its own.
 
 pub mod app;
+pub mod history;
 pub mod inventory;
 pub mod sinks;

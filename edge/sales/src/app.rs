@@ -45,8 +45,11 @@ impl Services {
     pub async fn new(below: gateway::app::App) -> Result<App> {
         let (config, store) = (&below.config, &below.store);
         tickets::keys::ensure(store).await?;
+        let shows = ShowCache::new(store.clone());
+        let cache = shows.clone();
+        below.history.on_change(move || cache.clear());
         Ok(Arc::new(Self {
-            shows: ShowCache::new(store.clone()),
+            shows,
             booking_writer: BookingWriter::spawn(store.clone()),
             reserve_queue: ReserveQueue::spawn(config, store.clone()),
             over_limit: OverLimit::default(),

@@ -4,20 +4,23 @@
 //! restored together with the database.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
+use base::cluster::Gate;
 use base::error::Result;
 use base::jobs::Payload as _;
 use base::store::sql;
 use base::time::Time;
-use client_sdk::ids::{HoldId, ShardId};
+use client_sdk::ids::{HoldId, ShardId, TripId};
 use client_sdk::pb::{self, ChangeKind};
 use client_sdk::{FeedBatch, FeedStart};
 use tokio::time::{Instant, sleep};
 
 use crate::app::{App, Service, Tasks};
+use crate::catalog::offsets::{self, Checkpoint};
 use crate::catalog::sync::{self, FollowShow};
-use crate::catalog::{offsets, shows};
+use crate::catalog::{definitions, shows};
 use crate::orders::bookings::Booking;
 use crate::orders::jobs::FollowBooking;
 
@@ -28,46 +31,121 @@ const BATCH_CHANGES: u32 = 10_000;
 /// On a node that keeps no feed, every change expires the cursor.
 const RESYNC_INTERVAL: Duration = Duration::from_secs(2);
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(10);
+const BACKFILL_INTERVAL_MS: u64 = 600_000;
 
 pub(crate) const SERVICE: Service = Service { tasks, ..Service::NONE };
 
 fn tasks(tasks: &mut Tasks<'_>) {
+    tasks.every("copying trip definitions", BACKFILL_INTERVAL_MS, definitions::backfill);
     for shard in 0..tasks.app.cluster.client.shard_count() {
         tasks.every("catalog sync", 1000, move |app| follow(app, shard));
     }
 }
 
-/// Runs until an error occurs.
+/// Runs until an error occurs or a reconciliation begins.
 async fn follow(app: App, shard: u32) -> Result<()> {
-    let mut offset = match offsets::get(&app.store, shard).await? {
-        Some(offset) if offset <= end_offset(&app, shard).await? => offset,
-        _ => sync_all(&app, shard).await?,
-    };
-    let mut saved_at = Instant::now();
-    loop {
-        let read = match read(&app, shard, FeedStart::Offset(offset), READ_WAIT).await {
-            Err(error) if error.is(pb::Code::CursorExpired) => {
-                offset = sync_all(&app, shard).await?;
-                sleep(RESYNC_INTERVAL).await;
-                continue;
+    let gate = app.cluster.gate();
+    let follower = Follower { app: &app, shard, gate: gate.clone(), outdated: BTreeSet::new() };
+    tokio::select! {
+        result = follower.run() => result,
+        () = app.cluster.next_run(&gate.run) => Ok(()),
+    }
+}
+
+struct Follower<'a> {
+    app: &'a App,
+    shard: u32,
+    /// As it was at the start.
+    gate: Arc<Gate>,
+    /// Trips whose shows have yet to be synchronised.
+    outdated: BTreeSet<TripId>,
+}
+
+impl Follower<'_> {
+    async fn run(mut self) -> Result<()> {
+        let app = self.app;
+        let mut start = match offsets::get(&app.store, self.shard).await? {
+            Some(saved) if saved.run != self.gate.run => saved.start_by_time(),
+            Some(saved) if saved.next_offset.cast_unsigned() <= self.end_offset().await? => {
+                FeedStart::Offset(saved.next_offset.cast_unsigned())
             }
-            read => read?,
+            _ => self.sync_all().await?,
         };
-        for trip in BTreeSet::from_iter(read.changes.iter().filter_map(redefined_trip)) {
-            sync::run(&app, &trip.parse()?, None).await?;
+        let mut saved_at = Instant::now();
+        loop {
+            let wait = if self.outdated.is_empty() { READ_WAIT } else { READ_INTERVAL };
+            let read = match self.read(start, wait).await {
+                Err(error) if error.is(pb::Code::CursorExpired) => {
+                    start = self.sync_all().await?;
+                    sleep(RESYNC_INTERVAL).await;
+                    continue;
+                }
+                read => read?,
+            };
+            for trip in read.changes.iter().filter_map(redefined_trip) {
+                self.outdated.insert(trip.parse()?);
+            }
+            self.sync_outdated().await?;
+            app.hooks()?.changed(&read.changes).await?;
+            for record in &read.changes {
+                follow_booking(app, record).await?;
+            }
+            start = FeedStart::Offset(read.next_offset);
+            if let Some(last) = read.changes.last().and_then(|record| record.change.as_ref())
+                && saved_at.elapsed() >= CHECKPOINT_INTERVAL
+            {
+                self.save(read.next_offset, Time::from_wire(last.at_ms)).await?;
+                saved_at = Instant::now();
+            }
+            if read.next_offset >= read.end_offset {
+                sleep(READ_INTERVAL).await;
+            }
         }
-        app.hooks()?.changed(&read.changes).await?;
-        for record in &read.changes {
-            follow_booking(&app, record).await?;
+    }
+
+    /// Leaves blocked trips for later, so that they do not hold up the others.
+    async fn sync_outdated(&mut self) -> Result<()> {
+        let gate = self.app.cluster.gate();
+        for trip in std::mem::take(&mut self.outdated) {
+            if gate.blocked.contains(&trip) {
+                self.outdated.insert(trip);
+            } else {
+                sync::run(self.app, &trip, None).await?;
+            }
         }
-        offset = read.next_offset;
-        if !read.changes.is_empty() && saved_at.elapsed() >= CHECKPOINT_INTERVAL {
-            offsets::save(&app.store, shard, offset).await?;
-            saved_at = Instant::now();
+        Ok(())
+    }
+
+    /// Synchronises the recent shows of the shard, and returns where to continue.
+    async fn sync_all(&mut self) -> Result<FeedStart> {
+        let (app, now, offset) = (self.app, Time::now(), self.end_offset().await?);
+        let mut trips = shows::recent_trips(&app.store).await?;
+        trips.retain(|trip| app.cluster.client.shard_of(trip).get() == self.shard);
+        self.outdated.extend(trips.iter().cloned());
+        self.sync_outdated().await?;
+        for trip in trips {
+            let show = shows::get(&app.store, &shows::id_of(trip.as_str())).await?;
+            FollowShow(show.id).job(&show.tenant_id).unique().submit(&app.store).await?;
         }
-        if offset >= read.end_offset {
-            sleep(READ_INTERVAL).await;
+        self.save(offset, Some(now)).await?;
+        Ok(FeedStart::Offset(offset))
+    }
+
+    async fn save(&self, offset: u64, followed_until: Option<Time>) -> Result<()> {
+        if !self.outdated.is_empty() {
+            return Ok(());
         }
+        let (next_offset, run) = (offset.cast_signed(), self.gate.run.clone());
+        offsets::save(self.app, self.shard, Checkpoint { next_offset, run, followed_until }).await
+    }
+
+    async fn end_offset(&self) -> Result<u64> {
+        Ok(self.read(FeedStart::End, Duration::ZERO).await?.next_offset)
+    }
+
+    async fn read(&self, start: FeedStart, wait: Duration) -> Result<FeedBatch> {
+        let client = self.app.cluster.in_history(self.gate.history);
+        Ok(client.read_feed(ShardId::new(self.shard), start, BATCH_CHANGES, wait).await?)
     }
 }
 
@@ -97,29 +175,8 @@ async fn follow_booking(app: &App, record: &pb::FeedChange) -> Result<()> {
 
 /// An opened trip has no show yet, or one that the deletion of its predecessor has ended.
 fn redefined_trip(record: &pb::FeedChange) -> Option<&str> {
-    use ChangeKind::{Archived, Deleted, TripCancelled, Updated};
+    use ChangeKind::{Archived, Closed, Deleted, Frozen, Thawed, TripCancelled, Updated};
     let kind = record.change.as_ref()?.kind();
-    matches!(kind, Updated | TripCancelled | Archived | Deleted).then_some(&record.trip_id)
-}
-
-/// Synchronises the recent shows of the shard, and returns the offset to continue from.
-async fn sync_all(app: &App, shard: u32) -> Result<u64> {
-    let offset = end_offset(app, shard).await?;
-    for trip in shows::recent_trips(&app.store).await? {
-        if app.cluster.client.shard_of(&trip).get() == shard {
-            sync::run(app, &trip, None).await?;
-            let show = shows::get(&app.store, &shows::id_of(trip.as_str())).await?;
-            FollowShow(show.id).job(&show.tenant_id).unique().submit(&app.store).await?;
-        }
-    }
-    offsets::save(&app.store, shard, offset).await?;
-    Ok(offset)
-}
-
-async fn end_offset(app: &App, shard: u32) -> Result<u64> {
-    Ok(read(app, shard, FeedStart::End, Duration::ZERO).await?.next_offset)
-}
-
-async fn read(app: &App, shard: u32, start: FeedStart, wait: Duration) -> Result<FeedBatch> {
-    Ok(app.cluster.client.read_feed(ShardId::new(shard), start, BATCH_CHANGES, wait).await?)
+    matches!(kind, Updated | TripCancelled | Archived | Deleted | Frozen | Thawed | Closed)
+        .then_some(&record.trip_id)
 }

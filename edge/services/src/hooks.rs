@@ -35,6 +35,10 @@ impl Hooks for Services {
         Box::pin(reports::keep_load(&self.config, tx, show))
     }
 
+    fn trip_restored(self: Arc<Self>, show: &Show, former: Option<u64>) -> Hook<'_, ()> {
+        Box::pin(async move { waitlist::restore(&self, show, former).await })
+    }
+
     fn changed(self: Arc<Self>, changes: &[pb::FeedChange]) -> Hook<'_, ()> {
         Box::pin(async move { waitlist::notice(&self, changes).await })
     }

@@ -30,6 +30,7 @@ VOLATILE = {
     "queues",
     "queue_entries",
     "catalog_offsets",
+    "cluster_history",
     "report_cursors",
     "report_sales",
     "report_bookings",

@@ -8,12 +8,13 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
+use base::cluster::Cluster;
 use base::error::{Error, Result};
 use base::http::header;
 use base::store::columns::to_json;
 use bytes::Bytes;
 use client_sdk::ids::TripId;
-use client_sdk::{Client, Event, pb};
+use client_sdk::{Event, pb};
 use futures::{StreamExt as _, stream};
 use identity::auth::api_keys::ApiKey;
 use parking_lot::Mutex;
@@ -29,6 +30,8 @@ use crate::app::App;
 const BACKLOG_CHANGES: usize = 4096;
 /// Keeps proxies from closing an idle stream.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
+/// A restore uses versions again, so for this long every stream begins with a `reset`.
+const NO_RESUME_S: u32 = 86_400;
 
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -56,13 +59,16 @@ pub async fn stream(
     key: Option<Arc<ApiKey>>,
 ) -> Result<Response> {
     let audience = if key.is_some() { Audience::Gateway } else { Audience::Public };
+    let gate = app.cluster.gate();
+    let after =
+        after.filter(|_| gate.changed_at.is_none_or(|at| at.plus_s(NO_RESUME_S).has_passed()));
     let read = app.trips.get(trip, ReadQuery::at_least(after), Detail::Seats, audience).await?;
     let after = after.filter(|_| incarnation.is_none_or(|seen| seen == read.trip.incarnation));
     let (cursor, first) = match after {
         Some(after) if after <= read.trip.version => (after, Bytes::from_static(b": resumed\n\n")),
         _ => (read.trip.version, reset(read.trip.version)),
     };
-    let backlog = app.watches.subscribe(trip, cursor, &read.trip);
+    let backlog = app.watches.subscribe(gate.history, trip, cursor, &read.trip);
     let shutdown = app.shutdown.clone().cancelled_owned();
     let events = stream::unfold(Watcher { backlog, cursor, audience }, Watcher::next).take_while(
         move |_| std::future::ready(key.as_ref().is_none_or(|key| app.auth.is_active(key))),
@@ -139,18 +145,19 @@ fn reset(version: u64) -> Bytes {
     encode("reset", version, &serde_json::json!({"version": version}))
 }
 
-type Incarnation = (TripId, u64);
+/// A history, a trip and its incarnation.
+type Incarnation = (u64, TripId, u64);
 
 /// The upstream watches.
 #[derive(Clone)]
 pub struct Watches {
-    client: Client,
+    cluster: Cluster,
     open: Arc<Mutex<HashMap<Incarnation, watch::Sender<Backlog>>>>,
 }
 
 impl Watches {
-    pub fn new(client: Client) -> Self {
-        Self { client, open: Arc::default() }
+    pub fn new(cluster: Cluster) -> Self {
+        Self { cluster, open: Arc::default() }
     }
 
     #[expect(clippy::len_without_is_empty, reason = "only a gauge reads it")]
@@ -160,11 +167,12 @@ impl Watches {
 
     fn subscribe(
         &self,
+        history: u64,
         trip: &TripId,
         version: u64,
         read: &pb::GetTripResponse,
     ) -> watch::Receiver<Backlog> {
-        let key = (trip.clone(), read.incarnation);
+        let key = (history, trip.clone(), read.incarnation);
         let start = || {
             let backlog = watch::Sender::new(Backlog { version, changes: VecDeque::new() });
             tokio::spawn(self.clone().follow(key.clone(), backlog.clone(), seat_names(read)));
@@ -180,8 +188,9 @@ impl Watches {
         backlog: watch::Sender<Backlog>,
         mut names: Vec<String>,
     ) {
-        let (trip, incarnation) = &key;
-        let mut upstream = self.client.resume_watch(trip, *incarnation, backlog.borrow().version);
+        let (history, trip, incarnation) = &key;
+        let client = self.cluster.in_history(*history);
+        let mut upstream = client.resume_watch(trip, *incarnation, backlog.borrow().version);
         loop {
             let event = tokio::select! {
                 event = upstream.next() => Some(event),

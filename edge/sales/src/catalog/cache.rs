@@ -27,6 +27,7 @@ const MAX_SEATS: u64 = 2_000_000;
 /// Each seat's index into its show's zones, by its name in Unicode NFC.
 pub(crate) type SeatZones = Arc<HashMap<String, usize>>;
 
+#[derive(Clone)]
 pub struct ShowCache {
     store: Store,
     shows: Cache<String, Arc<Show>>,
@@ -81,6 +82,12 @@ impl ShowCache {
             Result::<_>::Ok(Arc::new(seats.collect()))
         };
         Ok(self.seat_zones.try_get_with((trip.clone(), show.revision), load).await?)
+    }
+
+    /// Also drops what is cached by revision, which a restored database uses again.
+    pub(crate) fn clear(&self) {
+        self.invalidate();
+        self.seat_zones.invalidate_all();
     }
 
     pub fn invalidate(&self) {

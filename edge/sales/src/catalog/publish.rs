@@ -9,6 +9,7 @@ use futures::future::try_join_all;
 use identity::orgs::suspension;
 use identity::orgs::usage::{self, Meter};
 
+use super::definitions::{self, Definition};
 use super::shows::{self, Offer, Show, Terms, TripState};
 use super::sync::{self, Listed};
 use super::{changes, events, pricing};
@@ -59,6 +60,7 @@ pub async fn all(app: &App, trips: &[TripId], offer: &Offer, origin: Origin<'_>)
 struct Prepared {
     trip: TripId,
     show_id: String,
+    history: u64,
     read: pb::GetTripResponse,
     /// The show's `tenant_id`, if the trip's id has been on sale before.
     owner: Option<String>,
@@ -68,7 +70,7 @@ struct Prepared {
 
 /// Returns `None` if the trip is on sale already.
 async fn prepare(app: &App, trip: &TripId, offer: &Offer) -> Result<Option<Prepared>> {
-    let show_id = shows::id_of(trip.as_str());
+    let (show_id, history) = (shows::id_of(trip.as_str()), app.cluster.history());
     let read = app.cluster.call(trip, |client| client.trip(trip, TripView::with_seats())).await?;
     if read.cancelled {
         return Err(Code::TRIP_CANCELLED.error("the trip is cancelled"));
@@ -87,7 +89,7 @@ async fn prepare(app: &App, trip: &TripId, offer: &Offer) -> Result<Option<Prepa
         app.trips.record_update(trip).await;
     }
     let (owner, event) = existing.map(|show| (show.tenant_id, show.event_id)).unzip();
-    Ok(Some(Prepared { trip: trip.clone(), show_id, read, owner, event: event.flatten() }))
+    Ok(Some(Prepared { trip: trip.clone(), show_id, history, read, owner, event: event.flatten() }))
 }
 
 async fn write(app: &App, batch: &[Prepared], offer: &Offer, origin: Origin<'_>) -> Result<u32> {
@@ -119,7 +121,7 @@ async fn write(app: &App, batch: &[Prepared], offer: &Offer, origin: Origin<'_>)
 async fn write_row(
     tx: &mut Transaction,
     tenant: &str,
-    Prepared { trip, show_id, read, owner, .. }: &Prepared,
+    Prepared { trip, show_id, history, read, owner, .. }: &Prepared,
     offer: &Offer,
     origin: Origin<'_>,
 ) -> Result<bool> {
@@ -143,7 +145,11 @@ async fn write_row(
             .bind(&starts_at)
             .bind(&until)
     };
-    Ok(statement.execute(&mut **tx).await? == 1)
+    let is_written = statement.execute(&mut **tx).await? == 1;
+    if is_written && owner.is_none() {
+        definitions::save(tx, show_id, &Definition::new(*history, read.clone())).await?;
+    }
+    Ok(is_written)
 }
 
 /// The follower skips a change that it sees before the row exists, so the trip is read again.

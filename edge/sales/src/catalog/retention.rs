@@ -48,5 +48,6 @@ impl PastShows {
 
 /// The rows that refer to the show must have been deleted.
 pub async fn delete(tx: &mut Transaction, show: &Show) -> Result<()> {
+    super::definitions::delete(tx, &show.id).await?;
     sql!("DELETE FROM shows WHERE id = $1", show.id).execute(&mut **tx).await.map(drop)
 }

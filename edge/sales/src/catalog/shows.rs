@@ -19,8 +19,7 @@ use super::events::Status;
 use super::pricing::{Price, PricedZone};
 use super::time_zones::{self, TimeZones};
 
-/// How long after its last departure a show can still matter to its passengers.
-pub const RECENT_S: u32 = 7 * 86_400;
+pub use gateway::history::blocked::RECENT_S;
 
 pub struct Show {
     pub id: String,
@@ -188,6 +187,11 @@ impl Show {
     /// Changes with the layout, and with every vehicle swap.
     pub fn vehicle(&self) -> Option<u64> {
         self.terms.layout.map(|layout| layout.wrapping_add_signed(self.swaps))
+    }
+
+    /// What [`Self::vehicle`] would be for this trip, which must have been read with its seats.
+    pub(crate) fn vehicle_of(&self, trip: &pb::GetTripResponse) -> u64 {
+        layout_hash(trip).wrapping_add_signed(self.swaps)
     }
 
     pub fn has_departed(&self, stop: u16) -> bool {

@@ -9,6 +9,7 @@ use client_sdk::ids::TripId;
 use client_sdk::{TripView, pb};
 
 use super::changes;
+use super::definitions::{self, Definition};
 use super::shows::{self, Offer, Show, Terms, TripState};
 use crate::app::App;
 
@@ -42,13 +43,18 @@ impl Listed {
 /// Does nothing if the trip has no show. An `offer` replaces the show's.
 pub async fn run(app: &App, trip: &TripId, offer: Option<&Offer>) -> Result<()> {
     while let Some(show) = shows::find(&app.store, &shows::id_of(trip.as_str())).await? {
+        let history = app.cluster.history();
         let written = match app
             .cluster
             .call(trip, |client| client.trip(trip, TripView::with_seats()))
             .await
         {
+            // A restore can bring a deleted trip back, which reconciliation then freezes.
+            Ok(trip) if offer.is_none() && show.trip_state == TripState::Removed && trip.frozen => {
+                break;
+            }
             Ok(trip) if offer.is_some() || show.terms.describe(&trip) => {
-                write(app, &show, &trip, offer).await?
+                write(app, &show, history, &trip, offer).await?
             }
             Err(error) if !error.is(pb::Code::TripNotFound) => return Err(error),
             _ => remove(app, &show).await?,
@@ -61,6 +67,19 @@ pub async fn run(app: &App, trip: &TripId, offer: Option<&Offer>) -> Result<()> 
     Ok(())
 }
 
+/// Makes the show describe the trip that was opened in place of one that a restore has lost.
+pub(crate) async fn set_incarnation(app: &App, id: &str, incarnation: u64) -> Result<Show> {
+    let update =
+        "UPDATE shows SET revision = revision + 1, terms = $3 WHERE id = $1 AND revision = $2";
+    loop {
+        let mut show = shows::get(&app.store, id).await?;
+        if show.terms.incarnation.replace(incarnation) == Some(incarnation) {
+            return Ok(show);
+        }
+        sql!(update, id, show.revision, show.terms).execute(&app.store.writer).await?;
+    }
+}
+
 /// Returns false if another task has written the show since it was read.
 async fn remove(app: &App, show: &Show) -> Result<bool> {
     let update = "UPDATE shows SET revision = revision + 1, trip_state = 'removed'
@@ -70,6 +89,7 @@ async fn remove(app: &App, show: &Show) -> Result<bool> {
         return Ok(false);
     }
     if show.trip_state != TripState::Removed {
+        definitions::delete(&mut tx, &show.id).await?;
         changes::record(&mut tx, &[&show.id]).await?;
     }
     tx.commit().await?;
@@ -80,6 +100,7 @@ async fn remove(app: &App, show: &Show) -> Result<bool> {
 async fn write(
     app: &App,
     show: &Show,
+    history: u64,
     trip: &pb::GetTripResponse,
     offer: Option<&Offer>,
 ) -> Result<bool> {
@@ -105,6 +126,7 @@ async fn write(
     if update.execute(&mut *tx).await? == 0 {
         return Ok(false);
     }
+    definitions::save(&mut tx, &show.id, &Definition::new(history, trip.clone())).await?;
     if !show.terms.describe(trip) {
         app.hooks()?.show_replaced(&mut tx, show).await?;
     }

@@ -113,6 +113,7 @@ fn tasks(tasks: &mut Tasks<'_>) {
         sync::run(&app, job.booking, job.ended_at_ms.and_then(Time::from_wire)).await.map(drop)
     });
     tasks.jobs(Policy::LONG, sync::show);
+    restore::tasks(tasks);
     tasks.every("reconciliation", 1000, reconcile_if_due);
 }
 

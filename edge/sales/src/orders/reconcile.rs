@@ -27,6 +27,9 @@ pub struct Reconciliation {
     pub checked: u64,
     /// Differences whose repair was started.
     pub repaired: Vec<String>,
+    /// Paid bookings that a restore has lost for good.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub refunded: Vec<String>,
     /// Differences that need an operator.
     pub unresolved: Vec<String>,
 }

@@ -52,6 +52,10 @@ async fn until_unchanged(app: &App, id: HoldId, ended_at: Option<Time>) -> Resul
         let mut locked = Locked::begin(app, order.id()).await?;
         if *locked.change.order.booking(id)? == booking {
             locked.change.follow(id, &seen);
+            if let Some(hold) = &read.hold {
+                let update = "UPDATE bookings SET followed_fence = $2 WHERE id = $1";
+                sql!(update, id, hold.fence.cast_signed()).execute(&mut *locked.tx).await?;
+            }
             locked.commit().await?;
             crash::point("cancellation_announced");
             let new = trial.order.booking(id)?;

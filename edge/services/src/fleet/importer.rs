@@ -95,6 +95,7 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
 
     // The stored preview does not tell how many trips an interrupted run has left to open.
     let client = tenants::client(app, &org).await?;
+    app.cluster.ensure_unblocked(&prefix)?;
     let mut preview = preview(app, &client, &job, &prefix).await?;
     preview.unreadable_rows = feed.count_unreadable(from, days) as u64;
     if import.state != ImportState::Applying {

@@ -24,26 +24,34 @@ pub(super) struct Cursor {
     /// `None` if the projection must start from the beginning.
     pub(super) position: Option<i64>,
     pub(super) last_change_at: Option<Time>,
+    /// The cluster history that a feed offset belongs to.
+    pub(super) history: i64,
 }
-row!(Cursor: source, revision, position, last_change_at);
+row!(Cursor: source, revision, position, last_change_at, history);
 
 impl Cursor {
     pub(super) async fn read(store: &Store, source: &str) -> Result<Self> {
         let select = sql!("SELECT * FROM report_cursors WHERE source = $1", source);
-        let new =
-            || Self { source: source.into(), revision: 0, position: None, last_change_at: None };
+        let new = || Self {
+            source: source.into(),
+            revision: 0,
+            position: None,
+            last_change_at: None,
+            history: 0,
+        };
         Ok(select.optional(&store.reader).await?.unwrap_or_else(new))
     }
 
     /// Begins a transaction that stores this cursor. `None` if it has moved since it was read.
     pub(super) async fn begin(self, store: &Store) -> Result<Option<Transaction>> {
-        let upsert = "INSERT INTO report_cursors (source, revision, position, last_change_at)
-            VALUES ($1, $2 + 1, $3, $4) ON CONFLICT (source)
-            DO UPDATE SET revision = $2 + 1, position = $3, last_change_at = $4
+        let upsert = "INSERT INTO report_cursors
+                (source, revision, position, last_change_at, history)
+            VALUES ($1, $2 + 1, $3, $4, $5) ON CONFLICT (source)
+            DO UPDATE SET revision = $2 + 1, position = $3, last_change_at = $4, history = $5
             WHERE report_cursors.revision = $2";
         let upsert = sql!(upsert, self.source, self.revision, self.position, self.last_change_at);
         let mut tx = store.begin().await?;
-        Ok((upsert.execute(&mut *tx).await? == 1).then_some(tx))
+        Ok((upsert.bind(&self.history).execute(&mut *tx).await? == 1).then_some(tx))
     }
 }
 

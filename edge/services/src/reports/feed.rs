@@ -36,6 +36,9 @@ pub(super) async fn follow(app: App, shard: u32) -> Result<()> {
     let mut relisted_at = Instant::now();
     loop {
         let cursor = Cursor::read(&app.store, &source).await?;
+        if cursor.history.cast_unsigned() != app.cluster.history() {
+            return Ok(());
+        }
         let Some(offset) = cursor.position.map(i64::cast_unsigned) else {
             restart(&app, shard, cursor).await?;
             continue;
@@ -82,6 +85,9 @@ async fn apply(app: &App, mut cursor: Cursor, batch: &FeedBatch) -> Result<bool>
 
 /// Whether the feed no longer has the history that was read, because offsets were reused.
 async fn was_restored(app: &App, shard: u32, cursor: &Cursor) -> Result<bool> {
+    if cursor.history.cast_unsigned() != app.cluster.history() {
+        return Ok(true);
+    }
     let Some(last) = cursor.position.and_then(|next| next.cast_unsigned().checked_sub(1)) else {
         return Ok(false);
     };
@@ -100,6 +106,7 @@ async fn was_restored(app: &App, shard: u32, cursor: &Cursor) -> Result<bool> {
 /// Goes back to the oldest change. If older ones are gone, each trip is stale until the feed
 /// shows its opening or its bookings are listed.
 async fn restart(app: &App, shard: u32, mut cursor: Cursor) -> Result<()> {
+    cursor.history = app.cluster.history().cast_signed();
     let oldest = read(app, shard, FeedStart::Oldest, 1, Duration::ZERO).await?;
     let first = oldest.changes.first().map_or(oldest.next_offset, |record| record.offset);
     let mut stale = Vec::new();
@@ -131,7 +138,7 @@ async fn read(
     most: u32,
     wait: Duration,
 ) -> Result<FeedBatch> {
-    Ok(app.cluster.client.read_feed(ShardId::new(shard), start, most, wait).await?)
+    Ok(app.cluster.current().read_feed(ShardId::new(shard), start, most, wait).await?)
 }
 
 fn time_of(record: &pb::FeedChange) -> Option<Time> {

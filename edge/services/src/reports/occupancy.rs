@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use base::cluster::RECONCILING;
 use base::config::Config;
 use base::crash;
 use base::error::Result;
@@ -204,6 +205,7 @@ pub(super) async fn relist(app: &App, shard: u32) -> Result<()> {
         let cursor = Cursor::read(&app.store, &cursor::of_shard(shard)).await?;
         let listed = match list(app, &trip).await {
             Ok(None) => continue,
+            Err(error) if error.code == RECONCILING => return Ok(()),
             Err(error) if error.is(pb::Code::TripNotFound) => None,
             listed => listed?,
         };

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use base::cluster::RECONCILING;
 use base::error::Result;
 use base::jobs::{Payload as _, Policy, Progress};
 use base::store::{Transaction, sql};
@@ -75,6 +76,10 @@ pub(super) async fn run(app: App, CheckWaitlist(show): CheckWaitlist) -> Result<
     for (id,) in &due {
         // One failing entry must not delay the offers of the others.
         if let Err(error) = sync::run(&app, id).await {
+            // Parties that a restore has lost must join again in their order.
+            if error.code == RECONCILING {
+                return Ok(Progress::RunAt(Time::now().plus_s(1)));
+            }
             tracing::warn!(entry = id, %error, "cannot check a waitlist entry; will retry");
             let update = "UPDATE waitlist_entries SET check_at = $2 WHERE id = $1";
             sql!(update, id, Time::now().plus_s(RETRY_DELAY_S)).execute(&app.store.writer).await?;

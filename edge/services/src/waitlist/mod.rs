@@ -9,11 +9,13 @@ mod inventory;
 mod join;
 mod offers;
 mod party;
+mod restore;
 mod shop_routes;
 mod staff_routes;
 mod sync;
 
 pub(crate) use self::checks::notice;
+pub(crate) use self::restore::restore;
 use base::error::Result;
 use base::store::{Table, Transaction, sql};
 use sales::catalog::shows::Show;

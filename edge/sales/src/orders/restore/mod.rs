@@ -1,0 +1,144 @@
+//! Reconciliation after the cluster, the database or both were restored.
+//!
+//! `gateway::history` blocks the trips. For each one, `target.rs` decides which store has the newer
+//! definition, `trip.rs` applies it, and `rebook.rs` gives the paid bookings their places. Every
+//! step is repeatable, so another process can continue after a crash.
+
+mod findings;
+mod obstacles;
+mod rebook;
+mod repair;
+mod target;
+mod trip;
+mod unseen;
+
+use std::collections::{BTreeMap, HashSet};
+use std::time::Duration;
+
+use base::cluster::{self, Gate};
+use base::error::Result;
+use client_sdk::ids::{HoldId, TripId};
+use futures::{StreamExt as _, stream};
+use gateway::history::{self, blocked, lease};
+use tokio::time::sleep;
+
+use self::findings::Findings;
+use self::unseen::Unseen;
+use super::reconcile::{self, Finding, Reconciliation};
+use crate::app::{App, Tasks};
+use crate::ids::OrderId;
+use crate::payments::{Capture, Provider, records as payments};
+use base::time::Time;
+
+const POLL_INTERVAL_MS: u64 = 100;
+const RETRY_DELAY: Duration = Duration::from_secs(2);
+const SHARDS_IN_FLIGHT: usize = 4;
+
+pub(super) fn tasks(tasks: &mut Tasks<'_>) {
+    findings::register_metrics();
+    tasks.every("reconciliation after a restore", POLL_INTERVAL_MS, run_if_blocked);
+}
+
+async fn run_if_blocked(app: App) -> Result<()> {
+    if app.cluster.gate().blocked.is_empty() {
+        return Ok(());
+    }
+    let (mut report, refunded) = (Reconciliation::default(), HashSet::new());
+    let result = lease::with(&app, Box::pin(repair_all(&app, &refunded, &mut report))).await;
+    if !app.cluster.gate().blocked.is_empty() {
+        sleep(RETRY_DELAY).await;
+    }
+    result.map(drop)
+}
+
+/// Reconciles on an operator's request, whatever the cluster's history. With `refund_unknown`,
+/// captured payments that the database lacks are refunded.
+pub async fn run(app: &App, refund_unknown: bool) -> Result<Reconciliation> {
+    let mut report = Reconciliation::default();
+    let mut refunded = HashSet::new();
+    if refund_unknown {
+        refunded = refund_unknown_payments(app, &mut report).await?;
+    }
+    loop {
+        let repair = async {
+            history::accept(app).await?;
+            repair_all(app, &refunded, &mut report).await
+        };
+        if lease::with(app, Box::pin(repair)).await?.is_some() {
+            return reconcile::extend(app, report).await;
+        }
+        sleep(Duration::from_millis(POLL_INTERVAL_MS)).await;
+    }
+}
+
+/// Tries each blocked trip once. `refunded` are bookings whose payments the database has lost.
+async fn repair_all(
+    app: &App,
+    refunded: &HashSet<HoldId>,
+    report: &mut Reconciliation,
+) -> Result<()> {
+    let (gate, mut shards) = (app.cluster.gate(), BTreeMap::<u32, Vec<TripId>>::new());
+    for trip in blocked::list(&app.store).await? {
+        shards.entry(app.cluster.client.shard_of(&trip).get()).or_default().push(trip);
+    }
+    let mut repairs = Vec::new();
+    for (shard, trips) in shards {
+        repairs.push(Box::pin(repair_shard(app, &gate, shard, trips, refunded)));
+    }
+    let repairs = stream::iter(repairs).buffer_unordered(SHARDS_IN_FLIGHT).collect::<Vec<_>>();
+    for findings in cluster::reconciling(gate.history, repairs).await {
+        findings.add_to(report);
+    }
+    history::refresh(app).await?;
+    let blocked = app.cluster.gate().blocked.len();
+    tracing::info!(history = gate.history, blocked, "a round of reconciliation has ended");
+    Ok(())
+}
+
+async fn repair_shard(
+    app: &App,
+    gate: &Gate,
+    shard: u32,
+    trips: Vec<TripId>,
+    refunded: &HashSet<HoldId>,
+) -> Findings {
+    let (mut findings, mut unseen) = (Findings::default(), Unseen::new(shard));
+    for trip in trips {
+        if let Err(error) = unseen.catch_up(app).await {
+            findings.still_blocked(&format!("the trips of shard {shard}"), &error);
+            break;
+        }
+        let repair = async {
+            let changes = unseen.take(&trip);
+            Box::pin(repair::run(app, gate, &trip, changes, refunded, &mut findings)).await?;
+            blocked::remove(&app.store, &trip, &gate.run).await
+        };
+        if let Err(error) = repair.await {
+            findings.still_blocked(&format!("trip {trip}"), &error);
+        }
+    }
+    findings
+}
+
+/// Returns the bookings that those payments were for.
+async fn refund_unknown_payments(
+    app: &App,
+    report: &mut Reconciliation,
+) -> Result<HashSet<HoldId>> {
+    let provider = Provider::current(app)?;
+    let since = Time::now().minus_s(app.config.saga.reconcile_window_s);
+    let mut bookings = HashSet::new();
+    for (intent, capture) in provider.captures(since).await? {
+        if payments::by_intent(&app.store, &intent).await?.is_some() {
+            continue;
+        }
+        let order = provider.retrieve(&intent).await?.booking;
+        bookings.extend(order.into_iter().flat_map(OrderId::bookings));
+        if capture == Capture::Kept {
+            let refund = provider.refund(&intent, None).await;
+            report
+                .note(&intent, refund.map(|_| Finding::Repaired("not in the database; refunded")));
+        }
+    }
+    Ok(bookings)
+}

@@ -1,0 +1,261 @@
+//! Gives bookings the places that the database records, on a trip whose sale is suspended.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use base::error::{Error, Result};
+use base::store::sql;
+use base::time::Time;
+use base::{crash, ids};
+use client_sdk::ids::{HoldId, Legs};
+use client_sdk::pb::{self, HoldState, LatePolicy};
+use client_sdk::{
+    Block, Cancel, Confirm, Hold, HoldBest, HoldQuantity, HoldWith, LeaveWaitlist, Swap, TripView,
+    new_command_id,
+};
+
+use super::findings::Findings;
+use super::obstacles::{Obstacles, Places, without};
+use super::target::Target;
+use super::trip::{Trip, refusal};
+use crate::catalog::shows::Show;
+use crate::orders::bookings::{Booking, BookingStatus};
+use crate::orders::tickets;
+
+pub(super) struct Rebooking<'a> {
+    pub(super) trip: Trip<'a>,
+    pub(super) target: &'a Target,
+    pub(super) obstacles: Obstacles<'a>,
+    pub(super) findings: &'a mut Findings,
+}
+
+impl Rebooking<'_> {
+    /// Takes the live bookings that differ from the cluster. Each step frees places for the next.
+    pub(super) async fn run(&mut self, show: &Show, bookings: &[&Booking]) -> Result<()> {
+        let fences = fences(self.trip, show).await?;
+        let fence = |booking: &Booking| fences.get(&booking.id).copied().unwrap_or(0);
+        let (unpaid, mut paid): (Vec<&Booking>, Vec<&Booking>) =
+            bookings.iter().copied().partition(|booking| booking.is_unpaid());
+        // Of two sales of one seat, the earlier one was cancelled without the shop noticing.
+        paid.sort_by_key(|booking| std::cmp::Reverse(fence(booking)));
+        for booking in &paid {
+            self.confirm(booking, fence(booking)).await?;
+        }
+        self.trip.redefine(&self.target.definition, self.findings).await?;
+        let read = self.trip.read(TripView::with_seats()).await?;
+        let vehicle = show.vehicle_of(&read);
+        // Seat names of another vehicle prove nothing.
+        let sold_at = |booking: &Booking| match booking.ride.vehicle {
+            Some(own) if own != vehicle => 0,
+            _ => fence(booking),
+        };
+        let mut has_moved = true;
+        while std::mem::take(&mut has_moved) {
+            for booking in &paid {
+                has_moved |= self.move_back(booking, sold_at(booking)).await?;
+            }
+        }
+        let mut unseated = Vec::new();
+        for booking in paid {
+            if let Some(places) = self.missing(booking, &read).await?
+                && !self.book(booking, &places, sold_at(booking), read.closed).await?
+            {
+                unseated.push((booking, places));
+            }
+        }
+        for (booking, places) in unseated {
+            self.reseat(booking, &places).await?;
+        }
+        for booking in unpaid {
+            if let Some(places) = self.missing(booking, &read).await? {
+                self.reserve(booking, &places, read.rules.unwrap_or_default()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Repeats the confirm and the partial cancellations of a hold that the cluster has.
+    async fn confirm(&mut self, booking: &Booking, sold_at: u64) -> Result<()> {
+        let (trip, id) = (self.trip, booking.id);
+        let Some(hold) = trip.hold(id).await?.filter(|it| booking.owns(it)) else { return Ok(()) };
+        let places = Places::of_hold(&hold)?;
+        if hold.state() == HoldState::Expired {
+            let sold_at = if booking.matches(&hold) { sold_at } else { 0 };
+            self.obstacles.clear(&places, sold_at, self.findings).await?;
+        }
+        if hold.state() != HoldState::Confirmed {
+            refusal(trip.call(|client| client.confirm(confirm(trip, id))).await)?;
+        }
+        let surplus = places.quantity.saturating_sub(booking.quantity);
+        if surplus > 0 {
+            let mut seats = without(&hold.seats, &booking.seats);
+            seats.truncate(surplus as usize);
+            let quantity = if seats.is_empty() { surplus } else { 0 };
+            // A cancel by quantity must not run twice.
+            let key =
+                ids::derive(&[&trip.gate.run, &id.to_string(), &booking.quantity.to_string()]);
+            let cancel = Cancel { id: Some(key), seats, quantity, ..Cancel::all(trip.id, id) };
+            refusal(trip.call(|client| client.cancel(cancel)).await)?;
+        }
+        Ok(())
+    }
+
+    /// Repeats lost swaps. Returns whether a seat has moved.
+    async fn move_back(&mut self, booking: &Booking, sold_at: u64) -> Result<bool> {
+        let trip = self.trip;
+        let Some(hold) = trip.hold(booking.id).await? else { return Ok(false) };
+        let is_newer = sold_at == 0 || (sold_at + 1..=self.target.position).contains(&hold.fence);
+        if is_newer || hold.state() != HoldState::Confirmed || !booking.owns(&hold) {
+            return Ok(false);
+        }
+        let (give, take) =
+            (without(&hold.seats, &booking.seats), without(&booking.seats, &hold.seats));
+        let mut has_moved = false;
+        for (give, take) in give.into_iter().zip(take) {
+            let places = Places { seats: vec![take.clone()], ..Places::of_hold(&hold)? };
+            self.obstacles.clear(&places, sold_at, self.findings).await?;
+            let swap = Swap::new(trip.id, booking.id, [give], [take]);
+            has_moved |= trip.thawed(|batch| batch.swap(swap)).await?.is_none();
+        }
+        Ok(has_moved)
+    }
+
+    /// The places to take, if the cluster lacks the booking and the trip serves its stops.
+    async fn missing(
+        &self,
+        booking: &Booking,
+        read: &pb::GetTripResponse,
+    ) -> Result<Option<Places>> {
+        if self.trip.hold(booking.id).await?.is_some() {
+            return Ok(None);
+        }
+        let find = |name: &str, former: u16| {
+            let visits = read.stops.iter().zip(0_u16..).filter(|(stop, _)| stop.name == name);
+            visits.map(|(_, index)| index).min_by_key(|index| index.abs_diff(former))
+        };
+        let from = find(&booking.ride.origin.name, booking.from_stop);
+        let to = find(&booking.ride.destination.name, booking.to_stop);
+        Ok(from.zip(to).and_then(|(from, to)| Legs::new(from, to).ok()).map(|legs| Places {
+            seats: booking.seats.clone(),
+            zone: booking.zone.clone().unwrap_or_default(),
+            quantity: booking.quantity,
+            legs,
+        }))
+    }
+
+    /// Returns whether the booking has its places.
+    async fn book(
+        &mut self,
+        booking: &Booking,
+        places: &Places,
+        sold_at: u64,
+        is_closed: bool,
+    ) -> Result<bool> {
+        if is_closed {
+            return self.block(booking, places, sold_at).await;
+        }
+        let hold = self.hold(booking, places, None)?;
+        if self.grant(booking, hold.clone()).await?.is_none() {
+            return Ok(true);
+        }
+        self.obstacles.clear(places, sold_at, self.findings).await?;
+        Ok(self.grant(booking, hold).await?.is_none())
+    }
+
+    /// A closed sale grants no hold, so a block keeps the places for the tickets.
+    async fn block(&mut self, booking: &Booking, places: &Places, sold_at: u64) -> Result<bool> {
+        let trip = self.trip;
+        if booking.status != BookingStatus::Confirmed || has_block(trip, booking).await? {
+            return Ok(true);
+        }
+        self.obstacles.clear(places, sold_at, self.findings).await?;
+        let block = match places.seats.is_empty() {
+            true => Block::quantity(trip.id, &places.zone, places.quantity),
+            false => Block::seats(trip.id, &places.seats),
+        };
+        let block = Block { legs: Some(places.legs), ..block.reason(block_reason(booking)) };
+        Ok(refusal(trip.call(|client| client.block(block)).await)?.is_none())
+    }
+
+    /// Books other seats, in the zone of the dearest ticket.
+    async fn reseat(&self, booking: &Booking, places: &Places) -> Result<()> {
+        // A late payment may never have had its seats.
+        let is_owed = booking.status != BookingStatus::Confirming && !places.seats.is_empty();
+        let dearest = tickets::issue(booking).into_iter().max_by_key(|ticket| ticket.price);
+        if let Some(ticket) = dearest.filter(|_| is_owed && !booking.ride.is_over(Time::now())) {
+            let hold = HoldBest::new(self.trip.id, places.quantity).zone(ticket.zone);
+            let hold = hold.id(booking.id).buyer(booking.user_id.parse()?).legs(places.legs);
+            self.grant(booking, hold.into()).await?;
+        }
+        Ok(())
+    }
+
+    /// Holds the places of an unpaid booking for the rest of its time, if they are free.
+    async fn reserve(
+        &self,
+        booking: &Booking,
+        places: &Places,
+        rules: pb::SaleRules,
+    ) -> Result<()> {
+        let left_ms = (booking.expires_at.0 - Time::now().0).max(0).cast_unsigned();
+        let ttl =
+            Duration::from_millis(left_ms.clamp(rules.min_hold_ttl_ms, rules.max_hold_ttl_ms));
+        self.grant(booking, self.hold(booking, places, Some(ttl))?).await.map(drop)
+    }
+
+    fn hold(&self, booking: &Booking, places: &Places, ttl: Option<Duration>) -> Result<HoldWith> {
+        let (trip, id, legs) = (self.trip.id, booking.id, Some(places.legs));
+        let buyer = booking.user_id.parse()?;
+        Ok(if places.seats.is_empty() {
+            let hold = HoldQuantity::new(trip, &places.zone, places.quantity);
+            HoldQuantity { id, buyer, legs, ttl, ..hold }.into()
+        } else {
+            Hold { id, buyer, legs, ttl, ..Hold::seats(trip, &places.seats) }.into()
+        })
+    }
+
+    /// Holds the places, and confirms them if they are paid. Returns the refusal, if any.
+    async fn grant(&self, booking: &Booking, hold: HoldWith) -> Result<Option<Error>> {
+        let (trip, id) = (self.trip, booking.id);
+        let send = |hold: HoldWith| {
+            trip.thawed(move |batch| match booking.is_unpaid() {
+                true => batch.hold(hold),
+                false => batch.hold(hold).confirm(confirm(trip, id)),
+            })
+        };
+        let mut refused = send(hold.clone()).await?;
+        // The booking may come from a waitlist entry, which has its id and is waiting again.
+        if refused.as_ref().is_some_and(|error| error.is(pb::Code::IdReused)) {
+            refusal(trip.call(|it| it.leave_waitlist(LeaveWaitlist::new(trip.id, id))).await)?;
+            refused = send(hold).await?;
+        }
+        crash::point("booking_restored");
+        if let Some(hold) = trip.hold(id).await? {
+            // A repeated reserve releases a hold whose fence it does not know.
+            let update = "UPDATE bookings SET fence = $2, followed_fence = NULL WHERE id = $1";
+            sql!(update, id, hold.fence.cast_signed()).execute(&trip.app.store.writer).await?;
+        }
+        Ok(refused)
+    }
+}
+
+fn confirm(trip: Trip<'_>, id: HoldId) -> Confirm {
+    Confirm { id: Some(new_command_id()), ..Confirm::new(trip.id, id).late(LatePolicy::Reacquire) }
+}
+
+/// The last fence at which each sold booking is known to have had its places.
+async fn fences(trip: Trip<'_>, show: &Show) -> Result<HashMap<HoldId, u64>> {
+    let select = "SELECT id, COALESCE(followed_fence, fence) FROM bookings
+        WHERE show_id = $1 AND status IN ('review', 'confirmed')";
+    let rows: Vec<(String, i64)> = sql!(select, show.id).all(&trip.app.store.reader).await?;
+    rows.into_iter().map(|(id, fence)| Ok((id.parse()?, fence.cast_unsigned()))).collect()
+}
+
+pub(super) async fn has_block(trip: Trip<'_>, booking: &Booking) -> Result<bool> {
+    let blocks = trip.call(|client| client.list_blocks(trip.id)).await?;
+    Ok(blocks.iter().any(|block| block.reason == block_reason(booking)))
+}
+
+fn block_reason(booking: &Booking) -> String {
+    format!("paid booking {}, lost in a restore", booking.id)
+}

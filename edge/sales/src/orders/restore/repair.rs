@@ -1,0 +1,352 @@
+//! The steps that reconcile one trip with its show and its bookings.
+
+use std::collections::{HashMap, HashSet};
+use std::time::Duration;
+
+use base::cluster::Gate;
+use base::crash;
+use base::error::{Code, Error, Result};
+use base::jobs::Payload as _;
+use base::store::sql;
+use base::time::Time;
+use client_sdk::ids::{HoldId, TripId};
+use client_sdk::pb::{self, HoldState};
+use client_sdk::{DeleteTrip, SetSale, TripView};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use gateway::history::blocked;
+
+use super::findings::Findings;
+use super::obstacles::Obstacles;
+use super::rebook::{self, Rebooking};
+use super::target::{Decision, Evidence, Target};
+use super::trip::{self, Trip, refusal};
+use super::unseen::Changes;
+use crate::app::App;
+use crate::catalog::definitions::{self, Definition};
+use crate::catalog::shows::{self, Show};
+use crate::catalog::sync::{self as catalog, FollowShow};
+use crate::orders::bookings::{Booking, BookingStatus};
+use crate::orders::change::Effect;
+use crate::orders::locked::{self, Locked};
+use crate::orders::notices::Notice;
+use crate::orders::ride::Ride;
+use crate::orders::saga;
+use crate::orders::sync::{self, Synced};
+use crate::orders::tickets::TicketState;
+
+const LOST: &str = "the places were lost in a system failure";
+/// A sale does not wait longer for the payment provider.
+const PROVIDER_TIMEOUT: Duration = Duration::from_secs(2);
+const PAYMENTS_IN_FLIGHT: usize = 4;
+
+struct Repair<'a> {
+    trip: Trip<'a>,
+    show: Show,
+    unseen: Changes,
+    /// Bookings whose payments the database had lost, and which have been refunded.
+    refunded: &'a HashSet<HoldId>,
+    findings: &'a mut Findings,
+}
+
+/// How a trip's holds differ from the show's bookings.
+struct Difference {
+    /// Holds of bookings that have ended.
+    surplus: Vec<pb::GetHoldResponse>,
+    /// Live bookings that lack their places.
+    lacking: Vec<Booking>,
+}
+
+pub(super) async fn run(
+    app: &App,
+    gate: &Gate,
+    id: &TripId,
+    unseen: Changes,
+    refunded: &HashSet<HoldId>,
+    findings: &mut Findings,
+) -> Result<()> {
+    let Some(show) = shows::find(&app.store, &shows::id_of(id.as_str())).await? else {
+        return Ok(());
+    };
+    let trip = Trip { app, gate, id };
+    let present = match trip.definition().await {
+        Err(error) if error.is(pb::Code::TripNotFound) => None,
+        present => Some(present?),
+    };
+    let mut repair = Repair { trip, show, unseen, refunded, findings };
+    match repair.decide(present.clone()).await? {
+        Decision::Restore(target) => Box::pin(repair.restore(&target, present)).await,
+        Decision::Delete => Box::pin(repair.delete()).await,
+        Decision::Gone(since) => Box::pin(repair.follow_removal(since)).await,
+        Decision::Unknown => Err(Code::CONFLICT.error(
+            "it has paid bookings, and neither store has its layout; \
+            open it with `seatgrid trip open`, or cancel the bookings",
+        )),
+    }
+}
+
+impl Repair<'_> {
+    async fn decide(&self, present: Option<Definition>) -> Result<Decision> {
+        let (Trip { app, gate, id }, show, now) = (self.trip, &self.show, Time::now());
+        let is_over = Ride::new(show, 0, show.terms.leg_count(), &app.config).is_over(now);
+        // The cluster may have archived a trip whose repair was interrupted.
+        if let Some(target) = blocked::target(&app.store, id).await?
+            && (present.is_some() || !is_over)
+        {
+            return serde_json::from_str(&target).map(Decision::Restore).map_err(Error::internal);
+        }
+        let bookings = self.bookings().await?;
+        let is_booked = bookings.iter().any(|it| self.is_paid(it) && !it.ride.has_started(now));
+        let stored = definitions::find(&app.store, &show.id).await?;
+        let (history, unseen) = (gate.history, &self.unseen);
+        Ok(Evidence { history, show, stored, present, unseen, is_over, is_booked }.decide())
+    }
+
+    async fn restore(&mut self, target: &Target, present: Option<Definition>) -> Result<()> {
+        let (trip, app, wanted) = (self.trip, self.trip.app, &target.definition);
+        let found = present.as_ref().map(|it| it.trip.incarnation);
+        let is_defined = found == target.incarnation.or(found)
+            && present.is_some_and(|present| trip::is_defined_as(&present, wanted));
+        if !is_defined {
+            trip.prepare(target, found, self.findings).await?;
+            self.adopt(target).await?;
+        }
+        if wanted.trip.cancelled {
+            trip.cancel(self.findings).await?;
+        }
+        let mut paying = self.bookings().await?;
+        let since = Time::now().minus_s(app.config.saga.reconcile_window_s);
+        paying.retain(|it| it.status == BookingStatus::Paying && it.expires_at > since);
+        paying.reverse();
+        self.sync_payments(&paying).await;
+        let Difference { surplus, lacking } = self.compare().await?;
+        let is_intact = is_defined && surplus.is_empty() && lacking.is_empty();
+        let needs_repair = !is_intact && !wanted.trip.cancelled;
+        if needs_repair {
+            if is_defined {
+                trip.prepare(target, found, self.findings).await?;
+            }
+            trip.suspend_sale().await?;
+            self.sync_payments(&lacking).await;
+            Box::pin(self.rebook(target)).await?;
+        }
+        app.hooks()?.trip_restored(&self.show, target.incarnation).await?;
+        if needs_repair {
+            trip.resume_sale(wanted, self.findings).await?;
+            crash::point("sale_resumed");
+        }
+        catalog::run(app, trip.id, None).await?;
+        if !is_intact {
+            // The repair itself can displace bookings.
+            let displaced = self.compare().await?.lacking;
+            let mut seen = HashSet::new();
+            for booking in [lacking, displaced].concat() {
+                if seen.insert(booking.id) {
+                    Box::pin(self.settle(&booking)).await?;
+                }
+            }
+            let job = FollowShow(self.show.id.clone()).job(&self.show.tenant_id);
+            job.unique().submit(&app.store).await?;
+        }
+        Ok(())
+    }
+
+    /// Moves the show and its bookings to the trip that was opened in place of theirs.
+    async fn adopt(&mut self, target: &Target) -> Result<()> {
+        let app = self.trip.app;
+        let new = self.trip.read(TripView::default()).await?.incarnation;
+        if target.incarnation.is_none_or(|former| former == new) {
+            return Ok(());
+        }
+        for booking in self.bookings().await? {
+            let own = booking.ride.incarnation;
+            if own >= target.incarnation && own != Some(new) && !booking.has_ended() {
+                locked::update(app, booking.order_id(), |change| {
+                    let rows = change.order.bookings.iter_mut().filter(|it| it.id == booking.id);
+                    rows.for_each(|row| row.ride.incarnation = Some(new));
+                })
+                .await?;
+            }
+        }
+        self.show = catalog::set_incarnation(app, &self.show.id, new).await?;
+        Ok(())
+    }
+
+    async fn compare(&self) -> Result<Difference> {
+        let mut lacking = self.bookings().await?;
+        let rows: HashMap<HoldId, &Booking> = lacking.iter().map(|row| (row.id, row)).collect();
+        let (mut surplus, mut intact) = (Vec::new(), HashSet::new());
+        for hold in self.trip.app.cluster.trip_with_holds(self.trip.id).await?.1 {
+            let id = HoldId::from_slice(&hold.hold_id)?;
+            let row = rows.get(&id).copied();
+            if has_ended(row, &hold, self.refunded.contains(&id)) {
+                surplus.push(hold);
+            } else if row.is_some_and(|row| has_places(row, &hold)) {
+                intact.insert(id);
+            }
+        }
+        lacking.retain(|row| self.is_live(row) && !intact.contains(&row.id));
+        Ok(Difference { surplus, lacking })
+    }
+
+    /// The database may have missed a capture or a refund. Periodic reconciliation finds those
+    /// that the provider does not report now.
+    async fn sync_payments(&self, bookings: &[Booking]) {
+        let payments = Vec::from_iter(bookings.iter().filter_map(|booking| booking.payment_id));
+        let app = self.trip.app;
+        let sync = |payment| Box::pin(saga::sync_payment(app, payment));
+        let all = stream::iter(payments).map(Ok).try_for_each_concurrent(PAYMENTS_IN_FLIGHT, sync);
+        let result = tokio::time::timeout(PROVIDER_TIMEOUT, all).await;
+        if let Err(error) = result.unwrap_or_else(|_| Err(Error::timed_out())) {
+            tracing::warn!(trip = %self.trip.id, %error, "reconciling without the provider");
+        }
+    }
+
+    async fn rebook(&mut self, target: &Target) -> Result<()> {
+        self.release_surplus().await?;
+        let (trip, rows) = (self.trip, self.bookings().await?);
+        let mut live = Vec::new();
+        for row in &rows {
+            // The cluster forgets a cancelled booking after a day.
+            if self.is_live(row)
+                && (!self.unseen.cancelled.contains_key(&row.id)
+                    || trip.hold(row.id).await?.is_some())
+            {
+                live.push(row);
+            }
+        }
+        let paid = Vec::from_iter(live.iter().copied().filter(|row| !row.is_unpaid()));
+        let obstacles = Obstacles::new(trip, &paid);
+        // A change of layout can move any booking.
+        if trip.definition().await?.layout == target.definition.layout {
+            let lacking = self.compare().await?.lacking;
+            let lacking: HashSet<HoldId> = lacking.iter().map(|row| row.id).collect();
+            live.retain(|row| lacking.contains(&row.id));
+        }
+        Rebooking { trip, target, obstacles, findings: self.findings }.run(&self.show, &live).await
+    }
+
+    async fn release_surplus(&mut self) -> Result<()> {
+        for hold in self.compare().await?.surplus {
+            saga::release_hold(self.trip.app, self.trip.id, &hold).await?;
+            let id = HoldId::from_slice(&hold.hold_id)?;
+            self.findings
+                .repaired(format!("booking {id}: ended but still in the cluster; seats released"));
+        }
+        Ok(())
+    }
+
+    /// Makes the tickets follow the repaired trip, and reports what has become of the booking.
+    async fn settle(&mut self, before: &Booking) -> Result<()> {
+        let ended_at = self.unseen.cancelled.get(&before.id).copied();
+        let Synced { booking, read, .. } = sync::run(self.trip.app, before.id, ended_at).await?;
+        let line = |text: &str| format!("booking {}: {text}", before.id);
+        if booking.has_ended() || booking.quantity < before.quantity {
+            if !before.is_unpaid() {
+                self.findings.refunded(line("cancelled in the cluster or at the provider"));
+            }
+        } else if read.live_hold(&booking).is_some() {
+            self.findings.repaired(line(match booking.seats == before.seats {
+                true => "missing or outdated in the cluster; has its places again",
+                false => "has other seats in the cluster; tickets updated",
+            }));
+        } else if rebook::has_block(self.trip, &booking).await? {
+            self.findings.unresolved(line("the sale is closed; a block keeps its places"));
+        } else if !booking.ride.is_over(Time::now()) {
+            self.give_up(&booking).await?;
+        }
+        Ok(())
+    }
+
+    /// Ends a booking that has no places, unless its passengers may be on board.
+    async fn give_up(&mut self, booking: &Booking) -> Result<()> {
+        let (id, mut locked) =
+            (booking.id, Locked::begin(self.trip.app, booking.order_id()).await?);
+        let change = &mut locked.change;
+        let booking = change.order.booking(id)?.clone();
+        let is_used = change.order.tickets_of(id).any(|it| it.state == TicketState::Used);
+        if is_used
+            || booking.status == BookingStatus::Confirmed && booking.ride.has_started(Time::now())
+        {
+            let text = "its ride has begun and its places are taken; the tickets stay valid";
+            self.findings.unresolved(format!("booking {id}: {text}"));
+            return Ok(());
+        }
+        let is_paid = self.is_paid(&booking);
+        if is_paid {
+            change.effects.push(Effect::Announce(id, Notice::voided(&booking, LOST)));
+        }
+        change.cancel(Some(id), LOST);
+        locked.commit().await?;
+        if is_paid {
+            self.findings.refunded(format!("booking {id}: its places cannot be booked again"));
+        }
+        Ok(())
+    }
+
+    /// Bookings of other clients end only with an operator's consent.
+    async fn delete(&mut self) -> Result<()> {
+        let (trip, id) = (self.trip, self.trip.id);
+        trip.call(|it| it.set_sale(SetSale::new(id, pb::SaleAction::Freeze))).await?;
+        self.release_surplus().await?;
+        let (_, holds) = trip.app.cluster.trip_with_holds(id).await?;
+        let is_unsold = holds.iter().all(|hold| hold.state() != HoldState::Confirmed);
+        match refusal(trip.call(|it| it.delete_trip(DeleteTrip::new(id).force(is_unsold))).await)? {
+            None => self.findings.repaired(format!("trip {id}: back on sale; deleted again")),
+            Some(error) => self.findings.unresolved(format!(
+                "trip {id}: deleted before the restore, and now frozen; delete it again: {error}"
+            )),
+        }
+        Ok(())
+    }
+
+    async fn follow_removal(&mut self, since: Option<Time>) -> Result<()> {
+        let app = self.trip.app;
+        if self.show.trip_state != shows::TripState::Removed {
+            catalog::run(app, self.trip.id, None).await?;
+        }
+        for booking in self.bookings().await? {
+            if !self.is_paid(&booking) || booking.ride.has_started(since.unwrap_or_else(Time::now))
+            {
+                continue;
+            }
+            let id = booking.id;
+            if sync::run(app, id, since).await?.booking.has_ended() {
+                self.findings.refunded(format!("booking {id}: its trip was deleted"));
+            } else {
+                let text = "its trip is not in the cluster; open the trip, and run this again";
+                self.findings.unresolved(format!("booking {id}: {text}"));
+            }
+        }
+        Ok(())
+    }
+
+    async fn bookings(&self) -> Result<Vec<Booking>> {
+        let select = "SELECT * FROM bookings WHERE show_id = $1 ORDER BY created_at";
+        sql!(select, self.show.id).all(&self.trip.app.store.reader).await
+    }
+
+    fn is_live(&self, booking: &Booking) -> bool {
+        let is_refunded = booking.is_unpaid() && self.refunded.contains(&booking.id);
+        booking.ensure_live().is_ok()
+            && booking.ride.is_on(self.show.terms.incarnation)
+            && !is_refunded
+    }
+
+    fn is_paid(&self, booking: &Booking) -> bool {
+        self.is_live(booking) && !booking.is_unpaid()
+    }
+}
+
+fn has_places(row: &Booking, hold: &pb::GetHoldResponse) -> bool {
+    row.owns(hold) && row.matches(hold) && (row.is_unpaid() || hold.state() == HoldState::Confirmed)
+}
+
+/// Whether the shop is done with a hold that the cluster has. Other clients' holds have no row.
+fn has_ended(row: Option<&Booking>, hold: &pb::GetHoldResponse, is_refunded: bool) -> bool {
+    let Some(row) = row else { return is_refunded };
+    // The restore counts as an outage, which extends holds that had expired meanwhile.
+    let has_expired = row.status == BookingStatus::Reserved
+        && hold.state() == HoldState::Held
+        && row.expires_at.has_passed();
+    row.owns(hold) && (row.has_ended() || has_expired || is_refunded && row.is_unpaid())
+}
