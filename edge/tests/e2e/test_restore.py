@@ -6,22 +6,14 @@ import pytest
 
 from harness.client import ok
 from harness.order import Order, await_idle
-from harness.processes import seatgrid
+from harness.restore import await_followed, await_reconciled, copy_sqlite, restore_cluster
+from harness.waiting import until, until_equal
 
 
 @pytest.fixture
 def shop(run_cluster, run_shop, backend):
     with run_cluster() as cluster, run_shop(backend, cluster=cluster) as shop:
         yield shop
-
-
-def restore_cluster(cluster, backup):
-    cluster.stop()
-    data = cluster.directory / "node-1"
-    shutil.rmtree(data)
-    config = cluster.directory / "cluster.toml"
-    seatgrid("backup", "restore", backup, "--config", config, "--id", 1, "--data-dir", data)
-    cluster.start()
 
 
 def test_every_payment_ends_in_a_booking_or_a_refund_after_a_cluster_restore(shop, tmp_path):
@@ -34,19 +26,20 @@ def test_every_payment_ends_in_a_booking_or_a_refund_after_a_cluster_restore(sho
     cancelled.assert_refunded()
     resold, lost, taken = (Order(shop, show, seat=seat).buy() for seat in ("2A", "4A", "5A"))
     ok(shop.inventory(show).post("update", title="Renamed"))
+    await_followed(shop)
     await_idle(shop)
     shop.edge.kill()
     restore_cluster(shop.cluster, tmp_path / "backup")
     shop.cluster.cli("hold", show["trip_id"], "5A")
 
     report = shop.cli("saga", "reconcile", "--after-restore")
-    assert (len(report["repaired"]), report["unresolved"]) == (5, []), report
+    bookings = [line for line in report["repaired"] if line.startswith("booking")]
+    assert (len(bookings), report["unresolved"]) == (5, []), report
     shop.edge.start()
-    for order in (kept, confirmed_later, resold, lost):
+    for order in (kept, confirmed_later, resold, lost, taken):
         order.assert_booked()
     cancelled.assert_refunded()
-    taken.assert_refunded()
-    assert ok(kept.user.get(kept.path))["title"] == "Coast express"
+    assert ok(kept.user.get(kept.path))["title"] == "Renamed"
     assert shop.cli("saga", "reconcile", "--after-restore")["repaired"] == []
 
 
@@ -65,3 +58,61 @@ def test_a_payment_that_the_restored_database_lacks_is_refunded_on_request(shop)
         assert shop.stripe.refunds(lost.payment) == [lost.booking["amount"]]
     shop.await_taken(show, {"1A": "sold", "3A": "sold"})
     kept.assert_booked()
+
+
+def test_nothing_is_sold_before_reconciliation_or_in_an_older_history(
+    run_cluster, run_shop, tmp_path
+):
+    with run_cluster() as cluster, run_shop(cluster=cluster) as shop:
+        show, buyer = shop.show(), shop.user()
+        cluster.cli("backup", "create", tmp_path / "backup")
+        first = Order(shop, show).buy()
+        # Another process has the lease, and makes no progress.
+        shop.db.query("UPDATE cluster_history SET lease_until = ?", 2**60)
+        restore_cluster(cluster, tmp_path / "backup")
+        assert buyer.reserve(show, "1A").status_code == 503
+        until_equal(lambda: shop.edge.metric("restore_blocked_trips"), 1)
+        refused = shop.inventory(show).post("holds", seats=["1A"])
+        assert refused.json()["error"]["code"] == "RECONCILING"
+        assert "await reconciliation" in shop.public.get("/readyz").text
+        shop.db.query("UPDATE cluster_history SET lease_until = 0")
+        await_reconciled(shop)
+        second = Order(shop, show, seat="2A").buy()
+
+        cluster.stop()
+        shutil.rmtree(cluster.directory / "node-1")
+        shutil.move(tmp_path / "lost", cluster.directory / "node-1")
+        cluster.start()
+        until_equal(lambda: shop.edge.metric("cluster_history_refused"), 1)
+        assert "saga reconcile --after-restore" in shop.public.get("/readyz").text
+        assert buyer.reserve(show, "2A").status_code >= 503
+        shop.cli("saga", "reconcile", "--after-restore")
+        shop.edge.restart()
+        until(lambda: shop.public.get("/readyz").is_success)
+        first.assert_booked()
+        second.assert_booked()
+
+
+def test_a_running_edge_notices_a_restored_database(new_shop, tmp_path):
+    shop = new_shop()
+    show, deleted = shop.show(), shop.show()
+    cancelled, gone = Order(shop, show).buy(), Order(shop, deleted).buy()
+    await_idle(shop)
+    copy_sqlite(shop.db.path, tmp_path / "edge.db")
+    [backed_up] = shop.db.query("SELECT heartbeat FROM cluster_history")
+    ok(cancelled.cancel())
+    ok(shop.inventory(deleted).delete(force=True))
+    ok(shop.inventory(show).post("update", title="Renamed"))
+    gone.await_payment("refunded")
+    cancelled.assert_refunded()
+    later = "SELECT 1 FROM cluster_history WHERE heartbeat > ? + 1"
+    until(lambda: shop.db.query(later, backed_up["heartbeat"]))
+
+    copy_sqlite(tmp_path / "edge.db", shop.db.path)
+    until(lambda: "the database was restored" in shop.logs())
+    until_equal(lambda: shop.db.query("SELECT * FROM blocked_trips"), [])
+    cancelled.assert_refunded()
+    gone.await_payment("refunded")
+    assert shop.stripe.refunds(gone.payment) == [gone.booking["amount"]]
+    assert shop.inventory(deleted).get("seats").status_code == 404
+    assert ok(shop.public.get(f"shows/{show['id']}"))["title"] == "Renamed"

@@ -18,6 +18,7 @@ export function followChanges(availability, signal) {
   const badge = h("span", "badge neutral", "Connecting…");
   let latest = 0;
   let refreshing = false;
+  let wasDisconnected = false;
 
   async function catchUp() {
     if (refreshing) return;
@@ -39,6 +40,9 @@ export function followChanges(availability, signal) {
   listen(`${API_ROOT}/shows/${availability.show.id}/changes`, signal, (version) => {
     setText(badge, version === null ? "Reconnecting…" : "Live");
     badge.className = version === null ? "badge warning" : "badge success";
+    // A restore of the cluster takes versions back.
+    if (wasDisconnected && version !== null && version < latest) reloadPage();
+    wasDisconnected = version === null;
     latest = version ?? latest;
     catchUp();
   });

@@ -1,0 +1,54 @@
+"""Backups and restores of a shop's two stores."""
+
+import shutil
+import sqlite3
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+
+from harness.client import ok
+from harness.processes import Cluster, seatgrid
+from harness.shop import Shop, Trip
+from harness.waiting import DEADLINE_S, until, until_equal
+
+
+def restore_cluster(cluster: Cluster, backup: Path) -> None:
+    """Keeps the replaced data in `lost`, beside the backup."""
+    cluster.stop()
+    data, lost = cluster.directory / "node-1", backup.with_name("lost")
+    shutil.rmtree(lost, ignore_errors=True)
+    shutil.move(data, lost)
+    config = cluster.directory / "cluster.toml"
+    seatgrid("backup", "restore", backup, "--config", config, "--id", 1, "--data-dir", data)
+    cluster.start()
+
+
+def copy_sqlite(source: Path, target: Path) -> None:
+    with (
+        closing(sqlite3.connect(source)) as old,
+        closing(sqlite3.connect(target, DEADLINE_S)) as new,
+    ):
+        old.backup(new)
+
+
+def await_reconciled(shop: Shop, after_history: float = 0) -> None:
+    for edge in shop.edges:
+        until(lambda edge=edge: edge.metric("cluster_history") > after_history)
+        until_equal(lambda edge=edge: edge.metric("restore_blocked_trips"), 0)
+
+
+def shard_of(trip: Trip) -> int:
+    return ok(trip.gateway.get("trips", prefix=trip.id))[0]["shard"]
+
+
+def await_followed(shop: Shop) -> None:
+    """Waits until the shop has seen every change so far, by making a last one on each shard."""
+    shards: set[int] = set()
+    while len(shards) < len(ok(shop.gateway.get("feed"))):
+        show = shop.show()
+        shards.add(shard_of(shop.inventory(show)))
+        # A later batch proves that the first one has been followed to its end.
+        for title in ("First", "Second"):
+            ok(shop.inventory(show).post("update", title=title))
+            sql = "SELECT 1 FROM shows WHERE id = ? AND title = ?"
+            until(partial(shop.db.query, sql, show["id"], title))
