@@ -2,12 +2,13 @@
 
 use base::config::Config;
 use base::error::Result;
-use base::store::Store;
+use base::store::{Migration, Store};
 
 use crate::layers;
 
-/// Applied in order. A released migration is never edited.
-const MIGRATIONS: &[(&str, &str)] = &[
+/// Applied in order. A released migration is never edited. A name starts with `breaking: ` if the
+/// previous release cannot run after the migration; docs/UPGRADING.md has the rules.
+const MIGRATIONS: &[Migration] = &[
     ("initial", include_str!("../migrations/0001_initial.sql")),
     ("trip changes", include_str!("../migrations/0002_trip_changes.sql")),
     ("dead letters", include_str!("../migrations/0003_dead_letters.sql")),
@@ -18,15 +19,16 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("tickets", include_str!("../migrations/0008_tickets.sql")),
     ("waitlist", include_str!("../migrations/0009_waitlist.sql")),
     ("job queue", include_str!("../migrations/0010_job_queue.sql")),
-    ("order rows", include_str!("../migrations/0011_order_rows.sql")),
+    ("breaking: order rows", include_str!("../migrations/0011_order_rows.sql")),
     ("accounts", include_str!("../migrations/0012_accounts.sql")),
-    ("tenancy", include_str!("../migrations/0013_tenancy.sql")),
-    ("schedules", include_str!("../migrations/0014_schedules.sql")),
+    ("breaking: tenancy", include_str!("../migrations/0013_tenancy.sql")),
+    ("breaking: schedules", include_str!("../migrations/0014_schedules.sql")),
     ("queued work", include_str!("../migrations/0015_queued_work.sql")),
-    ("history", include_str!("../migrations/0016_history.sql")),
+    ("breaking: history", include_str!("../migrations/0016_history.sql")),
     ("payment outcomes", include_str!("../migrations/0017_payment_outcomes.sql")),
     ("cluster history", include_str!("../migrations/0018_cluster_history.sql")),
     ("delivery", include_str!("../migrations/0019_delivery.sql")),
+    ("breaking: process counters", include_str!("../migrations/0020_process_counters.sql")),
 ];
 
 pub(crate) async fn open(config: &Config) -> Result<Store> {

@@ -11,6 +11,8 @@ use client_sdk::Client;
 use identity::personal_data::{self, Eraser};
 use tokio::task::JoinSet;
 
+use crate::http::readiness::Readiness;
+
 pub(crate) type App = Arc<Layers>;
 pub(crate) type Routes = base::service::Routes<App>;
 
@@ -20,6 +22,7 @@ pub(crate) struct Layers {
     pub(crate) shop: Option<services::app::App>,
     /// The listener's certificate, if it uses TLS. Only a server sets it.
     pub(crate) certificate: OnceLock<Arc<tls::CertStore>>,
+    pub(crate) readiness: Readiness,
 }
 base::layer!(Layers, gateway::app::App);
 
@@ -42,7 +45,12 @@ impl Layers {
             let sales = sales::app::Services::new(below.clone()).await?;
             shop = Some(services::app::Services::new(sales)?);
         }
-        Ok(Arc::new(Self { below, shop, certificate: OnceLock::new() }))
+        Ok(Arc::new(Self {
+            below,
+            shop,
+            certificate: OnceLock::new(),
+            readiness: Readiness::default(),
+        }))
     }
 
     pub(crate) fn shop(&self) -> Result<&services::app::App> {

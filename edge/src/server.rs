@@ -1,7 +1,10 @@
 //! Accepts connections and shuts down gracefully.
 
+use std::convert::Infallible;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use axum::extract::ConnectInfo;
@@ -15,6 +18,7 @@ use hyper_util::server::graceful::GracefulShutdown;
 use tls::{Acceptor, CertStore, Clients, Listener, Protocol};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
 use tower::ServiceExt as _;
 
 use crate::layers::{App, Layers};
@@ -65,6 +69,10 @@ impl Server {
         if config.email.is_none() && !config.gateway_only {
             tracing::warn!("[edge.email] is not set; confirmations and resets are not sent");
         }
+        if config.lacks_public_url() && !config.gateway_only {
+            let url = config.listen_url();
+            tracing::warn!("edge.public_url is not set; links in messages point to {url}");
+        }
         let open = |it: &Tls| CertStore::open(None, Some((&it.cert_file, &it.key_file)));
         let store = config.tls.as_ref().map(open).transpose();
         let store = store.map_err(|error| Error::invalid("edge.tls", error.to_string()))?;
@@ -93,10 +101,12 @@ impl Server {
 
     /// Serves until `stop` completes, then lets running requests and jobs finish.
     pub async fn run(mut self, stop: impl Future<Output = ()>) {
-        let workers = self.app.start_tasks();
+        let (app, mut workers) = (self.app.clone(), self.app.start_tasks());
         let connections = GracefulShutdown::new();
         tokio::select! {
             () = self.accept(&connections) => {}
+            never = http::readiness::monitor(&app) => match never {},
+            never = watch_tasks(&app, &mut workers) => match never {},
             () = stop => {}
         }
         drop(self.listener);
@@ -116,12 +126,18 @@ impl Server {
         let settings = &self.app.config.http;
         let slots = Arc::new(Semaphore::new(settings.max_connections.get() as usize));
         let mut http = http1::Builder::new();
-        http.timer(TokioTimer::new()).header_read_timeout(settings.timeout());
+        // hyper's header timeout starts when the previous response ends, so it includes idle time.
+        let idle_timeout = Duration::from_millis(settings.idle_timeout_ms.get().into());
+        let first_request_timeout = settings.timeout();
+        http.timer(TokioTimer::new()).header_read_timeout(idle_timeout);
         http.max_buf_size(MAX_HEADER_BYTES);
         while let Ok(slot) = slots.clone().acquire_owned().await {
             let (stream, peer) = self.listener.accept().await;
             let router = self.router.clone();
+            let is_used = Arc::new(AtomicBool::new(false));
+            let mark_used = is_used.clone();
             let service = service_fn(move |mut request: hyper::Request<_>| {
+                mark_used.store(true, Ordering::Relaxed);
                 http::resolve_alias(request.uri_mut());
                 request.extensions_mut().insert(ConnectInfo(peer));
                 router.clone().oneshot(request)
@@ -129,11 +145,27 @@ impl Server {
             let connection =
                 connections.watch(http.serve_connection(TokioIo::new(stream), service));
             tokio::spawn(async move {
-                if let Err(error) = connection.await {
+                let mut connection = pin!(connection);
+                let closed =
+                    match tokio::time::timeout(first_request_timeout, &mut connection).await {
+                        Ok(closed) => closed,
+                        Err(_) if is_used.load(Ordering::Relaxed) => connection.await,
+                        Err(_) => Ok(()),
+                    };
+                if let Err(error) = closed {
                     tracing::debug!(%error, %peer, "connection closed");
                 }
                 drop(slot);
             });
         }
     }
+}
+
+async fn watch_tasks(app: &App, tasks: &mut JoinSet<()>) -> Infallible {
+    while let Some(ended) = tasks.join_next().await {
+        if ended.is_err() {
+            app.readiness.record_lost_task();
+        }
+    }
+    std::future::pending().await
 }

@@ -231,29 +231,6 @@ impl From<client_sdk::ids::InvalidId> for Error {
     }
 }
 
-impl From<sqlx::Error> for Error {
-    fn from(error: sqlx::Error) -> Self {
-        if matches!(error, sqlx::Error::PoolTimedOut) {
-            metrics::counter!("db_pool_timeouts_total").increment(1);
-        }
-        match error {
-            sqlx::Error::Io(_) | sqlx::Error::Tls(_) | sqlx::Error::PoolTimedOut => {
-                Self::unavailable("the database", error)
-            }
-            sqlx::Error::Database(ref cause) if cause.code().is_some_and(|c| is_transient(&c)) => {
-                Self::unavailable("the database", error)
-            }
-            _ => Self::internal(error),
-        }
-    }
-}
-
-/// SQLITE_BUSY, or PostgreSQL's classes for connection, rollback, resource, state and shutdown.
-fn is_transient(code: &str) -> bool {
-    code == "5"
-        || code.len() == 5 && ["08", "40", "53", "55", "57"].iter().any(|c| code.starts_with(c))
-}
-
 /// Caches share one error between the callers that waited for the same load.
 impl From<Arc<Self>> for Error {
     fn from(error: Arc<Self>) -> Self {

@@ -14,6 +14,7 @@ pub mod ids;
 pub mod jobs;
 pub mod money;
 pub mod outside;
+pub mod progress;
 pub mod s3;
 pub mod service;
 pub mod spans;

@@ -1,11 +1,46 @@
 //! Finds the client's address behind trusted proxies.
 
 use std::net::{IpAddr, SocketAddr};
+use std::num::NonZeroU32;
 
+use axum::http::HeaderMap;
 use base::error::{Error, Result};
+use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use ipnet::IpNet;
 
-pub(super) fn parse_proxies(entries: &[String]) -> Result<Vec<IpNet>> {
+const FORWARDED_FOR: &str = "x-forwarded-for";
+
+pub(super) struct Proxies {
+    trusted: Vec<IpNet>,
+    /// Any client can send the header, so warnings about it are limited.
+    warnings: DefaultDirectRateLimiter,
+}
+
+impl Proxies {
+    pub(super) fn new(entries: &[String]) -> Result<Self> {
+        let warnings = RateLimiter::direct(Quota::per_hour(NonZeroU32::MIN));
+        Ok(Self { trusted: parse_proxies(entries)?, warnings })
+    }
+
+    pub(super) fn client_address(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
+        if headers.contains_key(FORWARDED_FOR)
+            && !self.trusted.iter().any(|net| net.contains(&peer.to_canonical()))
+        {
+            metrics::counter!("http_untrusted_forwarded_total").increment(1);
+            if self.warnings.check().is_ok() {
+                tracing::warn!(
+                    %peer,
+                    "ignoring X-Forwarded-For; if this peer is your proxy, add it to \
+                    edge.http.trusted_proxies, or all its clients share one rate limit"
+                );
+            }
+        }
+        let forwarded = headers.get_all(FORWARDED_FOR).into_iter();
+        resolve(peer, forwarded.map(|it| it.to_str().unwrap_or("")), &self.trusted)
+    }
+}
+
+fn parse_proxies(entries: &[String]) -> Result<Vec<IpNet>> {
     let parse = |entry: &String| {
         entry.parse().or_else(|_| entry.parse::<IpAddr>().map(IpNet::from)).map_err(|_| {
             let reason = format!("{entry:?} is neither an address nor a CIDR range");

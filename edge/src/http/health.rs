@@ -2,11 +2,10 @@
 
 use axum::extract::State;
 use axum::http::HeaderMap;
-use base::error::{Code, Error, Result};
+use base::error::{Code, Result};
 use base::http::{Data, Empty};
 use base::ids;
 use base::jobs::{self, JobState};
-use base::store::sql;
 use gateway::sinks;
 use identity::auth;
 use metrics::gauge;
@@ -14,8 +13,10 @@ use sales::admission::queue;
 use sales::orders::bookings;
 use secrecy::ExposeSecret as _;
 use services::waiting_room;
+use tokio::time::timeout;
 use utoipa_axum::routes;
 
+use super::readiness::{self, CHECK_TIMEOUT};
 use super::telemetry;
 use crate::layers::{App, Routes};
 
@@ -32,12 +33,7 @@ async fn healthz() -> Data<Empty> {
 /// Check the database and the cluster
 #[utoipa::path(get, path = "/readyz", responses((status = 200, body = Data<Empty>)))]
 async fn readyz(State(app): State<App>) -> Result<Data<Empty>> {
-    let probe = sql!("SELECT 1").execute(&app.store.reader).await;
-    probe.map_err(|error| Error::unavailable("the database", error))?;
-    let topology = app.cluster.client.topology().await?;
-    if topology.shards.iter().all(|shard| shard.leader == 0) {
-        return Err(Code::UNAVAILABLE.error("no shard has a leader"));
-    }
+    readiness::check(&app).await?;
     Ok(Empty {}.into())
 }
 
@@ -50,10 +46,13 @@ async fn get_metrics(State(app): State<App>, headers: HeaderMap) -> Result<Strin
     {
         return Err(Code::UNAUTHORIZED.error("the metrics token is missing or wrong"));
     }
-    if let Err(error) = update_gauges(&app).await {
-        tracing::warn!(%error, "cannot update database gauges");
+    // The other metrics are needed most when the database or the cluster does not answer.
+    let both = futures::future::join(update_gauges(&app), sinks::status::update_gauges(&app));
+    match timeout(CHECK_TIMEOUT, both).await {
+        Ok((Ok(()), ())) => {}
+        Ok((Err(error), ())) => tracing::warn!(%error, "cannot update database gauges"),
+        Err(_) => tracing::warn!("timed out updating gauges"),
     }
-    sinks::status::update_gauges(&app).await;
     Ok(telemetry::render())
 }
 

@@ -62,14 +62,21 @@ async fn run_once(
         never = keep_claimed(&key) => match never {},
     };
     if !response.status().is_success() {
-        key.release().await?;
+        if let Err(error) = key.release().await {
+            tracing::warn!(%error, "cannot release an idempotency key; its claim will expire");
+        }
         return Ok(response);
     }
     let (parts, body) = response.into_parts();
     let body = to_bytes(body, usize::MAX).await.map_err(Error::internal)?;
     let text = str::from_utf8(&body).map_err(Error::internal)?;
     // The rights are read afterwards, so that a request that gives some up can be retried.
-    key.save(parts.status.as_u16(), text, rights(app, user, &org).await?, accounts).await?;
+    let status = parts.status.as_u16();
+    let save = async { key.save(status, text, rights(app, user, &org).await?, accounts).await };
+    // The write is done. An error would make the client repeat it.
+    if let Err(error) = save.await {
+        tracing::warn!(%error, "cannot store the response under its idempotency key");
+    }
     Ok(Response::from_parts(parts, body.into()))
 }
 

@@ -16,12 +16,11 @@ use base::spans;
 use client_sdk::pb;
 use futures::StreamExt as _;
 use identity::audit::Origin;
-use ipnet::IpNet;
 use tokio::time::timeout;
 use tracing::Instrument as _;
 
 use super::account_limits::AccountLimits;
-use super::client_address;
+use super::client_address::Proxies;
 use super::detach::Detached;
 use super::headers::{REQUEST_ID, SecurityHeaders};
 use super::rate_limit::RateLimits;
@@ -33,7 +32,7 @@ const MAX_REQUEST_ID_BYTES: usize = 128;
 
 pub(super) struct Gateway {
     app: App,
-    proxies: Vec<IpNet>,
+    proxies: Proxies,
     rate_limits: RateLimits,
     account_limits: AccountLimits,
     uploads: Uploads,
@@ -74,7 +73,7 @@ impl Gateway {
     pub(super) fn new(app: &App, detached: Detached) -> Result<Self> {
         Ok(Self {
             app: app.clone(),
-            proxies: client_address::parse_proxies(&app.config.http.trusted_proxies)?,
+            proxies: Proxies::new(&app.config.http.trusted_proxies)?,
             rate_limits: RateLimits::new(&app.config.rate_limits, app.manifest.browse.clone()),
             account_limits: AccountLimits::new(&app.config.rate_limits),
             uploads: Uploads::default(),
@@ -96,12 +95,7 @@ impl Gateway {
         }
         let (app, settings) = (&self.app, &self.app.config.http);
         let (mut parts, body) = request.into_parts();
-        let forwarded = parts.headers.get_all("x-forwarded-for").into_iter();
-        let address = client_address::resolve(
-            peer,
-            forwarded.map(|it| it.to_str().unwrap_or("")),
-            &self.proxies,
-        );
+        let address = self.proxies.client_address(peer, &parts.headers);
         if route.starts_with("/api/") || route.starts_with("/v1/") {
             let caller = app.auth.identify(&parts.headers).await;
             self.rate_limits.check(&parts.method, route, &caller, address)?;

@@ -10,6 +10,7 @@ mod idempotency;
 mod middleware;
 mod openapi;
 mod rate_limit;
+pub(crate) mod readiness;
 mod telemetry;
 mod uploads;
 

@@ -5,12 +5,13 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use axum::http::Method;
+use base::store::Fault;
 use metrics::{Counter, Histogram, counter, describe_counter, describe_gauge, describe_histogram};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use parking_lot::RwLock;
 
-const BUCKETS_S: [f64; 12] =
-    [0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1.0, 5.0, 15.0];
+const BUCKETS_S: [f64; 13] =
+    [0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1.0, 5.0, 10.0, 15.0];
 const METHODS: [&str; 7] = ["GET", "POST", "PUT", "DELETE", "HEAD", "OPTIONS", "PATCH"];
 /// Histogram samples are buffered until upkeep folds them into buckets.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(1);
@@ -43,6 +44,11 @@ fn describe() {
     describe_counter!("booking_reservation_failures", "Reservations refused or failed");
     describe_counter!("circuit_breaker_rejections_total", "Calls rejected by an open breaker");
     describe_counter!("db_pool_timeouts_total", "Statements that got no database connection");
+    describe_counter!("db_errors_total", "Database calls that failed, by kind of fault");
+    describe_counter!("db_unknown_commits_total", "Commits whose outcome could not be found out");
+    describe_counter!("http_untrusted_forwarded_total", "Requests through an untrusted proxy");
+    describe_gauge!("edge_ready", "1 if /readyz succeeds");
+    describe_gauge!("edge_check_ok", "1 if this readiness check passes");
     describe_gauge!("waiting_room_depth", "Users in the waiting rooms of all shows");
     describe_gauge!("active_reservations", "Unpaid reservations that have not expired");
     describe_gauge!("reserve_queue_depth", "Reservations accepted with 202 and not processed");
@@ -65,6 +71,9 @@ fn describe() {
     counter!("booking_reservation_failures", "code" => "SEAT_TAKEN").increment(0);
     counter!("circuit_breaker_rejections_total").increment(0);
     counter!("db_pool_timeouts_total").increment(0);
+    counter!("db_unknown_commits_total").increment(0);
+    counter!("http_untrusted_forwarded_total").increment(0);
+    Fault::ALL.into_iter().for_each(|fault| fault.counter().increment(0));
     metrics::gauge!("reconciliation_unresolved").set(0);
 }
 

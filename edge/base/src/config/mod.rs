@@ -1,5 +1,6 @@
 //! The `[edge]` section and its environment overrides. `docs/EDGE.md` describes every key.
 
+pub mod database;
 pub mod fraud;
 pub mod orgs;
 pub mod reserve_queue;
@@ -54,6 +55,8 @@ pub struct Config {
     time_zone: String,
     #[doc(hidden)]
     pub database_url: SecretString,
+    #[doc(hidden)]
+    pub database: database::Database,
     #[doc(hidden)]
     pub shop_name: String,
     #[doc(hidden)]
@@ -111,6 +114,7 @@ impl Default for Config {
             public_url: None,
             time_zone: "UTC".into(),
             database_url: "sqlite://seatgrid-data/edge.db".into(),
+            database: database::Database::default(),
             shop_name: "Seatgrid".into(),
             http: Http::default(),
             rate_limits: RateLimits::default(),
@@ -196,6 +200,7 @@ impl Config {
         }
         edge.time_zone()?;
         edge.check_urls()?;
+        edge.database.check()?;
         edge.orgs.check_plan("edge.orgs.default_plan", &edge.orgs.default_plan)?;
         Ok(edge)
     }
@@ -223,6 +228,13 @@ impl Config {
             Some(url) => url.trim_end_matches('/').to_owned(),
             None => self.listen_url(),
         }
+    }
+
+    /// Whether links would use a listen address that buyers cannot reach.
+    #[doc(hidden)]
+    pub fn lacks_public_url(&self) -> bool {
+        self.public_url.is_none()
+            && (self.listen.ip().is_unspecified() || !self.http.trusted_proxies.is_empty())
     }
 
     #[doc(hidden)]

@@ -31,6 +31,7 @@ pub(super) fn positive<const N: u32>() -> NonZeroU32 {
 section!(Http {
     max_body_bytes: usize = 1 << 20,
     timeout_ms: NonZeroU32 = positive::<15_000>(),
+    idle_timeout_ms: NonZeroU32 = positive::<75_000>(),
     upload_timeout_ms: NonZeroU32 = positive::<120_000>(),
     max_connections: NonZeroU32 = positive::<50_000>(),
     trusted_proxies: Vec<String> = Vec::new(),

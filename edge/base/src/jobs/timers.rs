@@ -17,7 +17,7 @@ pub async fn claim(store: &Store, name: &str, interval_s: u32) -> Result<bool> {
 pub(super) async fn purge(app: App) -> Result<()> {
     if claim(&app.store, "purge", 3600).await? {
         for &delete in &app.manifest.expired {
-            sql!(delete, Time::now().minus_s(86_400)).execute(&app.store.writer).await?;
+            sql!(delete, Time::now().minus_s(86_400)).slow().execute(&app.store.writer).await?;
         }
     }
     Ok(())

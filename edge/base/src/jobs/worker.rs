@@ -51,7 +51,8 @@ pub(super) async fn dispatch(app: App, workers: Vec<Arc<Worker>>) {
     let mut new_jobs = app.store.watch_jobs();
     while !app.shutdown.is_cancelled() {
         let due = sql!(AssertSqlSafe(query.clone()), Time::now());
-        match due.all::<(String,)>(&app.store.reader).await {
+        let polls = &app.store.job_polls;
+        match polls.record(polls.run(due.all::<(String,)>(&app.store.reader)).await) {
             Ok(due) => {
                 for (kind,) in due {
                     let waiting = workers.iter().filter(|worker| worker.kind.to_string() == kind);

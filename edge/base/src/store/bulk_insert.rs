@@ -38,7 +38,7 @@ impl BulkInsert {
         mut rows: &[T],
         bind: fn(Statement, &T) -> Statement,
     ) -> Result<Vec<String>> {
-        let texts = if tx.backend_name() == "SQLite" { &self.sqlite } else { &self.postgres };
+        let texts = if tx.is_sqlite() { &self.sqlite } else { &self.postgres };
         let mut returned = Vec::new();
         while let Some(exponent) = rows.len().min(MAX_STATEMENT_ROWS).checked_ilog2() {
             let (chunk, rest) = rows.split_at(1 << exponent);

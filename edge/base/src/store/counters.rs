@@ -1,7 +1,20 @@
 //! Sequence numbers without gaps that become visible in order, unlike a PostgreSQL sequence's.
 
+use std::sync::LazyLock;
+
 use crate::error::Result;
+use crate::ids;
 use crate::store::{Transaction, sql};
+
+/// Part of the key of a sum that many requests add to, so that processes lock different rows.
+pub static PROCESS: LazyLock<u16> = LazyLock::new(rand::random);
+
+/// Makes a write that shares no row with another process and leaves nothing behind.
+pub(super) async fn touch(tx: &mut Transaction) -> Result<()> {
+    let name = ids::new();
+    sql!("INSERT INTO counters (name) VALUES ($1)", name).execute(&mut **tx).await?;
+    sql!("DELETE FROM counters WHERE name = $1", name).execute(&mut **tx).await.map(drop)
+}
 
 /// Draws `count` numbers and returns the first. Other transactions wait here until `tx` ends, so
 /// this must be the last lock that it takes.

@@ -9,13 +9,12 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use secrecy::ExposeSecret as _;
-use sqlx::AnyPool;
 
 use super::{Sealed, Store};
 use crate::config::Config;
 use crate::error::{Error, Result};
 use crate::ids;
-use crate::store::{self, sql};
+use crate::store::{self, Pool, sql};
 
 pub type Secret = [u8; 32];
 
@@ -31,7 +30,7 @@ pub fn missing() -> Error {
 }
 
 /// The configured keys, then the generated one if there is one.
-pub async fn load(config: &Config, db: &AnyPool) -> Result<Vec<Secret>> {
+pub async fn load(config: &Config, db: &Pool) -> Result<Vec<Secret>> {
     let configured = config.encryption.keys.iter().map(|key| parse(key.expose_secret()));
     let mut keys = configured.collect::<Result<Vec<_>>>()?;
     let generate = keys.is_empty() && stored(db, INDEX_KEY).await?.is_none();
@@ -74,13 +73,13 @@ fn parse(text: &str) -> Result<Secret> {
     secret.ok_or_else(|| Error::invalid(SETTING, "a key must be 64 hexadecimal digits"))
 }
 
-pub async fn stored(db: &AnyPool, name: &str) -> Result<Option<String>> {
+pub async fn stored(db: &Pool, name: &str) -> Result<Option<String>> {
     let select = sql!("SELECT value FROM secrets WHERE name = $1", name);
     Ok(select.optional::<(String,)>(db).await?.map(|(value,)| value))
 }
 
 /// The stored value of this name. The first process stores `initial`.
-pub async fn shared(db: &AnyPool, name: &str, initial: &str) -> Result<String> {
+pub async fn shared(db: &Pool, name: &str, initial: &str) -> Result<String> {
     if let Some(value) = stored(db, name).await? {
         return Ok(value);
     }
@@ -94,5 +93,5 @@ pub async fn replace(store: &Store, new: &Sealed) -> Result<()> {
     let mut tx = store.begin().await?;
     sql!("UPDATE secrets SET value = $2 WHERE name = $1", INDEX_KEY, new).execute(&mut *tx).await?;
     sql!("DELETE FROM secrets WHERE name = $1", GENERATED_KEY).execute(&mut *tx).await?;
-    Ok(tx.commit().await?)
+    tx.commit().await
 }

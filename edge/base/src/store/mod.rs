@@ -3,98 +3,117 @@
 pub mod bulk_insert;
 pub mod columns;
 pub mod counters;
+mod fault;
 pub mod keys;
+mod migrations;
+mod pool;
+mod session;
 mod statement;
 mod table;
+mod transaction;
 mod vault;
 
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{fs, io};
 
+use mutants::ProcessMutant;
 use secrecy::ExposeSecret as _;
-use sqlx::any::AnyPoolOptions;
-use sqlx::migrate::{Migration, MigrationType, Migrator};
+use sqlx::any::AnyConnectOptions;
 use sqlx::sqlite::SqliteConnectOptions;
-use sqlx::{AnyPool, Executor as _, SqlSafeStr as _};
 use tokio::sync::watch;
-use tokio::task::spawn_blocking;
 
+use self::session::Settings;
 use crate::config::Config;
+use crate::config::database::Timeouts;
 use crate::error::{Error, Result};
+use crate::progress::Progress;
 
 pub use self::columns::{row, text_enum};
-pub use self::statement::{Row, Statement, sql};
+pub use self::fault::Fault;
+pub use self::migrations::Migration;
+pub use self::pool::{Connection, Pool};
+pub use self::statement::{Executor, Row, Statement, sql};
 pub use self::table::Table;
+pub use self::transaction::Transaction;
 pub use self::vault::{Sealed, Vault};
 
-pub type Transaction = sqlx::Transaction<'static, sqlx::Any>;
-
-/// `synchronous = FULL` makes commits survive a power cut in WAL mode. `secure_delete` overwrites
-/// deleted values; `FAST` would leave them in free pages.
-const SQLITE_SETUP: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
-    PRAGMA cache_size = -65536; PRAGMA wal_autocheckpoint = 16384; PRAGMA temp_store = MEMORY;
-    PRAGMA secure_delete = ON;";
-
-const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(5);
-const POSTGRES_CONNECTIONS: u32 = 16;
 const SQLITE_READERS: u32 = 4;
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 #[derive(Clone)]
 pub struct Store {
-    pub reader: AnyPool,
-    /// One connection on SQLite, so that writers queue here instead of polling the file lock.
-    pub writer: AnyPool,
+    pub reader: Pool,
+    /// One connection on SQLite, so that writers queue here instead of polling the file lock. On
+    /// PostgreSQL three quarters of them, so that writers that wait for a lock leave some free.
+    pub writer: Pool,
+    /// May use every connection that can write.
+    priority_writer: Pool,
     pub is_sqlite: bool,
     /// Encrypts the columns with personal data.
     pub vault: Arc<Vault>,
+    pub job_polls: Arc<Progress>,
     /// Wakes this process's job workers ahead of their next poll.
     new_jobs: watch::Sender<()>,
 }
 
 impl Store {
     /// Connects and migrates. A missing SQLite file is created.
-    pub async fn open(
-        config: &Config,
-        migrations: &[(&'static str, &'static str)],
-    ) -> Result<Self> {
+    pub async fn open(config: &Config, migrations: &[Migration]) -> Result<Self> {
         sqlx::any::install_default_drivers();
-        let url = config.database_url.expose_secret();
-        let options = AnyPoolOptions::new().acquire_timeout(ACQUIRE_TIMEOUT);
-        let failed = |error| Error::unavailable("the database (edge.database_url)", error);
-        let file = sqlite_file(config)?;
-        let _lock = match file.clone() {
-            Some(file) => {
-                Some(spawn_blocking(move || prepare(&file)).await.map_err(Error::internal)??)
-            }
+        let (file, timeouts) = (sqlite_file(config)?, config.database.timeouts());
+        let options = config.database_url.expose_secret().parse::<AnyConnectOptions>();
+        let options = options.map_err(|error| invalid_url(error.to_string()))?;
+        let is_sqlite = file.is_some();
+        let settings = Settings { options, is_sqlite, timeouts, migrations: migrations.len() };
+        let _lock = match &file {
+            Some(file) => Some(prepare(file, timeouts.maintenance).await?),
             None => None,
         };
-        let (writer, reader) = if file.is_some() {
-            let options = options.test_before_acquire(false).after_connect(|connection, _| {
-                Box::pin(async move { connection.execute(SQLITE_SETUP).await.map(drop) })
-            });
-            let writer = options.clone().max_connections(1).connect(url).await.map_err(failed)?;
-            (writer, options.max_connections(SQLITE_READERS).connect_lazy(url)?)
+        let (writer, priority_writer, reader) = if is_sqlite {
+            let writer = Pool::new(settings.clone(), 1);
+            (writer.clone(), writer, Pool::new(settings, SQLITE_READERS))
         } else {
-            let pool = options.max_connections(POSTGRES_CONNECTIONS).connect(url).await;
-            pool.map(|pool| (pool.clone(), pool)).map_err(failed)?
+            let size = config.database.max_connections;
+            let pool = Pool::new(settings, size);
+            (pool.writer(size - size / 4), pool.writer(size), pool)
         };
-        migrator(migrations).run(&writer).await.map_err(|error| invalid_url(error.to_string()))?;
+        connect(&writer).await.map_err(|error| {
+            let cause = error.cause.unwrap_or(error.message);
+            Error::unavailable("the database (edge.database_url)", cause)
+        })?;
+        Box::pin(migrations::run(&writer, migrations)).await?;
         let vault = Arc::new(Vault::load(config, &writer).await?);
-        let new_jobs = watch::Sender::new(());
-        Ok(Self { reader, writer, is_sqlite: file.is_some(), vault, new_jobs })
+        let (job_polls, new_jobs) = (Arc::default(), watch::Sender::new(()));
+        Ok(Self { reader, writer, priority_writer, is_sqlite, vault, job_polls, new_jobs })
+    }
+
+    pub fn timeouts(&self) -> &Timeouts {
+        &self.writer.settings().timeouts
     }
 
     /// Begins a write transaction. Using the pools while it is open can deadlock.
     pub async fn begin(&self) -> Result<Transaction> {
-        let statement = if self.is_sqlite { "BEGIN IMMEDIATE" } else { "BEGIN" };
-        let pool = self.writer.clone();
-        // A client disconnect cancels its handler. The task lets BEGIN finish, so that a connection
-        // never returns to the pool inside an untracked transaction.
-        let begun = tokio::spawn(async move { pool.begin_with(statement).await });
-        Ok(begun.await.map_err(Error::internal)??)
+        Box::pin(Transaction::begin(&self.writer, self.timeouts().lock)).await
+    }
+
+    /// Begins a transaction that many requests wait for. On PostgreSQL it does not queue behind
+    /// other writers, and soon fails with [`Fault::Locked`] instead of waiting for a lock.
+    pub async fn begin_priority(&self) -> Result<Transaction> {
+        Box::pin(Transaction::begin(&self.priority_writer, self.timeouts().priority_lock)).await
+    }
+
+    /// Checks that the database commits writes, and that this release can use its schema.
+    pub async fn probe(&self) -> Result<()> {
+        if ProcessMutant::SharesAnOrderLock.is_planted() {
+            return sql!("SELECT 1").execute(&self.reader).await.map(drop);
+        }
+        migrations::ensure_compatible(&self.priority_writer).await?;
+        let mut tx = Transaction::begin(&self.priority_writer, self.timeouts().lock).await?;
+        counters::touch(&mut tx).await?;
+        tx.commit().await
     }
 
     /// Commits a transaction that may have enqueued jobs.
@@ -107,7 +126,7 @@ impl Store {
     /// Empties SQLite's write-ahead log, which keeps former versions of rows.
     pub async fn truncate_log(&self) -> Result<()> {
         let checkpoint = "PRAGMA wal_checkpoint(TRUNCATE)";
-        if self.is_sqlite && sql!(checkpoint).count(&self.writer).await? != 0 {
+        if self.is_sqlite && sql!(checkpoint).slow().count(&self.writer).await? != 0 {
             return Err(Error::unavailable("the database", "a reader blocks the checkpoint"));
         }
         Ok(())
@@ -136,12 +155,32 @@ fn invalid_url(reason: String) -> Error {
     Error::invalid("edge.database_url", reason)
 }
 
-/// Creates the file and takes the migration lock, which sqlx has only for PostgreSQL.
-fn prepare(file: &Path) -> Result<fs::File> {
-    create_private(file)
-        .and_then(|()| fs::File::create(file.with_added_extension("lock")))
-        .and_then(|lock| lock.lock().map(|()| lock))
-        .map_err(|error| invalid_url(format!("{}: {error}", file.display())))
+/// Prepares a statement on two connections. Behind a pooler that shares sessions without tracking
+/// prepared statements, their names collide now instead of during a sale.
+async fn connect(pool: &Pool) -> Result<()> {
+    let mut first = pool.acquire().await?;
+    if !first.is_sqlite() {
+        sql!("SELECT 1").execute(&mut first).await?;
+        sql!("SELECT 1").execute(pool).await?;
+    }
+    Ok(())
+}
+
+/// Creates the SQLite file, and takes the lock under which processes start one at a time.
+async fn prepare(file: &Path, limit: Duration) -> Result<fs::File> {
+    let failed = |error: io::Error| invalid_url(format!("{}: {error}", file.display()));
+    create_private(file).map_err(failed)?;
+    let (path, started) = (file.with_added_extension("lock"), Instant::now());
+    let lock = fs::File::create(&path).map_err(failed)?;
+    loop {
+        match lock.try_lock() {
+            Ok(()) => return Ok(lock),
+            Err(fs::TryLockError::Error(error)) => return Err(failed(error)),
+            Err(_) if started.elapsed() > limit => return Err(Fault::Locked.error(path.display())),
+            Err(_) => {}
+        }
+        tokio::time::sleep(LOCK_POLL_INTERVAL).await;
+    }
 }
 
 /// The database holds signing keys, so only its owner may read it. An existing file is not opened:
@@ -152,11 +191,4 @@ fn create_private(file: &Path) -> io::Result<()> {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
         _ => Ok(()),
     }
-}
-
-fn migrator(migrations: &[(&'static str, &'static str)]) -> Migrator {
-    let migrations = (1..).zip(migrations).map(|(version, &(name, text))| {
-        Migration::new(version, name.into(), MigrationType::Simple, text.into_sql_str(), false)
-    });
-    Migrator::with_migrations(migrations.collect())
 }

@@ -4,8 +4,8 @@ use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKe
 use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD as BASE64;
-use sqlx::AnyPool;
 
+use super::Pool;
 use super::keys::{self, Secret};
 use crate::config::Config;
 use crate::error::{Error, Result};
@@ -57,7 +57,7 @@ pub struct Vault {
 
 impl Vault {
     /// Fails if the database was encrypted with a key that is not configured.
-    pub async fn load(config: &Config, db: &AnyPool) -> Result<Self> {
+    pub async fn load(config: &Config, db: &Pool) -> Result<Self> {
         let keys = Vec::from_iter(keys::load(config, db).await?.iter().map(Key::new));
         let first = keys.first().ok_or_else(keys::missing)?;
         let stored =

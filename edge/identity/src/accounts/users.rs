@@ -2,11 +2,10 @@
 
 use base::error::{Code, Error, Result};
 use base::http::{Page, Paging};
-use base::store::{Sealed, Store, Transaction, row, sql, text_enum};
+use base::store::{Executor, Sealed, Store, Transaction, row, sql, text_enum};
 use base::time::Time;
 use base::{ids, validate};
 use serde::{Deserialize, Serialize};
-use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use super::password::{self, Password};
@@ -267,11 +266,11 @@ pub async fn get(store: &Store, id: &str) -> Result<User> {
     read(store, &store.reader, id).await
 }
 
-pub async fn read(store: &Store, db: impl AnyExecutor<'_>, id: &str) -> Result<User> {
+pub async fn read(store: &Store, db: impl Executor, id: &str) -> Result<User> {
     find(store, db, id).await?.ok_or_else(|| Error::not_found("user"))
 }
 
-pub async fn find(store: &Store, db: impl AnyExecutor<'_>, id: &str) -> Result<Option<User>> {
+pub async fn find(store: &Store, db: impl Executor, id: &str) -> Result<Option<User>> {
     let user = sql!("SELECT * FROM users WHERE id = $1", id).optional::<Record>(db).await?;
     user.map(|user| user.decrypt(store)).transpose()
 }

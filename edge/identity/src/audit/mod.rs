@@ -116,5 +116,5 @@ pub async fn submit(
 ) -> Result<()> {
     let mut tx = store.begin().await?;
     record(&mut tx, actor, action, subject, details).await?;
-    Ok(tx.commit().await?)
+    tx.commit().await
 }

@@ -1,13 +1,12 @@
 //! API keys for the inventory API.
 
 use base::error::{Code, Error, Result};
-use base::store::{Store, Transaction, row, sql, text_enum};
+use base::store::{Executor, Store, Transaction, row, sql, text_enum};
 use base::tenant::{self, PLATFORM};
 use base::time::Time;
 use base::{ids, validate};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use crate::audit::{self, Actor};
@@ -127,7 +126,7 @@ pub(crate) async fn insert(
     Ok(NewApiKey { id, name, scope, key })
 }
 
-pub(crate) async fn of_org(db: impl AnyExecutor<'_>, org: &str) -> Result<Vec<ApiKey>> {
+pub(crate) async fn of_org(db: impl Executor, org: &str) -> Result<Vec<ApiKey>> {
     sql!("SELECT * FROM api_keys WHERE tenant_id = $1 ORDER BY id", org).all(db).await
 }
 

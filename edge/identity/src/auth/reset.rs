@@ -50,5 +50,5 @@ pub(super) async fn redeem(store: &Store, token: &str, password: String) -> Resu
     sessions::revoke_all(&user).execute(&mut *tx).await?;
     let actor = Actor::user(PLATFORM, &user);
     audit::record(&mut tx, actor, "user.reset_password", &user, json!({})).await?;
-    Ok(tx.commit().await?)
+    tx.commit().await
 }

@@ -124,7 +124,7 @@ pub(super) async fn rotate(store: &Store, config: &Config, actor: Actor<'_>) -> 
     insert_key(generation)?.execute(&mut *tx).await?;
     sql!(retire, generation, expires_at).execute(&mut *tx).await?;
     audit::record(&mut tx, actor, "signing_key.rotate", &generation.to_string(), json!({})).await?;
-    Ok(tx.commit().await?)
+    tx.commit().await
 }
 
 async fn last_generation(store: &Store) -> Result<i64> {

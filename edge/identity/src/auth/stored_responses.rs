@@ -80,7 +80,7 @@ impl Key<'_> {
                 sql!(insert, self.id, subject).execute(&mut *tx).await?;
             }
         }
-        Ok(tx.commit().await?)
+        tx.commit().await
     }
 
     /// The stored status and body, for a user that now has `rights`.

@@ -8,9 +8,8 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base::app::App;
 use base::error::{Code, Error, Result};
-use base::store::{Store, sql, text_enum};
+use base::store::{Executor, Store, sql, text_enum};
 use serde::{Deserialize, Serialize};
-use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use super::Org;
@@ -155,7 +154,7 @@ async fn only_membership(app: &App, user: &Principal) -> Result<String> {
 }
 
 /// A user that has lost the role `organizer` has no rights in the organisation that came with it.
-pub async fn role_of(db: impl AnyExecutor<'_>, org: &str, user: &str) -> Result<Option<StaffRole>> {
+pub async fn role_of(db: impl Executor, org: &str, user: &str) -> Result<Option<StaffRole>> {
     let select = "SELECT role FROM staff WHERE tenant_id = $1 AND user_id = $2 AND NOT EXISTS (
         SELECT 1 FROM organisations o JOIN users u ON u.id = o.organizer_id
         WHERE o.id = $1 AND u.id = $2 AND u.role = 'user')";

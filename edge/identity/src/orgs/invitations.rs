@@ -3,12 +3,11 @@
 use axum::extract::State;
 use base::error::{Code, Error, Result};
 use base::http::{Created, Data, Empty, Json, Path};
-use base::store::{Sealed, row, sql};
+use base::store::{Executor, Sealed, row, sql};
 use base::time::Time;
 use base::{ids, validate};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
@@ -154,7 +153,7 @@ struct InvitationToken {
 }
 
 impl InvitationToken {
-    async fn find(&self, db: impl AnyExecutor<'_>) -> Result<Record> {
+    async fn find(&self, db: impl Executor) -> Result<Record> {
         let select = "SELECT * FROM invitations WHERE token_hash = $1 AND expires_at > $2";
         sql!(select, ids::hash(&self.token), Time::now()).optional(db).await?.ok_or_else(spent)
     }

@@ -3,8 +3,7 @@
 use base::app::App;
 use base::error::Result;
 use base::ids;
-use base::store::{Transaction, sql};
-use sqlx::AnyExecutor;
+use base::store::{Executor, Transaction, sql};
 
 use super::Org;
 
@@ -15,7 +14,7 @@ fn blank(app: &App) -> Result<Org> {
 
 const SELECT: &str = "SELECT * FROM organisations WHERE organizer_id = $1";
 
-pub async fn find(db: impl AnyExecutor<'_>, organizer: &str) -> Result<Option<Org>> {
+pub async fn find(db: impl Executor, organizer: &str) -> Result<Option<Org>> {
     sql!(SELECT, organizer).optional(db).await
 }
 

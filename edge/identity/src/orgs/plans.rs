@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use base::config::orgs::Plan;
 use base::error::{Code, Error, Result};
-use base::store::{sql, text_enum};
+use base::store::{Executor, sql, text_enum};
 use base::time::Time;
 use client_sdk::ids::TripId;
 use client_sdk::{TripView, pb};
 use serde::{Deserialize, Serialize};
-use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use super::trip_claims::Claim;
@@ -131,7 +130,7 @@ async fn open_trips(app: &App, org: &Org) -> Result<i64> {
 }
 
 /// Counts members and open invitations.
-pub(super) async fn staff_places(db: impl AnyExecutor<'_>, org: &str) -> Result<i64> {
+pub(super) async fn staff_places(db: impl Executor, org: &str) -> Result<i64> {
     let select = "SELECT (SELECT COUNT(*) FROM staff WHERE tenant_id = $1)
         + (SELECT COUNT(*) FROM invitations WHERE tenant_id = $1 AND expires_at > $2)";
     sql!(select, org, Time::now()).count(db).await

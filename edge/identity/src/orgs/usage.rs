@@ -1,7 +1,7 @@
 //! Metered usage, counted by calendar month in UTC.
 
 use base::error::Result;
-use base::store::{Store, Transaction, row, sql, text_enum};
+use base::store::{Store, Transaction, counters, row, sql, text_enum};
 use base::tenant::PLATFORM;
 use base::time::Time;
 use serde::{Deserialize, Serialize};
@@ -21,11 +21,14 @@ pub async fn add(tx: &mut Transaction, tenant: &str, meter: Meter, amount: u32) 
     if tenant == PLATFORM || amount == 0 {
         return Ok(());
     }
-    let upsert = "INSERT INTO usage_counters (tenant_id, month, meter, amount)
-        VALUES ($1, $2, $3, $4) ON CONFLICT (tenant_id, month, meter)
+    let upsert = "INSERT INTO usage_counters (tenant_id, month, meter, amount, process)
+        VALUES ($1, $2, $3, $4, $5) ON CONFLICT (tenant_id, month, meter, process)
         DO UPDATE SET amount = usage_counters.amount + $4";
     let month = Time::now().timestamp().strftime("%Y-%m").to_string();
-    sql!(upsert, tenant, month, meter, amount).execute(&mut **tx).await.map(drop)
+    sql!(upsert, tenant, month, meter, amount, *counters::PROCESS)
+        .execute(&mut **tx)
+        .await
+        .map(drop)
 }
 
 #[derive(Serialize, ToSchema)]
@@ -45,6 +48,8 @@ pub(super) async fn by_month(store: &Store, org: &str) -> Result<Vec<MonthlyUsag
             MAX(CASE WHEN meter = 'trips_published' THEN amount ELSE 0 END) AS trips_published,
             MAX(CASE WHEN meter = 'tickets_sold' THEN amount ELSE 0 END) AS tickets_sold,
             MAX(CASE WHEN meter = 'check_ins' THEN amount ELSE 0 END) AS check_ins
-        FROM usage_counters WHERE tenant_id = $1 GROUP BY month ORDER BY month DESC LIMIT 24";
+        FROM (SELECT month, meter, CAST(SUM(amount) AS BIGINT) AS amount FROM usage_counters
+            WHERE tenant_id = $1 GROUP BY month, meter) AS sums
+        GROUP BY month ORDER BY month DESC LIMIT 24";
     sql!(select, org).all(&store.reader).await
 }

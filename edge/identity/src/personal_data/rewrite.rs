@@ -52,7 +52,7 @@ impl Column {
         let (mut after, mut count) = (String::new(), 0);
         loop {
             let batch = sql!(AssertSqlSafe(select.clone()), store.vault.current_prefix(), after);
-            let batch: Vec<(String, String)> = batch.all(&store.reader).await?;
+            let batch: Vec<(String, String)> = batch.slow().all(&store.reader).await?;
             if batch.is_empty() {
                 return Ok(count);
             }
@@ -82,7 +82,7 @@ pub async fn encrypt_existing(store: &Store, manifest: &Manifest) -> Result<()> 
     users::index_existing(store).await?;
     if count > 0 && store.is_sqlite {
         // Free pages and the WAL still have the plaintext.
-        sql!("VACUUM").execute(&store.writer).await?;
+        sql!("VACUUM").slow().execute(&store.writer).await?;
         store.truncate_log().await?;
     }
     keys::shared(&store.writer, ENCRYPTED, "").await.map(drop)
@@ -123,7 +123,8 @@ pub(super) async fn status(app: &App) -> Result<EncryptionStatus> {
     if store.vault.has_former_keys() {
         for column in columns(&app.manifest) {
             let count = format!("SELECT COUNT(*) FROM {}", column.outdated());
-            outdated_values += sql!(AssertSqlSafe(count), prefix).count(&store.reader).await?;
+            outdated_values +=
+                sql!(AssertSqlSafe(count), prefix).slow().count(&store.reader).await?;
         }
     }
     let key_in_database = keys::stored(&store.reader, GENERATED_KEY).await?.is_some();

@@ -1,6 +1,9 @@
 //! Group commit: writes that arrive during one fsync share the next.
 
+use std::sync::Arc;
+
 use base::error::{Error, Result};
+use base::progress::Progress;
 use tokio::sync::{mpsc, oneshot};
 
 const MAX_QUEUED: usize = 16_384;
@@ -16,24 +19,44 @@ pub trait BatchWrite: Send + Sync + 'static {
         &self,
         items: &[Self::Item],
     ) -> impl Future<Output = Result<Vec<Self::Outcome>>> + Send;
+
+    /// Runs in the request's own task after the item's batch has failed.
+    fn recover(
+        &self,
+        _item: Self::Item,
+        error: Error,
+    ) -> impl Future<Output = Result<Self::Outcome>> + Send {
+        std::future::ready(Err(error))
+    }
 }
 
-type Queued<W> = (<W as BatchWrite>::Item, oneshot::Sender<Result<<W as BatchWrite>::Outcome>>);
+/// A failure returns the item.
+type Reply<W> = Result<<W as BatchWrite>::Outcome, (<W as BatchWrite>::Item, Error)>;
+type Queued<W> = (<W as BatchWrite>::Item, oneshot::Sender<Reply<W>>);
 
-pub(super) struct GroupCommit<W: BatchWrite>(mpsc::Sender<Queued<W>>);
+pub(super) struct GroupCommit<W: BatchWrite> {
+    queue: mpsc::Sender<Queued<W>>,
+    writer: Arc<W>,
+    pub(super) progress: Arc<Progress>,
+}
 
 /// Room for one item.
-pub struct Slot<'a, W: BatchWrite>(mpsc::Permit<'a, Queued<W>>);
+pub struct Slot<'a, W: BatchWrite> {
+    permit: mpsc::Permit<'a, Queued<W>>,
+    group: &'a GroupCommit<W>,
+}
 
 impl<W: BatchWrite> GroupCommit<W> {
     pub(super) fn spawn(writer: W) -> Self {
-        let (sender, queue) = mpsc::channel(MAX_QUEUED);
-        tokio::spawn(write_batches(writer, queue));
-        Self(sender)
+        let (queue, receiver) = mpsc::channel(MAX_QUEUED);
+        let (writer, progress) = (Arc::new(writer), Arc::new(Progress::default()));
+        tokio::spawn(write_batches(writer.clone(), progress.clone(), receiver));
+        Self { queue, writer, progress }
     }
 
     pub(super) fn slot(&self) -> Result<Slot<'_, W>> {
-        self.0.try_reserve().map(Slot).map_err(|_| Error::overloaded())
+        let permit = self.queue.try_reserve().map_err(|_| Error::overloaded())?;
+        Ok(Slot { permit, group: self })
     }
 }
 
@@ -41,26 +64,36 @@ impl<W: BatchWrite> Slot<'_, W> {
     /// Completes when the item is durable.
     pub async fn write(self, item: W::Item) -> Result<W::Outcome> {
         let (reply, written) = oneshot::channel();
-        self.0.send((item, reply));
-        written.await.map_err(Error::internal)?
+        self.permit.send((item, reply));
+        let result = match written.await.map_err(Error::internal)? {
+            Ok(outcome) => Ok(outcome),
+            Err((item, error)) => Box::pin(self.group.writer.recover(item, error)).await,
+        };
+        self.group.progress.record(result)
     }
 }
 
-async fn write_batches<W: BatchWrite>(writer: W, mut queue: mpsc::Receiver<Queued<W>>) {
+async fn write_batches<W: BatchWrite>(
+    writer: Arc<W>,
+    progress: Arc<Progress>,
+    mut queue: mpsc::Receiver<Queued<W>>,
+) {
     let mut batch = Vec::new();
     while queue.recv_many(&mut batch, MAX_BATCH).await > 0 {
         let (items, replies): (Vec<_>, Vec<_>) = batch.drain(..).unzip();
-        let written = writer.write(&items).await;
-        drop(items);
+        let written = progress.run(writer.write(&items)).await;
         // Sending fails if the request has timed out.
         match written {
             Ok(outcomes) => {
+                drop(items);
                 for (reply, outcome) in replies.into_iter().zip(outcomes) {
                     drop(reply.send(Ok(outcome)));
                 }
             }
             Err(error) => {
-                replies.into_iter().for_each(|reply| drop(reply.send(Err(error.clone()))))
+                for (reply, item) in replies.into_iter().zip(items) {
+                    drop(reply.send(Err((item, error.clone()))));
+                }
             }
         }
     }

@@ -3,12 +3,11 @@
 use std::time::Duration;
 
 use base::error::{Code, Error, Result};
-use base::store::{row, sql};
+use base::store::{Executor, row, sql};
 use base::time::Time;
 use base::validate;
 use moka::future::Cache;
 use serde::{Deserialize, Serialize};
-use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use super::items::Item;
@@ -85,7 +84,7 @@ pub struct Activity {
 row!(Activity: orders_last_hour, tickets_last_day, unpaid_tickets, unpaid_seat_minutes);
 
 impl Activity {
-    pub async fn read(db: impl AnyExecutor<'_>, tenant: &str, user: &str) -> Result<Self> {
+    pub async fn read(db: impl Executor, tenant: &str, user: &str) -> Result<Self> {
         let select = "SELECT
             COUNT(DISTINCT CASE WHEN created_at > $4 THEN COALESCE(journey_id, id) END)
                 AS orders_last_hour,
@@ -128,11 +127,7 @@ pub(super) async fn demands(app: &App, items: &[Item]) -> Result<Vec<Demand>> {
 
 impl Demand {
     /// The error for the first limit that the order would exceed.
-    pub(super) async fn refusal(
-        &self,
-        db: impl AnyExecutor<'_>,
-        user: &str,
-    ) -> Result<Option<Error>> {
+    pub(super) async fn refusal(&self, db: impl Executor, user: &str) -> Result<Option<Error>> {
         let activity = Activity::read(db, &self.tenant, user).await?;
         let limits = self.limits.against(&activity, self.tickets);
         Ok(limits.into_iter().find_map(|(name, limit, total, advice)| {

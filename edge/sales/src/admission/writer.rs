@@ -2,9 +2,10 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use base::error::{Error, Result};
-use base::store::{Store, Transaction, sql};
+use base::store::{Fault, Store, Transaction, sql};
 use identity::accounts::users;
 
 use super::group_commit::{BatchWrite, GroupCommit, Slot};
@@ -40,6 +41,11 @@ impl BookingWriter {
     pub fn slot(&self) -> Result<Slot<'_, Orders>> {
         self.0.slot()
     }
+
+    /// Fails if a batch has been running for `limit`, or the last write failed within that time.
+    pub fn check(&self, limit: Duration) -> Result<()> {
+        self.0.progress.check(limit)
+    }
 }
 
 impl BatchWrite for Orders {
@@ -47,24 +53,42 @@ impl BatchWrite for Orders {
     type Outcome = Written;
 
     async fn write(&self, batch: &[NewOrder]) -> Result<Vec<Written>> {
-        let (mut plain, mut limited): (Vec<usize>, Vec<usize>) =
-            (0..batch.len()).partition(|&index| batch[index].demands.is_empty());
-        // A common order of locks keeps two processes from deadlocking.
-        plain.sort_by_key(|&index| batch[index].order.id());
-        limited.sort_by_key(|&index| batch[index].order.user_id());
-        let mut outcomes = vec![Written::Existed; batch.len()];
-        let mut tx = self.0.begin().await?;
-        for index in limited {
-            outcomes[index] = insert_limited(&mut tx, &batch[index]).await?;
-        }
-        let orders = Vec::from_iter(plain.iter().map(|&index| &*batch[index].order));
-        for (index, outcome) in plain.into_iter().zip(insert(&mut tx, &orders).await?) {
-            outcomes[index] = outcome;
-        }
-        events::append(&mut tx, reserved_events(batch, &outcomes)).await?;
-        tx.commit().await?;
-        Ok(outcomes)
+        commit(self.0.begin_priority().await?, batch).await
     }
+
+    /// A frozen process can hold the lock on a buyer, or on an order that is now retried here. Each
+    /// order of the batch is then written alone, so that only those concerned wait.
+    async fn recover(&self, order: NewOrder, error: Error) -> Result<Written> {
+        let is_locked = |error: &Error| Fault::of(error) == Some(Fault::Locked);
+        if self.0.is_sqlite || !is_locked(&error) {
+            return Err(error);
+        }
+        let alone = [order];
+        let mut written = self.write(&alone).await;
+        if written.as_ref().is_err_and(is_locked) {
+            written = commit(self.0.begin().await?, &alone).await;
+        }
+        Ok(written?.remove(0))
+    }
+}
+
+async fn commit(mut tx: Transaction, batch: &[NewOrder]) -> Result<Vec<Written>> {
+    let (mut plain, mut limited): (Vec<usize>, Vec<usize>) =
+        (0..batch.len()).partition(|&index| batch[index].demands.is_empty());
+    // A common order of locks keeps two processes from deadlocking.
+    plain.sort_by_key(|&index| batch[index].order.id());
+    limited.sort_by_key(|&index| batch[index].order.user_id());
+    let mut outcomes = vec![Written::Existed; batch.len()];
+    for index in limited {
+        outcomes[index] = insert_limited(&mut tx, &batch[index]).await?;
+    }
+    let orders = Vec::from_iter(plain.iter().map(|&index| &*batch[index].order));
+    for (index, outcome) in plain.into_iter().zip(insert(&mut tx, &orders).await?) {
+        outcomes[index] = outcome;
+    }
+    events::append(&mut tx, reserved_events(batch, &outcomes)).await?;
+    tx.commit().await?;
+    Ok(outcomes)
 }
 
 /// The lock on the user makes the limits exact across processes.

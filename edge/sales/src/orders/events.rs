@@ -9,11 +9,12 @@ use base::error::Result;
 use base::store::bulk_insert::BulkInsert;
 use base::store::{Statement, Store, Transaction, counters, sql, text_enum};
 use base::time::Time;
+use mutants::ProcessMutant;
 use serde::{Deserialize, Serialize};
 
 use super::bookings::{Booking, BookingStatus};
 
-const COUNTER: &str = "order_events";
+const COUNTER: &str = "order_event_numbers";
 
 static INSERT: LazyLock<BulkInsert> = LazyLock::new(|| {
     let columns = "seq, tenant_id, kind, previous, order_id, booking_id, show_id, from_stop, \
@@ -84,7 +85,7 @@ impl OrderEvent {
 }
 
 pub async fn append(tx: &mut Transaction, mut events: Vec<OrderEvent>) -> Result<()> {
-    if !events.is_empty() && tx.backend_name() == "SQLite" {
+    if !events.is_empty() && (tx.is_sqlite() || ProcessMutant::SharesAnOrderLock.is_planted()) {
         let first = counters::draw(tx, COUNTER, events.len()).await?;
         for (event, seq) in events.iter_mut().zip(first..) {
             event.seq = Some(seq);
@@ -109,7 +110,7 @@ pub async fn number(store: &Store, limit: u32) -> Result<()> {
     let first = counters::draw(&mut tx, COUNTER, 0).await?;
     let count = sql!(update, first, limit).execute(&mut *tx).await?;
     counters::draw(&mut tx, COUNTER, count as usize).await?;
-    Ok(tx.commit().await?)
+    tx.commit().await
 }
 
 pub async fn delete_through(tx: &mut Transaction, seq: i64) -> Result<()> {

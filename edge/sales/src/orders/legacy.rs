@@ -52,7 +52,8 @@ pub async fn migrate(store: &Store, config: &Config) -> Result<()> {
         let mut tx = store.begin().await?;
         if !store.is_sqlite {
             // Several processes can start at once.
-            sql!("LOCK TABLE check_ins IN EXCLUSIVE MODE").execute(&mut *tx).await?;
+            sql!("SET LOCAL lock_timeout = 0").execute(&mut *tx).await?;
+            sql!("LOCK TABLE check_ins IN EXCLUSIVE MODE").slow().execute(&mut *tx).await?;
         }
         for (id,) in orders {
             Box::pin(migrate_order(&mut tx, config, id.parse()?)).await?;

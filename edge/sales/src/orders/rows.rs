@@ -1,8 +1,7 @@
 //! Reads, locks and writes an order's rows.
 
 use base::error::{Error, Result};
-use base::store::{Store, Transaction, sql};
-use sqlx::AnyConnection;
+use base::store::{Connection, Store, Transaction, sql};
 
 use super::bookings::{self, Booking, BookingStatus};
 use super::{Order, reference, refunds, tickets};
@@ -13,7 +12,7 @@ use crate::payments::records as payments;
 const REFERENCE_ATTEMPTS: u32 = 8;
 
 pub async fn get(store: &Store, id: OrderId) -> Result<Order> {
-    read(&mut *store.reader.acquire().await?, id).await
+    read(&mut store.reader.acquire().await?, id).await
 }
 
 /// The order that contains this booking.
@@ -30,7 +29,7 @@ pub(super) async fn by_reference(store: &Store, typed: &str) -> Result<OrderId> 
     found.ok_or_else(|| Error::not_found("order"))?.0.parse()
 }
 
-async fn read(db: &mut AnyConnection, id: OrderId) -> Result<Order> {
+async fn read(db: &mut Connection, id: OrderId) -> Result<Order> {
     let select = sql!("SELECT * FROM bookings WHERE id = $1 OR journey_id = $1", id);
     let mut order = Order::new(select.all(&mut *db).await?);
     if order.bookings.is_empty() || order.id() != id {

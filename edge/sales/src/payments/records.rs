@@ -2,10 +2,9 @@
 
 use base::config::ProviderName;
 use base::error::{Error, Result};
-use base::store::{Store, Transaction, row, sql, text_enum};
+use base::store::{Executor, Store, Transaction, row, sql, text_enum};
 use base::time::Time;
 use serde::{Deserialize, Serialize};
-use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use super::Intent;
@@ -71,7 +70,7 @@ impl Payment {
     }
 }
 
-pub(crate) async fn get(db: impl AnyExecutor<'_>, id: PaymentId) -> Result<Payment> {
+pub(crate) async fn get(db: impl Executor, id: PaymentId) -> Result<Payment> {
     let payment = sql!("SELECT * FROM payments WHERE id = $1", id).optional(db).await?;
     payment.ok_or_else(|| Error::not_found("payment"))
 }

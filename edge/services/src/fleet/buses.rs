@@ -1,13 +1,12 @@
 //! Vehicles. The API calls them buses, but a train or a ferry is one too.
 
 use base::error::{Error, Result};
-use base::store::{Transaction, row, sql};
+use base::store::{Executor, Transaction, row, sql};
 use base::time::Time;
 use client_sdk::{pb, wire_layout};
 use sales::catalog::pricing::{self, Price};
 use sales::catalog::shows::Offer;
 use serde::Serialize;
-use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use super::layouts;
@@ -36,7 +35,7 @@ impl Bus {
     }
 }
 
-pub(super) async fn get(db: impl AnyExecutor<'_>, org: &str, id: &str) -> Result<Bus> {
+pub(super) async fn get(db: impl Executor, org: &str, id: &str) -> Result<Bus> {
     let select = sql!("SELECT * FROM buses WHERE tenant_id = $1 AND id = $2", org, id);
     select.optional(db).await?.ok_or_else(|| Error::not_found("bus"))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use base::error::{Error, Result};
 use base::store::columns::{from_json, stored_as, to_json};
-use base::store::{row, sql, text_enum};
+use base::store::{Executor, row, sql, text_enum};
 use base::time::Time;
 use gtfs::error::GtfsError;
 use gtfs::sync::{Outcome, Plan, Status};
@@ -15,7 +15,6 @@ use sales::catalog::pricing::Price;
 use sales::catalog::time_zones;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use sqlx::AnyExecutor;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
@@ -241,7 +240,7 @@ pub(super) async fn read(archive: Vec<u8>, prefix: String, zone: Option<&str>) -
     })
 }
 
-pub(super) async fn get(db: impl AnyExecutor<'_>, org: &str, id: &str) -> Result<Import> {
+pub(super) async fn get(db: impl Executor, org: &str, id: &str) -> Result<Import> {
     let select = sql!("SELECT * FROM imports WHERE tenant_id = $1 AND id = $2", org, id);
     select.optional(db).await?.ok_or_else(|| Error::not_found("import"))
 }

@@ -6,11 +6,10 @@ use axum::extract::State;
 use base::error::{Code, Result};
 use base::http::{Created, Data, Json, Page, Paging, Path, Query};
 use base::ids;
-use base::store::sql;
+use base::store::{Executor, sql};
 use identity::audit;
 use identity::orgs::{self, Member, Org, Staff, can};
 use serde_json::json;
-use sqlx::AnyExecutor;
 use utoipa_axum::routes;
 
 use super::endings::{Announcement, Endings, TimetablePlan};
@@ -116,7 +115,7 @@ async fn replace(app: &App, staff: &Member, old: Line, body: RouteRequest) -> Re
     Ok(line)
 }
 
-async fn schedules_of(db: impl AnyExecutor<'_>, line: &Line) -> Result<Vec<Schedule>> {
+async fn schedules_of(db: impl Executor, line: &Line) -> Result<Vec<Schedule>> {
     sql!("SELECT * FROM trip_schedules WHERE route_id = $1 AND deleted = 0", line.id).all(db).await
 }
 

@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 
 use base::error::{Error, Result};
-use base::store::{columns, sql};
+use base::store::{Executor, columns, sql};
 use base::time::Time;
 use base::validate;
 use client_sdk::pb;
@@ -12,7 +12,6 @@ use identity::orgs::Org;
 use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::time_zones::{self, TimeZones};
 use serde::{Deserialize, Serialize};
-use sqlx::AnyExecutor;
 use sqlx::any::AnyRow;
 use utoipa::ToSchema;
 
@@ -185,7 +184,7 @@ impl RouteRequest {
     }
 }
 
-pub(super) async fn get(db: impl AnyExecutor<'_>, org: &str, id: &str) -> Result<Line> {
+pub(super) async fn get(db: impl Executor, org: &str, id: &str) -> Result<Line> {
     let select = sql!("SELECT * FROM routes WHERE tenant_id = $1 AND id = $2", org, id);
     select.optional(db).await?.ok_or_else(|| Error::not_found("route"))
 }

@@ -2,7 +2,7 @@
 
 use base::error::{Error, Result};
 use base::store::columns::{from_json, stored_as, to_json};
-use base::store::{Store, row, sql};
+use base::store::{Executor, Store, row, sql};
 use base::time::Time;
 use client_sdk::ids::TripId;
 use identity::orgs::Org;
@@ -10,7 +10,6 @@ use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::pricing::Price;
 use sales::catalog::shows::{Show, TripState};
 use serde::{Deserialize, Serialize};
-use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use super::endings::Endings;
@@ -84,7 +83,7 @@ impl Schedule {
     }
 }
 
-pub(super) async fn get(db: impl AnyExecutor<'_>, org: &str, id: &str) -> Result<Schedule> {
+pub(super) async fn get(db: impl Executor, org: &str, id: &str) -> Result<Schedule> {
     let select = sql!("SELECT * FROM trip_schedules WHERE tenant_id = $1 AND id = $2", org, id);
     select.optional(db).await?.ok_or_else(|| Error::not_found("schedule"))
 }

@@ -124,7 +124,7 @@ async fn restart(app: &App, shard: u32, mut cursor: Cursor) -> Result<()> {
     for trip in &stale {
         occupancy::mark_stale(&mut tx, shard, trip).await?;
     }
-    Ok(tx.commit().await?)
+    tx.commit().await
 }
 
 pub(super) async fn end_offset(app: &App, shard: u32) -> Result<u64> {

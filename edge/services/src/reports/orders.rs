@@ -57,7 +57,7 @@ pub(super) async fn project(app: App) -> Result<()> {
         cursor.position = Some(last);
         let Some(mut tx) = cursor.begin(&app.store).await? else { return Ok(()) };
         if is_start {
-            sql!("DELETE FROM report_sales").execute(&mut *tx).await?;
+            sql!("DELETE FROM report_sales").slow().execute(&mut *tx).await?;
         }
         if add(&mut tx, "report_sales", (after, last), 1).await? > 0 {
             crash::point("sales_projected");

@@ -83,7 +83,7 @@ async fn record(app: &App, queue: &Queue, through: i64, status: QueueStatus) -> 
         let pass = pass::validity(app);
         sql!(admit, show_id, before, through, pass.start, pass.end).execute(&mut *tx).await?;
     }
-    Ok(tx.commit().await?)
+    tx.commit().await
 }
 
 /// What waiting users are told, and how many places can be reserved now.

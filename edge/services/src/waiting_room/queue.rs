@@ -58,7 +58,7 @@ async fn restart_if_replaced(store: &Store, show: &Show) -> Result<()> {
     if sql!(restart, show.id, current).execute(&mut *tx).await? == 1 {
         sql!("DELETE FROM queue_entries WHERE show_id = $1", show.id).execute(&mut *tx).await?;
     }
-    Ok(tx.commit().await?)
+    tx.commit().await
 }
 
 pub(super) async fn join(store: &Store, show: &Show, user: &str, quantity: u32) -> Result<()> {
@@ -77,8 +77,8 @@ pub(super) async fn join(store: &Store, show: &Show, user: &str, quantity: u32) 
     let ticket = sql!(next, show.id, show.tenant_id, incarnation::of(show)).count(&mut *tx).await?;
     let enter = sql!(enter, show.id, user, ticket, quantity, Time::now(), show.tenant_id);
     match enter.execute(&mut *tx).await? {
-        0 => Ok(tx.rollback().await?),
-        _ => Ok(tx.commit().await?),
+        0 => tx.rollback().await,
+        _ => tx.commit().await,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use base::error::{Error, Result};
 use base::jobs::timers;
-use base::store::{Store, row, sql, text_enum};
+use base::store::{Executor, Store, row, sql, text_enum};
 use base::time::Time;
 use client_sdk::ids::{HoldId, Legs};
 use sales::admission::incarnation;
@@ -11,7 +11,6 @@ use sales::orders::bookings::{self, BookingStatus};
 use sales::orders::ride::{Call, Ride};
 use sales::pricing::Passenger;
 use serde::{Deserialize, Serialize};
-use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use super::party::Party;
@@ -116,7 +115,7 @@ impl Entry {
     }
 
     /// Changes the status unless the row has changed since it was read. Returns whether it did.
-    pub(super) async fn change_to(&self, db: impl AnyExecutor<'_>, status: Status) -> Result<bool> {
+    pub(super) async fn change_to(&self, db: impl Executor, status: Status) -> Result<bool> {
         let update = "UPDATE waitlist_entries SET status = $4, ended_at = $5, check_at = 0,
                 revision = revision + 1
             WHERE id = $1 AND hold_id = $2 AND status = $3";

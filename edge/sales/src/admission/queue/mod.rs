@@ -12,12 +12,11 @@ use std::collections::HashMap;
 use base::config::Config;
 use base::error::{Error, Result};
 use base::store::columns::{from_json, stored_as, to_json};
-use base::store::{Store, row, sql, text_enum};
+use base::store::{Executor, Store, row, sql, text_enum};
 use base::time::Time;
 use client_sdk::ids::HoldId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use sqlx::AnyExecutor;
 use utoipa::ToSchema;
 
 use self::intake::Intake;
@@ -106,7 +105,7 @@ pub async fn depth(store: &Store) -> Result<i64> {
     Ok(depth_by_tenant(&store.reader).await?.values().sum())
 }
 
-async fn depth_by_tenant(db: impl AnyExecutor<'_>) -> Result<HashMap<String, i64>> {
+async fn depth_by_tenant(db: impl Executor) -> Result<HashMap<String, i64>> {
     let select = "SELECT tenant_id, COUNT(*) FROM reservation_requests WHERE status = 'queued'
         GROUP BY tenant_id";
     Ok(HashMap::from_iter(sql!(select).all(db).await?))

@@ -116,5 +116,5 @@ async fn record(app: &App, requests: &[Request], results: Vec<Option<Result<()>>
         };
         sql!(update, request.id, status, failure, retry_at).execute(&mut *tx).await?;
     }
-    Ok(tx.commit().await?)
+    tx.commit().await
 }

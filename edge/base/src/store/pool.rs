@@ -1,0 +1,197 @@
+//! A connection pool in which every wait has a deadline.
+//!
+//! sqlx's pool pings each returned connection without one, so silent connections fill it for good.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Instant;
+
+use parking_lot::Mutex;
+use sqlx::Connection as _;
+use tokio::runtime::Handle;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout;
+
+use super::session::{Session, Settings};
+use super::statement::Output;
+use super::{Fault, Statement};
+use crate::error::{Error, Result};
+
+#[derive(Clone)]
+pub struct Pool {
+    shared: Arc<Shared>,
+    /// Set for a handle that writes: how many of the connections it may use.
+    write_slots: Option<Arc<Semaphore>>,
+}
+
+struct Shared {
+    settings: Settings,
+    slots: Arc<Semaphore>,
+    idle: Mutex<Idle>,
+    refusal: OnceLock<Error>,
+}
+
+struct Idle {
+    sessions: Vec<Session>,
+    /// Sessions opened before this are not reused.
+    valid_from: Instant,
+}
+
+type Permits = (Option<OwnedSemaphorePermit>, OwnedSemaphorePermit);
+
+impl Pool {
+    pub(super) fn new(settings: Settings, size: u32) -> Self {
+        let idle = Mutex::new(Idle { sessions: Vec::new(), valid_from: Instant::now() });
+        let slots = Arc::new(Semaphore::new(size as usize));
+        let shared = Arc::new(Shared { settings, slots, idle, refusal: OnceLock::new() });
+        Self { shared, write_slots: None }
+    }
+
+    /// A handle that writes on up to `limit` of this pool's connections.
+    pub(super) fn writer(&self, limit: u32) -> Self {
+        let write_slots = Some(Arc::new(Semaphore::new(limit as usize)));
+        Self { shared: self.shared.clone(), write_slots }
+    }
+
+    pub(super) fn settings(&self) -> &Settings {
+        &self.shared.settings
+    }
+
+    /// Fails all further use.
+    pub(super) fn refuse(&self, error: &Error) {
+        self.shared.refusal.get_or_init(|| error.clone());
+    }
+
+    pub async fn acquire(&self) -> Result<Connection> {
+        if let Some(error) = self.shared.refusal.get() {
+            return Err(error.clone());
+        }
+        let limit = self.settings().timeouts.acquire;
+        let held = timeout(limit, self.take()).await.map_err(|_| {
+            metrics::counter!("db_pool_timeouts_total").increment(1);
+            Fault::Timeout.error(format!("no connection within {limit:?}"))
+        })??;
+        Ok(Connection {
+            pool: self.clone(),
+            held: Some(held),
+            in_transaction: false,
+            is_interrupted: false,
+            is_slow: false,
+        })
+    }
+
+    async fn take(&self) -> Result<(Session, Permits)> {
+        let write_slot = match self.write_slots.clone() {
+            Some(slots) => Some(slots.acquire_owned().await.map_err(Error::internal)?),
+            None => None,
+        };
+        let slot = self.shared.slots.clone().acquire_owned().await.map_err(Error::internal)?;
+        let idle = self.shared.idle.lock().sessions.pop();
+        if let Some(mut session) = idle
+            && !session.is_expired()
+            && !(session.is_read_only && write_slot.is_some())
+        {
+            if session.is_usable(&self.settings().timeouts).await {
+                return Ok((session, (write_slot, slot)));
+            }
+            self.discard_all();
+        }
+        Ok((Box::pin(Session::open(self.settings())).await?, (write_slot, slot)))
+    }
+
+    fn put_back(&self, session: Session) {
+        let mut idle = self.shared.idle.lock();
+        if session.opened_at >= idle.valid_from {
+            idle.sessions.push(session);
+        }
+    }
+
+    /// What broke one connection has probably broken the others.
+    fn discard_all(&self) {
+        *self.shared.idle.lock() = Idle { sessions: Vec::new(), valid_from: Instant::now() };
+    }
+}
+
+/// Dropping it rolls back an open transaction and returns it to the pool.
+pub struct Connection {
+    pub(super) pool: Pool,
+    /// `None` once it is closed.
+    held: Option<(Session, Permits)>,
+    pub(super) in_transaction: bool,
+    /// Whether the last statement failed or was cancelled.
+    is_interrupted: bool,
+    /// Set by a slow statement, and kept for its commit.
+    is_slow: bool,
+}
+
+impl Connection {
+    pub fn is_sqlite(&self) -> bool {
+        self.pool.settings().is_sqlite
+    }
+
+    pub(super) async fn run(&mut self, mut statement: Statement) -> Result<Output> {
+        // The database may have rolled back, and PostgreSQL would still answer COMMIT with success.
+        if self.in_transaction && self.is_interrupted {
+            return Err(Error::unavailable("the database", "the transaction has failed"));
+        }
+        if !self.is_sqlite() {
+            if self.in_transaction {
+                statement = statement.uncached_if_wildcard();
+            }
+            if statement.is_slow && !self.is_slow {
+                self.is_slow = true;
+                let limit_ms = self.pool.settings().timeouts.maintenance.as_millis();
+                self.send(Statement::script(format!("SET statement_timeout = {limit_ms}"))).await?;
+            }
+        }
+        self.send(statement).await
+    }
+
+    async fn send(&mut self, statement: Statement) -> Result<Output> {
+        self.is_slow |= statement.is_slow;
+        let timeouts = &self.pool.settings().timeouts;
+        let limit = if self.is_slow { timeouts.maintenance } else { timeouts.reply };
+        let Some((session, _)) = &mut self.held else {
+            return Err(Fault::Connection.error("the connection is closed"));
+        };
+        self.is_interrupted = true;
+        let result = timeout(limit, statement.send(&mut session.raw))
+            .await
+            .unwrap_or_else(|_| Err(Fault::Timeout.error(format!("no reply within {limit:?}"))));
+        self.is_interrupted = result.is_err();
+        if result.as_ref().err().and_then(Fault::of).is_some_and(Fault::needs_reconnect) {
+            self.pool.discard_all();
+            self.held = None;
+        }
+        result
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        // A PostgreSQL session would keep its raised timeout.
+        let is_reusable = self.is_sqlite() || !self.is_slow;
+        let Some((mut session, permits)) = self.held.take().filter(|_| is_reusable) else {
+            return;
+        };
+        if !self.in_transaction && !self.is_interrupted {
+            return self.pool.put_back(session);
+        }
+        let Ok(runtime) = Handle::try_current() else { return };
+        let (pool, in_transaction) = (self.pool.clone(), self.in_transaction);
+        runtime.spawn(async move {
+            let limit = pool.settings().timeouts.reply;
+            if matches!(timeout(limit, reset(&mut session, in_transaction)).await, Ok(Ok(()))) {
+                pool.put_back(session);
+            }
+            drop(permits);
+        });
+    }
+}
+
+/// Both calls first wait for a statement that is still running.
+async fn reset(session: &mut Session, in_transaction: bool) -> Result<()> {
+    if in_transaction {
+        return Statement::script("ROLLBACK").send(&mut session.raw).await.map(drop);
+    }
+    Ok(session.raw.ping().await?)
+}

@@ -1,0 +1,86 @@
+//! One open connection to the database, and its settings.
+
+use std::time::{Duration, Instant};
+
+use sqlx::any::AnyConnectOptions;
+use sqlx::{AnyConnection, ConnectOptions as _, Connection as _};
+use tokio::time::timeout;
+
+use super::{Statement, sql};
+use crate::config::database::Timeouts;
+use crate::error::Result;
+
+/// `synchronous = FULL` makes commits survive a power cut in WAL mode. `secure_delete` overwrites
+/// deleted values; `FAST` would leave them in free pages.
+const SQLITE_SETUP: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
+    PRAGMA cache_size = -65536; PRAGMA wal_autocheckpoint = 16384; PRAGMA temp_store = MEMORY;
+    PRAGMA secure_delete = ON;";
+const MAX_AGE: Duration = Duration::from_secs(1800);
+/// Part of PostgreSQL's `application_name`. The number of known migrations follows it.
+pub(super) const APPLICATION: &str = "seatgrid-edge/";
+
+#[derive(Clone)]
+pub(super) struct Settings {
+    pub(super) options: AnyConnectOptions,
+    pub(super) is_sqlite: bool,
+    pub(super) timeouts: Timeouts,
+    pub(super) migrations: usize,
+}
+
+pub(super) struct Session {
+    pub(super) raw: AnyConnection,
+    pub(super) opened_at: Instant,
+    pub(super) is_read_only: bool,
+    /// SQLite's counter of schema changes at the start.
+    schema_version: Option<i64>,
+}
+
+impl Session {
+    /// The caller sets the deadline.
+    pub(super) async fn open(settings: &Settings) -> Result<Self> {
+        let (raw, opened_at) = (settings.options.connect().await?, Instant::now());
+        let mut session = Self { raw, opened_at, is_read_only: false, schema_version: None };
+        if settings.is_sqlite {
+            let lock_ms = settings.timeouts.lock.as_millis();
+            let setup = format!("PRAGMA busy_timeout = {lock_ms}; {SQLITE_SETUP}");
+            Statement::script(setup).send(&mut session.raw).await?;
+            session.schema_version = Some(session.read_schema_version().await?);
+        } else {
+            let output = Statement::script(postgres_setup(settings)).send(&mut session.raw).await?;
+            session.is_read_only = output.last::<(String,)>()?.0 == "on";
+        }
+        Ok(session)
+    }
+
+    pub(super) fn is_expired(&self) -> bool {
+        self.opened_at.elapsed() > MAX_AGE
+    }
+
+    pub(super) async fn is_usable(&mut self, timeouts: &Timeouts) -> bool {
+        match self.schema_version {
+            // sqlx panics if a statement returns more columns than when it was prepared.
+            Some(version) => self.read_schema_version().await.is_ok_and(|now| now == version),
+            None => matches!(timeout(timeouts.ping, self.raw.ping()).await, Ok(Ok(()))),
+        }
+    }
+
+    async fn read_schema_version(&mut self) -> Result<i64> {
+        Ok(sql!("PRAGMA schema_version").send(&mut self.raw).await?.last::<(i64,)>()?.0)
+    }
+}
+
+/// These are statements because PgBouncer refuses them as startup parameters. The TCP settings let
+/// the server close the sessions of a host that has disappeared.
+fn postgres_setup(Settings { timeouts, migrations, .. }: &Settings) -> String {
+    format!(
+        "SET default_transaction_isolation = 'read committed';
+        SET statement_timeout = {}; SET lock_timeout = {};
+        SET tcp_user_timeout = {}; SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5;
+        SELECT set_config('application_name',
+            '{APPLICATION}{migrations} ' || current_setting('application_name'), false);
+        SHOW transaction_read_only",
+        timeouts.statement.as_millis(),
+        timeouts.lock.as_millis(),
+        timeouts.reply.as_millis(),
+    )
+}

@@ -1,0 +1,115 @@
+//! Decides whether this process can do its work.
+
+use std::convert::Infallible;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use base::error::{Code, Error, Result};
+use metrics::gauge;
+use serde_json::{Map, Value};
+use tokio::sync::Mutex;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+use crate::layers::App;
+
+pub(super) const CHECK_TIMEOUT: Duration = Duration::from_millis(2800);
+/// `/readyz` is public, and each round commits a write.
+const MIN_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The failed checks by name.
+type Failures = Vec<(&'static str, Error)>;
+
+#[derive(Default)]
+pub(crate) struct Readiness {
+    last: Mutex<Round>,
+    has_lost_task: AtomicBool,
+}
+
+#[derive(Default)]
+struct Round {
+    ended_at: Option<Instant>,
+    failures: Failures,
+}
+
+impl Readiness {
+    /// A background task has panicked. Only a restart brings it back.
+    pub(crate) fn record_lost_task(&self) {
+        self.has_lost_task.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Keeps the metrics and the log current when nothing calls `/readyz`.
+pub(crate) async fn monitor(app: &App) -> Infallible {
+    loop {
+        drop(check(app).await);
+        sleep(app.store.timeouts().stall).await;
+    }
+}
+
+/// Concurrent callers share one round of checks.
+pub(super) async fn check(app: &App) -> Result<()> {
+    let asked_at = Instant::now();
+    let mut last = app.readiness.last.lock().await;
+    if last.ended_at < Some(asked_at) {
+        sleep_until(last.ended_at.map_or(asked_at, |at| at + MIN_INTERVAL)).await;
+        let failures = report(Box::pin(run_checks(app)).await, &last.failures);
+        *last = Round { ended_at: Some(Instant::now()), failures };
+    }
+    let Some((name, first)) = last.failures.first() else { return Ok(()) };
+    let reason = |(name, error): &(&str, Error)| (name.to_string(), Value::from(&*error.message));
+    let error = Code::UNAVAILABLE.error(format!("not ready: {name}: {}", first.message));
+    Err(error.detail("checks", Map::from_iter(last.failures.iter().map(reason))))
+}
+
+async fn run_checks(app: &App) -> Vec<(&'static str, Result<()>)> {
+    let (database, cluster) = tokio::join!(bounded(app.store.probe()), bounded(cluster(app)));
+    let stall = app.store.timeouts().stall;
+    let writer = app.shop.as_ref().map_or(Ok(()), |shop| shop.booking_writer.check(stall));
+    vec![
+        ("database", database),
+        ("cluster", cluster),
+        ("writer", writer),
+        ("jobs", jobs(app, stall)),
+    ]
+}
+
+async fn bounded(check: impl Future<Output = Result<()>>) -> Result<()> {
+    let late = |_| Code::UNAVAILABLE.error(format!("no answer within {CHECK_TIMEOUT:?}"));
+    timeout(CHECK_TIMEOUT, check).await.map_err(late)?
+}
+
+async fn cluster(app: &App) -> Result<()> {
+    let topology = app.cluster.client.topology().await?;
+    if topology.shards.iter().all(|shard| shard.leader == 0) {
+        return Err(Code::UNAVAILABLE.error("no shard has a leader"));
+    }
+    Ok(())
+}
+
+fn jobs(app: &App, stall: Duration) -> Result<()> {
+    if app.readiness.has_lost_task.load(Ordering::Relaxed) {
+        return Err(Code::UNAVAILABLE.error("a background task has crashed; restart the process"));
+    }
+    app.store.job_polls.check(stall)
+}
+
+/// Sets the gauges, and logs what has changed since the last round.
+fn report(results: Vec<(&'static str, Result<()>)>, before: &Failures) -> Failures {
+    let mut failures = Vec::new();
+    for (check, result) in results {
+        gauge!("edge_check_ok", "check" => check).set(u8::from(result.is_ok()));
+        let known = before.iter().find(|(name, _)| *name == check).map(|(_, it)| &it.message);
+        match result {
+            Ok(()) if known.is_some() => tracing::info!(check, "readiness check passes again"),
+            Ok(()) => {}
+            Err(error) => {
+                if known != Some(&error.message) {
+                    tracing::error!(check, %error, "readiness check failed");
+                }
+                failures.push((check, error));
+            }
+        }
+    }
+    gauge!("edge_ready").set(u8::from(failures.is_empty()));
+    failures
+}
