@@ -7,7 +7,7 @@ import { saveFile } from "../ui/download.js";
 import { confirmButton, field, form, submitButton } from "../ui/form.js";
 import { formPage } from "../ui/layout.js";
 import { passwordField } from "./auth.js";
-import { unconfirmedDetails } from "./verification.js";
+import { accountName, unconfirmedDetails } from "./verification.js";
 
 /** @param {import("../router.js").PageContext} context */
 export async function profilePage({ query }) {
@@ -20,7 +20,14 @@ export async function profilePage({ query }) {
     fill(
       details,
       ...unconfirmedDetails(current),
-      h("a", { class: "centered", href: "#/profile/email" }, "Change e-mail address"),
+      !current.email &&
+        h("p", "notice warning", "Add an e-mail address to get your tickets and trip updates."),
+      !current.email_from_issuer &&
+        h(
+          "a",
+          { class: "centered", href: "#/profile/email" },
+          current.email ? "Change e-mail address" : "Add e-mail address",
+        ),
     );
   showDetails(user);
   /** @param {Record<string, string>} values */
@@ -37,17 +44,17 @@ export async function profilePage({ query }) {
   );
   return formPage(
     "Your profile",
-    `Signed in as ${user.email ?? user.full_name}`,
+    `Signed in as ${accountName(user)}`,
     status,
     form(save, nameField(user.full_name), phone, submitButton("Save changes")),
     details,
-    h("a", { class: "centered", href: "#/forgot" }, "Change password"),
+    user.has_password && h("a", { class: "centered", href: "#/forgot" }, "Change password"),
     h("hr"),
     form(signOut, submitButton("Sign out", "secondary")),
     h("hr"),
     h("h2", {}, "Your data"),
     form(exportData, submitButton("Download my data", "secondary")),
-    eraseButton(),
+    eraseButton(user.has_password),
   );
 }
 
@@ -56,12 +63,13 @@ async function exportData() {
   saveFile(new Blob([JSON.stringify(data, null, 2)], { type: "application/json" }), "my-data.json");
 }
 
-function eraseButton() {
+/** @param {boolean} hasPassword */
+function eraseButton(hasPassword) {
   return confirmButton(
     "Delete account",
     "Your name, contact details and tickets are erased for good. Payment records stay without them.",
     (body) => userRequest("POST", "/auth/me/erase", { body }).then(() => storeSession(null)),
-    passwordField("Your password"),
+    hasPassword && passwordField("Your password"),
   );
 }
 

@@ -9,6 +9,11 @@ import { passwordField } from "./auth.js";
 
 /** @import { Schema } from "#api" */
 
+/** An OIDC account can lack both. @param {Schema<"User">} user */
+export function accountName({ email, full_name }) {
+  return email ?? (full_name || "a buyer without a name");
+}
+
 /**
  * The page that a verification link opens. The link works once, so only a click uses it.
  * @param {import("../router.js").PageContext} context
@@ -22,7 +27,7 @@ export async function verifyPage({ query }) {
   };
   return formPage(
     "Confirm your contact details",
-    `You are signed in as ${user.email ?? user.full_name}. The link works only for the account that asked for it.`,
+    `You are signed in as ${accountName(user)}. The link works only for the account that asked for it.`,
     form(confirm, submitButton("Confirm")),
     h("a", { class: "centered", href: "#/profile" }, "Request a new link"),
   );
@@ -35,16 +40,19 @@ export async function changeEmailPage() {
     await userRequest("POST", "/auth/me/email", { body: { email, password } });
     reloadPage();
   };
-  const pending = `We sent a link to ${user.pending_email}. To cancel the change, enter your present address below.`;
+  const cancel = user.email ? " To cancel the change, enter your present address below." : "";
+  const pending = `We sent a link to ${user.pending_email}.${cancel}`;
   return formPage(
-    "Change your e-mail address",
-    `You sign in as ${user.email} until you confirm the new address.`,
+    user.email ? "Change your e-mail address" : "Add your e-mail address",
+    user.has_password
+      ? `You sign in as ${user.email} until you confirm the new address.`
+      : "Tickets and trip updates go to the new address once you confirm it.",
     user.pending_email && h("p", "notice info", pending),
     form(
       submit,
       field("New e-mail address", { name: "email", type: "email", required: true }),
-      passwordField("Your password"),
-      submitButton("Change address"),
+      user.has_password && passwordField("Your password"),
+      submitButton(user.email ? "Change address" : "Add address"),
     ),
     linkButton("Back to your profile", "#/profile", "secondary"),
   );
