@@ -92,7 +92,7 @@ def test_the_issuer_verifies_an_oidc_address(new_shop: Callable[..., Shop], back
             token = issuer.token(sub="ann", email="ann@example.com", email_verified=verified)
             user = shop.signed_in({"access_token": token})
             assert is_verified(user) == verified
-            refused(change(user, address()), 409, "CONFLICT")
+        refused(change(user, address()), 409, "CONFLICT")
 
 
 def test_an_address_changes_once_the_new_one_is_confirmed(shop: Shop) -> None:

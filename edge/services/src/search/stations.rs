@@ -114,6 +114,16 @@ fn distances(typed: &[char], word: &str, max: usize) -> (usize, usize) {
 mod tests {
     use strsim::osa_distance;
 
+    use super::{Station, Suggester};
+
+    #[test]
+    fn typos_find_one_of_50_000_similar_stations() {
+        let station =
+            |n| Station { name: format!("Neustadt{n:05} Süd"), time_zone: String::new() };
+        let suggester = Suggester::new((0..50_000).map(station).collect());
+        assert_eq!(suggester.suggest("sud nuestadt43210", 1)[0].name, "Neustadt43210 Süd");
+    }
+
     #[test]
     fn distances_agree_with_strsim_for_all_short_words() {
         let mut words = vec![String::new()];

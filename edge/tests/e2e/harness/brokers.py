@@ -60,10 +60,16 @@ def _frame(body):
 
 
 class _Relay(socketserver.StreamRequestHandler):
+    PRODUCE = struct.pack(">h", 0)
     API_VERSIONS = struct.pack(">h", 18)
     UNSUPPORTED_VERSION = struct.pack(">h", 35)
 
+    def finish(self) -> None:
+        self.server.connections.remove(self)
+        super().finish()
+
     def handle(self):
+        self.server.connections.add(self)
         broker = self.server.broker
         real, relayed = (
             host.encode() + struct.pack(">i", port)
@@ -72,11 +78,25 @@ class _Relay(socketserver.StreamRequestHandler):
         with socket.create_connection(broker) as upstream, suppress(OSError, struct.error):
             replies = upstream.makefile("rb")
             while (request := _read_frame(self.rfile)) and not self.server.failing:
+                if request[:2] == self.PRODUCE and self.server.produce_errors:
+                    self._refuse(request, self.server.produce_errors.pop(0))
+                    continue
                 upstream.sendall(_frame(request))
                 reply = _read_frame(replies).replace(real, relayed)
                 if request[:2] == self.API_VERSIONS and reply[4:6] == self.UNSUPPORTED_VERSION:
                     reply = reply[:6] + struct.pack(">i", 0)
+                if request[:2] == self.PRODUCE:
+                    self.server.produced = reply
                 self.wfile.write(_frame(reply))
+
+    def _refuse(self, request: bytes, code: int | None) -> None:
+        """Repeats the last answer, for one partition, with an error code. `None` sends nothing."""
+        if code is not None:
+            last = self.server.produced
+            # After the topic come the length of a compact array and the partition's index.
+            at = last.index(b"seatgrid") + len("seatgrid") + 1 + 4
+            reply = request[4:8] + last[4:at] + struct.pack(">h", code) + last[at + 2 :]
+            self.wfile.write(_frame(reply))
 
 
 class Kafka(socketserver.ThreadingTCPServer):
@@ -91,6 +111,8 @@ class Kafka(socketserver.ThreadingTCPServer):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), _Relay)
         self.failing = False
+        self.connections = set()
+        self.produce_errors, self.produced = [], b""
         self.settings = {"servers": [f"127.0.0.1:{self.server_address[1]}"]}
         self._producer = Producer({"test.mock.num.brokers": 1, "partitioner": "murmur2"})
         metadata = self._producer.list_topics("seatgrid", DEADLINE_S)
