@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::io::Read as _;
 
-use crate::health_findings::{signed, start_secure_node};
+use crate::health_findings::{error_of, signed, start_secure_node};
 use crate::scratch::Scratch;
 
 /// Every secret and every piece of user text in this test contains `planted`.
@@ -43,15 +43,14 @@ fn a_bundle_has_no_secrets_or_personal_data_and_needs_no_running_node() {
     assert!(scratch.log().contains("planted"));
 
     let sources = "--config cluster.toml --log log --log planted.log --tls-ca certs/ca.crt";
-    scratch.json(&format!("debug bundle up.zip {sources}"), 2);
+    error_of(&scratch, &format!("debug bundle up.zip {sources}"), 2);
     let line = format!("debug bundle up.zip {sources} --auth-token-file token");
     assert_eq!(scratch.json(&line, 0)["missing"], serde_json::json!([]));
-    assert!(scratch.json(&line, 1).to_string().contains("exists"));
+    assert!(error_of(&scratch, &line, 1).contains("exists"));
     drop(node);
     fs::write(scratch.path("cluster.toml"), "[raft]\nheartbeat_ms = 'planted'").unwrap();
     let line = line.replace("up.zip", "down.zip --timeout 200ms");
-    let output = scratch.command(&line).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
+    assert!(error_of(&scratch, &line, 0).contains("missing: the cluster"));
 
     let (up, down) = (unpack(&scratch, "up.zip"), unpack(&scratch, "down.zip"));
     for secret in ["planted", hold, &token[21..], key.lines().nth(1).unwrap()] {

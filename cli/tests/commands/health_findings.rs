@@ -120,6 +120,13 @@ fn full_disks_on_a_majority_shed_new_holds_and_let_checkouts_finish() {
     cluster.json("hold t 2A");
 }
 
+/// The standard error of a command that must exit with `code`.
+pub(crate) fn error_of(scratch: &Scratch, line: &str, code: i32) -> String {
+    let output = scratch.command(line).output().unwrap();
+    assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
+    String::from_utf8(output.stderr).unwrap()
+}
+
 /// The options of a client with the certificate `NAME.crt`.
 pub(crate) fn signed(name: &str) -> String {
     format!("--tls-ca certs/ca.crt --tls-cert {name}.crt")
@@ -167,7 +174,7 @@ fn a_rotation_ends_the_expiry_warning_and_undoes_no_revocation() {
     let serial = &tls::Certificate::read_all(&scratch.path("second.crt")).unwrap()[0].serial;
     admin(&format!("certs revoke {serial}"));
     for name in ["certs/monitor", "first", "second", "certs/edge"] {
-        let error = scratch.json(&format!("trip list {}", signed(name)), 2).to_string();
+        let error = error_of(&scratch, &format!("trip list {}", signed(name)), 2);
         assert!(error.contains("has been revoked"), "{name}: {error}");
     }
 
