@@ -1,6 +1,7 @@
 """The conformance suite covers what all SDKs share. These tests cover the rest, on one node."""
 
 import os
+import shutil
 import socket
 import subprocess
 import uuid
@@ -23,29 +24,52 @@ def patient():
     return Options(deadline=60, attempt_timeout=20)
 
 
+class Node:
+    ARGUMENTS = ("--config=cluster.toml", "--id=1", "--data-dir=data")
+
+    def __init__(self, directory):
+        first = int(os.getenv("SEATGRID_TEST_PORT", 26_100))
+        client, peer, admin, *_ = (f"127.0.0.1:{n}" for n in range(first, first + 40) if is_free(n))
+        (directory / "cluster.toml").write_text(f"""
+            [cluster]
+            id = "python"
+            shards = 2
+            nodes = [{{ id = 1, client = "{client}", peer = "{peer}", admin = "{admin}" }}]
+            [memory]
+            reserve_mib = 0
+        """)
+        self.directory, self.endpoint = directory, client
+        self.process = self.spawn("node", *self.ARGUMENTS)
+
+    def spawn(self, *arguments):
+        with (self.directory / "node.log").open("a") as log:
+            command = [os.environ["SEATGRID"], *arguments]
+            return subprocess.Popen(command, cwd=self.directory, stdout=log, stderr=log)
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def restore(self, backup):
+        self.kill()
+        shutil.rmtree(self.directory / "data")
+        assert self.spawn("backup", "restore", backup, *self.ARGUMENTS).wait() == 0
+        self.process = self.spawn("node", *self.ARGUMENTS)
+
+
 @pytest.fixture(scope="session")
-def endpoint(tmp_path_factory, patient):
-    directory, first = tmp_path_factory.mktemp("node"), int(os.getenv("SEATGRID_TEST_PORT", 26_100))
-    client, peer, admin, *_ = (f"127.0.0.1:{n}" for n in range(first, first + 40) if is_free(n))
-    (directory / "cluster.toml").write_text(f"""
-        [cluster]
-        id = "python"
-        shards = 2
-        nodes = [{{ id = 1, client = "{client}", peer = "{peer}", admin = "{admin}" }}]
-        [memory]
-        reserve_mib = 0
-    """)
-    command = [os.environ["SEATGRID"], "node", "--config=cluster.toml", "--id=1", "--data-dir=data"]
-    with (directory / "node.log").open("w") as log:
-        node = subprocess.Popen(command, cwd=directory, stdout=log, stderr=log)
-    try:
-        with Client(client, options=patient) as probe:
-            # Succeeds once every shard has a leader.
-            probe.delete_group("none")
-        yield client
-    finally:
-        node.kill()
-        node.wait()
+def node(tmp_path_factory):
+    node = Node(tmp_path_factory.mktemp("node"))
+    yield node
+    node.kill()
+
+
+@pytest.fixture(scope="session")
+def endpoint(node, patient):
+    with Client(node.endpoint, options=patient) as probe:
+        # Succeeds once every shard has a leader.
+        probe.delete_group("none")
+    return node.endpoint
 
 
 @pytest.fixture

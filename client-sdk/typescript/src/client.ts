@@ -65,6 +65,13 @@ export class Client implements AsyncDisposable {
     return this.#dispatcher.shardOf(tripId);
   }
 
+  /** The cluster's history id: 0 at first, and greater after each restore or unsafe recovery. */
+  async history(): Promise<bigint> {
+    const error = await this.#dispatcher.topology.refresh();
+    if (error !== undefined) throw error;
+    return this.#dispatcher.topology.history;
+  }
+
   /** Holds specific seats atomically. */
   hold(request: api.HoldRequest, options?: CallOptions): Promise<api.Held> {
     return this.#execute("hold", request, options);

@@ -152,13 +152,15 @@ export class CursorExpiredError extends SeatgridError {
 
   constructor(
     readonly shard: number,
-    /** The oldest retained change. */
+    /** The oldest retained change, or the first one after a lost history. */
     readonly firstOffset: bigint,
+    /** Whether a restore or unsafe recovery has undone changes before the cursor. */
+    readonly lostHistory = false,
   ) {
-    super(
-      "CURSOR_EXPIRED",
-      `the feed of shard ${shard} no longer has the changes before offset ${firstOffset}`,
-    );
+    const what = lostHistory
+      ? "lost the changes at this cursor in a restore or unsafe recovery; it continues at"
+      : "no longer has the changes before";
+    super("CURSOR_EXPIRED", `the feed of shard ${shard} ${what} offset ${firstOffset}`);
   }
 }
 

@@ -8,6 +8,8 @@ export interface ClientOptions {
   tls?: TlsOptions;
   /** A bearer token. It needs `tls`, and takes precedence over a client certificate. */
   token?: string;
+  /** Limits calls to this `Client.history`. After a restore they fail with `HISTORY_CHANGED`. */
+  history?: bigint;
   /** Total time allowed for a call, including retries. Default: 5,000. */
   deadlineMs?: number;
   /** Timeout for one attempt, after which the call is retried with the same id. Default: 1,000. */
@@ -48,7 +50,7 @@ export interface CallOptions {
   traceparent?: string;
 }
 
-export type Settings = Required<Omit<ClientOptions, "tls" | "token">>;
+export type Settings = Required<Omit<ClientOptions, "tls" | "token" | "history">>;
 
 /** The longest delay that a Node.js timer supports, less a margin for sums of timeouts. */
 export const MAX_TIMEOUT_MS = 2 ** 30;

@@ -1,6 +1,6 @@
 // Streams a trip's changes in order and without gaps.
 
-import type { ServiceError } from "@grpc/grpc-js";
+import type { Metadata, ServiceError } from "@grpc/grpc-js";
 
 import { onAbort, sleep, unlessAborted } from "./abort.js";
 import type { Dispatcher } from "./dispatcher.js";
@@ -10,6 +10,7 @@ import { backoffMs } from "./retry/backoff.js";
 import type { Node } from "./routing/node.js";
 import { Subscription, type SubscriptionOptions } from "./subscription.js";
 import { isReady } from "./transport/connection.js";
+import { HISTORY_KEY } from "./transport/dialer.js";
 import { Failure } from "./transport/failure.js";
 import { asBuffer, encodeRequest, methods } from "./transport/methods.js";
 
@@ -35,6 +36,8 @@ export class Watch extends Subscription<WatchEvent> {
   /** Its `fromVersion` and `incarnation` follow the events. */
   readonly #request: WatchRequest;
   readonly #events = this.#follow();
+  /** The history that the versions belong to, once a stream has been opened. */
+  #history: bigint | undefined;
   #failures = 0;
 
   /** @internal */
@@ -78,6 +81,17 @@ export class Watch extends Subscription<WatchEvent> {
     }
   }
 
+  /** In a later history, the watch starts again with a snapshot. */
+  #continuesHistory(headers: Metadata): boolean {
+    const header = String(headers.get(HISTORY_KEY)[0]);
+    const history = /^\d+$/.test(header) ? BigInt(header) : 0n;
+    const known = (this.#history ??= history);
+    if (history > known) {
+      [this.#history, this.#request.fromVersion, this.#request.incarnation] = [history, 0n, 0n];
+    }
+    return history === known;
+  }
+
   /** Reads one gRPC stream until it ends, fails or has a gap. */
   async *#stream(node: Node): AsyncGenerator<WatchEvent, Failure | undefined> {
     const request = encodeRequest(WatchRequest, this.#request);
@@ -90,14 +104,19 @@ export class Watch extends Subscription<WatchEvent> {
     const unsubscribe = onAbort(this.stopped, () => stream.cancel());
     const { attemptTimeoutMs, connectTimeoutMs } = this.#dispatcher.settings;
     const opening = setTimeout(() => stream.cancel(), attemptTimeoutMs + connectTimeoutMs).unref();
-    stream.on("metadata", () => {
+    const outdated = new AbortController();
+    stream.on("metadata", (headers: Metadata) => {
       clearTimeout(opening);
       node.breaker.success();
+      if (this.#continuesHistory(headers)) return;
+      outdated.abort();
+      stream.cancel();
     });
     // The cancellation below emits an error after the loop has stopped listening.
     stream.on("error", () => undefined);
     try {
       for await (const { event } of stream as AsyncIterable<WatchResponse>) {
+        if (outdated.signal.aborted) break;
         const step = event === undefined ? "skip" : sequence(this.#request, event);
         if (step === "resume") break;
         if (step === "skip") continue;

@@ -98,15 +98,24 @@ export async function startNode({ secure = false } = {}) {
   const cli = (...args) => run(binary, args, { cwd: dir });
   if (secure) await cli("certs", "init", "--node", "1=127.0.0.1");
   await Promise.all(reserved.map(({ server }) => once(server.close(), "close")));
-  const args = ["node", "--config", "cluster.toml", "--id", "1", "--data-dir", "data"];
-  const child = spawn(binary, args, { cwd: dir, stdio: ["ignore", "ignore", "pipe"] });
-  let log = "";
-  child.stderr.on("data", (data) => (log += data));
-  const exited = once(child, "exit");
-  process.on("exit", () => child.kill("SIGKILL"));
+  const args = ["--config", "cluster.toml", "--id", "1", "--data-dir", "data"];
+  let [child, exited, log] = [undefined, undefined, ""];
+  const start = () => {
+    child = spawn(binary, ["node", ...args], { cwd: dir, stdio: ["ignore", "ignore", "pipe"] });
+    child.stderr.on("data", (data) => (log += data));
+    exited = once(child, "exit");
+  };
+  const kill = () => (child.kill("SIGKILL"), exited);
+  start();
+  process.on("exit", kill);
+  const restore = async (backup) => {
+    await kill();
+    await rm(join(dir, "data"), { recursive: true });
+    await cli("backup", "restore", backup, ...args);
+    start();
+  };
   const stop = async () => {
-    child.kill("SIGKILL");
-    await exited;
+    await kill();
     proxy.reset();
     proxy.server.close();
     await rm(dir, { recursive: true });
@@ -122,7 +131,8 @@ export async function startNode({ secure = false } = {}) {
         () => false,
       );
     await until(opens);
-    return { client, endpoint, proxy, tls, dir, cli, open, stop: () => client.close().then(stop) };
+    const close = () => client.close().then(stop);
+    return { client, endpoint, proxy, tls, dir, cli, open, restore, stop: close };
   } catch (cause) {
     await stop();
     throw new Error(`the node did not start:\n${log}`, { cause });

@@ -159,6 +159,10 @@ class AsyncClient:
         """The shard that owns a trip."""
         return shard_of(trip, await self.shard_count())
 
+    async def history(self) -> int:
+        """The cluster's history id: 0 at first, and greater after each restore or recovery."""
+        return await (await self._session.connect()).read_history()
+
     @checked
     async def get_trip(
         self,

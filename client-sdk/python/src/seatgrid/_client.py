@@ -117,6 +117,7 @@ class Client:
     delete_trip = _blocks(AsyncClient.delete_trip)
     shard_count = _blocks(AsyncClient.shard_count)
     shard_of = _blocks(AsyncClient.shard_of)
+    history = _blocks(AsyncClient.history)
     get_trip = _blocks(AsyncClient.get_trip)
     get_hold = _blocks(AsyncClient.get_hold)
     explain_seat = _blocks(AsyncClient.explain_seat)

@@ -102,8 +102,10 @@ class CursorExpiredError(SeatgridError):
     """The change feed no longer has the requested changes."""
 
     shard: int = 0
-    #: The oldest retained change.
+    #: The oldest retained change, or the first one after a lost history.
     first_offset: int = 0
+    #: Whether a restore or unsafe recovery has undone changes before the cursor.
+    lost_history: bool = False
 
 
 def invalid(field: str, reason: str) -> InvalidRequestError:

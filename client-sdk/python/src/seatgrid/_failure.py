@@ -81,7 +81,7 @@ def to_error(failure: AttemptError, *, in_doubt: bool = False) -> SeatgridError:
     """The exception after a call's last attempt. `in_doubt` means that one may have executed."""
     code, message, problem = failure.code, str(failure), failure.problem
     # These errors come from a node that has not looked for the earlier attempt's result.
-    if in_doubt and (failure.retryable or code in _ACCESS):
+    if in_doubt and (failure.retryable or code in _ACCESS or code is Code.HISTORY_CHANGED):
         return UnknownOutcomeError(Code.UNKNOWN_OUTCOME, f"the outcome is unknown: {message}")
     if code is Code.OVERLOADED:
         overloaded = OverloadedError(code, f"the cluster is overloaded: {message}")

@@ -69,13 +69,15 @@ class GroupState:
     #: The last member to claim the shard, and the end of its lease.
     consumer: str
     lease_until: datetime
+    #: Later offsets that restores have skipped.
+    skipped_offsets: int = 0
 
 
 @dataclass(frozen=True, slots=True)
 class ShardFeed:
     shard: int
     first_offset: int
-    #: A group's lag is this minus its offset.
+    #: A group's lag is this minus its offset and its skipped offsets.
     end_offset: int
     groups: Mapping[str, GroupState]
 
@@ -91,7 +93,8 @@ def to_cursor(start: FeedStart) -> pb.FeedCursor:
 
 
 def from_group(state: pb.GroupState) -> GroupState:
-    return GroupState(state.offset, state.consumer, wire.from_unix_ms(state.lease_until_ms))
+    lease_until = wire.from_unix_ms(state.lease_until_ms)
+    return GroupState(state.offset, state.consumer, lease_until, state.skipped_offsets)
 
 
 def _from_batch(shard: int, batch: pb.ReadFeedResponse) -> FeedBatch:
@@ -126,10 +129,10 @@ async def _call(
     except RefusedError as refusal:
         if refusal.code is not Code.CURSOR_EXPIRED:
             raise
-        first = refusal.available
+        first, is_lost = refusal.available, refusal.field == "history"
         message = f"the feed of shard {shard} no longer has the changes before offset {first}"
-        error = CursorExpiredError(refusal.code, message)
-        error.shard, error.first_offset = shard, first
+        error = CursorExpiredError(refusal.code, refusal.message if is_lost else message)
+        error.shard, error.first_offset, error.lost_history = shard, first, is_lost
         raise error from None
 
 

@@ -24,6 +24,8 @@ class Options:
     window: int = 2048
     #: Commands that may wait per node. Further commands back off and fail as overloaded.
     max_waiting: int = 65_536
+    #: Limits calls to this `Client.history`. After a restore they fail with HISTORY_CHANGED.
+    history: int | None = None
 
     def __post_init__(self) -> None:
         for name in ("deadline", "attempt_timeout", "connect_timeout", "max_waiting"):
@@ -33,6 +35,8 @@ class Options:
         check("window", self.window, float)
         if not 1 <= self.window <= _MAX_WINDOW:
             raise invalid("window", f"must be 1 to {_MAX_WINDOW}")
+        if self.history is not None and (type(self.history) is not int or self.history < 0):
+            raise invalid("history", "must be a history id")
 
 
 @dataclass(frozen=True, slots=True)

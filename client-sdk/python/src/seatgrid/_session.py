@@ -50,7 +50,7 @@ class Session:
         self.subscriptions: set[_Closeable] = set()
         #: The holds that have guards, by trip and id.
         self.guarded: dict[tuple[str, UUID | None], GuardedHold] = {}
-        self._dialer = Dialer(credentials)
+        self._dialer = Dialer(credentials, options.history)
         listed = endpoints.split(",") if isinstance(endpoints, str) else endpoints
         self._seeds = [self._dialer.address(it) for it in listed if it.strip()]
         if not self._seeds:

@@ -91,6 +91,8 @@ class Topology:
 
     def __init__(self, seeds: Sequence[Address], dialer: Dialer, options: Options) -> None:
         self.cluster_id = ""
+        #: The greatest history id that a node has reported.
+        self._history = 0
         #: Empty until a node has responded.
         self.shards: list[Shard] = []
         #: The nodes in the last response.
@@ -124,6 +126,14 @@ class Topology:
             failures += 1
             await asyncio.sleep(backoff(failures))
         return None
+
+    async def read_history(self) -> int:
+        """Asks all nodes, and returns the greatest history id."""
+        fetches = [self._fetch(node) for node in self._nodes.values()]
+        failures = [failure for failure in await asyncio.gather(*fetches) if failure is not None]
+        if len(failures) == len(fetches):
+            raise to_error(failures[0])
+        return self._history
 
     def shard(self, target: str | int) -> Shard:
         """The shard of a trip, or the one with a number."""
@@ -206,6 +216,13 @@ class Topology:
         known = self.cluster_id, len(self.shards)
         if self.shards and known != (view.cluster_id, view.shard_count):
             raise failed(Code.INTERNAL, "a node belongs to another cluster")
+        if view.history < self._history:
+            raise lost("a node predates a restore or unsafe recovery", sent=False)
+        if view.history > self._history:
+            self._history = view.history
+            # Terms of different histories are not comparable.
+            for shard in self.shards:
+                shard.term = 0
         nodes = {it.node_id: node for it in view.nodes if (node := self._node(it.endpoint))}
         if not nodes or not 0 < view.shard_count <= _MAX_SHARDS:
             raise lost("a node does not know the cluster yet", sent=False)

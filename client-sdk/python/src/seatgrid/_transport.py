@@ -30,6 +30,7 @@ R = TypeVar("R", bound=Message)
 
 log = logging.getLogger("seatgrid")
 
+HISTORY_KEY = "seatgrid-history"
 _PROBLEM_KEY = "seatgrid-problem-bin"
 
 _CONFIGURATION = Configuration(
@@ -74,12 +75,14 @@ class Address(NamedTuple):
 class Dialer:
     """Everything that is needed to connect to a node."""
 
-    def __init__(self, credentials: Credentials | None) -> None:
+    def __init__(self, credentials: Credentials | None, history: int | None = None) -> None:
         self._credentials = credentials
         self._modified = self._modification_times()
         self._context = _tls_context(credentials) if credentials else None
         # The client learns leaders from NOT_LEADER replies, which forwarding would hide.
         self.metadata = {"seatgrid-no-forward": "1"}
+        if history is not None:
+            self.metadata[HISTORY_KEY] = str(history)
         if credentials and credentials.token is not None:
             token = credentials.token.strip()
             if not (token and token.isascii() and token.isprintable()):

@@ -14,7 +14,7 @@ from seatgrid._session import Session
 from seatgrid._subscription import AsyncSubscription
 from seatgrid._tasks import backoff, race
 from seatgrid._topology import Node
-from seatgrid._transport import Method
+from seatgrid._transport import HISTORY_KEY, Method
 from seatgrid._views import Change, Trip, from_change, from_trip
 from seatgrid.v1 import changes_pb2 as pb
 
@@ -65,6 +65,7 @@ class AsyncWatch(AsyncSubscription[Trip | Change]):
         wire.to_uint("incarnation", incarnation, 64)
         self._received = Sequence(version, incarnation)
         self._delivered = Sequence(version, incarnation)
+        self._history: int | None = None
         self._failures = 0
 
     @property
@@ -77,6 +78,9 @@ class AsyncWatch(AsyncSubscription[Trip | Change]):
         return self._delivered.incarnation
 
     def _accept(self, item: Trip | Change) -> bool:
+        if isinstance(item, Trip):
+            # After a restore its version can be lower.
+            self._delivered = Sequence(0, 0)
         return self._delivered.advance(item)
 
     async def _run(self) -> None:
@@ -110,6 +114,13 @@ class AsyncWatch(AsyncSubscription[Trip | Change]):
         self._request.incarnation = self._received.incarnation
         await stream.send_message(self._request, end=True)
         await stream.recv_initial_metadata()
+        history = int(stream.initial_metadata.get(HISTORY_KEY, 0) if stream.initial_metadata else 0)
+        if self._history is None:
+            self._history = history
+        elif history != self._history:
+            if history > self._history:
+                self._history, self._received = history, Sequence(0, 0)
+            raise lost("the node's versions belong to another history", sent=False)
 
     async def _offer(self, event: Trip | Change) -> None:
         if self._received.advance(event):

@@ -31,7 +31,7 @@ const RESULTS = Object.entries({
     waitlistDropped`,
   history: "seat zone owners historyFromVersion",
   endOffset: "shard changes nextOffset firstOffset bytes groups revoked commit abandon",
-  epoch: "name offset consumer leaseUntilMs",
+  epoch: "name offset consumer leaseUntilMs skippedOffsets",
 }).map(([kind, fields]) => ({ kind, fields: words(`${kind} ${fields}`) }));
 
 /** The options of related requests, which programs build from one object. */

@@ -248,6 +248,7 @@ const schemas = {
     ...named("deadlineMs", "attemptTimeoutMs", "connectTimeoutMs", "window", "maxPendingCalls"),
     tls: object<TlsOptions>(named("ca", "caFile", "cert", "certFile", "key", "keyFile")),
     token: text,
+    history: rule("a bigint history id", (value) => typeof value === "bigint" && value >= 0n),
     onBackgroundError: rule("a function", (value) => typeof value === "function"),
     ignoreUnknownOptions: flag,
   }),

@@ -20,12 +20,14 @@ export interface GroupState {
   /** The last consumer to claim the shard, and the end of its lease. */
   consumer: string;
   leaseUntilMs: number;
+  /** Later offsets that restores have skipped. */
+  skippedOffsets?: bigint;
 }
 
 export interface ShardFeed {
   shard: number;
   firstOffset: bigint;
-  /** A group's lag is this minus its offset. */
+  /** A group's lag is this minus its offset and its skipped offsets. */
   endOffset: bigint;
   bytes: bigint;
   groups: GroupState[];

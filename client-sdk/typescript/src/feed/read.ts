@@ -137,7 +137,8 @@ export async function withFeedErrors<T>(shard: number, call: Promise<T>): Promis
     return await call;
   } catch (error) {
     const hasExpired = error instanceof RefusedError && error.code === "CURSOR_EXPIRED";
-    throw hasExpired ? new CursorExpiredError(shard, error.available) : error;
+    if (!hasExpired) throw error;
+    throw new CursorExpiredError(shard, error.available, error.field === "history");
   }
 }
 

@@ -178,8 +178,9 @@ function record(progress: Progress, failure: Failure): void {
   progress.maybeDone ||= failure.mayHaveExecuted;
   progress.last = failure;
   if (failure.retryable) return;
-  // A node that denies access has not looked for the result of the earlier attempt.
-  throw progress.maybeDone && failure.deniesAccess ? unsettled(failure.message) : failure.toError();
+  // These errors come from a node that has not looked for the earlier attempt's result.
+  const isUnchecked = failure.deniesAccess || failure.code === "HISTORY_CHANGED";
+  throw progress.maybeDone && isUnchecked ? unsettled(failure.message) : failure.toError();
 }
 
 function unsettled(reason: string): UnknownOutcomeError {

@@ -26,6 +26,8 @@ interface Shard {
 
 export class Topology {
   clusterId = "";
+  /** The greatest history id that a node has reported. */
+  history = 0n;
   /** The nodes that calls are routed to, by address. Never empty. */
   readonly #nodes = new Map<string, Node>();
   /** The configured endpoints. A DNS name among them may lead to other nodes later. */
@@ -166,6 +168,12 @@ export class Topology {
     } else if (view.shardCount !== this.shardCount || view.clusterId !== this.clusterId) {
       return malformed(`${node.address} belongs to another cluster`);
     }
+    if (view.history < this.history) {
+      return new UnavailableError(`${node.address} predates a restore or unsafe recovery`);
+    }
+    // Terms of different histories are not comparable.
+    if (view.history > this.history) this.#shards.forEach((shard) => (shard.term = 0n));
+    this.history = view.history;
     return this.#merge(view);
   }
 

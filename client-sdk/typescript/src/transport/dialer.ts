@@ -28,11 +28,15 @@ const CHANNEL_OPTIONS: ChannelOptions = {
 /** Minimum time between reads of the TLS files. */
 const RELOAD_INTERVAL_MS = 1_000;
 
+export const HISTORY_KEY = "seatgrid-history";
+
 export class Dialer {
+  readonly #history: string | undefined;
   readonly #authorization: string | undefined;
   readonly #tls: { options: TlsOptions; context: SecureContext; loadedAt: number } | undefined;
 
-  constructor({ tls, token }: ClientOptions) {
+  constructor({ tls, token, history }: ClientOptions) {
+    this.#history = history?.toString();
     if (token !== undefined) {
       if (tls === undefined) throw invalid("token", "needs the tls option");
       if (!/^[!-~]+$/.test(token.trim())) throw invalid("token", "must be printable ASCII");
@@ -69,6 +73,7 @@ export class Dialer {
     if (resent) metadata.set("seatgrid-resent", "1");
     if (traceparent !== undefined) metadata.set("traceparent", traceparent);
     if (this.#authorization !== undefined) metadata.set("authorization", this.#authorization);
+    if (this.#history !== undefined) metadata.set(HISTORY_KEY, this.#history);
     return metadata;
   }
 
