@@ -20,6 +20,7 @@ mod exit_codes;
 mod feed;
 mod guarded_cancels;
 mod health_findings;
+mod history;
 mod json_output;
 mod load_and_check;
 mod load_inventory;

@@ -1,0 +1,180 @@
+//! What outlives a restore or an unsafe recovery: old nodes, cursors, leases, watches and fences.
+
+use std::fs;
+use std::time::Duration;
+
+use client_sdk::ids::{ShardId, TripId};
+use client_sdk::pb::Code;
+use client_sdk::{Client, Event, FeedStart, GroupOptions, Hold, Options, TripView};
+use tokio::time::timeout;
+
+use crate::processes::{Processes, wait_until};
+use crate::support::DEADLINE;
+
+const SHARD: ShardId = ShardId::new(0);
+
+/// A cluster of one shard, with the trip `t` and a hold on 1A.
+fn start(nodes: u16) -> Processes {
+    let cluster = Processes::start(nodes, 1, "");
+    cluster.json("trip open t --layout coach.json");
+    hold(&cluster, "1A");
+    cluster
+}
+
+/// Returns the fence.
+fn hold(cluster: &Processes, seat: &str) -> u64 {
+    cluster.json(&format!("hold t {seat} --ttl 10m"))["fence"].as_u64().unwrap()
+}
+
+/// Stops all nodes, and restores `ids` from the backup `copy`.
+fn restore(cluster: &mut Processes, ids: &[u16], flags: &str) {
+    cluster.nodes.clear();
+    for &id in ids.iter().rev() {
+        fs::remove_dir_all(cluster.path(&format!("data-{id}"))).unwrap();
+        let node = format!("--config {id}.toml --id {id} --data-dir data-{id}");
+        cluster.json(&format!("backup restore copy {node} {flags}"));
+        cluster.start_node(id, ids, "");
+    }
+}
+
+async fn connect(cluster: &Processes) -> Client {
+    let options = Options { deadline: DEADLINE, ..Options::default() };
+    Client::connect([&cluster.addresses(1)[0]], options).await.unwrap()
+}
+
+async fn end_offset(client: &Client) -> u64 {
+    client.read_feed(SHARD, FeedStart::End, 1, Duration::ZERO).await.unwrap().next_offset
+}
+
+/// The seats of the changes from `offset` on.
+async fn seats_from(client: &Client, offset: u64) -> Result<Vec<String>, client_sdk::Error> {
+    let batch = client.read_feed(SHARD, FeedStart::Offset(offset), 0, Duration::ZERO).await?;
+    Ok(batch.changes.into_iter().flat_map(|change| change.seat_names).collect())
+}
+
+#[test]
+fn nodes_from_before_a_restore_stop_and_change_nothing() {
+    let mut cluster = start(3);
+    [4, 5].into_iter().for_each(|id| cluster.join(id));
+    cluster.wait_until_up(5);
+    cluster.text("member remove 3", 0);
+    cluster.json("backup create copy");
+    hold(&cluster, "2A");
+    restore(&mut cluster, &[1, 2, 3], "");
+    [4, 5].into_iter().for_each(|id| cluster.join(id));
+    for id in [4, 5] {
+        assert_eq!(cluster.wait_for_exit(id), Some(1));
+        assert!(cluster.log(&format!("node-{id}")).contains("predates a restore"));
+    }
+    hold(&cluster, "2A");
+    cluster.text("hold t 1A", 4);
+
+    fs::remove_dir_all(cluster.path("data-4")).unwrap();
+    cluster.join(4);
+    cluster.wait_until_up(4);
+    assert_eq!(cluster.counts("node"), [1, 2, 3, 4]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn clients_that_outlive_a_restore_miss_nothing_silently() {
+    let (mut cluster, trip) = (start(1), TripId::new("t").unwrap());
+    let client = connect(&cluster).await;
+    let pinned = client.in_history(client.history().await.unwrap());
+    let group = GroupOptions::new("g").lease(Duration::from_secs(600));
+    let mut consumer = client.consumer(group).await.unwrap();
+    let uncommitted = consumer.next().await.unwrap();
+    let kept = end_offset(&client).await;
+    cluster.json("backup create copy");
+    let _lost = pinned.hold(Hold::seats(&trip, ["2A"])).await.unwrap();
+    hold(&cluster, "3A");
+    let (lost, mut watch) = (end_offset(&client).await, client.watch(&trip, 0));
+    watch.next().await.unwrap();
+
+    restore(&mut cluster, &[1], "");
+    for seat in ["4A", "5A", "6A"] {
+        hold(&cluster, seat);
+    }
+    let refused = pinned.hold(Hold::seats(&trip, ["7A"])).await.unwrap_err();
+    assert!(refused.is_history_changed(), "{refused}");
+    assert!(pinned.trip(&trip, TripView::default()).await.unwrap_err().is_history_changed());
+    let event = timeout(DEADLINE, watch.next()).await.unwrap().unwrap();
+    assert!(matches!(event, Event::Snapshot(_)), "{event:?}");
+
+    assert_eq!(cluster.json("feed groups")["groups"][0]["lag"], kept + 3);
+    assert_eq!(uncommitted.commit().await.unwrap_err().code(), Code::GroupFenced);
+    let again = timeout(DEADLINE, consumer.next()).await.unwrap().unwrap();
+    assert_eq!(again.changes.len() as u64, kept + 3);
+
+    // From the log, and then from a snapshot.
+    for _ in 0..2 {
+        assert!(seats_from(&client, lost).await.unwrap_err().is_history_changed());
+        assert_eq!(seats_from(&client, kept).await.unwrap(), ["4A", "5A", "6A"]);
+        cluster.json("cluster snapshot");
+        cluster.kill(1);
+        cluster.start_node(1, &[1], "");
+        cluster.json("check");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_restore_of_one_backup_has_its_own_history_and_greater_fences() {
+    let mut cluster = start(1);
+    cluster.json("backup create copy");
+    let client = connect(&cluster).await;
+    let (mut fence, mut history) = (hold(&cluster, "2A"), 0);
+    for flags in ["", "", "--after-fence 4000000000000000"] {
+        let lost = end_offset(&client).await;
+        restore(&mut cluster, &[1], flags);
+        let next = hold(&cluster, "2A");
+        assert!(seats_from(&client, lost).await.unwrap_err().is_history_changed());
+        let now = client.history().await.unwrap();
+        assert!(next > fence && now > history, "{next} after {fence}, {now} after {history}");
+        (fence, history) = (next, now);
+    }
+    assert!((4_000_000_000_000_001..1 << 53).contains(&fence));
+
+    // A backup of a restored cluster replays to the same positions.
+    fs::remove_dir_all(cluster.path("copy")).unwrap();
+    cluster.json("backup create copy");
+    restore(&mut cluster, &[1], "");
+    assert!(hold(&cluster, "3A") > fence);
+    assert_eq!(seats_from(&client, 0).await.unwrap(), ["1A", "2A", "3A"]);
+}
+
+#[test]
+fn a_lagging_survivor_issues_no_fence_again_and_stops_the_lost_nodes() {
+    let mut cluster = start(3);
+    cluster.json("check");
+    cluster.kill(1);
+    let lost = ["2A", "3A", "4A", "5A", "6A", "7A", "8A"].map(|seat| hold(&cluster, seat));
+    cluster.nodes.clear();
+    let recover = "cluster unsafe-recover --data-dir data-1 --confirm test --lost";
+    assert!(cluster.text(&format!("{recover} 22,33"), 2).contains("22 is listed as lost, but"));
+    assert!(cluster.text(&format!("{recover} 2,3"), 0).contains("revoked credential"));
+    cluster.start_node(1, &[1, 2, 3], "");
+    assert!(hold(&cluster, "8A") > lost[6]);
+
+    [2, 3].into_iter().for_each(|id| cluster.start_node(id, &[1, 2, 3], ""));
+    for id in [2, 3] {
+        assert_eq!(cluster.wait_for_exit(id), Some(1));
+        assert!(cluster.log(&format!("node-{id}")).contains("predates an unsafe recovery"));
+    }
+    hold(&cluster, "2A");
+}
+
+#[test]
+fn two_survivors_agree_on_one_history() {
+    let (mut cluster, all) = (Processes::start(4, 1, "replication_factor = 4"), [1, 2, 3, 4]);
+    cluster.json("trip open t --layout coach.json");
+    let earlier = hold(&cluster, "1A");
+    cluster.json("check");
+    cluster.nodes.clear();
+    for id in [1, 2] {
+        let options = format!("--data-dir data-{id} --lost 3,4 --confirm test");
+        cluster.text(&format!("cluster unsafe-recover {options}"), 0);
+        cluster.start_node(id, &all, "");
+    }
+    assert!(hold(&cluster, "2A") > earlier);
+    cluster.text("hold t 1A", 4);
+    wait_until("the map follows", || cluster.counts("replicas") == [1, 1, 0, 0]);
+}
