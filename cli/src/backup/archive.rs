@@ -6,6 +6,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use backup::objects::CHUNK_BYTES;
+use backup::segments::{Archive, Gap, Segment, Source, reach_ms};
 use client_sdk::ids::ShardId;
 use client_sdk::{Client, pb};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
@@ -13,10 +15,7 @@ use prost::Message as _;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
-use super::objects::CHUNK_BYTES;
-use super::segments::{Archive, Gap, Segment, Source, reach_ms};
-use super::store::Store;
-use super::{KeyArg, size_text, time_text};
+use super::{KeyArg, location, size_text, time_text};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::output::{Show, progress};
@@ -47,7 +46,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let client = context.client().await?;
     let source = Source { cluster_id: client.cluster_id(), shards: client.shard_count() };
     let archive =
-        Archive::open_or_create(Store::create(&args.dest)?, key.as_ref(), &source).await?;
+        Archive::open_or_create(location::create(&args.dest)?, key.as_ref(), &source).await?;
     let resume = |shard| ShardArchiver::resume(&client, &archive, shard);
     let resumed = stream::iter(0..source.shards).map(resume).buffered(CONCURRENT_SHARDS);
     let mut shards: Vec<ShardArchiver<'_>> = resumed.try_collect().await?;
@@ -114,13 +113,7 @@ impl<'a> ShardArchiver<'a> {
         };
         let start_index = client.start_audit(ShardId::new(shard)).await?;
         if last.as_ref().is_some_and(|last| last.index > start_index) {
-            let message = format!(
-                "the archive in {} is of another cluster with the same id: it is ahead of shard \
-                 {shard}",
-                archive.objects.store.location
-            );
-            return Err(Failure::with_exit(Exit::Refused, message)
-                .hint("a restored or recreated cluster needs its own archive"));
+            return Err(archive.diverged(&format!("it is ahead of shard {shard}")).into());
         }
         Ok(Self { client, archive, shard, last, time_ms, start_index, report: Report::default() })
     }

@@ -3,16 +3,18 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use backup::document;
+use backup::manifest::{Backup, MANIFEST, METADATA, Manifest, STARTED, ShardManifest};
+use backup::objects::{CHUNK_BYTES, Objects};
 use client_sdk::ids::ShardId;
 use client_sdk::{Client, pb};
 use indicatif::ProgressBar;
 use prost::Message as _;
 
-use super::manifest::{Backup, MANIFEST, METADATA, Manifest, STARTED, ShardManifest};
-use super::objects::{CHUNK_BYTES, Objects};
-use super::store::Store;
-use super::{KeyArg, document, size_text};
+use super::summary::Summary;
+use super::{KeyArg, location, size_text};
 use crate::context::Context;
+use crate::escape;
 use crate::failure::{Exit, Failure};
 use crate::output::progress;
 
@@ -41,12 +43,15 @@ pub(crate) struct Args {
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let key = args.key.read()?;
     let client = context.client().await?;
-    let objects = Objects::with_new_id(Store::create(&args.dest)?, key.as_ref())?;
+    let objects = Objects::with_new_id(location::create(&args.dest)?, key.as_ref())?;
     let Objects { store, cipher } = &objects;
     let cluster_id = client.cluster_id();
     let taken = |what: &str| {
-        Failure::with_exit(Exit::Refused, format!("{} already has {what}", store.location))
-            .hint("choose another destination, or delete this one")
+        Failure::with_exit(
+            Exit::Refused,
+            format!("{} already has {what}", escape::inline(&store.location)),
+        )
+        .hint("choose another destination, or delete this one")
     };
     if store.get(MANIFEST).await?.is_some() {
         return Err(taken("a backup"));
@@ -66,7 +71,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     if !document::write_new(store, cipher, MANIFEST, &manifest).await? {
         return Err(taken("a backup"));
     }
-    context.print(&Backup { objects, manifest }.summary())
+    context.print(&Summary::of(&Backup { objects, manifest }))
 }
 
 struct Exporter<'a> {

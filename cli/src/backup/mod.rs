@@ -2,23 +2,22 @@
 
 mod archive;
 mod create;
-mod document;
-mod key;
-mod manifest;
-mod objects;
+mod errors;
+mod location;
 mod restore;
-mod segments;
-mod store;
+mod summary;
 mod verify;
 
 use std::path::PathBuf;
 
+use backup::key::Key;
 use indicatif::HumanBytes;
 use serde_json::json;
 
-use self::key::Key;
 use crate::context::Context;
 use crate::failure::Failure;
+
+const MAX_KEY_FILE_BYTES: u64 = 1 << 10;
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum BackupCommand {
@@ -51,7 +50,13 @@ struct KeyArg {
 
 impl KeyArg {
     fn read(&self) -> Result<Option<Key>, Failure> {
-        self.key_file.as_deref().map(Key::read).transpose()
+        let Some(path) = &self.key_file else { return Ok(None) };
+        let failure = |why: &dyn std::error::Error| {
+            Failure::usage(format!("key file {}: {why}", path.display()))
+                .hint("`seatgrid backup keygen FILE` writes a new key")
+        };
+        let text = node::text_file::read(path, MAX_KEY_FILE_BYTES).map_err(|why| failure(&why))?;
+        Key::parse(&text).map(Some).map_err(|why| failure(&why))
     }
 }
 

@@ -2,18 +2,17 @@
 
 use std::path::PathBuf;
 
+use backup::key::Key;
+use backup::manifest::{Backup, METADATA, ShardManifest};
+use backup::segments::{Archive, Continuation, reach_ms};
 use futures::TryStreamExt as _;
 use indicatif::ProgressBar;
 use node::backup::{Replay, Restore, RestoreError};
 use prost::Message as _;
 use serde::Serialize;
 
-use super::key::Key;
-use super::manifest::{Backup, METADATA, ShardManifest};
-use super::segments::{Archive, Continuation, reach_ms};
-use super::store::Store;
 use super::verify::BYTES_BAR;
-use super::{KeyArg, time_text};
+use super::{KeyArg, location, time_text};
 use crate::commands::node::{read_config, read_options};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
@@ -64,7 +63,7 @@ fn target(text: &str) -> Result<Target, String> {
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let (config, options) = (read_config(&args.config)?, read_options(&args.config)?);
     let key = args.key.read()?;
-    let backup = Backup::open(Store::open(&args.source)?, key.as_ref()).await?;
+    let backup = Backup::open(location::open(&args.source)?, key.as_ref()).await?;
     let (shards, configured) = (backup.manifest.shards.len(), *config.cluster.shards.get_ref());
     if shards != configured as usize {
         let message =
@@ -118,8 +117,10 @@ impl Plan {
             let message = format!("cannot restore to {time}: the backup is from {earliest}");
             return Err(refused(message).hint("use an earlier backup"));
         }
-        let archive = Archive::of_backup(backup, args.archive.as_deref(), key).await?;
-        let archive = archive.ok_or_else(|| Archive::missing(&backup.objects.store))?;
+        let store = args.archive.as_deref().map(location::open).transpose()?;
+        let archive = Archive::of_backup(backup, store, key).await?;
+        let archive = archive
+            .ok_or_else(|| backup::Error::NoArchive(backup.objects.store.location.clone()))?;
         let continuations = archive.continuations(backup).await?;
         let until_ms = match target {
             Target::Time(time_ms) => time_ms,

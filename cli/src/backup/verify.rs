@@ -2,16 +2,16 @@
 
 use std::path::PathBuf;
 
+use backup::manifest::{Backup, METADATA, ShardManifest};
+use backup::segments::{Archive, Continuation, Gap, reach_ms};
 use client_sdk::pb;
 use futures::TryStreamExt as _;
 use indicatif::ProgressBar;
 use prost::Message as _;
 use serde::Serialize;
 
-use super::manifest::{Backup, METADATA, ShardManifest, Summary};
-use super::segments::{Archive, Continuation, Gap, reach_ms};
-use super::store::Store;
-use super::{KeyArg, time_text};
+use super::summary::Summary;
+use super::{KeyArg, location, time_text};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{Show, optional, pairs, progress};
@@ -31,13 +31,14 @@ pub(crate) struct Args {
 
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let key = args.key.read()?;
-    let backup = Backup::open(Store::open(&args.source)?, key.as_ref()).await?;
-    let archive = Archive::of_backup(&backup, args.archive.as_deref(), key.as_ref()).await?;
+    let backup = Backup::open(location::open(&args.source)?, key.as_ref()).await?;
+    let store = args.archive.as_deref().map(location::open).transpose()?;
+    let archive = Archive::of_backup(&backup, store, key.as_ref()).await?;
     let continuations = match &archive {
         Some(archive) => archive.continuations(&backup).await?,
         None => Vec::new(),
     };
-    let summary = backup.summary();
+    let summary = Summary::of(&backup);
     let bar = progress(summary.bytes, BYTES_BAR);
     let read = async {
         backup.objects.get(METADATA).await?;
@@ -81,7 +82,11 @@ async fn read_copy(
     }
     if !is_consecutive || last.index != copy.last_index {
         let shard = format!("shard {}", copy.shard);
-        return Err(backup.objects.store.damaged(&shard, "its log does not match the manifest"));
+        return Err(backup
+            .objects
+            .store
+            .damaged(&shard, "its log does not match the manifest")
+            .into());
     }
     Ok(last)
 }

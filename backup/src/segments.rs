@@ -4,45 +4,42 @@
 //! entries from index FIRST to LAST, of which the newest has the log time TIME. Segments overlap if
 //! two archivers ran at once, which is harmless because committed entries never change.
 
-use std::path::Path;
-
-use client_sdk::pb;
+use proto::pb;
 use serde::{Deserialize, Serialize};
 
-use super::document;
-use super::key::Key;
-use super::manifest::{Backup, ShardManifest};
-use super::objects::Objects;
-use super::store::Store;
-use crate::escape;
-use crate::failure::{Exit, Failure};
+use crate::Error;
+use crate::document;
+use crate::key::Key;
+use crate::manifest::{Backup, ShardManifest};
+use crate::objects::Objects;
+use crate::store::Store;
 
 const DESCRIPTION: &str = "archive.json";
 
 /// The cluster that an archive belongs to.
 #[derive(PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Source {
-    pub(super) cluster_id: String,
-    pub(super) shards: u32,
+pub struct Source {
+    pub cluster_id: String,
+    pub shards: u32,
 }
 
 /// Consecutive entries of one shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Segment {
-    pub(super) first: u64,
-    pub(super) last: u64,
+pub struct Segment {
+    pub first: u64,
+    pub last: u64,
     /// 0 if no entry has a payload.
-    pub(super) time_ms: u64,
+    pub time_ms: u64,
 }
 
 impl Segment {
-    pub(super) fn of(entries: &[pb::BackupEntry]) -> Option<Self> {
+    pub fn of(entries: &[pb::BackupEntry]) -> Option<Self> {
         let time_ms = entries.iter().map(|entry| entry.time_ms).max()?;
         Some(Self { first: entries.first()?.index, last: entries.last()?.index, time_ms })
     }
 
-    pub(super) fn name(self, shard: u32) -> String {
+    pub fn name(self, shard: u32) -> String {
         format!("log/shard-{shard}/{:020}-{:020}-{}", self.first, self.last, self.time_ms)
     }
 
@@ -54,20 +51,20 @@ impl Segment {
 
 /// Entries that an archive lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub(super) struct Gap {
-    pub(super) shard: u32,
-    pub(super) first_index: u64,
-    pub(super) last_index: u64,
+pub struct Gap {
+    pub shard: u32,
+    pub first_index: u64,
+    pub last_index: u64,
 }
 
 impl Gap {
     /// The gap between the entries at `before` and `after`, if there is one.
-    pub(super) fn between(shard: u32, before: u64, after: u64) -> Option<Self> {
+    pub fn between(shard: u32, before: u64, after: u64) -> Option<Self> {
         let first_index = before.saturating_add(1);
         (after > first_index).then(|| Self { shard, first_index, last_index: after - 1 })
     }
 
-    pub(super) fn text(self) -> String {
+    pub fn text(self) -> String {
         let Self { shard, first_index, last_index } = self;
         format!("the archive lacks entries {first_index} to {last_index} of shard {shard}")
     }
@@ -75,12 +72,12 @@ impl Gap {
 
 /// The segments that continue the copy of one shard.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Continuation {
-    pub(super) segments: Vec<Segment>,
+pub struct Continuation {
+    pub segments: Vec<Segment>,
     /// The newest log time in them and in the copy.
-    pub(super) time_ms: u64,
+    pub time_ms: u64,
     /// What separates them from later segments.
-    pub(super) gap: Option<Gap>,
+    pub gap: Option<Gap>,
 }
 
 impl Continuation {
@@ -103,22 +100,22 @@ impl Continuation {
 }
 
 /// The latest time up to which all shards are complete. Only a later entry proves that.
-pub(super) fn reach_ms(times_ms: impl Iterator<Item = u64>) -> u64 {
+pub fn reach_ms(times_ms: impl Iterator<Item = u64>) -> u64 {
     times_ms.min().unwrap_or(0).saturating_sub(1)
 }
 
 /// A log archive.
-pub(super) struct Archive {
-    pub(super) objects: Objects,
+pub struct Archive {
+    pub objects: Objects,
 }
 
 impl Archive {
     /// Opens the archive of `source`, or starts one.
-    pub(super) async fn open_or_create(
+    pub async fn open_or_create(
         store: Store,
         key: Option<&Key>,
         source: &Source,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, Error> {
         loop {
             if let Some(archive) = Self::open(store.clone(), key, source).await? {
                 return Ok(archive);
@@ -131,47 +128,37 @@ impl Archive {
     }
 
     /// Opens the archive at `location`, which must exist, or else any that is next to the backup.
-    pub(super) async fn of_backup(
+    pub async fn of_backup(
         backup: &Backup,
-        location: Option<&Path>,
+        location: Option<Store>,
         key: Option<&Key>,
-    ) -> Result<Option<Self>, Failure> {
+    ) -> Result<Option<Self>, Error> {
         let shards = u32::try_from(backup.manifest.shards.len()).unwrap_or(u32::MAX);
         let source = Source { cluster_id: backup.manifest.cluster_id.clone(), shards };
-        let Some(location) = location else {
+        let Some(store) = location else {
             return Self::open(backup.objects.store.clone(), key, &source).await;
         };
-        let store = Store::open(location)?;
         let archive = Self::open(store.clone(), key, &source).await?;
-        archive.map(Some).ok_or_else(|| Self::missing(&store))
+        archive.map(Some).ok_or(Error::NoArchive(store.location))
     }
 
-    pub(super) fn missing(store: &Store) -> Failure {
-        Failure::with_exit(Exit::NotFound, format!("there is no log archive in {}", store.location))
-            .hint("pass the destination of `seatgrid backup archive` as --archive")
-    }
-
-    async fn open(
-        store: Store,
-        key: Option<&Key>,
-        source: &Source,
-    ) -> Result<Option<Self>, Failure> {
+    async fn open(store: Store, key: Option<&Key>, source: &Source) -> Result<Option<Self>, Error> {
         let Some((found, cipher)) = document::read::<Source>(&store, DESCRIPTION, key).await?
         else {
             return Ok(None);
         };
         if found != *source {
-            let message = format!(
-                "the archive in {} is of cluster {:?} with {} shards, not of {:?} with {}",
-                store.location, found.cluster_id, found.shards, source.cluster_id, source.shards
+            let source_text = format!(
+                "cluster {:?} with {} shards, not of {:?} with {}",
+                found.cluster_id, found.shards, source.cluster_id, source.shards
             );
-            return Err(Failure::with_exit(Exit::Refused, escape::inline(&message)));
+            return Err(Error::Foreign { location: store.location, source_text });
         }
         Ok(Some(Self { objects: Objects { store, cipher } }))
     }
 
     /// The segments of a shard, by their first index.
-    pub(super) async fn segments(&self, shard: u32) -> Result<Vec<Segment>, Failure> {
+    pub async fn segments(&self, shard: u32) -> Result<Vec<Segment>, Error> {
         let names = self.objects.store.list(&format!("log/shard-{shard}")).await?;
         let mut segments = Vec::from_iter(names.iter().filter_map(|name| Segment::parse(name)));
         segments.sort_unstable();
@@ -179,10 +166,7 @@ impl Archive {
     }
 
     /// What follows each shard of a backup.
-    pub(super) async fn continuations(
-        &self,
-        backup: &Backup,
-    ) -> Result<Vec<Continuation>, Failure> {
+    pub async fn continuations(&self, backup: &Backup) -> Result<Vec<Continuation>, Error> {
         let mut all = Vec::new();
         for copy in &backup.manifest.shards {
             all.push(Continuation::of(copy, self.segments(copy.shard).await?));
@@ -191,24 +175,23 @@ impl Archive {
     }
 
     /// Removes the entries up to `last`. Fails if they belong to another history than it does.
-    pub(super) fn entries_after(
+    pub fn entries_after(
         &self,
         shard: u32,
         last: &pb::BackupEntry,
         mut entries: Vec<pb::BackupEntry>,
-    ) -> Result<Vec<pb::BackupEntry>, Failure> {
-        let location = &self.objects.store.location;
+    ) -> Result<Vec<pb::BackupEntry>, Error> {
         if entries.iter().any(|entry| entry.index == last.index && entry != last) {
-            let message = format!(
-                "the archive in {location} is of another cluster with the same id: entry {} of \
-                 shard {shard} differs",
-                last.index
-            );
-            return Err(Failure::with_exit(Exit::Refused, message)
-                .hint("a restored or recreated cluster needs its own archive"));
+            return Err(self.diverged(&format!("entry {} of shard {shard} differs", last.index)));
         }
         entries.retain(|entry| entry.index > last.index);
         Ok(entries)
+    }
+
+    /// The error for a log that is not the archived one, although the ids are equal.
+    pub fn diverged(&self, evidence: &str) -> Error {
+        let source_text = format!("another cluster with the same id: {evidence}");
+        Error::Foreign { location: self.objects.store.location.clone(), source_text }
     }
 }
 

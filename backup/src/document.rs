@@ -3,9 +3,9 @@
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::key::{Cipher, Key};
-use super::store::Store;
-use crate::failure::{Exit, Failure};
+use crate::Error;
+use crate::key::{Cipher, Key};
+use crate::store::Store;
 
 /// Version of the layout and the encodings of backups and archives.
 const FORMAT: u32 = 1;
@@ -30,12 +30,12 @@ struct Version {
 }
 
 /// Writes a document. Returns `false` if it exists.
-pub(super) async fn write_new<T: Serialize>(
+pub async fn write_new<T: Serialize>(
     store: &Store,
     cipher: &Cipher,
     name: &str,
     content: &T,
-) -> Result<bool, Failure> {
+) -> Result<bool, Error> {
     let document = Document {
         format: FORMAT,
         id: cipher.id().to_owned(),
@@ -47,37 +47,32 @@ pub(super) async fn write_new<T: Serialize>(
 }
 
 /// Reads and checks a document, and returns the cipher of its objects.
-pub(super) async fn read<T: Serialize + DeserializeOwned>(
+pub async fn read<T: Serialize + DeserializeOwned>(
     store: &Store,
     name: &str,
     key: Option<&Key>,
-) -> Result<Option<(T, Cipher)>, Failure> {
+) -> Result<Option<(T, Cipher)>, Error> {
     let Some(bytes) = store.get(name).await? else { return Ok(None) };
     let damaged = |error: serde_json::Error| store.damaged(name, &error.to_string());
-    let location = &store.location;
+    let location = store.location.clone();
     let Version { format } = serde_json::from_slice(&bytes).map_err(damaged)?;
     if format != FORMAT {
-        let message = format!("{location} has format {format}, but this release reads {FORMAT}");
-        return Err(Failure::new(message).hint("use the release that wrote it, or a later one"));
+        return Err(Error::Format { location, found: format, supported: FORMAT });
     }
     let document: Document<T> = serde_json::from_slice(&bytes).map_err(damaged)?;
     let cipher = Cipher::new(&document.id, key);
-    let (problem, hint) = match (&document.key_check, cipher.key_check()) {
-        (Some(_), None) => ("is encrypted", "pass its key with --key-file"),
+    match (&document.key_check, cipher.key_check()) {
+        (Some(_), None) => Err(Error::Encrypted(location)),
         // Accepting it would let an unauthenticated backup replace an encrypted one.
-        (None, Some(_)) => ("is not encrypted", "omit --key-file if you trust it"),
-        (Some(stored), Some(given)) if *stored != given => {
-            ("was encrypted with another key", "check --key-file")
-        }
+        (None, Some(_)) => Err(Error::NotEncrypted(location)),
+        (Some(stored), Some(given)) if *stored != given => Err(Error::WrongKey(location)),
         _ if cipher.has_checksum(name, &encode(&document.content)?, &document.checksum) => {
-            return Ok(Some((document.content, cipher)));
+            Ok(Some((document.content, cipher)))
         }
-        _ => return Err(store.damaged(name, "checksum mismatch")),
-    };
-    Err(Failure::with_exit(Exit::Refused, format!("{location} {problem}")).hint(hint))
+        _ => Err(store.damaged(name, "checksum mismatch")),
+    }
 }
 
-fn encode(value: &impl Serialize) -> Result<Vec<u8>, Failure> {
-    serde_json::to_vec_pretty(value)
-        .map_err(|error| Failure::new(format!("cannot encode a manifest: {error}")))
+fn encode(value: &impl Serialize) -> Result<Vec<u8>, Error> {
+    serde_json::to_vec_pretty(value).map_err(Error::Encode)
 }

@@ -18,48 +18,39 @@ use aws_lc_rs::digest::{self, SHA256, SHA256_OUTPUT_LEN};
 use aws_lc_rs::{constant_time, hkdf, hmac};
 use bytes::Bytes;
 
-use crate::failure::Failure;
+use crate::Error;
 
 const KEY_BYTES: usize = 32;
 
-/// Maximum size of a key file.
-const MAX_FILE_BYTES: u64 = 1 << 10;
-
 /// The secret of a key file. It has no `Debug`, so that it cannot be logged.
-pub(super) struct Key([u8; KEY_BYTES]);
+pub struct Key([u8; KEY_BYTES]);
 
 impl Key {
-    pub(super) fn read(path: &Path) -> Result<Self, Failure> {
-        let failure = |why: &str| {
-            Failure::usage(format!("key file {}: {why}", path.display()))
-                .hint("`seatgrid backup keygen FILE` writes a new key")
-        };
-        let text = node::text_file::read(path, MAX_FILE_BYTES);
-        let text = text.map_err(|error| failure(&error.to_string()))?;
+    /// Reads the text of a key file.
+    pub fn parse(text: &str) -> Result<Self, Error> {
         let mut key = [0; KEY_BYTES];
         // The decoder's error would quote part of the file.
-        hex::decode_to_slice(text.trim(), &mut key)
-            .map_err(|_| failure("expected 64 hexadecimal digits"))?;
+        hex::decode_to_slice(text.trim(), &mut key).map_err(|_| Error::InvalidKey)?;
         Ok(Self(key))
     }
 
     /// Writes a random key to a new file that only its owner can read.
-    pub(super) fn generate(path: &Path) -> Result<(), Failure> {
+    pub fn generate(path: &Path) -> Result<(), Error> {
         let key = hex::encode(random::<KEY_BYTES>()?);
         let file = File::options().write(true).create_new(true).mode(0o600).open(path);
         file.and_then(|mut file| writeln!(file, "{key}").and_then(|()| file.sync_all()))
-            .map_err(|error| Failure::new(format!("cannot create {}: {error}", path.display())))
+            .map_err(|error| Error::local(format!("create {}", path.display()), &error))
     }
 }
 
-pub(super) fn random<const N: usize>() -> Result<[u8; N], Failure> {
+pub(crate) fn random<const N: usize>() -> Result<[u8; N], Error> {
     let mut bytes = [0; N];
-    aws_lc_rs::rand::fill(&mut bytes).map_err(|_| Failure::new("cannot read random bytes"))?;
+    aws_lc_rs::rand::fill(&mut bytes).map_err(|_| Error::Crypto("read random bytes"))?;
     Ok(bytes)
 }
 
 /// Protects the objects of one backup or archive.
-pub(super) struct Cipher {
+pub struct Cipher {
     id: String,
     keys: Option<DerivedKeys>,
 }
@@ -72,7 +63,7 @@ struct DerivedKeys {
 
 impl Cipher {
     /// Without a key, objects only get checksums.
-    pub(super) fn new(id: &str, key: Option<&Key>) -> Self {
+    pub(crate) fn new(id: &str, key: Option<&Key>) -> Self {
         const FITS: &str = "HKDF can produce 32 bytes";
         let keys = key.map(|key| {
             let secret = hkdf::Salt::new(hkdf::HKDF_SHA256, id.as_bytes()).extract(&key.0);
@@ -87,17 +78,17 @@ impl Cipher {
         Self { id: id.to_owned(), keys }
     }
 
-    pub(super) fn id(&self) -> &str {
+    pub fn id(&self) -> &str {
         &self.id
     }
 
     /// A public value that tells a wrong key from a damaged object.
-    pub(super) fn key_check(&self) -> Option<String> {
+    pub fn key_check(&self) -> Option<String> {
         self.keys.as_ref().map(|_| self.checksum("key check", &[]))
     }
 
     /// The checksum of content that is stored as plain text. With a key, it is an HMAC.
-    pub(super) fn checksum(&self, name: &str, content: &[u8]) -> String {
+    pub(crate) fn checksum(&self, name: &str, content: &[u8]) -> String {
         match &self.keys {
             Some(keys) => {
                 hex::encode(hmac::sign(&keys.documents, &[&self.label(name)[..], content].concat()))
@@ -106,12 +97,12 @@ impl Cipher {
         }
     }
 
-    pub(super) fn has_checksum(&self, name: &str, content: &[u8], checksum: &str) -> bool {
+    pub(crate) fn has_checksum(&self, name: &str, content: &[u8], checksum: &str) -> bool {
         let expected = self.checksum(name, content);
         constant_time::verify_slices_are_equal(expected.as_bytes(), checksum.as_bytes()).is_ok()
     }
 
-    pub(super) fn seal(&self, name: &str, mut content: Vec<u8>) -> Result<Vec<u8>, Failure> {
+    pub(crate) fn seal(&self, name: &str, mut content: Vec<u8>) -> Result<Vec<u8>, Error> {
         let Some(keys) = &self.keys else {
             let checksum = self.sha256(name, &content);
             content.extend_from_slice(checksum.as_ref());
@@ -120,12 +111,12 @@ impl Cipher {
         let (nonce, label) = (random::<NONCE_LEN>()?, Aad::from(self.label(name)));
         keys.objects
             .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), label, &mut content)
-            .map_err(|_| Failure::new(format!("cannot encrypt {name}")))?;
+            .map_err(|_| Error::Crypto("encrypt"))?;
         Ok([&nonce[..], &content].concat())
     }
 
     /// Returns the content, or `None` if the object is damaged.
-    pub(super) fn open(&self, name: &str, object: &Bytes) -> Option<Bytes> {
+    pub(crate) fn open(&self, name: &str, object: &Bytes) -> Option<Bytes> {
         let Some(keys) = &self.keys else {
             let (content, checksum) = object.split_last_chunk::<SHA256_OUTPUT_LEN>()?;
             let is_intact = self.sha256(name, content).as_ref() == checksum;

@@ -1,58 +1,60 @@
 //! The checksummed or encrypted objects of one backup or archive.
 
 use bytes::Bytes;
-use client_sdk::pb;
 use futures::{Stream, StreamExt as _, stream};
 use prost::Message as _;
+use proto::pb;
 
-use super::key::{self, Cipher, Key};
-use super::store::Store;
-use crate::failure::Failure;
+use crate::Error;
+use crate::key::{self, Cipher, Key};
+use crate::store::Store;
 
 /// Size at which a chunk is stored. Each is one request, and is held in memory.
-pub(super) const CHUNK_BYTES: usize = 4 << 20;
+pub const CHUNK_BYTES: usize = 4 << 20;
 
 /// Objects that are read concurrently.
 const READ_AHEAD: usize = 2;
 
 /// A store, and the cipher of the objects in it.
-pub(super) struct Objects {
-    pub(super) store: Store,
-    pub(super) cipher: Cipher,
+pub struct Objects {
+    pub store: Store,
+    pub cipher: Cipher,
 }
 
 impl Objects {
     /// For a new backup or archive.
-    pub(super) fn with_new_id(store: Store, key: Option<&Key>) -> Result<Self, Failure> {
+    pub fn with_new_id(store: Store, key: Option<&Key>) -> Result<Self, Error> {
         Ok(Self { store, cipher: Cipher::new(&hex::encode(key::random::<16>()?), key) })
     }
 
     /// Stores an object and returns the size of its content.
-    pub(super) async fn put(&self, name: &str, content: Vec<u8>) -> Result<u64, Failure> {
+    pub async fn put(&self, name: &str, content: Vec<u8>) -> Result<u64, Error> {
         let bytes = content.len() as u64;
         self.store.put(name, self.cipher.seal(name, content)?).await?;
         Ok(bytes)
     }
 
     /// Reads and checks an object that must exist.
-    pub(super) async fn get(&self, name: &str) -> Result<Bytes, Failure> {
+    pub async fn get(&self, name: &str) -> Result<Bytes, Error> {
         let Some(object) = self.store.get(name).await? else {
-            let message = format!("{} is incomplete: {name} is missing", self.store.location);
-            return Err(Failure::new(message).hint("use another copy, or an earlier backup"));
+            return Err(Error::Missing {
+                location: self.store.location.clone(),
+                name: name.to_owned(),
+            });
         };
         self.cipher.open(name, &object).ok_or_else(|| self.store.damaged(name, "checksum mismatch"))
     }
 
-    pub(super) async fn chunk(&self, name: &str) -> Result<pb::BackupChunk, Failure> {
+    pub async fn chunk(&self, name: &str) -> Result<pb::BackupChunk, Error> {
         let chunk = pb::BackupChunk::decode(self.get(name).await?);
         chunk.map_err(|error| self.store.damaged(name, &error.to_string()))
     }
 
     /// Reads chunks in the order of their names.
-    pub(super) fn chunks<'a>(
+    pub fn chunks<'a>(
         &'a self,
         names: impl Iterator<Item = String> + 'a,
-    ) -> impl Stream<Item = Result<pb::BackupChunk, Failure>> + Unpin + 'a {
+    ) -> impl Stream<Item = Result<pb::BackupChunk, Error>> + Unpin + 'a {
         stream::iter(names)
             .map(move |name| async move { self.chunk(&name).await })
             .buffered(READ_AHEAD)

@@ -1,0 +1,13 @@
+//! Reads and writes backups and log archives in a directory or an S3 bucket.
+//!
+//! This crate does not call a cluster. `seatgrid backup` connects the two; see `docs/BACKUP.md`.
+
+pub mod document;
+mod error;
+pub mod key;
+pub mod manifest;
+pub mod objects;
+pub mod segments;
+pub mod store;
+
+pub use error::Error;

@@ -1,0 +1,90 @@
+//! The layout and the manifest of a backup.
+//!
+//! | name | contents |
+//! |---|---|
+//! | `started.json` | written first; claims the location |
+//! | `data/metadata` | the cluster's metadata without its nodes and placement |
+//! | `data/shard-N/ATTEMPT-records-NUMBER` | the records of a snapshot, as a `BackupChunk` |
+//! | `data/shard-N/ATTEMPT-log-NUMBER` | the committed log after that snapshot |
+//! | `manifest.json` | written last; makes the backup complete |
+
+use serde::{Deserialize, Serialize};
+
+use crate::key::Key;
+use crate::objects::Objects;
+use crate::store::Store;
+use crate::{Error, document};
+
+pub const STARTED: &str = "started.json";
+pub const METADATA: &str = "data/metadata";
+pub const MANIFEST: &str = "manifest.json";
+
+/// What a complete backup consists of.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Manifest {
+    pub cluster_id: String,
+    /// The release that made the backup.
+    pub version: String,
+    /// Indexed by shard id.
+    pub shards: Vec<ShardManifest>,
+}
+
+/// The copy of one shard.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ShardManifest {
+    pub shard: u32,
+    /// Keeps the objects of a failed export apart from those of its retry.
+    pub attempt: u32,
+    pub record_objects: u32,
+    pub log_objects: u32,
+    /// The size of their contents.
+    pub bytes: u64,
+    /// The log starts after this index.
+    pub snapshot_index: u64,
+    /// The index and the log time of the audit entry that ends the log.
+    pub last_index: u64,
+    pub last_time_ms: u64,
+    /// The result of that audit.
+    pub digest: u64,
+    pub trips: u64,
+    pub fenced_trips: u64,
+}
+
+impl ShardManifest {
+    pub fn object_name(&self, kind: &str, number: u32) -> String {
+        format!("data/shard-{}/{}-{kind}-{number:06}", self.shard, self.attempt)
+    }
+
+    pub fn record_names(&self) -> impl Iterator<Item = String> {
+        (0..self.record_objects).map(|number| self.object_name("records", number))
+    }
+
+    pub fn log_names(&self) -> impl Iterator<Item = String> {
+        (0..self.log_objects).map(|number| self.object_name("log", number))
+    }
+}
+
+/// A complete backup.
+pub struct Backup {
+    pub objects: Objects,
+    pub manifest: Manifest,
+}
+
+impl Backup {
+    pub async fn open(store: Store, key: Option<&Key>) -> Result<Self, Error> {
+        if let Some((manifest, cipher)) = document::read(&store, MANIFEST, key).await? {
+            return Ok(Self { objects: Objects { store, cipher }, manifest });
+        }
+        Err(match store.get(STARTED).await? {
+            Some(_) => Error::Unfinished(store.location),
+            None => Error::NoBackup(store.location),
+        })
+    }
+
+    /// The earliest log time that every shard can be restored to.
+    pub fn time_ms(&self) -> u64 {
+        self.manifest.shards.iter().map(|shard| shard.last_time_ms).max().unwrap_or(0)
+    }
+}
