@@ -15,7 +15,9 @@ pub enum Error {
     Settings(String),
     /// A call to the file system or the S3 server failed.
     #[error("cannot {action}: {why}")]
-    Store { action: String, why: String, is_s3: bool },
+    Store { action: String, why: String, is_s3: bool, is_transient: bool },
+    #[error("cannot {action}: no response within {timeout:?}")]
+    Timeout { action: String, timeout: std::time::Duration },
     #[error("{0} is incomplete: manifest.json is missing")]
     Unfinished(String),
     #[error("{location} is incomplete: {name} is missing")]
@@ -42,8 +44,13 @@ pub enum Error {
 }
 
 impl Error {
+    /// Whether the same call may succeed later with the same settings and credentials.
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Store { is_transient: true, .. } | Self::Timeout { .. })
+    }
+
     /// A failure of the local file system.
     pub(crate) fn local(action: String, error: &dyn std::error::Error) -> Self {
-        Self::Store { action, why: error.to_string(), is_s3: false }
+        Self::Store { action, why: error.to_string(), is_s3: false, is_transient: false }
     }
 }

@@ -2,9 +2,11 @@
 //!
 //! This crate does not call a cluster. `seatgrid backup` connects the two; see `docs/BACKUP.md`.
 
+pub mod archive;
 pub mod document;
 mod error;
 pub mod key;
+pub mod listing;
 pub mod manifest;
 pub mod objects;
 pub mod segments;

@@ -22,17 +22,33 @@ pub const MANIFEST: &str = "manifest.json";
 /// What a complete backup consists of.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct Manifest {
     pub cluster_id: String,
     /// The release that made the backup.
     pub version: String,
     /// Indexed by shard id.
     pub shards: Vec<ShardManifest>,
+    /// The history that all shards were copied from.
+    #[serde(default, skip_serializing_if = "document::is_zero")]
+    pub history: u64,
+}
+
+impl Manifest {
+    /// The manifest of a backup by this release.
+    pub fn new(cluster_id: String, history: u64, shards: Vec<ShardManifest>) -> Self {
+        Self { cluster_id, version: env!("CARGO_PKG_VERSION").to_owned(), shards, history }
+    }
+
+    pub(crate) fn time_ms(&self) -> u64 {
+        self.shards.iter().map(|shard| shard.last_time_ms).max().unwrap_or(0)
+    }
 }
 
 /// The copy of one shard.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+#[non_exhaustive]
 pub struct ShardManifest {
     pub shard: u32,
     /// Keeps the objects of a failed export apart from those of its retry.
@@ -53,6 +69,11 @@ pub struct ShardManifest {
 }
 
 impl ShardManifest {
+    /// An empty copy.
+    pub fn new(shard: u32, attempt: u32) -> Self {
+        Self { shard, attempt, ..Self::default() }
+    }
+
     pub fn object_name(&self, kind: &str, number: u32) -> String {
         format!("data/shard-{}/{}-{kind}-{number:06}", self.shard, self.attempt)
     }
@@ -85,6 +106,6 @@ impl Backup {
 
     /// The earliest log time that every shard can be restored to.
     pub fn time_ms(&self) -> u64 {
-        self.manifest.shards.iter().map(|shard| shard.last_time_ms).max().unwrap_or(0)
+        self.manifest.time_ms()
     }
 }

@@ -16,6 +16,7 @@ pub const CHUNK_BYTES: usize = 4 << 20;
 const READ_AHEAD: usize = 2;
 
 /// A store, and the cipher of the objects in it.
+#[non_exhaustive]
 pub struct Objects {
     pub store: Store,
     pub cipher: Cipher,
@@ -36,12 +37,7 @@ impl Objects {
 
     /// Reads and checks an object that must exist.
     pub async fn get(&self, name: &str) -> Result<Bytes, Error> {
-        let Some(object) = self.store.get(name).await? else {
-            return Err(Error::Missing {
-                location: self.store.location.clone(),
-                name: name.to_owned(),
-            });
-        };
+        let object = self.store.get(name).await?.ok_or_else(|| self.store.missing(name))?;
         self.cipher.open(name, &object).ok_or_else(|| self.store.damaged(name, "checksum mismatch"))
     }
 

@@ -1,31 +1,19 @@
-//! The layout of a log archive, and reading it.
+//! The segments of a log archive, and the gaps between them.
 //!
-//! `archive.json` names the cluster. Each `log/shard-N/FIRST-LAST-TIME` is a `BackupChunk` with the
-//! entries from index FIRST to LAST, of which the newest has the log time TIME. Segments overlap if
-//! two archivers ran at once, which is harmless because committed entries never change.
+//! Each `log/shard-N/FIRST-LAST-TIME` is a `BackupChunk` with the entries from index FIRST to LAST,
+//! of which the newest has the log time TIME. Segments overlap if two archivers ran at once, which
+//! is harmless because committed entries never change.
 
 use proto::pb;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::Error;
-use crate::document;
-use crate::key::Key;
-use crate::manifest::{Backup, ShardManifest};
-use crate::objects::Objects;
+use crate::manifest::ShardManifest;
 use crate::store::Store;
-
-const DESCRIPTION: &str = "archive.json";
-
-/// The cluster that an archive belongs to.
-#[derive(PartialEq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Source {
-    pub cluster_id: String,
-    pub shards: u32,
-}
 
 /// Consecutive entries of one shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
 pub struct Segment {
     pub first: u64,
     pub last: u64,
@@ -51,6 +39,7 @@ impl Segment {
 
 /// Entries that an archive lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
 pub struct Gap {
     pub shard: u32,
     pub first_index: u64,
@@ -64,6 +53,21 @@ impl Gap {
         (after > first_index).then(|| Self { shard, first_index, last_index: after - 1 })
     }
 
+    /// The gap after the entry at `last`, if the archive should reach `end`.
+    pub(crate) fn at_end(shard: u32, last: u64, end: u64) -> Option<Self> {
+        Self::between(shard, last, end.saturating_add(1))
+    }
+
+    /// The last gap between the first of the sorted `segments` and the index `end`.
+    pub fn last(shard: u32, segments: &[Segment], end: u64) -> Option<Self> {
+        let (mut last, mut gap) = (segments.first()?.last, None);
+        for segment in segments {
+            gap = Self::between(shard, last, segment.first).or(gap);
+            last = last.max(segment.last);
+        }
+        Self::at_end(shard, last, end).or(gap)
+    }
+
     pub fn text(self) -> String {
         let Self { shard, first_index, last_index } = self;
         format!("the archive lacks entries {first_index} to {last_index} of shard {shard}")
@@ -72,17 +76,18 @@ impl Gap {
 
 /// The segments that continue the copy of one shard.
 #[derive(Debug, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Continuation {
     pub segments: Vec<Segment>,
     /// The newest log time in them and in the copy.
     pub time_ms: u64,
-    /// What separates them from later segments.
+    /// What separates them from later segments, or from the recorded end.
     pub gap: Option<Gap>,
 }
 
 impl Continuation {
-    /// `all` must be sorted.
-    fn of(copy: &ShardManifest, all: Vec<Segment>) -> Self {
+    /// `all` must be sorted, and should reach the index `end`.
+    pub(crate) fn of(copy: &ShardManifest, all: Vec<Segment>, end: u64) -> Self {
         let mut found = Self { segments: Vec::new(), time_ms: copy.last_time_ms, gap: None };
         let mut last = copy.last_index;
         // The segment that ends with the copy's last entry is kept, so that they can be compared.
@@ -95,6 +100,7 @@ impl Continuation {
             found.time_ms = found.time_ms.max(segment.time_ms);
             found.segments.push(segment);
         }
+        found.gap = found.gap.or(Gap::at_end(copy.shard, last, end));
         found
     }
 }
@@ -104,95 +110,14 @@ pub fn reach_ms(times_ms: impl Iterator<Item = u64>) -> u64 {
     times_ms.min().unwrap_or(0).saturating_sub(1)
 }
 
-/// A log archive.
-pub struct Archive {
-    pub objects: Objects,
-}
-
-impl Archive {
-    /// Opens the archive of `source`, or starts one.
-    pub async fn open_or_create(
-        store: Store,
-        key: Option<&Key>,
-        source: &Source,
-    ) -> Result<Self, Error> {
-        loop {
-            if let Some(archive) = Self::open(store.clone(), key, source).await? {
-                return Ok(archive);
-            }
-            let objects = Objects::with_new_id(store.clone(), key)?;
-            if document::write_new(&store, &objects.cipher, DESCRIPTION, source).await? {
-                return Ok(Self { objects });
-            }
-        }
-    }
-
-    /// Opens the archive at `location`, which must exist, or else any that is next to the backup.
-    pub async fn of_backup(
-        backup: &Backup,
-        location: Option<Store>,
-        key: Option<&Key>,
-    ) -> Result<Option<Self>, Error> {
-        let shards = u32::try_from(backup.manifest.shards.len()).unwrap_or(u32::MAX);
-        let source = Source { cluster_id: backup.manifest.cluster_id.clone(), shards };
-        let Some(store) = location else {
-            return Self::open(backup.objects.store.clone(), key, &source).await;
-        };
-        let archive = Self::open(store.clone(), key, &source).await?;
-        archive.map(Some).ok_or(Error::NoArchive(store.location))
-    }
-
-    async fn open(store: Store, key: Option<&Key>, source: &Source) -> Result<Option<Self>, Error> {
-        let Some((found, cipher)) = document::read::<Source>(&store, DESCRIPTION, key).await?
-        else {
-            return Ok(None);
-        };
-        if found != *source {
-            let source_text = format!(
-                "cluster {:?} with {} shards, not of {:?} with {}",
-                found.cluster_id, found.shards, source.cluster_id, source.shards
-            );
-            return Err(Error::Foreign { location: store.location, source_text });
-        }
-        Ok(Some(Self { objects: Objects { store, cipher } }))
-    }
-
-    /// The segments of a shard, by their first index.
-    pub async fn segments(&self, shard: u32) -> Result<Vec<Segment>, Error> {
-        let names = self.objects.store.list(&format!("log/shard-{shard}")).await?;
-        let mut segments = Vec::from_iter(names.iter().filter_map(|name| Segment::parse(name)));
-        segments.sort_unstable();
-        Ok(segments)
-    }
-
-    /// What follows each shard of a backup.
-    pub async fn continuations(&self, backup: &Backup) -> Result<Vec<Continuation>, Error> {
-        let mut all = Vec::new();
-        for copy in &backup.manifest.shards {
-            all.push(Continuation::of(copy, self.segments(copy.shard).await?));
-        }
-        Ok(all)
-    }
-
-    /// Removes the entries up to `last`. Fails if they belong to another history than it does.
-    pub fn entries_after(
-        &self,
-        shard: u32,
-        last: &pb::BackupEntry,
-        mut entries: Vec<pb::BackupEntry>,
-    ) -> Result<Vec<pb::BackupEntry>, Error> {
-        if entries.iter().any(|entry| entry.index == last.index && entry != last) {
-            return Err(self.diverged(&format!("entry {} of shard {shard} differs", last.index)));
-        }
-        entries.retain(|entry| entry.index > last.index);
-        Ok(entries)
-    }
-
-    /// The error for a log that is not the archived one, although the ids are equal.
-    pub fn diverged(&self, evidence: &str) -> Error {
-        let source_text = format!("another cluster with the same id: {evidence}");
-        Error::Foreign { location: self.objects.store.location.clone(), source_text }
-    }
+/// The segments of a shard by their first index, and their size.
+pub(crate) async fn list(store: &Store, shard: u32) -> Result<(Vec<Segment>, u64), Error> {
+    let prefix = format!("log/shard-{shard}/");
+    let files = store.list(&prefix).await?;
+    let names = files.iter().filter_map(|file| file.name.strip_prefix(&prefix));
+    let mut segments = Vec::from_iter(names.filter_map(Segment::parse));
+    segments.sort_unstable();
+    Ok((segments, files.iter().map(|file| file.bytes).sum()))
 }
 
 #[cfg(test)]
@@ -206,9 +131,20 @@ mod tests {
         let all = [(1, 2), (4, 5), (6, 9), (7, 8), (10, 10), (13, 14)].map(|(a, b)| segment(a, b));
         let gap = Some(Gap { shard: 0, first_index: 11, last_index: 12 });
         let expected = Continuation { segments: all[1..5].to_vec(), time_ms: 1_000, gap };
-        assert_eq!(Continuation::of(&copy, all.to_vec()), expected);
-        let late = Continuation::of(&copy, vec![segment(7, 8)]);
+        assert_eq!(Continuation::of(&copy, all.to_vec(), 14), expected);
+        let late = Continuation::of(&copy, vec![segment(7, 8)], 8);
         assert_eq!((late.time_ms, late.gap.unwrap().first_index), (500, 6));
+    }
+
+    #[test]
+    fn the_last_gap_is_between_segments_or_before_the_recorded_end() {
+        let all = [(3, 4), (6, 9), (7, 7), (10, 10), (13, 14)];
+        let all = all.map(|(first, last)| Segment { first, last, time_ms: 0 });
+        let gap =
+            |segments, end| Gap::last(0, segments, end).map(|it| it.first_index..=it.last_index);
+        assert_eq!(gap(&all, 14), Some(11..=12));
+        assert_eq!(gap(&all, 15), Some(15..=15));
+        assert_eq!(gap(&all[1..4], 10), None);
     }
 
     #[test]

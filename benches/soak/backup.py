@@ -124,9 +124,12 @@ def round_trip(binary: Path, size: Size) -> None:
         assert made.report["trips"] == trips
         assert "already has a backup" in refusal(nodes, f"backup create {BACKUP}")
         nodes.run("trip open later --layout coach-50.json")
-        nodes.run(f"backup archive {ARCHIVE} --key-file key")
+        nodes.run(f"backup archive {ARCHIVE} --per-history --key-file key")
         source = f"{BACKUP} --archive {ARCHIVE} --key-file key"
         assert nodes.run(f"backup verify {source}")["gaps"] == []
+        listing = nodes.run("backup list s3://seatgrid")
+        states = {it["location"]: it["state"] for it in listing["backups"] + listing["archives"]}
+        assert states == {BACKUP: "complete", f"{ARCHIVE}/history-0": "complete"}, listing
 
         config = nodes.root / "cluster.toml"
         config.write_text(config.read_text().replace('id = "soak"', 'id = "restored"'))

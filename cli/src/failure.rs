@@ -98,11 +98,6 @@ impl Failure {
         self.exit == Exit::Unavailable && !self.quiet
     }
 
-    /// Whether repeating the command cannot help.
-    pub(crate) fn is_refusal(&self) -> bool {
-        self.exit == Exit::Refused
-    }
-
     pub(crate) fn exit_code(&self) -> ExitCode {
         ExitCode::from(self.exit as u8)
     }

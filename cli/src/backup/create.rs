@@ -7,12 +7,16 @@ use backup::document;
 use backup::manifest::{Backup, MANIFEST, METADATA, Manifest, STARTED, ShardManifest};
 use backup::objects::{CHUNK_BYTES, Objects};
 use client_sdk::ids::ShardId;
+use client_sdk::pb::record_backup_request::Event;
 use client_sdk::{Client, pb};
 use indicatif::ProgressBar;
 use prost::Message as _;
 
+use super::cluster::Cluster;
+use super::errors::{BackupError, warn};
+use super::location::StoreArg;
 use super::summary::Summary;
-use super::{KeyArg, location, size_text};
+use super::{KeyArg, size_text};
 use crate::context::Context;
 use crate::escape;
 use crate::failure::{Exit, Failure};
@@ -32,50 +36,72 @@ const MAX_PAUSE: Duration = Duration::from_secs(10);
 pub(crate) struct Args {
     /// A directory or s3://BUCKET/PREFIX that has no backup yet.
     dest: PathBuf,
+    /// Write to a new name below DEST, such as DEST/20300107T093000.000Z.
+    #[arg(long)]
+    timestamped: bool,
     /// Read at most this many MiB per second from the cluster, and pause between shards; 0 for
     /// full speed.
     #[arg(long, value_name = "MIB", default_value_t = 16)]
     max_rate: u32,
     #[command(flatten)]
     key: KeyArg,
+    #[command(flatten)]
+    store: StoreArg,
 }
 
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let key = args.key.read()?;
-    let client = context.client().await?;
-    let objects = Objects::with_new_id(location::create(&args.dest)?, key.as_ref())?;
-    let Objects { store, cipher } = &objects;
-    let cluster_id = client.cluster_id();
+    let cluster = Cluster::connect(context).await?;
+    let mut store = args.store.create(&args.dest).await?;
+    if args.timestamped {
+        store = store.child(&jiff::Timestamp::now().strftime("%Y%m%dT%H%M%S%.3fZ").to_string());
+    }
+    let objects = Objects::with_new_id(store, key.as_ref())?;
+    let (client, Objects { store, cipher, .. }) = (&cluster.client, &objects);
+    let (cluster_id, location) = (client.cluster_id(), escape::inline(&store.location));
     let taken = |what: &str| {
-        Failure::with_exit(
-            Exit::Refused,
-            format!("{} already has {what}", escape::inline(&store.location)),
-        )
-        .hint("choose another destination, or delete this one")
+        Failure::with_exit(Exit::Refused, format!("{location} already has {what}"))
+            .hint("choose another destination, or use --timestamped")
     };
     if store.get(MANIFEST).await?.is_some() {
         return Err(taken("a backup"));
     }
     // Asked first, so that an unavailable cluster leaves the destination unclaimed.
-    let metadata = client.export_metadata().await?.metadata;
+    let metadata = client.export_metadata().await.map_err(BackupError::from)?.metadata;
     if !document::write_new(store, cipher, STARTED, &cluster_id).await? {
         return Err(taken("an incomplete backup"));
     }
-    objects.put(METADATA, metadata.into()).await?;
+    let incomplete = |failure: Failure| {
+        let next = if args.timestamped { "can be deleted" } else { "cannot be used again" };
+        failure.prepend_hint(format!("{location} is incomplete and {next}"))
+    };
+    objects.put(METADATA, metadata.into()).await.map_err(|error| incomplete(error.into()))?;
     let bar = progress(client.shard_count().into(), "{bar:30} {pos}/{len} shards  {msg}");
     let exporter = Exporter { client, objects: &objects, max_rate: args.max_rate, bar };
     let shards = exporter.export_all(context).await;
     exporter.bar.finish_and_clear();
-    let version = env!("CARGO_PKG_VERSION").to_owned();
-    let manifest = Manifest { cluster_id, version, shards: shards? };
+    let manifest = Manifest::new(cluster_id, cluster.history, shards.map_err(incomplete)?);
     if !document::write_new(store, cipher, MANIFEST, &manifest).await? {
         return Err(taken("a backup"));
     }
-    context.print(&Summary::of(&Backup { objects, manifest }))
+    let backup = Backup { objects, manifest };
+    if let Err(error) = cluster.record(completion(&backup)).await {
+        let what = "the backup is complete, but the cluster has not recorded its time";
+        warn(context.output, &format!("{what}: {error}"));
+    }
+    context.print(&Summary::of(&backup))
+}
+
+fn completion(backup: &Backup) -> Event {
+    Event::Backup(pb::CompletedBackup {
+        history: backup.manifest.history,
+        time_ms: backup.time_ms(),
+        last_indexes: backup.manifest.shards.iter().map(|copy| copy.last_index).collect(),
+    })
 }
 
 struct Exporter<'a> {
-    client: Client,
+    client: &'a Client,
     objects: &'a Objects,
     max_rate: u32,
     bar: ProgressBar,
@@ -103,15 +129,11 @@ impl Exporter<'_> {
     ) -> Result<ShardManifest, Failure> {
         let mut attempt = 1;
         loop {
-            let mut copy = ShardManifest { shard, attempt, ..ShardManifest::default() };
+            let mut copy = ShardManifest::new(shard, attempt);
             match self.export(&mut copy).await {
                 Ok(()) => return Ok(copy),
-                Err(failure) if failure.reports_outage() && attempt < ATTEMPTS => {}
-                Err(failure) => {
-                    let location = &self.objects.store.location;
-                    let hint = format!("{location} is incomplete; delete it before you try again");
-                    return Err(failure.prepend_hint(hint));
-                }
+                Err(BackupError::Cluster(error)) if error.is_retryable() && attempt < ATTEMPTS => {}
+                Err(error) => return Err(error.into()),
             }
             let status = format!("the export of shard {shard} was interrupted; starting it again");
             self.bar.suspend(|| context.output.status(&status));
@@ -123,7 +145,7 @@ impl Exporter<'_> {
         }
     }
 
-    async fn export(&self, copy: &mut ShardManifest) -> Result<(), Failure> {
+    async fn export(&self, copy: &mut ShardManifest) -> Result<(), BackupError> {
         let mut export = self.client.export_shard(ShardId::new(copy.shard), self.max_rate).await?;
         let pb::ExportHeader { snapshot_index, last_index, digest, trips, fenced_trips } =
             *export.header();

@@ -1,12 +1,75 @@
 //! Exit codes and hints for the errors of the backup commands.
 
 use backup::Error;
+use client_sdk::pb::Code;
+use serde_json::json;
 
 use crate::escape;
 use crate::failure::{Exit, Failure};
+use crate::output::Output;
 
 const S3_HINT: &str = "check AWS_ENDPOINT_URL, AWS_REGION, the credentials, and that the bucket \
                        exists";
+
+/// An error of a command that copies from the cluster to a store.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum BackupError {
+    #[error(transparent)]
+    Cluster(client_sdk::Error),
+    #[error(transparent)]
+    Store(#[from] Error),
+}
+
+impl BackupError {
+    /// Whether the cluster or the store may recover.
+    pub(super) fn is_transient(&self) -> bool {
+        use client_sdk::Error::{Invalid, Refused};
+        match self {
+            Self::Cluster(error) => !matches!(error, Invalid(_) | Refused(_)),
+            Self::Store(error) => error.is_transient(),
+        }
+    }
+
+    pub(super) fn is_history_changed(&self) -> bool {
+        matches!(self, Self::Cluster(error) if error.is_history_changed())
+    }
+}
+
+impl From<client_sdk::Error> for BackupError {
+    fn from(error: client_sdk::Error) -> Self {
+        Self::Cluster(match error {
+            // These calls have no id, and are safe to repeat.
+            client_sdk::Error::Unknown { message } => client_sdk::Error::Unavailable { message },
+            other => other,
+        })
+    }
+}
+
+impl From<BackupError> for Failure {
+    fn from(error: BackupError) -> Self {
+        let error = match error {
+            BackupError::Cluster(error) => error,
+            BackupError::Store(error) => return error.into(),
+        };
+        let hint = match error.code() {
+            Code::Unauthenticated | Code::PermissionDenied => {
+                "run it again with a valid token or certificate that has the role ops"
+            }
+            Code::HistoryChanged => "run it again to copy the new history",
+            _ if error.is_retryable() => "see `seatgrid cluster health`, or raise --timeout",
+            _ => return error.into(),
+        };
+        Self::from(error).hint(hint)
+    }
+}
+
+/// Writes a problem that does not fail the command to standard error.
+pub(super) fn warn(output: Output, message: &str) {
+    match output {
+        Output::Json => eprintln!("{}", escape::json(&json!({ "warning": message }).to_string())),
+        Output::Table => eprintln!("warning: {}", escape::inline(message)),
+    }
+}
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
@@ -18,6 +81,7 @@ impl From<Error> for Failure {
                 (Exit::NotFound, "pass the destination of `seatgrid backup archive` as --archive")
             }
             Error::Store { is_s3: true, .. } => (Exit::Failed, S3_HINT),
+            Error::Timeout { .. } => (Exit::Failed, "check the store, or raise --store-timeout"),
             Error::Unfinished(_) => (Exit::Failed, "the backup is still running or has failed"),
             Error::Missing { .. } | Error::Damaged { .. } => {
                 (Exit::Failed, "use another copy, or an earlier backup")
@@ -27,10 +91,25 @@ impl From<Error> for Failure {
             Error::NotEncrypted(_) => (Exit::Refused, "omit --key-file if you trust it"),
             Error::WrongKey(_) => (Exit::Refused, "check --key-file"),
             Error::Foreign { .. } => {
-                (Exit::Refused, "a restored or recreated cluster needs its own archive")
+                (Exit::Refused, "`seatgrid backup list` shows the history of backups and archives")
             }
             _ => return failure(Exit::Failed),
         };
         failure(exit).hint(hint)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_timeout_does_not_suggest_an_id() {
+        let error = client_sdk::Error::Unknown { message: "request timed out".to_owned() };
+        let failure = Failure::from(BackupError::from(error));
+        let text = format!("{failure:?}");
+        assert!(
+            failure.reports_outage() && text.contains("--timeout") && !text.contains("same id")
+        );
     }
 }

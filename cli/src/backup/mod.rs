@@ -1,8 +1,10 @@
 //! `seatgrid backup`: online backups, log archives and restores. See `docs/BACKUP.md`.
 
 mod archive;
+mod cluster;
 mod create;
 mod errors;
+mod list;
 mod location;
 mod restore;
 mod summary;
@@ -11,9 +13,11 @@ mod verify;
 use std::path::PathBuf;
 
 use backup::key::Key;
+use client_sdk::pb::record_backup_request::Event;
 use indicatif::HumanBytes;
 use serde_json::json;
 
+use self::cluster::Cluster;
 use crate::context::Context;
 use crate::failure::Failure;
 
@@ -25,6 +29,8 @@ pub(crate) enum BackupCommand {
     ///
     /// The backup has every command that was acknowledged before this one began.
     Create(create::Args),
+    /// List the backups and log archives below a prefix, including incomplete ones.
+    List(list::Args),
     /// Read a backup and its log archive, and check every checksum.
     Verify(verify::Args),
     /// Fill the empty data directory of one node of a new cluster.
@@ -33,6 +39,10 @@ pub(crate) enum BackupCommand {
     Restore(restore::Args),
     /// Copy committed log entries to an archive, for point-in-time restores.
     Archive(archive::Args),
+    /// Tell the cluster that archiving has ended for good.
+    ///
+    /// It stops reporting the archive's age and keeping the log for it. No archive is changed.
+    ForgetArchives,
     /// Write a new encryption key to a file.
     Keygen {
         /// The file, which must not exist.
@@ -67,6 +77,12 @@ pub(crate) async fn run(context: &Context, command: BackupCommand) -> Result<(),
         BackupCommand::Verify(args) => verify::run(context, args).await,
         BackupCommand::Restore(args) => restore::run(context, args).await,
         BackupCommand::Archive(args) => archive::run(context, args).await,
+        BackupCommand::List(args) => list::run(context, args).await,
+        BackupCommand::ForgetArchives => {
+            Cluster::connect(context).await?.record(Event::ForgetArchives(true)).await?;
+            let message = "the cluster no longer expects an archiver";
+            context.output.done(message, &json!({ "forgotten": true }))
+        }
         BackupCommand::Keygen { file } => {
             Key::generate(&file)?;
             let file = file.display().to_string();

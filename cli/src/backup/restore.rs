@@ -2,18 +2,21 @@
 
 use std::path::PathBuf;
 
+use backup::archive::Archive;
 use backup::key::Key;
 use backup::manifest::{Backup, METADATA, ShardManifest};
-use backup::segments::{Archive, Continuation, reach_ms};
+use backup::segments::{Continuation, reach_ms};
 use futures::TryStreamExt as _;
 use indicatif::ProgressBar;
 use node::backup::{Replay, Restore, RestoreError};
 use prost::Message as _;
 use serde::Serialize;
 
+use super::location::StoreArg;
 use super::verify::BYTES_BAR;
-use super::{KeyArg, location, time_text};
+use super::{KeyArg, time_text};
 use crate::commands::node::{read_config, read_options};
+use crate::commands::unsafe_recover::FenceArg;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::output::{Show, progress, table, table_text};
@@ -40,6 +43,10 @@ pub(crate) struct Args {
     archive: Option<PathBuf>,
     #[command(flatten)]
     key: KeyArg,
+    #[command(flatten)]
+    store: StoreArg,
+    #[command(flatten)]
+    fence: FenceArg,
 }
 
 /// Where the replay of an archive ends.
@@ -63,7 +70,7 @@ fn target(text: &str) -> Result<Target, String> {
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let (config, options) = (read_config(&args.config)?, read_options(&args.config)?);
     let key = args.key.read()?;
-    let backup = Backup::open(location::open(&args.source)?, key.as_ref()).await?;
+    let backup = Backup::open(args.store.open(&args.source).await?, key.as_ref()).await?;
     let (shards, configured) = (backup.manifest.shards.len(), *config.cluster.shards.get_ref());
     if shards != configured as usize {
         let message =
@@ -71,12 +78,18 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         let hint = format!("set `shards = {shards}` under [cluster]");
         return Err(Failure::with_exit(Exit::Refused, message).hint(hint));
     }
+    if options.nodes(&config).is_ok_and(|nodes| !nodes.contains_key(&args.id)) {
+        let hint = "a backup has no members: add the node to [[cluster.nodes]] on every node, or \
+                    restore the listed nodes and then start this one empty with --join";
+        return Err(Failure::usage(format!("the configuration has no node {}", args.id)).hint(hint));
+    }
     let plan = match args.to {
         Some(target) => Some(Plan::new(&backup, target, &args, key.as_ref()).await?),
         None => None,
     };
     let metadata = backup.objects.get(METADATA).await?;
     let restore = Restore::begin(&config, &options, args.id, &args.data_dir)?;
+    let restore = restore.after_fence(args.fence.after_fence);
     let copies = backup.manifest.shards.iter().filter(|copy| restore.hosts(copy.shard));
     let bar = progress(copies.clone().map(|copy| copy.bytes).sum(), BYTES_BAR);
     let restored = async {
@@ -117,8 +130,7 @@ impl Plan {
             let message = format!("cannot restore to {time}: the backup is from {earliest}");
             return Err(refused(message).hint("use an earlier backup"));
         }
-        let store = args.archive.as_deref().map(location::open).transpose()?;
-        let archive = Archive::of_backup(backup, store, key).await?;
+        let archive = args.store.archive_of(backup, args.archive.as_deref(), key).await?;
         let archive = archive
             .ok_or_else(|| backup::Error::NoArchive(backup.objects.store.location.clone()))?;
         let continuations = archive.continuations(backup).await?;

@@ -10,7 +10,9 @@ use crate::output::{Show, pairs};
 #[derive(Serialize)]
 pub(super) struct Summary {
     id: String,
+    location: String,
     cluster_id: String,
+    history: u64,
     encrypted: bool,
     time_ms: u64,
     trips: u64,
@@ -24,6 +26,8 @@ impl Summary {
         Self {
             id: backup.objects.cipher.id().to_owned(),
             cluster_id: backup.manifest.cluster_id.clone(),
+            location: backup.objects.store.location.clone(),
+            history: backup.manifest.history,
             encrypted: backup.objects.cipher.key_check().is_some(),
             time_ms: backup.time_ms(),
             trips: shards.iter().map(|shard| shard.trips).sum(),
@@ -35,7 +39,9 @@ impl Summary {
     pub(super) fn lines(&self) -> Vec<(&'static str, String)> {
         vec![
             ("backup", self.id.clone()),
+            ("location", self.location.clone()),
             ("cluster", format!("{}, {} shards", self.cluster_id, self.shards.len())),
+            ("history", self.history.to_string()),
             ("time", time_text(self.time_ms)),
             ("trips", self.trips.to_string()),
             ("size", size_text(self.bytes)),

@@ -2,16 +2,18 @@
 
 use std::path::PathBuf;
 
+use backup::archive::Archive;
 use backup::manifest::{Backup, METADATA, ShardManifest};
-use backup::segments::{Archive, Continuation, Gap, reach_ms};
+use backup::segments::{Continuation, Gap, reach_ms};
 use client_sdk::pb;
 use futures::TryStreamExt as _;
 use indicatif::ProgressBar;
 use prost::Message as _;
 use serde::Serialize;
 
+use super::location::StoreArg;
 use super::summary::Summary;
-use super::{KeyArg, location, time_text};
+use super::{KeyArg, time_text};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{Show, optional, pairs, progress};
@@ -27,13 +29,14 @@ pub(crate) struct Args {
     archive: Option<PathBuf>,
     #[command(flatten)]
     key: KeyArg,
+    #[command(flatten)]
+    store: StoreArg,
 }
 
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let key = args.key.read()?;
-    let backup = Backup::open(location::open(&args.source)?, key.as_ref()).await?;
-    let store = args.archive.as_deref().map(location::open).transpose()?;
-    let archive = Archive::of_backup(&backup, store, key.as_ref()).await?;
+    let backup = Backup::open(args.store.open(&args.source).await?, key.as_ref()).await?;
+    let archive = args.store.archive_of(&backup, args.archive.as_deref(), key.as_ref()).await?;
     let continuations = match &archive {
         Some(archive) => archive.continuations(&backup).await?,
         None => Vec::new(),
@@ -56,12 +59,21 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     bar.finish_and_clear();
     read?;
     let until_ms = reach_ms(continuations.iter().map(|shard| shard.time_ms));
-    context.print(&Report {
+    let report = Report {
         backup: summary,
         has_archive: archive.is_some(),
+        has_recorded_end: archive.is_some_and(|archive| archive.recorded_end(0).is_some()),
         until_ms: Some(until_ms).filter(|&until_ms| until_ms >= backup.time_ms()),
         gaps: continuations.iter().filter_map(|shard| shard.gap).collect(),
-    })
+    };
+    context.print(&report)?;
+    let Some(gap) = report.gaps.first() else { return Ok(()) };
+    let usable = match report.until_ms {
+        Some(until_ms) => format!("up to {}", time_text(until_ms)),
+        None => "without --to".to_owned(),
+    };
+    let hint = format!("create a new backup; this one can only be restored {usable}");
+    Err(Failure::new(gap.text()).hint(hint))
 }
 
 /// Returns the last entry.
@@ -110,6 +122,8 @@ struct Report {
     #[serde(flatten)]
     backup: Summary,
     has_archive: bool,
+    /// Whether lost last segments would have been detected.
+    has_recorded_end: bool,
     /// The latest time that `restore --to` accepts.
     until_ms: Option<u64>,
     gaps: Vec<Gap>,
@@ -123,7 +137,11 @@ impl Show for Report {
         });
         let mut lines = self.backup.lines();
         lines.push(("archive", optional(reach)));
-        lines.extend(self.gaps.iter().map(|gap| ("warning", gap.text())));
+        lines.extend(self.gaps.iter().map(|gap| ("incomplete", gap.text())));
+        if self.has_archive && !self.has_recorded_end {
+            let text = "the archive has no end.json, so lost last segments cannot be detected";
+            lines.push(("warning", text.to_owned()));
+        }
         lines.push(("checksums", "ok".to_owned()));
         pairs(&lines)
     }

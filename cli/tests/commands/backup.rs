@@ -1,5 +1,8 @@
 //! Backups, archives and restores between real nodes, through directories.
 
+mod archiver;
+mod completeness;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -166,7 +169,8 @@ fn an_archive_restores_to_a_point_in_time() {
     let expected = old.digests();
     let point = time(&old.run("backup archive entries")["until_ms"]);
     // The archiver resumes after a crash, and outlives a restart of the leader.
-    let follower = old.scratch.spawn("backup archive entries --follow --interval 50ms");
+    let follower =
+        old.scratch.spawn("backup archive entries --follow --interval 50ms --keep-log 0s");
     old.book("a", "2A");
     drop(old_nodes);
     let _old_nodes = old.start_all();
@@ -217,9 +221,8 @@ fn an_archive_restores_to_a_point_in_time() {
         old.run("cluster snapshot");
     }
     old.refuse("backup archive entries", 1, "the archive lacks entries");
-    assert!(
-        !old.run("backup verify copy --archive entries")["gaps"].as_array().unwrap().is_empty()
-    );
+    let report = old.scratch.json("backup verify copy --archive entries", 1);
+    assert!(!report["gaps"].as_array().unwrap().is_empty());
     new.refuse(&restore(to(&"latest")), 4, "the archive lacks entries");
     old.run("backup create later");
     old.run("backup archive entries");

@@ -67,6 +67,8 @@ backup keygen key
 backup create copy
 backup archive copy
 backup verify copy
+backup list copy
+backup forget-archives
 backup restore copy --config nodes.toml --id 1 --data-dir restored
 cluster transfer-leader 0
 cluster rebalance --dry-run

@@ -1,0 +1,200 @@
+//! Finds the backups and archives below a prefix. It needs no key, and reads no data objects.
+
+use std::collections::BTreeMap;
+
+use futures::{StreamExt as _, stream};
+use serde::Serialize;
+
+use crate::archive::{DESCRIPTION, END, End, Source};
+use crate::manifest::{MANIFEST, METADATA, Manifest, STARTED};
+use crate::segments::{self, Gap, reach_ms};
+use crate::store::Store;
+use crate::{Error, document};
+
+/// Directory levels that are searched below the prefix.
+const MAX_DEPTH: usize = 3;
+
+const CONCURRENT_DIRECTORIES: usize = 8;
+
+/// What a prefix holds, oldest first.
+#[derive(Default, Serialize)]
+#[non_exhaustive]
+pub struct Listing {
+    pub backups: Vec<Entry>,
+    pub archives: Vec<Entry>,
+    /// The errors of directories that could not be searched.
+    pub skipped: Vec<String>,
+}
+
+/// A backup or an archive. What is not known about it is `None`.
+#[derive(Default, Serialize)]
+#[non_exhaustive]
+pub struct Entry {
+    pub location: String,
+    pub state: State,
+    /// Why it is not complete.
+    pub problem: Option<String>,
+    pub id: Option<String>,
+    pub cluster_id: Option<String>,
+    pub history: Option<u64>,
+    pub encrypted: Option<bool>,
+    /// The end of a backup or an archive, or the start of an unfinished backup.
+    pub time_ms: Option<u64>,
+    /// The stored size of its data.
+    pub bytes: Option<u64>,
+}
+
+/// Whether all objects exist. Their contents are not checked.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(into = "&str")]
+#[non_exhaustive]
+pub enum State {
+    Complete,
+    Incomplete,
+    #[default]
+    Unreadable,
+}
+
+impl From<State> for &str {
+    fn from(state: State) -> Self {
+        match state {
+            State::Complete => "complete",
+            State::Incomplete => "incomplete",
+            State::Unreadable => "unreadable",
+        }
+    }
+}
+
+impl Listing {
+    pub async fn read(prefix: Store) -> Result<Self, Error> {
+        let (mut listing, mut level) = (Self::default(), vec![prefix]);
+        for depth in 0..=MAX_DEPTH {
+            let stores = stream::iter(std::mem::take(&mut level));
+            let mut directories = stores.map(Directory::read).buffered(CONCURRENT_DIRECTORIES);
+            while let Some(directory) = directories.next().await {
+                match directory {
+                    Ok(Directory { backup, archive, children }) => {
+                        listing.backups.extend(backup);
+                        listing.archives.extend(archive);
+                        level.extend(children);
+                    }
+                    // For example `lost+found`, which only root can read.
+                    Err(error) if depth > 0 && !error.is_transient() => {
+                        listing.skipped.push(error.to_string());
+                    }
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        for entries in [&mut listing.backups, &mut listing.archives] {
+            entries.sort_by(|a, b| (a.time_ms, &a.location).cmp(&(b.time_ms, &b.location)));
+        }
+        Ok(listing)
+    }
+}
+
+struct Directory {
+    backup: Option<Entry>,
+    archive: Option<Entry>,
+    children: Vec<Store>,
+}
+
+impl Directory {
+    async fn read(store: Store) -> Result<Self, Error> {
+        let mut contents = store.contents().await?;
+        let written_ms = |name| Some(contents.files.iter().find(|it| it.name == name)?.written_ms);
+        let (mut backup, mut archive) = (None, None);
+        if let Some(started_ms) = written_ms(STARTED).or(written_ms(MANIFEST)) {
+            backup = Some(or_unreadable(&store, read_backup(&store, started_ms).await)?);
+            contents.directories.retain(|name| name != "data");
+        }
+        if written_ms(DESCRIPTION).or(written_ms(END)).is_some() {
+            archive = Some(or_unreadable(&store, read_archive(&store).await)?);
+            contents.directories.retain(|name| name != "log");
+        }
+        let children = contents.directories.iter().map(|name| store.child(name)).collect();
+        Ok(Self { backup, archive, children })
+    }
+}
+
+impl Entry {
+    fn new<T>(store: &Store, document: &document::Peeked<T>, problem: Option<String>) -> Self {
+        Self {
+            location: store.location.clone(),
+            state: if problem.is_some() { State::Incomplete } else { State::Complete },
+            problem,
+            id: Some(document.id.clone()),
+            encrypted: Some(document.is_encrypted),
+            ..Self::default()
+        }
+    }
+}
+
+fn or_unreadable(store: &Store, read: Result<Entry, Error>) -> Result<Entry, Error> {
+    match read {
+        Err(error) if !error.is_transient() => {
+            let (location, problem) = (store.location.clone(), Some(error.to_string()));
+            Ok(Entry { location, problem, ..Entry::default() })
+        }
+        read => read,
+    }
+}
+
+async fn read_backup(store: &Store, started_ms: u64) -> Result<Entry, Error> {
+    // Read first, so that a backup that finishes meanwhile does not seem to lack objects.
+    let manifest = document::peek::<Manifest>(store, MANIFEST).await?;
+    let files = store.list("data").await?.into_iter().map(|file| (file.name, file.bytes));
+    let sizes = BTreeMap::from_iter(files);
+    let bytes = Some(sizes.values().sum());
+    let Some(document) = manifest else {
+        let started = document::peek::<String>(store, STARTED).await?;
+        let started = started.ok_or_else(|| store.missing(STARTED))?;
+        let problem = "it is still running or has failed".to_owned();
+        let entry = Entry::new(store, &started, Some(problem));
+        return Ok(Entry {
+            cluster_id: Some(started.content),
+            time_ms: Some(started_ms),
+            bytes,
+            ..entry
+        });
+    };
+    let manifest = &document.content;
+    let names = manifest.shards.iter().flat_map(|copy| copy.record_names().chain(copy.log_names()));
+    let missing = names.chain([METADATA.to_owned()]).find(|name| !sizes.contains_key(name));
+    Ok(Entry {
+        cluster_id: Some(manifest.cluster_id.clone()),
+        history: Some(manifest.history),
+        time_ms: Some(manifest.time_ms()),
+        bytes,
+        ..Entry::new(store, &document, missing.map(|name| format!("{name} is missing")))
+    })
+}
+
+async fn read_archive(store: &Store) -> Result<Entry, Error> {
+    let document = document::peek::<Source>(store, DESCRIPTION).await?;
+    let document = document.ok_or_else(|| store.missing(DESCRIPTION))?;
+    let ends = document::peek::<End>(store, END).await?;
+    let ends = ends.map_or(Vec::new(), |end| end.content.last_indexes);
+    let (mut problem, mut total_bytes, mut times_ms) = (None, 0, Vec::new());
+    for shard in 0..document.content.shards {
+        let (segments, bytes) = segments::list(store, shard).await?;
+        total_bytes += bytes;
+        times_ms.push(segments.iter().map(|segment| segment.time_ms).max().unwrap_or(0));
+        if segments.is_empty() {
+            problem = Some(format!("the archive has no entries of shard {shard}"));
+            // Also bounds the work if the shard count is damaged.
+            if shard as usize >= ends.len() {
+                break;
+            }
+        }
+        let end = ends.get(shard as usize).copied().unwrap_or(0);
+        problem = problem.or(Gap::last(shard, &segments, end).map(Gap::text));
+    }
+    Ok(Entry {
+        cluster_id: Some(document.content.cluster_id.clone()),
+        history: Some(document.content.history),
+        time_ms: Some(reach_ms(times_ms.into_iter())).filter(|&time_ms| time_ms > 0),
+        bytes: Some(total_bytes),
+        ..Entry::new(store, &document, problem)
+    })
+}

@@ -1,0 +1,58 @@
+//! The connection to the cluster that is backed up.
+
+use std::time::Duration;
+
+use client_sdk::ids::ShardId;
+use client_sdk::pb::record_backup_request::Event;
+use client_sdk::{Client, Error};
+use tokio::time::{Instant, sleep};
+
+use super::errors::BackupError;
+use crate::context::Context;
+use crate::failure::Failure;
+
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// Time after which a record is not sent again. A new cluster has no metadata group for a moment.
+const RECORD_RETRY_TIME: Duration = Duration::from_secs(3);
+
+/// A cluster in one history. After a restore or unsafe recovery, all calls fail.
+pub(super) struct Cluster {
+    pub(super) client: Client,
+    pub(super) history: u64,
+}
+
+impl Cluster {
+    pub(super) async fn connect(context: &Context) -> Result<Self, Failure> {
+        let (client, started) = (context.client().await?, Instant::now());
+        loop {
+            match Self::pin(&client).await {
+                Err(error) if error.is_history_changed() && started.elapsed() < context.timeout => {
+                    sleep(RETRY_DELAY).await;
+                }
+                pinned => return pinned.map_err(|error| BackupError::from(error).into()),
+            }
+        }
+    }
+
+    async fn pin(client: &Client) -> Result<Self, Error> {
+        let history = client.history().await?;
+        let client = client.in_history(history);
+        // A restored node reports an earlier id until it serves, so an empty read confirms it.
+        client.read_log(ShardId::new(0), u64::MAX).await?;
+        Ok(Self { client, history })
+    }
+
+    /// Stores an event in the cluster's metadata.
+    pub(super) async fn record(&self, event: Event) -> Result<(), BackupError> {
+        let started = Instant::now();
+        loop {
+            match self.client.record_backup(event.clone()).await {
+                Err(error) if error.is_retryable() && started.elapsed() < RECORD_RETRY_TIME => {
+                    sleep(RETRY_DELAY).await;
+                }
+                result => return Ok(result?),
+            }
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! A running archiver across restores, snapshots and permanent errors.
+
+use std::fs::{self, File};
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+use std::path::PathBuf;
+use std::process::Child;
+
+use rustix::process::{Pid, Signal, WaitOptions, kill_process, waitpid};
+use serde_json::json;
+
+use super::{Site, files, wait_until};
+
+/// A background command whose output and exit code are checked.
+struct Running {
+    child: Child,
+    log: PathBuf,
+}
+
+impl Running {
+    fn start(site: &Site, name: &str, line: &str) -> Self {
+        let log = site.scratch.path(&format!("{name}.log"));
+        let (file, mut command) = (File::create(&log).unwrap(), site.scratch.command(line));
+        Self { child: command.stdout(file.try_clone().unwrap()).stderr(file).spawn().unwrap(), log }
+    }
+
+    /// Returns after the first round.
+    fn archiver(site: &Site, dest: &str, flags: &str) -> Self {
+        let archiver = Self::start(site, dest, &format!("backup archive {dest} --follow {flags}"));
+        wait_until("the first round", || archiver.output().contains("the archive reaches"));
+        archiver
+    }
+
+    fn output(&self) -> String {
+        fs::read_to_string(&self.log).unwrap()
+    }
+
+    fn freeze(&self) {
+        let pid = Pid::from_child(&self.child);
+        kill_process(pid, Signal::STOP).unwrap();
+        waitpid(Some(pid), WaitOptions::UNTRACED).unwrap();
+    }
+
+    fn resume(&self) {
+        kill_process(Pid::from_child(&self.child), Signal::CONT).unwrap();
+    }
+
+    fn expect_exit(mut self, code: i32, expected: &str) {
+        wait_until(expected, || self.child.try_wait().unwrap().is_some());
+        let (status, output) = (self.child.wait().unwrap(), self.output());
+        assert!(status.code() == Some(code) && output.contains(expected), "{status}: {output}");
+        assert!(!output.contains("retry with the same id"), "{output}");
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+const FAST: &str = "--interval 100ms";
+
+/// A gauge of the first node.
+fn gauge(site: &Site, name: &str) -> u64 {
+    let mut admin = TcpStream::connect(("127.0.0.1", site.scratch.ports.first + 200)).unwrap();
+    admin.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
+    let (mut text, prefix) = (String::new(), format!("seatgrid_{name} "));
+    admin.read_to_string(&mut text).unwrap();
+    text.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap().parse().unwrap()
+}
+
+/// A `backup create mixed` that is frozen before it has asked for the last shard.
+fn frozen_backup(site: &Site) -> Running {
+    loop {
+        let mut backup = Running::start(site, "mixed", "backup create mixed --max-rate 0");
+        while !site.scratch.path("mixed/started.json").exists() {
+            assert!(backup.child.try_wait().unwrap().is_none_or(|status| status.success()));
+            std::thread::yield_now();
+        }
+        backup.freeze();
+        if !site.scratch.path("mixed/data/shard-0").exists() {
+            return backup;
+        }
+        drop(backup);
+        fs::remove_dir_all(site.scratch.path("mixed")).unwrap();
+    }
+}
+
+/// Purges the log, unless it is kept for an archiver.
+fn snapshot_twice(site: &Site, row: u32) {
+    for seat in ["A", "B"] {
+        site.book("a", &format!("{row}{seat}"));
+        site.run("cluster snapshot");
+    }
+}
+
+#[test]
+fn backups_and_archives_that_run_over_a_restore_do_not_mix_histories() {
+    let (site, nodes) = Site::source(&[1]);
+    assert_eq!(site.run("backup create copy")["history"], 0);
+    site.run("trip open later --layout samples/layouts/minibus.txt");
+    let plain = Running::archiver(&site, "plain", FAST);
+    let _supervised = Running::archiver(&site, "all", &format!("{FAST} --per-history"));
+    let backup = frozen_backup(&site);
+    drop(nodes);
+    fs::remove_dir_all(site.scratch.path("1")).unwrap();
+    site.restore(1, "copy");
+    let _nodes = site.start_all();
+    site.book("a", "1A");
+
+    plain.expect_exit(4, "archive to a new destination");
+    backup.resume();
+    backup.expect_exit(4, "mixed is incomplete");
+    let before = files(site.scratch.path("plain"));
+    site.refuse("backup archive plain", 4, "is of history 0, not of history");
+    assert_eq!(files(site.scratch.path("plain")), before);
+    for archive in ["plain", "all"] {
+        let to = format!("--archive {archive} --to latest --data-dir from-{archive}");
+        let shards = &site.run(&format!("backup restore copy --id 1 {to}"))["shards"];
+        assert_eq!(shards[0]["trips"].as_u64().unwrap() + shards[1]["trips"].as_u64().unwrap(), 5);
+    }
+
+    wait_until("the new archive", || gauge(&site, "last_archive_timestamp_seconds") > 0);
+    assert_eq!(gauge(&site, "archive_needs_backup"), 1);
+    let history = site.run("backup create new")["history"].clone();
+    assert_eq!(gauge(&site, "archive_needs_backup"), 0);
+    assert_eq!(site.run("backup list all")["archives"][1]["history"], history);
+    site.run("backup verify new --archive all");
+    let restore = "backup restore --to latest --id 1 --data-dir none";
+    site.refuse(&format!("{restore} new --archive plain"), 4, "is of history 0");
+    fs::remove_dir_all(site.scratch.path("all/history-0")).unwrap();
+    site.refuse(&format!("{restore} copy --archive all"), 4, "not of history 0");
+}
+
+#[test]
+fn the_log_is_kept_across_a_leader_change_and_an_unsafe_recovery_ends_the_archiver() {
+    let (site, mut nodes) = Site::source(&[1, 2, 3]);
+    let time_ms = site.run("backup create copy")["time_ms"].as_u64().unwrap();
+    let _slow = Running::archiver(&site, "slow", "--interval 1h");
+    snapshot_twice(&site, 1);
+    // Every shard elects a leader, and no node remembers the archiver's calls.
+    nodes.clear();
+    nodes = site.start_all();
+    snapshot_twice(&site, 2);
+    assert_eq!(site.run("backup archive slow")["gaps"], json!([]));
+    site.run("backup verify copy --archive slow");
+    assert_eq!(gauge(&site, "last_backup_timestamp_seconds"), time_ms / 1_000);
+
+    // The first node lags behind the archive, and is the only survivor.
+    let archiver = Running::archiver(&site, "fast", FAST);
+    drop(nodes.remove(0));
+    site.run(&format!(
+        "backup archive fast --endpoints http://127.0.0.1:{}",
+        site.scratch.ports.first + 1
+    ));
+    nodes.clear();
+    site.run("cluster unsafe-recover --data-dir 1 --lost 2,3 --confirm old");
+    let _survivor = site.start(1);
+    archiver.expect_exit(4, "archive to a new destination");
+    site.run("backup verify copy --archive fast");
+}
+
+#[test]
+fn the_log_is_not_kept_beyond_its_limit() {
+    let (site, nodes) = Site::source(&[1]);
+    site.run("backup create copy");
+    site.run("backup archive entries --keep-log 1h");
+    drop(nodes);
+    let mut config = File::options().append(true).open(site.scratch.path("cluster.toml")).unwrap();
+    writeln!(config, "[retention]\narchive_mib = 0").unwrap();
+    let _nodes = site.start_all();
+    snapshot_twice(&site, 1);
+    site.refuse("backup archive entries", 1, "the nodes had purged them");
+    assert_eq!(gauge(&site, "archive_needs_backup"), 1);
+    site.run("backup forget-archives");
+    assert_eq!(gauge(&site, "last_archive_timestamp_seconds"), 0);
+}
+
+#[test]
+fn an_archiver_exits_if_its_archive_or_its_cluster_is_gone() {
+    let (site, nodes) = Site::source(&[1]);
+    let deleted = Running::archiver(&site, "deleted", FAST);
+    fs::remove_file(site.scratch.path("deleted/archive.json")).unwrap();
+    deleted.expect_exit(1, "archive.json is missing");
+
+    let patient = Running::archiver(&site, "patient", FAST);
+    let limited =
+        Running::archiver(&site, "limited", &format!("{FAST} --timeout 2s --give-up-after 1s"));
+    drop(nodes);
+    limited.expect_exit(5, "--give-up-after");
+    // A recreated cluster has the same id, and history 0 again.
+    fs::remove_dir_all(site.scratch.path("1")).unwrap();
+    let _nodes = site.start_all();
+    patient.expect_exit(4, "another cluster with the same id");
+}
+
+#[test]
+fn an_archiver_exits_if_its_token_is_no_longer_valid() {
+    let site = Site::new("replaced", &[1]);
+    fs::remove_file(site.scratch.path("cluster.toml")).unwrap();
+    site.run(&format!("cluster init 127.0.0.1 --shards 1 --port {}", site.scratch.ports.first));
+    let _node = site.start(1);
+    let admin = "--tls-ca certs/ca.crt --tls-cert certs/admin.crt";
+    let token = site.run(&format!("token create archiver --role ops {admin}"));
+    fs::write(site.scratch.path("token"), token["token"].as_str().unwrap()).unwrap();
+    let flags = format!("{FAST} --tls-ca certs/ca.crt --auth-token-file token");
+    let archiver = Running::archiver(&site, "entries", &flags);
+    site.run(&format!("token revoke {} {admin}", token["id"].as_str().unwrap()));
+    archiver.expect_exit(2, "with a valid token");
+}
