@@ -35,6 +35,12 @@ pub(crate) enum Command {
             (a fault did not fire, or the load was too low)."
     )]
     Run(commands::run::Args),
+    /// Run a fault plan against a whole shop: nodes, edges, database and payment provider.
+    #[command(
+        after_help = "Exit codes: 0 passed, 1 violation, 2 bad argument or plan, or the shop did \
+            not start, 3 inconclusive (a fault did not fire)."
+    )]
+    Shop(commands::shop::Args),
     /// Check histories recorded by `run`, `seatgrid load` or your own system.
     #[command(
         after_help = "Exit codes: 0 consistent, 1 contradiction, 2 bad argument or input line, 3 undecided."

@@ -5,6 +5,7 @@
 //! * [`oracle`]: observes a simulation and replays its log.
 //! * [`invariant`]: the properties that the oracle checks.
 //! * [`real`]: fault plans run against real processes.
+//! * [`shop`]: fault plans run against a whole shop.
 //! * [`verify`]: checks of recorded client histories.
 //! * [`report`]: HTML reports.
 
@@ -15,6 +16,7 @@ pub mod invariant;
 pub mod oracle;
 pub mod real;
 pub mod report;
+pub mod shop;
 pub mod sim;
 pub mod verify;
 pub mod workload;

@@ -19,6 +19,7 @@ fn main() -> ExitCode {
         Command::Sim(sim) => commands::sim::run(&sim),
         Command::Mutants(mutants) => commands::mutants::run(&mutants),
         Command::Run(run) => commands::run::run(&run),
+        Command::Shop(shop) => commands::shop::run(&shop),
         Command::Verify(verify) => commands::verify::run(&verify),
         Command::Plans(plans) => commands::plans::run(&plans),
         Command::Node(node) => commands::node::run(&node),

@@ -137,7 +137,7 @@ impl Spread {
     }
 }
 
-fn name(verdict: Verdict) -> &'static str {
+pub(super) fn name(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Passed => "PASSED",
         Verdict::Invalid => "INVALID",
@@ -213,16 +213,26 @@ fn write_run(f: &mut fmt::Formatter<'_>, run: &Run) -> fmt::Result {
         found.looked_up, found.replicas, found.unknown_confirmed
     )?;
     writeln!(f, "  watched         {} changes", found.watched)?;
-    for violation in report.violations.iter().take(PRINTED) {
+    write_problems(f, &report.violations, &report.invalid, run.files.as_deref())
+}
+
+/// Ends the text of a run.
+pub(super) fn write_problems(
+    f: &mut fmt::Formatter<'_>,
+    violations: &[impl fmt::Display],
+    invalid: &[String],
+    files: Option<&Path>,
+) -> fmt::Result {
+    for violation in violations.iter().take(PRINTED) {
         writeln!(f, "  violation:      {violation}")?;
     }
-    if report.violations.len() > PRINTED {
-        writeln!(f, "  violations      {} in total", report.violations.len())?;
+    if violations.len() > PRINTED {
+        writeln!(f, "  violations      {} in total", violations.len())?;
     }
-    for why in &report.invalid {
+    for why in invalid {
         writeln!(f, "  invalid:        {why}")?;
     }
-    if let Some(files) = &run.files {
+    if let Some(files) = files {
         writeln!(f, "  files           {}", files.display())?;
     }
     writeln!(f)

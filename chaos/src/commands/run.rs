@@ -82,11 +82,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
         eprintln!("error: {error}");
         return ExitCode::from(exit::USAGE);
     }
-    match outcome.verdict() {
-        real::Verdict::Passed => ExitCode::SUCCESS,
-        real::Verdict::Violated => ExitCode::from(exit::VIOLATED),
-        real::Verdict::Invalid => ExitCode::from(exit::INVALID),
-    }
+    exit::of(outcome.verdict())
 }
 
 /// Reads a plan file, falling back to a built-in plan of that name.

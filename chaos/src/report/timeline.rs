@@ -51,7 +51,11 @@ pub(super) fn draw(html: &mut String, page: &Page<'_>) {
         );
     }
     html.push_str("<section>\n<h2>Timeline</h2>\n");
-    let subject = if course.is_some() { "Faults, leaders, calls" } else { "Calls" };
+    let subject = match course {
+        Some(course) if course.leaders.is_empty() => "Faults, calls",
+        Some(_) => "Faults, leaders, calls",
+        None => "Calls",
+    };
     put!(
         html,
         "<p class=note>{subject} and latency on one time axis. The tables below have the \

@@ -26,6 +26,7 @@ pub mod real_plan;
 pub mod reply;
 pub mod request;
 pub mod shard_record;
+pub mod shop_plan;
 pub mod sim_plan;
 pub mod trip_parts;
 pub mod trip_state;
@@ -88,6 +89,7 @@ pub const TARGETS: &[Target] = targets![
     reply,
     request,
     shard_record,
+    shop_plan,
     sim_plan,
     trip_parts,
     trip_state,

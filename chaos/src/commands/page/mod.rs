@@ -2,19 +2,30 @@
 
 mod history;
 mod run;
+mod shop;
 mod sim;
 
 use std::path::{Path, PathBuf};
 
-use seatgrid_chaos::report::{self, Page};
+use seatgrid_chaos::real::Verdict;
+use seatgrid_chaos::report::{self, Page, Tone};
 
 pub(super) use history::write_history;
 pub(super) use run::write_run;
+pub(super) use shop::write_shop;
 pub(super) use sim::write_simulation;
 
 /// Formats a count with a singular or plural noun.
-fn counted(count: u64, thing: &str) -> String {
+pub(super) fn counted(count: u64, thing: &str) -> String {
     if count == 1 { format!("1 {thing}") } else { format!("{count} {thing}s") }
+}
+
+fn tone(verdict: Verdict) -> Tone {
+    match verdict {
+        Verdict::Passed => Tone::Good,
+        Verdict::Invalid => Tone::Open,
+        Verdict::Violated => Tone::Bad,
+    }
 }
 
 /// Version and host details.

@@ -8,7 +8,8 @@ use seatgrid_chaos::report::{
     Check, ClusterEvents, FailoverTimes, FaultRecord, Page, Tone, checks_of,
 };
 
-use super::{counted, here, write};
+use super::{counted, here, tone, write};
+use crate::commands::outcome;
 
 /// Writes the report for one run, with a summary of all runs of its plan.
 pub(in crate::commands) fn write_run(
@@ -18,11 +19,6 @@ pub(in crate::commands) fn write_run(
     reproduce: String,
     runs: Vec<[String; 3]>,
 ) -> Result<(), String> {
-    let (tone, word) = match report.verdict {
-        real::Verdict::Passed => (Tone::Good, "PASSED"),
-        real::Verdict::Invalid => (Tone::Open, "INVALID"),
-        real::Verdict::Violated => (Tone::Bad, "VIOLATED"),
-    };
     let mut facts = vec![
         ("plan", name.display().to_string()),
         ("seed", report.seed.to_string()),
@@ -36,8 +32,8 @@ pub(in crate::commands) fn write_run(
     let violations = report.violations.iter().map(String::as_str);
     let course = course(plan, report);
     let page = Page {
-        tone,
-        word,
+        tone: tone(report.verdict),
+        word: outcome::name(report.verdict),
         sentence: sentence(report),
         proves: Some(&plan.proves),
         reproduce,

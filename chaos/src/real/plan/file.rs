@@ -90,17 +90,17 @@ struct RandomFile {
 }
 
 /// A validation error and its byte offset.
-pub(super) struct Invalid {
-    pub(super) at: Option<usize>,
-    pub(super) reason: String,
+pub(crate) struct Invalid {
+    pub(crate) at: Option<usize>,
+    pub(crate) reason: String,
 }
 
-fn wrong<T>(at: &Spanned<T>, reason: impl Into<String>) -> Invalid {
+pub(crate) fn wrong<T>(at: &Spanned<T>, reason: impl Into<String>) -> Invalid {
     Invalid { at: Some(at.span().start), reason: reason.into() }
 }
 
 /// A value within its range, or the default.
-fn within<T: Copy + PartialOrd + fmt::Display>(
+pub(crate) fn within<T: Copy + PartialOrd + fmt::Display>(
     value: Option<&Spanned<T>>,
     name: &str,
     default: T,

@@ -1,7 +1,7 @@
 //! A plan defines a cluster, a load and a fault schedule. Unknown keys and out-of-range values are
 //! reported with their line number.
 
-mod file;
+pub(crate) mod file;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -9,10 +9,11 @@ use std::path::{Path, PathBuf};
 
 use node::text_file;
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::fault::{Fault, Need, Target};
 use crate::sim::rng::SeededRng;
-use file::File;
+use file::{File, Invalid};
 
 /// Minimum warm-up before the first fault, and the window for measuring load before each fault.
 pub(in crate::real) const CALM_MS: u64 = 1_000;
@@ -140,6 +141,27 @@ pub struct Random {
     pub for_ms: (u64, u64),
 }
 
+pub(crate) fn read_text(path: &Path) -> Result<String, PlanError> {
+    text_file::read(path, MAX_FILE_BYTES).map_err(|e| PlanError {
+        path: path.to_owned(),
+        line: 0,
+        reason: format!("cannot be read: {e}"),
+    })
+}
+
+/// Parses TOML and validates it with `check`.
+pub(crate) fn parse_with<F: DeserializeOwned, P>(
+    path: &Path,
+    text: &str,
+    check: fn(F) -> Result<P, Invalid>,
+) -> Result<P, PlanError> {
+    let error = |line, reason| PlanError { path: path.to_owned(), line, reason };
+    let line = |at: usize| 1 + text.bytes().take(at).filter(|&byte| byte == b'\n').count();
+    let file = toml::from_str(text)
+        .map_err(|e| error(e.span().map_or(0, |span| line(span.start)), e.message().to_owned()))?;
+    check(file).map_err(|wrong| error(wrong.at.map_or(0, line), wrong.reason))
+}
+
 impl PlanFile {
     /// Reads and checks a file.
     ///
@@ -147,12 +169,7 @@ impl PlanFile {
     /// If it cannot be read, is longer than a megabyte, does not parse, has unknown keys, or values
     /// out of range.
     pub fn read(path: &Path) -> Result<Self, PlanError> {
-        let text = text_file::read(path, MAX_FILE_BYTES).map_err(|e| PlanError {
-            path: path.to_owned(),
-            line: 0,
-            reason: format!("cannot be read: {e}"),
-        })?;
-        Self::parse(path, &text)
+        Self::parse(path, &read_text(path)?)
     }
 
     /// Parses and checks the text of a file.
@@ -160,12 +177,7 @@ impl PlanFile {
     /// # Errors
     /// As [`PlanFile::read`].
     pub fn parse(path: &Path, text: &str) -> Result<Self, PlanError> {
-        let error = |line, reason| PlanError { path: path.to_owned(), line, reason };
-        let line = |at: usize| 1 + text.bytes().take(at).filter(|&byte| byte == b'\n').count();
-        let file: File = toml::from_str(text).map_err(|e| {
-            error(e.span().map_or(0, |span| line(span.start)), e.message().to_owned())
-        })?;
-        file.check().map_err(|wrong| error(wrong.at.map_or(0, line), wrong.reason))
+        parse_with(path, text, File::check)
     }
 }
 

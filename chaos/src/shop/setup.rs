@@ -1,0 +1,122 @@
+//! The shop's accounts, organisation and catalog.
+
+use anyhow::Result;
+use parking_lot::Mutex;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use shop_invariants::places::Limits;
+use tokio::sync::RwLock;
+
+use super::api::{Caller, text};
+use super::edges::CONFIG;
+use super::staff::{self, Timetable};
+use super::system::{Session, System};
+use super::wait::until;
+
+pub(super) const LIMITS: Limits = Limits { tickets_per_day: 10_000, unpaid_tickets: 8 };
+pub(super) const STOPS: [&str; 3] = ["Hills", "Market", "Coast"];
+/// Rows of seats A and B. Trips are small, so that buyers compete and waitlists form.
+pub(super) const ROWS: u64 = 6;
+const ORGANISATION: &str = "coast";
+const PASSWORD: &str = "correct horse";
+/// Has the lowest cost that Argon2 allows.
+const PASSWORD_HASH: &str = "$argon2id$v=19$m=8,t=1,p=1$QsiXkYYK8jE$qVRiKneMv9e9fExlCl1OaQ";
+
+#[derive(Clone, Debug, Deserialize)]
+pub(super) struct Show {
+    pub(super) id: String,
+    pub(super) trip_id: String,
+}
+
+pub(super) struct Shop<'a> {
+    pub(super) system: &'a System,
+    pub(super) admin: Caller,
+    staff: Caller,
+    pub(super) gateway: Caller,
+    pub(super) buyers: Vec<Caller>,
+    /// The buyer of the harness's own purchases, which no random action cancels.
+    pub(super) prober: Caller,
+    /// Belongs to no organisation, and never sells out.
+    pub(super) probe_show: Show,
+    pub(super) timetable: tokio::sync::Mutex<Timetable>,
+    /// The schedule's trips, by departure.
+    pub(super) shows: Mutex<Vec<Show>>,
+    /// Each action of the load holds a read lock, so a write lock pauses the load.
+    pub(super) load: RwLock<()>,
+}
+
+impl<'a> Shop<'a> {
+    pub(super) async fn open(system: &'a System, buyer_count: u64) -> Result<Self> {
+        let admin = account(system, "admin", "admin").await?;
+        let mut buyers = Vec::new();
+        for number in 1..=buyer_count {
+            buyers.push(account(system, &format!("buyer-{number}"), "user").await?);
+        }
+        let session = system.session(&admin);
+        let key =
+            session.post("admin/api-keys", json!({"name": "Desk", "scope": "manage"})).await?;
+        let gateway = Caller { token: Some(text(&key, "key")?), ..Caller::default() };
+        let org =
+            json!({"id": ORGANISATION, "name": "Coast", "time_zone": "UTC", "currency": "EUR"});
+        session.post("orgs", org).await?;
+        let staff = Caller { organisation: Some(ORGANISATION), ..admin.clone() };
+        system.session(&staff).put("operator/fraud", json!({"limits": LIMITS})).await?;
+        system.session(&gateway).post("trips", probe_trip()).await?;
+        let offer = json!({"trip_id": "probe", "currency": "EUR", "prices": [{"amount": 500}]});
+        let shop = Self {
+            probe_show: serde_json::from_value(session.post("shows", offer).await?)?,
+            timetable: Timetable::create(system.session(&staff)).await?.into(),
+            prober: account(system, "prober", "user").await?,
+            shows: Mutex::default(),
+            load: RwLock::default(),
+            system,
+            admin,
+            staff,
+            gateway,
+            buyers,
+        };
+        until(async || staff::save_schedule(&shop).await).await?;
+        Ok(shop)
+    }
+
+    pub(super) fn staff(&self) -> Session<'_> {
+        self.system.session(&self.staff)
+    }
+
+    pub(super) fn prober(&self) -> Session<'_> {
+        self.system.session(&self.prober)
+    }
+
+    pub(super) fn probe_request(&self) -> Value {
+        json!({"show_id": self.probe_show.id, "quantity": 1})
+    }
+}
+
+/// The UTC date in some days.
+pub(super) fn date(days: i64) -> String {
+    (jiff::Timestamp::now() + jiff::SignedDuration::from_hours(24 * days))
+        .strftime("%F")
+        .to_string()
+}
+
+fn probe_trip() -> Value {
+    json!({
+        "trip_id": "probe",
+        "title": "Ferry",
+        "layout": {"name": "Ferry", "zones": [{"name": "Deck", "capacity": 10_000}]},
+        "stops": [
+            {"name": "Harbour", "departure": format!("{}T08:00:00Z", date(2))},
+            {"name": "Island", "arrival": format!("{}T09:00:00Z", date(2))},
+        ],
+    })
+}
+
+async fn account(system: &System, name: &str, role: &str) -> Result<Caller> {
+    let email = format!("{name}@example.com");
+    let options = format!("--role {role} --password-hash {PASSWORD_HASH} {CONFIG}");
+    system.cluster.seatgrid.run(&format!("user create {email} {options}")).await?;
+    let login = json!({"email": email, "password": PASSWORD});
+    let session = system.session(&Caller::default()).post("auth/login", login).await?;
+    let (id, token) = (text(&session["user"], "id")?, text(&session, "access_token")?);
+    Ok(Caller { id, token: Some(token), organisation: None })
+}

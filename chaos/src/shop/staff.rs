@@ -1,0 +1,145 @@
+//! What the organisation's staff do.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, anyhow, ensure};
+use serde_json::{Value, json};
+use shop_invariants::{Booking, Ticket};
+
+use super::api::{refusal, text};
+use super::buyers::pick_paid;
+use super::edges::CONFIG;
+use super::rules::Rule;
+use super::setup::{ROWS, STOPS, Shop, Show, date};
+use super::system::Session;
+use crate::sim::rng::SeededRng;
+
+const MEAN_PAUSE_MS: u64 = 2_000;
+/// No trip departs during a run.
+const FIRST_DAY: i64 = 2;
+const HORIZON_DAYS: i64 = 366;
+
+/// The schedule as staff want it.
+pub(super) struct Timetable {
+    path: String,
+    schedule: Value,
+    last_day: i64,
+}
+
+impl Timetable {
+    pub(super) async fn create(staff: Session<'_>) -> Result<Self> {
+        let stops = (0..).zip(STOPS).map(|(nth, name)| json!({"name": name, "minutes": 60 * nth}));
+        let route = json!({"name": "Coast line", "stops": Value::from_iter(stops)});
+        let route = staff.post("operator/routes", route).await?;
+        let layout = json!({
+            "name": "Minibus",
+            "zones": [{"name": "Standard"}, {"name": "Floor", "capacity": 2}],
+            "rows": [{"from": 1, "to": ROWS, "pattern": "AB", "zone": "Standard"}],
+        });
+        let bus = staff.post("operator/buses", json!({"plate": "B-1", "layout": layout})).await?;
+        let last_day = FIRST_DAY + 1;
+        let schedule = json!({
+            "route_id": route["id"], "bus_id": bus["id"], "departure": "08:00",
+            "prices": [{"amount": 1000, "per_leg": 250}], "horizon_days": HORIZON_DAYS,
+            "first_day": date(FIRST_DAY), "last_day": date(last_day),
+        });
+        let id = text(&staff.post("operator/schedules", schedule.clone()).await?, "id")?;
+        Ok(Self { path: format!("operator/schedules/{id}"), schedule, last_day })
+    }
+
+    pub(super) fn add_day(&mut self) {
+        self.last_day += 1;
+        self.schedule["last_day"] = json!(date(self.last_day));
+    }
+
+    pub(super) fn raise_price(&mut self) {
+        let amount = &mut self.schedule["prices"][0]["amount"];
+        *amount = json!(amount.as_i64().map(|amount| amount + 10));
+    }
+}
+
+/// Acts until dropped.
+pub(super) async fn run(shop: &Shop<'_>, mut rng: SeededRng) {
+    loop {
+        tokio::time::sleep(Duration::from_millis(rng.below(2 * MEAN_PAUSE_MS))).await;
+        let _running = shop.load.read().await;
+        // Failures are in the journal. The invariants must hold whatever the outcome.
+        let _ = act(shop, &mut rng).await;
+    }
+}
+
+async fn act(shop: &Shop<'_>, rng: &mut SeededRng) -> Result<()> {
+    match rng.below(20) {
+        0..2 => shop.timetable.lock().await.add_day(),
+        2 => shop.timetable.lock().await.raise_price(),
+        3 => {
+            shop.timetable.lock().await.schedule["departure"] =
+                json!(format!("08:{:02}", rng.below(60)))
+        }
+        4..11 => return cancel_one_place(shop, rng).await,
+        _ => {
+            let paid = pick_paid(shop.staff(), rng, |paid| paid.buyer_id != shop.prober.id)?;
+            return check_in(shop, &paid.booking, rng.pick(&paid.tickets).context("no tickets")?)
+                .await;
+        }
+    }
+    save_schedule(shop).await.map(drop)
+}
+
+/// Sends the schedule, and returns its last trip once all are up to date.
+pub(super) async fn save_schedule(shop: &Shop<'_>) -> Result<Show> {
+    let timetable = shop.timetable.lock().await;
+    let saved = shop.staff().put(&timetable.path, timetable.schedule.clone()).await?;
+    ensure!(saved["up_to_date"] == true && saved["problem"].is_null(), "not applied: {saved}");
+    let shows: Vec<Show> = shop.staff().list("catalog/trips").await?;
+    shop.shows.lock().clone_from(&shows);
+    shows.last().cloned().context("the schedule has no trips")
+}
+
+/// Uses the inventory API, so the shop learns of it from the feed.
+async fn cancel_one_place(shop: &Shop<'_>, rng: &mut SeededRng) -> Result<()> {
+    let gateway = shop.system.session(&shop.gateway);
+    let booking = pick_paid(gateway, rng, |paid| paid.booking.seats.len() > 1)?.booking;
+    shop.system.journal.lock().announce_loss(&booking.id, 1);
+    let path = format!("trips/{}/holds/{}/cancel", booking.trip_id.replace('/', "%2F"), booking.id);
+    gateway.post(&path, json!({"seats": [rng.pick(&booking.seats)]})).await.map(drop)
+}
+
+pub(super) async fn scan(shop: &Shop<'_>, booking: &Booking, ticket: &Ticket) -> Result<Value> {
+    let request = json!({"code": ticket.code, "trip_id": booking.trip_id});
+    shop.staff().post("operator/check-ins", request).await
+}
+
+/// Scans a ticket as it was first issued, and checks the answer. Fails if there is none.
+pub(super) async fn check_in(shop: &Shop<'_>, booking: &Booking, ticket: &Ticket) -> Result<()> {
+    let system = shop.system;
+    let is_first = system.journal.lock().scanned.insert(ticket.id.clone());
+    let scanned = scan(shop, booking, ticket).await;
+    let mut journal = system.journal.lock();
+    let problem = match refusal(&scanned) {
+        Some("TICKET_USED") if !is_first => None,
+        Some(code) => {
+            (journal.places_due(booking) == booking.quantity).then(|| format!("got {code}"))
+        }
+        None => {
+            scanned?;
+            let earlier = journal.admitted.insert(ticket.id.clone(), system.clock.now_ms());
+            earlier.map(|_| "was admitted twice".to_owned())
+        }
+    };
+    let describe = |problem| Err(anyhow!("ticket {} {problem}: {booking:?}", ticket.id));
+    system.findings.check(Rule::CheckIn, problem.map_or(Ok(()), describe));
+    Ok(())
+}
+
+/// Sends failed refunds again, as staff would. Fails while any other issue needs a person.
+pub(super) async fn resolve_payment_issues(shop: &Shop<'_>) -> Result<()> {
+    let seatgrid = &shop.system.cluster.seatgrid;
+    let listed = seatgrid.run(&format!("saga list -o json {CONFIG}")).await?;
+    let listed: Value = serde_json::from_str(&listed)?;
+    for issue in listed["issues"].as_array().into_iter().flatten() {
+        ensure!(issue["kind"] == "refund_failed", "a payment needs a person: {issue}");
+        seatgrid.run(&format!("saga resolve {} --as refund {CONFIG}", text(issue, "id")?)).await?;
+    }
+    Ok(())
+}
