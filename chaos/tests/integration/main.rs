@@ -6,6 +6,7 @@ mod histories;
 
 mod plans;
 mod seeds;
+mod shop_command;
 mod shrink;
 mod sim_command;
 #[path = "../../../raft/tests/sweep/mod.rs"]
