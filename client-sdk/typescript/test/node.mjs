@@ -64,6 +64,26 @@ async function startProxy(target) {
   return { server, port, reset, dropReplies: () => (muted = true) };
 }
 
+function spawnNode(binary, dir) {
+  const args = ["--config", "cluster.toml", "--id", "1", "--data-dir", "data"];
+  let [child, exited, log] = [undefined, undefined, ""];
+  const start = () => {
+    child = spawn(binary, ["node", ...args], { cwd: dir, stdio: ["ignore", "ignore", "pipe"] });
+    child.stderr.on("data", (data) => (log += data));
+    exited = once(child, "exit");
+  };
+  const kill = () => (child.kill("SIGKILL"), exited);
+  start();
+  process.on("exit", kill);
+  const restore = async (backup) => {
+    await kill();
+    await rm(join(dir, "data"), { recursive: true });
+    await run(binary, ["backup", "restore", backup, ...args], { cwd: dir });
+    start();
+  };
+  return { kill, restore, log: () => log };
+}
+
 export async function startNode({ secure = false } = {}) {
   const binary = process.env.SEATGRID;
   if (!binary) throw new Error("set SEATGRID to the path of the seatgrid binary");
@@ -98,22 +118,7 @@ export async function startNode({ secure = false } = {}) {
   const cli = (...args) => run(binary, args, { cwd: dir });
   if (secure) await cli("certs", "init", "--node", "1=127.0.0.1");
   await Promise.all(reserved.map(({ server }) => once(server.close(), "close")));
-  const args = ["--config", "cluster.toml", "--id", "1", "--data-dir", "data"];
-  let [child, exited, log] = [undefined, undefined, ""];
-  const start = () => {
-    child = spawn(binary, ["node", ...args], { cwd: dir, stdio: ["ignore", "ignore", "pipe"] });
-    child.stderr.on("data", (data) => (log += data));
-    exited = once(child, "exit");
-  };
-  const kill = () => (child.kill("SIGKILL"), exited);
-  start();
-  process.on("exit", kill);
-  const restore = async (backup) => {
-    await kill();
-    await rm(join(dir, "data"), { recursive: true });
-    await cli("backup", "restore", backup, ...args);
-    start();
-  };
+  const { kill, restore, log } = spawnNode(binary, dir);
   const stop = async () => {
     await kill();
     proxy.reset();
@@ -135,6 +140,6 @@ export async function startNode({ secure = false } = {}) {
     return { client, endpoint, proxy, tls, dir, cli, open, restore, stop: close };
   } catch (cause) {
     await stop();
-    throw new Error(`the node did not start:\n${log}`, { cause });
+    throw new Error(`the node did not start:\n${log()}`, { cause });
   }
 }

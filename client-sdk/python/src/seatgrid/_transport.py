@@ -199,6 +199,10 @@ class Connection:
             if isinstance(problem, bytes):
                 raise AttemptError(Problem.FromString(problem)) from None
             message = error.message or f"{method.name} returned {error.status.name}"
+            # grpclib drops the `Problem` of a call that is rejected before its request has ended.
+            is_limited = HISTORY_KEY in metadata and error.status is Status.FAILED_PRECONDITION
+            if is_limited and "history" in message:
+                raise failed(Code.HISTORY_CHANGED, message) from None
             failure = failed(_CODES.get(error.status, Code.UNKNOWN_OUTCOME), message)
             failure.is_unimplemented = error.status is Status.UNIMPLEMENTED
             raise failure from None
