@@ -23,6 +23,7 @@ pub use identity::accounts::users::{Role, User};
 pub use identity::auth::api_keys::{NewApiKey, Scope};
 pub use sales::catalog::pricing::Price;
 pub use sales::catalog::shows::Offer;
+pub use sales::orders::issues::{IssueKind, PaymentIssue, Resolution};
 pub use sales::orders::reconcile::Reconciliation;
 pub use sales::tickets::check_in;
 

@@ -14,8 +14,9 @@ use identity::auth::api_keys::{self, NewApiKey, Scope};
 use sales::catalog::events::{self, EventRequest};
 use sales::catalog::publish;
 use sales::catalog::shows::Offer;
+use sales::orders::issues::{self, PaymentIssue, Resolution};
 use sales::orders::reconcile::{self, Reconciliation};
-use sales::orders::restore;
+use sales::orders::{restore, unknown};
 use serde_json::json;
 
 use crate::database;
@@ -71,6 +72,11 @@ impl Database {
         jobs::list(&self.0, state, limit).await
     }
 
+    /// Lists the open payment issues of all organisations.
+    pub async fn payment_issues(&self, limit: u32) -> Result<Vec<PaymentIssue>> {
+        issues::list_open(&self.0, limit).await
+    }
+
     /// Runs one dead letter again, or all of them. Returns how many there were.
     pub async fn retry_jobs(&self, id: Option<&str>) -> Result<u64> {
         jobs::retry(&self.0, id, None).await
@@ -119,6 +125,22 @@ impl Operator {
             ..EventRequest::default()
         };
         events::create(&self.0, &owner.id, request).await.map(drop)
+    }
+
+    /// Resolves the payment issue with this id, or that of the dead refund job with this id.
+    pub async fn resolve_payment_issue(
+        &self,
+        id: &str,
+        resolution: Resolution,
+        note: Option<&str>,
+    ) -> Result<PaymentIssue> {
+        issues::resolve::as_operator(self.0.shop()?, id, resolution, note).await
+    }
+
+    /// Lists the unknown payments that [`Self::reconcile_after_restore`] would refund, and changes
+    /// nothing.
+    pub async fn preview_unknown_refunds(&self) -> Result<Reconciliation> {
+        unknown::preview(self.0.shop()?).await
     }
 
     /// Compares recent payments with the provider and the cluster, and repairs what it safely can.

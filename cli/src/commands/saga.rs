@@ -1,6 +1,6 @@
-//! `seatgrid saga`: unfinished checkout jobs, dead letters and reconciliation.
+//! `seatgrid saga`: unfinished checkout jobs, dead letters, payment issues and reconciliation.
 
-use edge::{Job, JobState, Reconciliation};
+use edge::{Job, JobState, PaymentIssue, Reconciliation, Resolution, money};
 use serde::Serialize;
 
 use super::edge::ConfigArg;
@@ -19,7 +19,7 @@ pub(crate) struct Args {
 
 #[derive(Debug, clap::Subcommand)]
 enum SagaCommand {
-    /// List unfinished jobs, dead letters first.
+    /// List unfinished jobs, dead letters first, and the payment issues that need a decision.
     List {
         /// Only jobs that are out of retries.
         #[arg(long)]
@@ -37,6 +37,18 @@ enum SagaCommand {
         #[arg(long, conflicts_with = "id")]
         all: bool,
     },
+    /// Decide on a payment issue. The decision is recorded in the organisation's audit log.
+    Resolve {
+        /// The id of the issue, or of a dead refund job.
+        id: String,
+        /// `refund` sends the money through the provider, `paid` records that the buyer got it in
+        /// another way, `withhold` keeps it, and `dismiss` only closes the issue.
+        #[arg(long = "as")]
+        resolution: Resolution,
+        /// A note to keep with the issue, such as the reference of a bank transfer.
+        #[arg(long)]
+        note: Option<String>,
+    },
     /// Compare recent payments with the provider and the cluster. Exits with 1 if a difference
     /// needs manual action.
     Reconcile {
@@ -44,10 +56,12 @@ enum SagaCommand {
         /// cluster lacks again or refund them, and free the seats of ended ones.
         #[arg(long)]
         after_restore: bool,
-        /// Also refund captured payments that the database lacks. Do not use this if another
-        /// Seatgrid shop shares the provider's account.
+        /// Also refund this deployment's captured payments that the database lacks.
         #[arg(long, requires = "after_restore")]
         refund_unknown: bool,
+        /// Only list the payments that --refund-unknown would refund, and change nothing.
+        #[arg(long, requires = "refund_unknown")]
+        dry_run: bool,
     },
 }
 
@@ -55,8 +69,12 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     match args.command {
         SagaCommand::List { dead, limit } => {
             let database = args.config.database().await?;
-            context
-                .print(&Jobs { jobs: database.jobs(dead.then_some(JobState::Dead), limit).await? })
+            let jobs = database.jobs(dead.then_some(JobState::Dead), limit).await?;
+            context.print(&Jobs { jobs, issues: database.payment_issues(limit).await? })
+        }
+        SagaCommand::Resolve { id, resolution, note } => {
+            let operator = args.config.operator(context).await?.0;
+            context.print(&operator.resolve_payment_issue(&id, resolution, note.as_deref()).await?)
         }
         SagaCommand::Retry { id, all } => {
             let retried = args.config.database().await?.retry_jobs(id.as_deref()).await?;
@@ -66,9 +84,11 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
             }
             context.print(&Retried { retried })
         }
-        SagaCommand::Reconcile { after_restore, refund_unknown } => {
+        SagaCommand::Reconcile { after_restore, refund_unknown, dry_run } => {
             let operator = args.config.operator(context).await?.0;
-            let report = if after_restore {
+            let report = if dry_run {
+                operator.preview_unknown_refunds().await?
+            } else if after_restore {
                 operator.reconcile_after_restore(refund_unknown).await?
             } else {
                 operator.reconcile().await?
@@ -82,10 +102,33 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
 #[derive(Serialize)]
 struct Jobs {
     jobs: Vec<Job>,
+    issues: Vec<PaymentIssue>,
 }
 
 impl Show for Jobs {
     fn text(&self) -> String {
+        if self.issues.is_empty() {
+            return self.job_table();
+        }
+        let mut rows =
+            table(["ISSUE", "KIND", "ORGANISATION", "PAYMENT", "AMOUNT", "RESOLVE AS", "CAUSE"]);
+        for issue in &self.issues {
+            rows.add_row([
+                issue.id.clone(),
+                issue.kind.to_string(),
+                issue.tenant_id.clone(),
+                issue.transaction_id.clone(),
+                amount(issue),
+                Vec::from_iter(issue.kind.resolutions().iter().map(ToString::to_string)).join(", "),
+                issue.detail.clone(),
+            ]);
+        }
+        format!("{}\n\n{}", self.job_table(), table_text(&rows))
+    }
+}
+
+impl Jobs {
+    fn job_table(&self) -> String {
         if self.jobs.is_empty() {
             return "no jobs".into();
         }
@@ -105,6 +148,16 @@ impl Show for Jobs {
     }
 }
 
+impl Show for PaymentIssue {
+    fn text(&self) -> String {
+        format!("resolved issue {} ({}, {})", self.id, self.kind, amount(self))
+    }
+}
+
+fn amount(issue: &PaymentIssue) -> String {
+    money::format(issue.amount, &issue.currency).unwrap_or_else(|_| issue.amount.to_string())
+}
+
 #[derive(Serialize)]
 struct Retried {
     retried: u64,
@@ -120,6 +173,8 @@ impl Show for Reconciliation {
     fn text(&self) -> String {
         let mut lines = vec![format!("checked     {} payments", self.checked)];
         lines.extend(self.repaired.iter().map(|finding| format!("repaired    {finding}")));
+        lines.extend(self.refunded.iter().map(|finding| format!("refunded    {finding}")));
+        lines.extend(self.would_refund.iter().map(|payment| format!("to refund   {payment}")));
         lines.extend(self.unresolved.iter().map(|finding| format!("unresolved  {finding}")));
         Vec::from_iter(lines.iter().map(|line| escape::inline(line))).join("\n")
     }

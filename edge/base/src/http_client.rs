@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use reqwest::{Client, ClientBuilder, RequestBuilder, Response, StatusCode, Url, redirect};
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 
 use crate::error::{Error, Result};
 use crate::outside::{Class, Failure};
@@ -80,23 +79,4 @@ pub async fn read_json<T: DeserializeOwned>(
     }
     serde_json::from_slice(&body)
         .map_err(|error| Class::Misconfigured.because(format!("invalid answer: {error}")))
-}
-
-/// Sends a request and decodes its JSON response.
-pub async fn fetch<T: DeserializeOwned>(peer: &str, request: RequestBuilder) -> Result<T> {
-    let failed = |error| unreachable(peer, error);
-    let response = request.send().await.map_err(failed)?;
-    let status = response.status();
-    if status.is_success() {
-        return response.json().await.map_err(failed);
-    }
-    let body: Value = response.json().await.unwrap_or_default();
-    let message = body["error"]["message"].as_str().or(body["message"].as_str()).unwrap_or("");
-    // Stripe answers 409 while another request with the same idempotency key is running.
-    let transient = [StatusCode::TOO_MANY_REQUESTS, StatusCode::CONFLICT].contains(&status);
-    Err(if transient || status.is_server_error() {
-        Error::unavailable(peer, format!("HTTP {status} {message}"))
-    } else {
-        Error::internal(format!("{peer} answered HTTP {status} {message}"))
-    })
 }

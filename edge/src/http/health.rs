@@ -65,6 +65,7 @@ async fn update_gauges(app: &App) -> Result<()> {
     gauge!("active_reservations").set(bookings::count_active(&app.store).await? as f64);
     gauge!("waiting_room_depth").set(waiting_room::depth(&app.store).await? as f64);
     gauge!("reserve_queue_depth").set(queue::depth(&app.store).await? as f64);
+    gauge!("payment_issues_open").set(sales::orders::issues::count_open(&app.store).await? as f64);
     gauge!("dlq_size").set(jobs::count_due(&app.store, JobState::Dead).await? as f64);
     let lag = jobs::count_due(&app.store, JobState::Pending).await? as f64;
     gauge!("outbox_lag").set(lag);

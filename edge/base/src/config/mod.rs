@@ -31,6 +31,7 @@ const LIST_KEYS: &[&str] = &[
     "fallback_fonts",
     "webhook_origins",
     "keys",
+    "payment_methods",
     "kinds",
     "secrets",
     "servers",

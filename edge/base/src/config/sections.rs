@@ -129,6 +129,16 @@ pub struct Stripe {
     pub webhook_secret: SecretString,
     pub publishable_key: Option<String>,
     pub api_url: Option<String>,
+    /// If empty, Stripe offers the methods that are enabled in its dashboard.
+    #[serde(default = "cards_only")]
+    pub payment_methods: Vec<String>,
+    pub deployment_id: Option<String>,
+    #[serde(default = "positive::<5>")]
+    pub jobs_per_second: NonZeroU32,
+}
+
+fn cards_only() -> Vec<String> {
+    vec!["card".into()]
 }
 
 section!(Saga {

@@ -12,7 +12,7 @@ pub use self::tasks::{Policy, Runner, Tasks};
 use serde::{Deserialize, Serialize};
 
 use crate::error::Result;
-use crate::store::{Store, row, sql, text_enum};
+use crate::store::{Store, Transaction, row, sql, text_enum};
 use crate::time::Time;
 
 /// What a job does. Every kind is safe to run more than once.
@@ -56,6 +56,8 @@ pub enum JobKind {
     PlaceReservations,
     /// Sends a sink's dead letters again.
     Redeliver,
+    /// Reads a payment that no buyer waits for, and cancels an intent that is no longer needed.
+    WatchPayment,
 }
 text_enum!(JobKind);
 
@@ -127,6 +129,15 @@ pub async fn retry(store: &Store, id: Option<&str>, kind: Option<JobKind>) -> Re
     let update = "UPDATE jobs SET state = 'pending', attempts = 0, run_at = $3
         WHERE state = 'dead' AND ($1 IS NULL OR id = $1) AND ($2 IS NULL OR kind = $2)";
     sql!(update, id, kind, Time::now()).execute(&store.writer).await
+}
+
+pub async fn find(store: &Store, id: &str) -> Result<Option<Job>> {
+    sql!("SELECT * FROM jobs WHERE id = $1", id).optional(&store.reader).await
+}
+
+pub async fn discard_dead(tx: &mut Transaction, kind: JobKind, subject: &str) -> Result<()> {
+    let delete = "DELETE FROM jobs WHERE kind = $1 AND state = 'dead' AND subject = $2";
+    sql!(delete, kind, subject).execute(&mut **tx).await.map(drop)
 }
 
 /// Deletes a job. An attempt that is running still finishes.

@@ -27,6 +27,7 @@ use crate::ids::OrderId;
 use crate::orders::bookings::{self, Booking, BookingStatus};
 use crate::orders::ride::Ride;
 use crate::orders::{Order, deadlines};
+use crate::payments::amounts;
 
 pub(crate) struct Placed {
     pub order: Arc<Order>,
@@ -53,6 +54,11 @@ pub(super) async fn place(
     let mut quotes = Vec::with_capacity(items.len());
     for (position, item) in items.iter().enumerate() {
         quotes.push(item.quote(app, false).await.map_err(|e| in_trip(e, position, items.len()))?);
+    }
+    let total = quotes.iter().map(|quote| quote.fares.total()).sum();
+    // The cluster names what is wrong with a request for no places.
+    if items.iter().all(|item| item.tickets > 0) {
+        amounts::check_minimum(&app.config, &items[0].show.terms.currency, total)?;
     }
     // Refuses before the hold, so that a buyer over a limit cannot take seats even briefly.
     if admitted.was_over_limit(app)

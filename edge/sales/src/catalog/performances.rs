@@ -50,6 +50,7 @@ pub(super) async fn create(
         .time_zones(TimeZones::all(&org.time_zone));
     let layout = body.layout.parse(app, Some(org)).await?;
     // Checked first, so that invalid prices leave no trip behind.
+    pricing::check_payable(&app.config, &offer.currency, &offer.prices)?;
     pricing::check(&offer.prices, &Vec::from_iter(layout.zones.iter().map(|zone| &*zone.name)))?;
     let stops = stops(event, body.starts_at, body.ends_at)?;
     let rules = pb::SaleRules {

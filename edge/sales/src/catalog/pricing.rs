@@ -1,9 +1,12 @@
 //! Ticket prices by zone and number of legs.
 
+use base::config::Config;
 use base::error::{Error, Result};
 use client_sdk::pb;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+use crate::payments::amounts;
 
 /// The price of one ticket, in minor units.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
@@ -102,6 +105,12 @@ pub fn check(prices: &[Price], names: &[&str]) -> Result<()> {
         Some(name) => Err(invalid(format!("zone {name:?} has no price"))),
         None => Ok(()),
     }
+}
+
+/// Checks that the payment provider can charge these prices.
+pub fn check_payable(config: &Config, currency: &str, prices: &[Price]) -> Result<()> {
+    let currency = currency.to_ascii_uppercase();
+    prices.iter().try_for_each(|it| amounts::check_price(config, &currency, it.amount, it.per_leg))
 }
 
 #[cfg(test)]

@@ -80,6 +80,7 @@ async fn prepare(app: &App, trip: &TripId, offer: &Offer) -> Result<Option<Prepa
     if existing.as_ref().is_some_and(on_sale) {
         return Ok(None);
     }
+    pricing::check_payable(&app.config, &offer.currency, &offer.prices)?;
     pricing::check(&offer.prices, &Vec::from_iter(read.zones.iter().map(|zone| &*zone.zone)))?;
     let rules = read.rules.unwrap_or_default();
     if offer.close_at_departure && !rules.close_at_departure {

@@ -254,7 +254,7 @@ impl ShowView {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Offer {
-    currency: String,
+    pub(super) currency: String,
     #[doc(hidden)]
     pub prices: Vec<Price>,
     pub(super) waiting_room: bool,

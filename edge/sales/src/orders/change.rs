@@ -35,6 +35,7 @@ pub(super) enum Effect {
     ReleaseSeats(HoldId),
     RenderTickets(HoldId),
     SyncPayment(PaymentId, Time),
+    WatchPayment(PaymentId, Time),
     Refund(PaymentId),
     Announce(HoldId, Notice),
     MeterSale,
@@ -67,6 +68,15 @@ impl Change {
             amount: self.order.amount(),
             refund_due: 0,
             refunded_amount: 0,
+            other_returns: 0,
+            paid_manually: 0,
+            provider_refunds: Vec::new(),
+            disputes: Vec::new(),
+            delayed_since: None,
+            captured_amount: None,
+            outside_credit: 0,
+            unmarked_due: 0,
+            refund_errors: 0,
             currency: self.order.first().currency.clone(),
             provider,
             transaction_id: None,
@@ -110,6 +120,7 @@ impl Change {
         if objection.is_none() {
             self.advance(None, Confirming);
             self.attach(id);
+            self.cancel_intents();
             self.effects.push(Effect::ConfirmSeats);
         }
     }
@@ -148,31 +159,16 @@ impl Change {
         self.end(only, Cancelled, reason);
     }
 
-    /// The provider has returned `total`. If more has become due since, the job that was enqueued
-    /// then records all of it.
-    pub(super) fn payment_refunded(&mut self, id: PaymentId, total: i64) {
-        let Some(payment) = self.order.payment_mut(id).filter(|it| it.refund_due == total) else {
-            return;
-        };
-        payment.refunded_amount = total;
-        if payment.status == PaymentStatus::Refunding {
-            payment.status = PaymentStatus::Refunded;
+    pub(super) fn count_refund_errors(&mut self, id: PaymentId, count: u32) {
+        if let Some(payment) = self.order.payment_mut(id) {
+            payment.refund_errors += count;
         }
-        for booking in &mut self.order.bookings {
-            if booking.payment_id == Some(id) && booking.refund_status.is_some() {
-                booking.refund_status = Some(PaymentStatus::Refunded);
-            }
-            let due = (id, booking.id, RefundState::Due);
-            let refunds = self.order.refunds.iter_mut();
-            for refund in refunds.filter(|it| (it.payment_id, it.booking_id, it.state) == due) {
-                refund.state = RefundState::Refunded;
-                let Refund { quantity, amount, reason, .. } = refund.clone();
-                let part = Booking { quantity, amount, ..booking.clone() };
-                self.events.push(OrderEvent::new(EventKind::Refunded, &part, self.now));
-                self.effects
-                    .push(Effect::Announce(booking.id, Notice::Refunded { amount, reason }));
-            }
-        }
+    }
+
+    /// The job cancels an intent whose order is paid or has ended.
+    fn cancel_intents(&mut self) {
+        let open = self.order.payments.iter().filter(|payment| !payment.status.is_captured());
+        self.effects.extend(open.map(|payment| Effect::WatchPayment(payment.id, self.now)));
     }
 
     fn confirm(&mut self) {
@@ -194,6 +190,9 @@ impl Change {
     fn end(&mut self, only: Option<HoldId>, status: BookingStatus, reason: &str) {
         if matches!(self.order.status(), Confirming | Review) {
             self.effects.push(Effect::WithdrawReviews);
+        }
+        if self.order.status() == Paying {
+            self.cancel_intents();
         }
         let kind = if status == Expired { EventKind::Expired } else { EventKind::Cancelled };
         for mut booking in Vec::from_iter(self.order.affected(only).into_iter().cloned()) {
@@ -224,6 +223,12 @@ impl Change {
             (payment.status, payment.failed_reason) =
                 (PaymentStatus::Refunding, Some(reason.into()));
         }
+        let owed = payment.expected().owed();
+        for issue in self.order.issues.iter_mut().filter(|issue| issue.payment_id == Some(id)) {
+            if issue.is_open() && issue.kind.is_debt() {
+                issue.amount = owed;
+            }
+        }
         self.order.refunds.push(Refund {
             id: self.order.id().refund(self.order.refunds.len()),
             payment_id: id,
@@ -232,6 +237,8 @@ impl Change {
             amount: places.amount,
             reason: reason.to_owned(),
             state: RefundState::Due,
+            returned_earlier: 0,
+            transaction_id: None,
             created_at: self.now,
         });
         self.effects.push(Effect::Refund(id));
@@ -255,7 +262,7 @@ impl Change {
         }
     }
 
-    fn attach(&mut self, payment: PaymentId) {
+    pub(super) fn attach(&mut self, payment: PaymentId) {
         self.order.bookings.iter_mut().for_each(|booking| booking.payment_id = Some(payment));
     }
 }

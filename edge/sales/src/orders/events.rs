@@ -35,8 +35,10 @@ pub enum EventKind {
     Cancelled,
     /// The seats were lost before the payment arrived. An unpaid hold expires without an event.
     Expired,
-    /// The provider has returned the money.
+    /// The money for places has gone back. The amount is negative if that has failed since.
     Refunded,
+    /// A change of the payment's `other_returns`.
+    OtherReturn,
 }
 text_enum!(EventKind);
 

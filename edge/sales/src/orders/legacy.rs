@@ -156,6 +156,8 @@ fn add_refunds(order: &mut Order, booking: &Booking) {
             amount: booking.amount,
             reason: reason.as_deref().unwrap_or(CANCELLED).to_owned(),
             state,
+            returned_earlier: 0,
+            transaction_id: None,
             created_at: payment.created_at,
         });
     }

@@ -13,7 +13,7 @@ use super::jobs::{ConfirmBooking, RefundPayment, ReleaseSeats, RenderTicket};
 use super::{Order, events, rows};
 use crate::app::App;
 use crate::ids::OrderId;
-use crate::payments::SyncPayment;
+use crate::payments::{SyncPayment, WatchPayment};
 
 /// Dropping it rolls back.
 pub struct Locked<'a> {
@@ -59,6 +59,7 @@ async fn record(app: &App, tx: &mut Transaction, order: &Order, effect: Effect) 
         Effect::ReleaseSeats(booking) => ReleaseSeats(booking).job(tenant),
         Effect::RenderTickets(booking) => RenderTicket(booking).job(tenant).unique(),
         Effect::SyncPayment(payment, at) => SyncPayment(payment).job(tenant).at(at),
+        Effect::WatchPayment(payment, at) => WatchPayment(payment).job(tenant).unique().at(at),
         // Two refunds of one payment must not reach the provider at the same time.
         Effect::Refund(payment) => RefundPayment(payment).job(tenant).unique(),
         Effect::Announce(booking, notice) => {

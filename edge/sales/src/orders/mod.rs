@@ -11,6 +11,8 @@ mod change;
 pub(crate) mod deadlines;
 pub mod events;
 mod follow;
+mod forgotten_hold;
+pub mod issues;
 pub mod jobs;
 pub mod legacy;
 pub mod locked;
@@ -19,6 +21,7 @@ mod observe;
 mod order;
 mod order_routes;
 mod payment_routes;
+mod payment_sync;
 pub mod reconcile;
 mod reference;
 mod refunds;
@@ -27,8 +30,10 @@ pub mod retention;
 pub mod ride;
 mod rows;
 mod saga;
+mod settlement;
 pub mod sync;
 pub mod tickets;
+pub mod unknown;
 mod views;
 
 use base::error::Result;
@@ -37,9 +42,9 @@ use base::service::ErasureBlocker;
 use base::store::Table;
 use base::time::Time;
 
-use self::jobs::{ConfirmBooking, FollowBooking, RefundPayment, ReleaseSeats};
+use self::jobs::{ConfirmBooking, FollowBooking, ReleaseSeats};
 use crate::app::{App, Service, Tasks};
-use crate::payments::{SyncPayment, webhook};
+use crate::payments::webhook;
 
 pub use self::order::Order;
 pub use self::rows::{get, of};
@@ -47,7 +52,8 @@ pub use self::views::BookingView;
 
 pub const SERVICE: Service = Service {
     routes: || {
-        booking_routes::routes().merge(payment_routes::routes()).merge(order_routes::routes())
+        let buyers = booking_routes::routes().merge(payment_routes::routes());
+        buyers.merge(order_routes::routes()).merge(issues::routes::routes())
     },
     // A stored response to a confirm could promise seats that were cancelled since.
     direct_routes: || booking_routes::confirm_route().merge(webhook::routes()),
@@ -101,10 +107,8 @@ Table { name: "refunds", export: Some("SELECT id, payment_id, booking_id, amount
 ];
 
 fn tasks(tasks: &mut Tasks<'_>) {
-    let (provider, cluster) =
-        (Policy::retries(tasks.app.config.saga.max_retries), Policy::UNTIL_DONE);
-    tasks.jobs(provider, async |app: App, SyncPayment(id)| saga::sync_payment(&app, id).await);
-    tasks.jobs(provider, async |app: App, RefundPayment(id)| saga::refund_payment(&app, id).await);
+    payment_sync::tasks(tasks);
+    let cluster = Policy::UNTIL_DONE;
     tasks.jobs(cluster, async |app: App, ConfirmBooking(id)| {
         saga::confirm_and_verify(&app, id).await
     });

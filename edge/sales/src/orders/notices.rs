@@ -13,7 +13,7 @@ pub(super) enum Notice {
     Changed { former: Box<Ride>, former_seats: Vec<String>, swapped: bool },
     Cancelled { whole_trip: bool, explanation: Option<String> },
     Voided { seats: Vec<String>, quantity: u32, amount: i64, reason: &'static str },
-    Refunded { amount: i64, reason: String },
+    Refunded { amount: i64, earlier: i64, reason: String },
 }
 
 impl Notice {
@@ -56,9 +56,10 @@ impl Notice {
                 .value("quantity", quantity)
                 .value("refund", amount)
                 .value("reason", reason),
-            Self::Refunded { amount, reason } => {
-                message("payment_refunded").value("refund", amount).value("reason", reason)
-            }
+            Self::Refunded { amount, earlier, reason } => message("payment_refunded")
+                .value("refund", amount)
+                .value("earlier", earlier)
+                .value("reason", reason),
         }
     }
 }

@@ -4,6 +4,7 @@ use base::error::{Code, Error, Result};
 use client_sdk::ids::HoldId;
 
 use super::bookings::{Booking, BookingStatus};
+use super::issues::PaymentIssue;
 use super::refunds::Refund;
 use super::tickets::{MAX_CODES, Ticket};
 use crate::ids::{OrderId, PaymentId, TicketId};
@@ -21,12 +22,13 @@ pub struct Order {
     /// Oldest first, as are the refunds.
     pub payments: Vec<Payment>,
     pub refunds: Vec<Refund>,
+    pub(super) issues: Vec<PaymentIssue>,
 }
 
 impl Order {
     pub fn new(bookings: Vec<Booking>) -> Self {
-        let (tickets, payments, refunds) = Default::default();
-        Self { reference: None, bookings, tickets, payments, refunds }
+        let (tickets, payments, refunds, issues) = Default::default();
+        Self { reference: None, bookings, tickets, payments, refunds, issues }
     }
 
     pub fn first(&self) -> &Booking {
@@ -57,6 +59,16 @@ impl Order {
     pub fn booking(&self, id: HoldId) -> Result<&Booking> {
         let booking = self.bookings.iter().find(|booking| booking.id == id);
         booking.ok_or_else(|| Error::not_found("booking"))
+    }
+
+    pub(super) fn payment(&self, id: PaymentId) -> Option<&Payment> {
+        self.payments.iter().find(|payment| payment.id == id)
+    }
+
+    /// Whether the buyer has places for this payment.
+    pub(super) fn is_paid_by(&self, id: PaymentId) -> bool {
+        let booking = self.representative();
+        booking.payment_id == Some(id) && !booking.is_unpaid() && !booking.has_ended()
     }
 
     pub(super) fn payment_mut(&mut self, id: PaymentId) -> Option<&mut Payment> {

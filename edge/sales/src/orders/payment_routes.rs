@@ -57,7 +57,7 @@ async fn create_payment(
     let booking = bookings::get_if(&app.store, &body.booking_id, |owner| user.id == owner).await?;
     let order = deadlines::current_order(&app, booking).await?;
     let span = spans::start_payment(order.first().traceparent.as_deref());
-    saga::start_payment(&app, &order).instrument(span).await.map(Created)
+    saga::start_payment(&app, order).instrument(span).await.map(Created)
 }
 
 /// Start paying for a reservation (alias of /api/v1/payments)
@@ -95,8 +95,9 @@ async fn refund_payment(
     if !payment.status.is_captured() {
         return Err(Code::CONFLICT.error("the payment has not been captured"));
     }
-    if payment.status.pays_for_seats() {
-        cancel_as(&app, &user, &orders::of(&app.store, booking).await?, None).await?;
+    let order = orders::of(&app.store, booking).await?;
+    if order.is_paid_by(payment.id) {
+        cancel_as(&app, &user, &order, None).await?;
     }
     Ok(payments::get(&app.store.reader, payment.id).await?.into())
 }
@@ -120,6 +121,6 @@ async fn pay_in_sandbox(
     let Ok(Provider::Sandbox(sandbox)) = Provider::of(&app, &payment) else {
         return Err(Error::not_found("sandbox payment"));
     };
-    sandbox.pay(&payment, body.outcome).await?;
+    sandbox.simulate(&payment, body.outcome).await?;
     Ok(Accepted)
 }

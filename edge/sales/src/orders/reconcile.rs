@@ -1,9 +1,10 @@
 //! Reconciliation: compares the provider, the database and the cluster.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use base::error::Result;
 use base::jobs::{self, JobKind};
+use base::money;
 use base::store::sql;
 use base::time::Time;
 use client_sdk::ids::HoldId;
@@ -11,13 +12,17 @@ use client_sdk::pb::HoldState;
 use serde::Serialize;
 
 use super::bookings::BookingStatus;
-use super::saga;
+use super::issues::{self, IssueKind};
 use super::sync::{self, Synced};
+use super::{saga, unknown};
 use crate::app::App;
 use crate::catalog::shows::TripState;
 use crate::orders;
 use crate::payments::records::{Payment, PaymentStatus};
-use crate::payments::{Capture, Provider, records as payments};
+use crate::payments::statement::{Activity, IntentState};
+use crate::payments::{Provider, records as payments};
+
+const MAX_LISTED_ISSUES: u32 = 1000;
 
 /// The findings of one reconciliation run.
 #[derive(Debug, Default, Serialize)]
@@ -27,11 +32,14 @@ pub struct Reconciliation {
     pub checked: u64,
     /// Differences whose repair was started.
     pub repaired: Vec<String>,
+    /// Differences that need an operator.
+    pub unresolved: Vec<String>,
     /// Paid bookings that a restore has lost for good.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub refunded: Vec<String>,
-    /// Differences that need an operator.
-    pub unresolved: Vec<String>,
+    /// In a dry run, the payments that a real run would refund.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub would_refund: Vec<String>,
 }
 
 impl Reconciliation {
@@ -70,7 +78,9 @@ pub async fn run(app: &App) -> Result<Reconciliation> {
 pub async fn extend(app: &App, mut report: Reconciliation) -> Result<Reconciliation> {
     let provider = Provider::current(app)?;
     let since = Time::now().minus_s(app.config.saga.reconcile_window_s);
-    let mut captures: HashMap<String, Capture> = provider.captures(since).await?;
+    let activity = provider.activity(since).await?;
+    against_returns(app, &activity, &mut report).await?;
+    let states: HashMap<_, _> = activity.intents.iter().map(|it| (&it.id, &it.state)).collect();
     let select = "SELECT * FROM payments WHERE provider = $1 AND (created_at, id) > ($2, $3)
         ORDER BY created_at, id LIMIT 500";
     let mut after = (since, String::new());
@@ -80,9 +90,9 @@ pub async fn extend(app: &App, mut report: Reconciliation) -> Result<Reconciliat
         let Some(last) = page.last() else { break };
         after = (last.created_at, last.id.to_string());
         for payment in &page {
-            let capture = payment.transaction_id.as_ref().and_then(|id| captures.remove(id));
+            let listed = payment.transaction_id.as_ref().and_then(|id| states.get(id).copied());
             report.checked += 1;
-            let finding = against_provider(app, payment, capture).await;
+            let finding = against_provider(app, payment, listed).await;
             report.record(payment, payment.booking_id.booking(0), finding);
             for booking in orders::get(&app.store, payment.booking_id).await?.bookings {
                 if booking.payment_id.as_ref() == Some(&payment.id) {
@@ -91,12 +101,16 @@ pub async fn extend(app: &App, mut report: Reconciliation) -> Result<Reconciliat
             }
         }
     }
-    for (intent, _) in captures.iter().filter(|(_, capture)| **capture == Capture::Kept) {
-        if payments::by_intent(&app.store, intent).await?.is_none() {
-            report.unresolved.push(format!("{intent} is captured but missing from the database"));
+    unknown::update_issues(app, &activity).await?;
+    for issue in issues::list_open(&app.store, MAX_LISTED_ISSUES).await? {
+        // The job of such a refund is queued again below.
+        if issue.kind != IssueKind::RefundNotSent {
+            let amount = money::format(issue.amount, &issue.currency)?;
+            let (id, intent, detail) = (issue.id, issue.transaction_id, issue.detail);
+            report.unresolved.push(format!("issue {id}, {amount} of {intent}: {detail}"));
         }
     }
-    for kind in [JobKind::SyncPayment, JobKind::RefundPayment] {
+    for kind in [JobKind::SyncPayment, JobKind::WatchPayment, JobKind::RefundPayment] {
         let revived = jobs::retry(&app.store, None, Some(kind)).await?;
         if revived > 0 {
             report.repaired.push(format!("dead {kind} jobs queued again: {revived}"));
@@ -105,37 +119,58 @@ pub async fn extend(app: &App, mut report: Reconciliation) -> Result<Reconciliat
     Ok(report)
 }
 
+/// Reads each payment again, of whatever age, that has an unrecorded refund or dispute.
+async fn against_returns(app: &App, listed: &Activity, report: &mut Reconciliation) -> Result<()> {
+    let mut outdated = BTreeSet::new();
+    for (intent, refund) in &listed.refunds {
+        let payment = payments::by_intent(&app.store, intent).await?;
+        outdated.extend(payment.filter(|it| !it.provider_refunds.contains(refund)).map(|it| it.id));
+    }
+    for (intent, dispute) in &listed.disputes {
+        let payment = payments::by_intent(&app.store, intent).await?;
+        outdated.extend(payment.filter(|it| !it.disputes.contains(dispute)).map(|it| it.id));
+    }
+    for id in outdated {
+        let old = payments::get(&app.store.reader, id).await?;
+        let synced = saga::sync_payment(app, id).await;
+        let (before, now) = (old.settled(), payments::get(&app.store.reader, id).await?.settled());
+        let finding = if now.charged_back > before.charged_back {
+            Finding::Repaired("charged back at the provider; order updated")
+        } else if now.unrequested() > before.unrequested() {
+            Finding::Repaired("refunded at the provider; order updated")
+        } else {
+            Finding::Consistent
+        };
+        report.record(&old, old.booking_id.booking(0), synced.map(|()| finding));
+    }
+    Ok(())
+}
+
 async fn against_provider(
     app: &App,
     payment: &Payment,
-    listed: Option<Capture>,
+    listed: Option<&IntentState>,
 ) -> Result<Finding> {
-    use PaymentStatus::{Failed, Pending, Refunded, Success};
+    use PaymentStatus::{Failed, Pending, Success};
     let Some(intent) = &payment.transaction_id else { return Ok(Finding::Consistent) };
     let provider = Provider::of(app, payment)?;
-    // The listing is older than the row, so the provider is asked again before raising an alarm.
-    let repair = match (payment.status, listed) {
-        (Pending | Failed, Some(_)) => "captured at the provider but not recorded",
-        (Success, Some(Capture::Refunded)) => "refunded at the provider; booking cancelled",
-        (Success, None) if !provider.retrieve(intent).await?.is_captured() => {
+    let finding = match (payment.status, listed) {
+        (Pending | Failed, Some(IntentState::Captured)) => {
+            Finding::Repaired("captured at the provider but not recorded")
+        }
+        (Pending | Failed, Some(IntentState::Processing)) if payment.delayed_since.is_none() => {
+            Finding::Repaired("processing at the provider but not recorded")
+        }
+        // It is newer than the listing, or has an earlier deployment id.
+        (Pending | Failed, None) => Finding::Consistent,
+        (Success, Some(IntentState::Captured)) => return Ok(Finding::Consistent),
+        // The listing is older than the row, so the provider is asked again before an alarm.
+        (Success, _) if !provider.statement(intent).await?.intent.is_captured() => {
             return Ok(Finding::Unresolved("confirmed but not captured at the provider"));
-        }
-        (Refunded, Some(Capture::Kept))
-            if provider.refunded_amount(intent).await?
-                < provider.retrieve(intent).await?.amount =>
-        {
-            return Ok(Finding::Unresolved("the refund has failed at the provider"));
-        }
-        (Success, Some(Capture::Kept))
-            if payment.refunded_amount > 0
-                && provider.refunded_amount(intent).await? < payment.refunded_amount =>
-        {
-            return Ok(Finding::Unresolved("a partial refund has failed at the provider"));
         }
         _ => return Ok(Finding::Consistent),
     };
-    saga::sync_payment(app, payment.id).await?;
-    Ok(Finding::Repaired(repair))
+    saga::sync_payment(app, payment.id).await.map(|()| finding)
 }
 
 async fn against_cluster(app: &App, id: HoldId) -> Result<Finding> {

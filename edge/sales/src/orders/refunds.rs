@@ -14,6 +14,8 @@ use crate::ids::{PaymentId, RefundId};
 pub enum RefundState {
     Due,
     Refunded,
+    /// Staff have decided to keep the money.
+    Withheld,
 }
 text_enum!(RefundState);
 
@@ -32,17 +34,24 @@ pub struct Refund {
     pub amount: i64,
     pub reason: String,
     pub state: RefundState,
+    /// The part that was not sent, because a chargeback or an outside refund had returned it.
+    pub returned_earlier: i64,
+    /// The provider's refund that completed it, if known.
+    pub transaction_id: Option<String>,
     pub created_at: Time,
 }
-row!(Refund: id, payment_id, booking_id, quantity, amount, reason, state, created_at);
+row!(Refund: id, payment_id, booking_id, quantity, amount, reason, state, returned_earlier,
+    transaction_id, created_at);
 
 pub(super) async fn save(tx: &mut Transaction, refund: &Refund) -> Result<()> {
     let upsert = "INSERT INTO refunds (tenant_id, order_id, id, payment_id, booking_id, quantity,
-            amount, reason, state, created_at)
-        SELECT tenant_id, COALESCE(journey_id, id), $1, $2, $3, $4, $5, $6, $7, $8
+            amount, reason, state, created_at, returned_earlier, transaction_id)
+        SELECT tenant_id, COALESCE(journey_id, id), $1, $2, $3, $4, $5, $6, $7, $8, $9, $10
         FROM bookings WHERE id = $3
-        ON CONFLICT (id) DO UPDATE SET state = $7";
-    let Refund { id, payment_id, booking_id, quantity, amount, reason, state, created_at } = refund;
+        ON CONFLICT (id) DO UPDATE SET state = $7, returned_earlier = $9, transaction_id = $10";
+    let Refund { id, payment_id, booking_id, quantity, amount, reason, state, created_at, .. } =
+        refund;
     let row = sql!(upsert, id, payment_id, booking_id, quantity, amount, reason, state, created_at);
+    let row = row.bind(&refund.returned_earlier).bind(&refund.transaction_id);
     row.execute(&mut **tx).await.map(drop)
 }

@@ -11,6 +11,7 @@ use super::rows;
 use crate::app::App;
 use crate::ids::OrderId;
 use crate::payments::records::{self as payments, Payment};
+use crate::payments::statement::IntentState;
 use crate::payments::{Provider, SyncPayment};
 
 /// Bounds how long a transaction keeps reservations waiting on SQLite.
@@ -92,7 +93,7 @@ async fn cancel_payments(app: &App, attempts: &[Payment]) -> Result<bool> {
     for payment in attempts {
         let Some(intent) = &payment.transaction_id else { continue };
         let Ok(provider) = Provider::of(app, payment) else { return Ok(false) };
-        if provider.cancel(intent).await?.is_captured() {
+        if provider.cancel(intent).await?.state != IntentState::Cancelled {
             SyncPayment(payment.id).job(&payment.tenant_id).submit(&app.store).await?;
             return Ok(false);
         }
@@ -108,6 +109,7 @@ async fn delete(tx: &mut Transaction, id: OrderId, cancelled: usize) -> Result<(
         order => order?,
     };
     if order.payments.len() == cancelled {
+        sql!("DELETE FROM payment_issues WHERE order_id = $1", id).execute(&mut **tx).await?;
         payments::delete_of(tx, id).await?;
         sql!("DELETE FROM bookings WHERE id = $1 OR journey_id = $1", id)
             .execute(&mut **tx)

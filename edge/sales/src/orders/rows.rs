@@ -4,7 +4,7 @@ use base::error::{Error, Result};
 use base::store::{Connection, Store, Transaction, sql};
 
 use super::bookings::{self, Booking, BookingStatus};
-use super::{Order, reference, refunds, tickets};
+use super::{Order, issues, reference, refunds, tickets};
 use crate::ids::OrderId;
 use crate::payments::records as payments;
 
@@ -44,7 +44,9 @@ async fn read(db: &mut Connection, id: OrderId) -> Result<Order> {
     let select = sql!("SELECT * FROM payments WHERE booking_id = $1 ORDER BY attempt", id);
     order.payments = select.all(&mut *db).await?;
     let select = sql!("SELECT * FROM refunds WHERE order_id = $1 ORDER BY created_at, id", id);
-    order.refunds = select.all(db).await?;
+    order.refunds = select.all(&mut *db).await?;
+    let select = sql!("SELECT * FROM payment_issues WHERE order_id = $1 ORDER BY id", id);
+    order.issues = select.all(db).await?;
     Ok(order)
 }
 
@@ -75,6 +77,9 @@ pub(super) async fn save(tx: &mut Transaction, stored: &Order, order: &Order) ->
     }
     for refund in changed(&stored.refunds, &order.refunds) {
         refunds::save(tx, refund).await?;
+    }
+    for issue in changed(&stored.issues, &order.issues) {
+        issues::save(tx, issue).await?;
     }
     let mut rows = Vec::new();
     for ticket in changed(&stored.tickets, &order.tickets) {

@@ -5,49 +5,68 @@ use std::time::Duration;
 
 use base::crash;
 use base::error::Result;
-use base::jobs::Progress;
+use base::jobs::Payload as _;
 use base::time::Time;
 use client_sdk::ids::{Fence, HoldId, TripId};
 use client_sdk::pb::{self, HoldState, LatePolicy};
 use client_sdk::{BeginPayment, Cancel, Confirm, Release, new_command_id};
 
-use super::Order;
 use super::bookings::{self, Booking, BookingStatus};
-use super::change::CANCELLED;
 use super::locked::{self, Locked};
+pub(super) use super::payment_sync::sync_payment;
 use super::sync::{self, Synced};
+use super::{Order, forgotten_hold};
 use crate::app::App;
 use crate::catalog::events::Status;
 use crate::catalog::shows;
-use crate::ids::{OrderId, PaymentId};
+use crate::ids::OrderId;
+use crate::payments::failure::Failure;
 use crate::payments::records::{Payment, PaymentStatus};
-use crate::payments::{IntentState, Provider, records as payments};
+use crate::payments::{Provider, WatchPayment, amounts, records as payments};
 
 /// The shortest payment window that the cluster accepts.
 const MIN_WINDOW_MS: u64 = 1000;
 
 /// Returns the order's open payment, starting a new attempt if there is none.
-pub(super) async fn start_payment(app: &App, order: &Order) -> Result<Payment> {
+pub(super) async fn start_payment(app: &App, mut order: Order) -> Result<Payment> {
     order.ensure_payable()?;
     let provider = Provider::current(app)?;
-    let payment = match order.payments.last().cloned() {
-        Some(last) if last.status == PaymentStatus::Pending && last.provider == provider.name() => {
-            last
+    amounts::check_order(&app.config, &order.first().currency, order.amount())?;
+    let has = |it: &Payment, status| it.status == status && it.provider == provider.name();
+    // The buyer may have tried again on a declined intent, and its event may not have arrived.
+    if let Some(declined) = order.payments.last().filter(|it| has(it, PaymentStatus::Failed)) {
+        sync_payment(app, declined.id).await?;
+        order = super::get(&app.store, order.id()).await?;
+        order.ensure_payable()?;
+    }
+    let current = order.first().payment_id.and_then(|id| order.payment(id));
+    let pending = current.filter(|it| has(it, PaymentStatus::Pending)).cloned();
+    let payment = match pending {
+        Some(payment) => payment,
+        None => {
+            new_attempt(app, &order, order.payments.last().map_or(1, |it| it.attempt + 1)).await?
         }
-        last => new_attempt(app, order, last.map_or(1, |last| last.attempt + 1)).await?,
     };
     if payment.transaction_id.is_some() {
         return Ok(payment);
     }
     // An intent that is not recorded cannot be paid: its client secret never leaves the edge.
     let intent = provider.create(&payment).await;
-    if let Err(error) = &intent {
+    if let Err(error) = &intent
+        && !matches!(Failure::of(error), Some(Failure::RateLimited | Failure::Credentials))
+    {
         // Stripe replays an error for the same idempotency key, so a retry needs a new attempt.
         locked::update(app, order.id(), |it| it.payment_failed(payment.id, &error.message)).await?;
     }
     let intent = intent?;
     crash::point("intent_created");
-    payments::attach(&app.store, payment.id, &intent).await
+    let payment = payments::attach(&app.store, payment.id, &intent).await?;
+    // A cancellation during the call found no intent to cancel.
+    if bookings::get(&app.store, order.first().id).await?.has_ended() {
+        WatchPayment(payment.id).job(&payment.tenant_id).unique().submit(&app.store).await?;
+        return Err(bookings::cancelled());
+    }
+    Ok(payment)
 }
 
 async fn new_attempt(app: &App, order: &Order, number: u32) -> Result<Payment> {
@@ -82,42 +101,6 @@ async fn begin_payment(app: &App, booking: &Booking) -> Result<Time> {
         Err(error) if matches!(error.status(), 404 | 410) => Err(bookings::expired()),
         Err(error) => Err(error),
     }
-}
-
-/// Brings a payment up to date with its provider.
-pub(super) async fn sync_payment(app: &App, id: PaymentId) -> Result<()> {
-    let payment = match payments::get(&app.store.reader, id).await {
-        // The provider reports the cancellation of a payment that is being purged.
-        Err(error) if error.status() == 404 => return Ok(()),
-        payment => payment?,
-    };
-    let Some(intent_id) = &payment.transaction_id else { return Ok(()) };
-    if matches!(payment.status, PaymentStatus::Refunding | PaymentStatus::Refunded) {
-        return Ok(());
-    }
-    let provider = Provider::of(app, &payment)?;
-    let intent = provider.retrieve(intent_id).await?;
-    crash::point("provider_read");
-    match &intent.state {
-        IntentState::Open => return Ok(()),
-        IntentState::Failed(reason) => {
-            return locked::update(app, payment.booking_id, |it| it.payment_failed(id, reason))
-                .await;
-        }
-        IntentState::Captured => {}
-    }
-    let refunded = provider.refunded_amount(intent_id).await? >= intent.amount;
-    let objection = if refunded {
-        Some("the payment was refunded at the provider")
-    } else {
-        (!intent.matches(&payment)).then_some("the amount paid differs from the price")
-    };
-    locked::update(app, payment.booking_id, |it| it.payment_captured(id, objection)).await?;
-    crash::point("capture_recorded");
-    if refunded && payments::get(&app.store.reader, id).await?.status.pays_for_seats() {
-        locked::update(app, payment.booking_id, |it| it.cancel(None, CANCELLED)).await?;
-    }
-    Ok(())
 }
 
 /// Screens a paid order and confirms its holds one by one. If one is lost, the order ends, which
@@ -161,6 +144,9 @@ async fn confirm_seats(app: &App, booking: &Booking) -> Result<bool> {
     let trip = &show.trip_id;
     let late =
         if show.sells_from(booking.from_stop) { LatePolicy::Reacquire } else { LatePolicy::Refuse };
+    if late == LatePolicy::Reacquire && booking.expires_at.has_passed() {
+        Box::pin(forgotten_hold::retake(app, booking)).await?;
+    }
     let confirm = Confirm::new(trip, booking.id).late(late);
     match app.cluster.call(trip, |client| client.confirm(confirm)).await {
         Err(error) if error.status() >= 500 => return Err(error),
@@ -210,21 +196,4 @@ pub(super) async fn release_hold(
     };
     // 410: the hold ended after it was read.
     freed.or_else(|error| if error.status() == 410 { Ok(()) } else { Err(error) })
-}
-
-pub(super) async fn refund_payment(app: &App, id: PaymentId) -> Result<Progress> {
-    let payment = payments::get(&app.store.reader, id).await?;
-    let Some(intent_id) = payment.transaction_id.as_ref().filter(|_| payment.awaits_refund())
-    else {
-        return Ok(Progress::Done);
-    };
-    let part = (payment.status != PaymentStatus::Refunding).then_some(payment.refund_due);
-    let progress = Provider::of(app, &payment)?.refund(intent_id, part).await?;
-    crash::point("refund_sent");
-    if progress == Progress::Done {
-        locked::update(app, payment.booking_id, |it| it.payment_refunded(id, payment.refund_due))
-            .await?;
-        crash::point("refund_recorded");
-    }
-    Ok(progress)
 }

@@ -1,64 +1,44 @@
 //! Payment providers. The buyer pays the provider directly, so no card data reaches the edge.
 
+pub mod amounts;
+mod balance;
+pub mod failure;
 pub(crate) mod records;
 pub(crate) mod sandbox;
 pub mod signature;
+pub(crate) mod statement;
 mod stripe;
 pub(crate) mod webhook;
 
-use std::collections::HashMap;
+use std::num::NonZeroU32;
 
 use base::config::{Config, ProviderName};
 use base::error::{Code, Error, Result};
-use base::jobs::Progress;
+use base::jobs::{NewJob, Payload as _};
 use base::store::Store;
 use base::time::Time;
 
 use self::records::Payment;
 use self::sandbox::Sandbox;
+use self::statement::{Activity, Intent, ProviderRefund, Statement};
 use self::stripe::Stripe;
 use crate::app::App;
-use crate::ids::{OrderId, PaymentId};
+use crate::ids::PaymentId;
 
 base::job!(pub SyncPayment(PaymentId));
+base::job!(pub WatchPayment(PaymentId));
 
-/// The provider's side of a payment.
-pub struct Intent {
-    id: String,
-    client_secret: Option<String>,
-    pub amount: i64,
-    currency: String,
-    pub state: IntentState,
-    /// The order that it was created for, if the provider stores that.
-    pub booking: Option<OrderId>,
-}
-
-pub enum IntentState {
-    Open,
-    /// The buyer may still try again on the same intent.
-    Failed(String),
-    Captured,
-}
-
-impl Intent {
-    pub fn is_captured(&self) -> bool {
-        matches!(self.state, IntentState::Captured)
+/// Before the capture a buyer is waiting. Later events are merged and paced.
+fn job_for_event(payment: &Payment) -> NewJob {
+    if payment.status.is_captured() {
+        WatchPayment(payment.id).job(&payment.tenant_id).unique()
+    } else {
+        SyncPayment(payment.id).job(&payment.tenant_id)
     }
-
-    pub fn matches(&self, payment: &Payment) -> bool {
-        self.amount == payment.amount && self.currency.eq_ignore_ascii_case(&payment.currency)
-    }
-}
-
-/// What became of captured money.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Capture {
-    Kept,
-    Refunded,
 }
 
 pub enum Provider {
-    Stripe(Stripe),
+    Stripe(Box<Stripe>),
     Sandbox(Sandbox),
 }
 
@@ -67,7 +47,9 @@ impl Provider {
         match (config.payments.provider, &config.stripe) {
             (None, _) => Ok(None),
             (Some(ProviderName::Sandbox), _) => Ok(Some(Self::Sandbox(Sandbox(store.clone())))),
-            (Some(ProviderName::Stripe), Some(keys)) => Ok(Some(Self::Stripe(Stripe::new(keys)?))),
+            (Some(ProviderName::Stripe), Some(keys)) => {
+                Ok(Some(Self::Stripe(Box::new(Stripe::new(keys, store)?))))
+            }
             (Some(ProviderName::Stripe), None) => {
                 Err(Error::invalid("edge.stripe", "secret_key and webhook_secret are required"))
             }
@@ -105,14 +87,14 @@ impl Provider {
         }
     }
 
-    pub async fn retrieve(&self, intent: &str) -> Result<Intent> {
+    pub async fn statement(&self, intent: &str) -> Result<Statement> {
         match self {
-            Self::Stripe(stripe) => stripe.retrieve(intent).await,
-            Self::Sandbox(sandbox) => sandbox.retrieve(intent).await,
+            Self::Stripe(stripe) => stripe.statement(intent).await,
+            Self::Sandbox(sandbox) => sandbox.statement(intent).await,
         }
     }
 
-    /// Makes an intent unpayable, unless it has been captured, and returns its final state.
+    /// Makes an intent unpayable, unless it is captured or processing, and returns its state.
     pub async fn cancel(&self, intent: &str) -> Result<Intent> {
         match self {
             Self::Stripe(stripe) => stripe.cancel(intent).await,
@@ -120,27 +102,37 @@ impl Provider {
         }
     }
 
-    /// The sum of a captured intent's refunds that have not failed.
-    pub async fn refunded_amount(&self, intent: &str) -> Result<i64> {
+    /// Idempotent for the same statement and `generation`.
+    pub async fn refund(
+        &self,
+        read: &Statement,
+        amount: i64,
+        generation: u32,
+    ) -> Result<ProviderRefund> {
         match self {
-            Self::Stripe(stripe) => stripe.refunded_amount(intent).await,
-            Self::Sandbox(sandbox) => sandbox.refunded_amount(intent).await,
+            Self::Stripe(stripe) => stripe.refund(read, amount, generation).await,
+            Self::Sandbox(sandbox) => sandbox.refund(read, amount).await,
         }
     }
 
-    /// Refunds until the intent's refunds add up to `total`, or without it to all of the intent.
-    pub async fn refund(&self, intent: &str, total: Option<i64>) -> Result<Progress> {
+    /// What was created since the given time, or can have failed since.
+    pub async fn activity(&self, since: Time) -> Result<Activity> {
         match self {
-            Self::Stripe(stripe) => stripe.refund(intent, total).await,
-            Self::Sandbox(sandbox) => sandbox.refund(intent, total).await,
+            Self::Stripe(stripe) => stripe.activity(since).await,
+            Self::Sandbox(sandbox) => sandbox.activity(since).await,
         }
     }
 
-    /// The captured intents that Seatgrid created since the given time, by id.
-    pub async fn captures(&self, since: Time) -> Result<HashMap<String, Capture>> {
+    /// The limit on each kind of job that no buyer waits for.
+    pub fn jobs_per_second(&self) -> Option<NonZeroU32> {
         match self {
-            Self::Stripe(stripe) => stripe.captures(since).await,
-            Self::Sandbox(sandbox) => sandbox.captures(since).await,
+            Self::Stripe(stripe) => Some(stripe.config.jobs_per_second),
+            Self::Sandbox(_) => None,
         }
+    }
+
+    /// Whether this process has just hit the provider's rate limit.
+    pub fn is_throttled(&self) -> bool {
+        matches!(self, Self::Stripe(stripe) if stripe.is_throttled())
     }
 }

@@ -7,7 +7,7 @@ use base::time::Time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::Intent;
+use super::statement::{Dispute, Intent, ProviderRefund};
 use crate::ids::{OrderId, PaymentId};
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -26,11 +26,6 @@ impl PaymentStatus {
     pub fn is_captured(self) -> bool {
         !matches!(self, Self::Pending | Self::Failed)
     }
-
-    /// True for at most one payment of an order.
-    pub fn pays_for_seats(self) -> bool {
-        matches!(self, Self::Processing | Self::Success)
-    }
 }
 
 #[derive(Clone, PartialEq, Serialize, ToSchema)]
@@ -46,11 +41,31 @@ pub struct Payment {
     pub attempt: u32,
     pub status: PaymentStatus,
     pub amount: i64,
-    /// What is to be refunded in total. It is the sum of its refunds.
+    /// What is to be refunded in total. It is the sum of its refunds that are not withheld.
     #[serde(skip)]
     pub refund_due: i64,
-    /// What the provider has returned so far.
+    /// What has gone back for places that the buyer has given up or never got.
     pub refunded_amount: i64,
+    /// What has gone back besides: goodwill, partial chargebacks and overpayments.
+    pub other_returns: i64,
+    /// The part of both that staff have paid without the provider.
+    pub paid_manually: i64,
+    pub provider_refunds: Vec<ProviderRefund>,
+    pub disputes: Vec<Dispute>,
+    /// Set while the payment is pending at a bank, which can take days.
+    pub delayed_since: Option<Time>,
+    /// `None` until a statement of the capture is stored.
+    #[serde(skip)]
+    pub captured_amount: Option<i64>,
+    /// The part of the outside refunds that counts towards `refund_due`.
+    #[serde(skip)]
+    pub outside_credit: i64,
+    /// What became due under a release whose refunds look like outside ones.
+    #[serde(skip)]
+    pub unmarked_due: i64,
+    /// Counts the errors that the provider may have stored under a refund's idempotency key.
+    #[serde(skip)]
+    pub refund_errors: u32,
     pub currency: String,
     pub provider: ProviderName,
     /// The provider's id for this payment.
@@ -62,7 +77,9 @@ pub struct Payment {
     pub created_at: Time,
 }
 row!(Payment: id, tenant_id, booking_id, attempt, status, amount, refund_due, refunded_amount, currency,
-    provider, transaction_id, client_secret, failed_reason, created_at);
+    provider, transaction_id, client_secret, failed_reason, created_at, other_returns,
+    paid_manually, provider_refunds, disputes, delayed_since, captured_amount, outside_credit,
+    unmarked_due, refund_errors);
 
 impl Payment {
     pub fn awaits_refund(&self) -> bool {
@@ -85,12 +102,22 @@ pub(crate) async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> 
             provider, created_at, status, failed_reason, refund_due, refunded_amount)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
         ON CONFLICT (id) DO UPDATE
-            SET status = $9, failed_reason = $10, refund_due = $11, refunded_amount = $12";
+            SET status = $9, failed_reason = $10, refund_due = $11, refunded_amount = $12,
+                other_returns = $13, paid_manually = $14, provider_refunds = $15, disputes = $16,
+                delayed_since = $17, captured_amount = $18, outside_credit = $19,
+                refund_errors = $20";
     let Payment { id, tenant_id, booking_id, attempt, amount, currency, provider, .. } = payment;
     let Payment { created_at, status, failed_reason, refund_due, refunded_amount, .. } = payment;
     let row = sql!(upsert, id, tenant_id, booking_id, attempt, amount, currency, provider);
     let row = row.bind(created_at).bind(status).bind(failed_reason).bind(refund_due);
-    row.bind(refunded_amount).execute(&mut **tx).await.map(drop)
+    let row = row.bind(refunded_amount).bind(&payment.other_returns).bind(&payment.paid_manually);
+    let row = row.bind(&payment.provider_refunds).bind(&payment.disputes);
+    let row = row.bind(&payment.delayed_since).bind(&payment.captured_amount);
+    row.bind(&payment.outside_credit)
+        .bind(&payment.refund_errors)
+        .execute(&mut **tx)
+        .await
+        .map(drop)
 }
 
 /// Records the payment's intent, unless a concurrent request has recorded one.

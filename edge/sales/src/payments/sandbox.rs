@@ -1,57 +1,69 @@
 //! A provider that takes no money, for development. Its ledger is a table of its own.
 
-use std::collections::HashMap;
-
-use base::error::Result;
-use base::jobs::{Payload as _, Progress};
-use base::store::{Store, row, sql, text_enum};
+use base::error::{Code, Result};
+use base::store::{Store, Transaction, row, sql, text_enum};
 use base::time::Time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::failure::Failure;
 use super::records::Payment;
-use super::{Capture, Intent, IntentState, SyncPayment};
+use super::statement::{
+    Activity, Creator, Dispute, DisputeState, Intent, IntentState, ProviderRefund,
+    ProviderRefundState, Statement,
+};
 
 pub struct Sandbox(pub(super) Store);
 
-#[derive(Deserialize, ToSchema)]
+#[derive(Clone, Copy, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum SandboxOutcome {
     Succeed,
     Decline,
+    /// Starts a bank debit, which `succeed` or `decline` ends.
+    Delay,
+    /// Disputes what has not been refunded.
+    Dispute,
+    WinDispute,
+    LoseDispute,
+    /// Fails the latest refund.
+    FailRefund,
+    /// Refunds a third of what is left, as if from the provider's dashboard.
+    Goodwill,
 }
 
-#[derive(PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Status {
     Open,
     Declined,
+    Processing,
     Cancelled,
     Captured,
 }
 text_enum!(Status);
 
+#[derive(Clone)]
 struct Entry {
     id: String,
     amount: i64,
-    refunded_amount: i64,
     currency: String,
     status: Status,
+    refunds: Vec<ProviderRefund>,
+    disputes: Vec<Dispute>,
 }
-row!(Entry: id, amount, refunded_amount, currency, status);
+row!(Entry: id, amount, currency, status, refunds, disputes);
 
 impl Sandbox {
-    /// Settles an intent, and enqueues the job that a real provider's webhook would.
-    pub async fn pay(&self, payment: &Payment, outcome: SandboxOutcome) -> Result<()> {
-        let status = match outcome {
-            SandboxOutcome::Succeed => Status::Captured,
-            SandboxOutcome::Decline => Status::Declined,
-        };
-        let update = "UPDATE sandbox_intents SET status = $2
-            WHERE id = $1 AND status IN ('open', 'declined')";
+    /// Changes an intent, and enqueues the job that a real provider's webhook would.
+    pub async fn simulate(&self, payment: &Payment, outcome: SandboxOutcome) -> Result<()> {
+        let impossible = || Code::CONFLICT.error("the payment's state rules this outcome out");
         let mut tx = self.0.begin().await?;
-        sql!(update, payment.transaction_id, status).execute(&mut *tx).await?;
-        SyncPayment(payment.id).job(&payment.tenant_id).enqueue(&mut tx).await?;
+        let id = payment.transaction_id.as_deref().ok_or_else(impossible)?;
+        let mut entry = Entry::lock(&mut tx, id).await?;
+        entry.simulate(outcome).ok_or_else(impossible)?;
+        entry.save(&mut tx).await?;
+        super::job_for_event(payment).enqueue(&mut tx).await?;
         self.0.commit_jobs(tx).await
     }
 
@@ -62,51 +74,116 @@ impl Sandbox {
             VALUES ($1, $2, $3, $4, 'open', $5) ON CONFLICT DO NOTHING";
         let insert = sql!(insert, id, payment.id, payment.amount, payment.currency, Time::now());
         insert.execute(&self.0.writer).await?;
-        self.retrieve(&id).await
+        Ok(self.statement(&id).await?.intent)
     }
 
-    pub(super) async fn retrieve(&self, id: &str) -> Result<Intent> {
-        let Entry { id, amount, currency, status, .. } = self.entry(id).await?;
-        let state = match status {
-            Status::Open => IntentState::Open,
-            Status::Declined => IntentState::Failed("The sandbox declined the payment.".into()),
-            Status::Cancelled => IntentState::Failed("The payment was cancelled.".into()),
-            Status::Captured => IntentState::Captured,
-        };
-        Ok(Intent { id, client_secret: None, amount, currency, state, booking: None })
+    pub(super) async fn statement(&self, id: &str) -> Result<Statement> {
+        let select = sql!("SELECT * FROM sandbox_intents WHERE id = $1", id);
+        select.one(&self.0.reader).await.map(Entry::into_statement)
     }
 
     pub(super) async fn cancel(&self, id: &str) -> Result<Intent> {
         let update = "UPDATE sandbox_intents SET status = 'cancelled'
-            WHERE id = $1 AND status <> 'captured'";
+            WHERE id = $1 AND status IN ('open', 'declined')";
         sql!(update, id).execute(&self.0.writer).await?;
-        self.retrieve(id).await
+        Ok(self.statement(id).await?.intent)
     }
 
-    pub(super) async fn refunded_amount(&self, id: &str) -> Result<i64> {
-        Ok(self.entry(id).await?.refunded_amount)
+    pub(super) async fn refund(&self, read: &Statement, amount: i64) -> Result<ProviderRefund> {
+        let mut tx = self.0.begin().await?;
+        let mut entry = Entry::lock(&mut tx, &read.intent.id).await?;
+        if entry.refunds != read.refunds || entry.disputes != read.disputes {
+            return Err(Failure::Unavailable.error("the payment has changed since it was read"));
+        }
+        let refund = entry.refund(amount, false);
+        entry.save(&mut tx).await?;
+        tx.commit().await?;
+        Ok(refund)
     }
 
-    pub(super) async fn refund(&self, id: &str, total: Option<i64>) -> Result<Progress> {
-        let update = "UPDATE sandbox_intents SET refunded_amount = COALESCE($2, amount)
-            WHERE id = $1 AND refunded_amount < COALESCE($2, amount)";
-        let update = sql!(update, id, total);
-        update.execute(&self.0.writer).await.map(|_| Progress::Done)
-    }
-
-    pub(super) async fn captures(&self, since: Time) -> Result<HashMap<String, Capture>> {
+    pub(super) async fn activity(&self, since: Time) -> Result<Activity> {
         let select = sql!("SELECT * FROM sandbox_intents WHERE created_at >= $1", since);
-        let capture = |entry: Entry| match entry.status {
-            Status::Open | Status::Declined | Status::Cancelled => None,
-            Status::Captured if entry.refunded_amount < entry.amount => {
-                Some((entry.id, Capture::Kept))
-            }
-            Status::Captured => Some((entry.id, Capture::Refunded)),
-        };
-        Ok(select.all(&self.0.reader).await?.into_iter().filter_map(capture).collect())
+        let mut all = Activity::default();
+        for entry in select.all::<Entry>(&self.0.reader).await? {
+            let Statement { intent, refunds, disputes } = entry.into_statement();
+            all.refunds.extend(refunds.into_iter().map(|it| (intent.id.clone(), it)));
+            all.disputes.extend(disputes.into_iter().map(|it| (intent.id.clone(), it)));
+            all.intents.push(intent);
+        }
+        Ok(all)
+    }
+}
+
+impl Entry {
+    async fn lock(tx: &mut Transaction, id: &str) -> Result<Self> {
+        let lock = "UPDATE sandbox_intents SET status = status WHERE id = $1 RETURNING *";
+        sql!(lock, id).one(&mut **tx).await
     }
 
-    async fn entry(&self, id: &str) -> Result<Entry> {
-        sql!("SELECT * FROM sandbox_intents WHERE id = $1", id).one(&self.0.reader).await
+    async fn save(&self, tx: &mut Transaction) -> Result<()> {
+        let update = "UPDATE sandbox_intents
+            SET status = $2, refunds = $3, disputes = $4, refunded_amount = $5 WHERE id = $1";
+        let returned = self.amount - self.kept();
+        let update = sql!(update, self.id, self.status, self.refunds, self.disputes, returned);
+        update.execute(&mut **tx).await.map(drop)
+    }
+
+    fn kept(&self) -> i64 {
+        self.clone().into_statement().kept()
+    }
+
+    /// `None` if the outcome is impossible. Paying a finished intent has no effect.
+    fn simulate(&mut self, outcome: SandboxOutcome) -> Option<()> {
+        use SandboxOutcome as Outcome;
+        let is_finished = matches!(self.status, Status::Captured | Status::Cancelled);
+        let kept = if self.status == Status::Captured { self.kept() } else { 0 };
+        let dispute = self.disputes.iter_mut().find(|it| it.is_undecided());
+        match outcome {
+            Outcome::Succeed | Outcome::Decline | Outcome::Delay if is_finished => {}
+            Outcome::Succeed => self.status = Status::Captured,
+            Outcome::Decline => self.status = Status::Declined,
+            Outcome::Delay => self.status = Status::Processing,
+            Outcome::WinDispute => dispute?.state = DisputeState::Won,
+            Outcome::LoseDispute => dispute?.state = DisputeState::Lost,
+            Outcome::FailRefund => self.refunds.last_mut()?.state = ProviderRefundState::Failed,
+            Outcome::Dispute | Outcome::Goodwill if kept == 0 || dispute.is_some() => return None,
+            Outcome::Goodwill => drop(self.refund((kept / 3).max(1), true)),
+            Outcome::Dispute => self.disputes.push(Dispute {
+                id: format!("{}_dispute_{}", self.id, self.disputes.len()),
+                amount: kept,
+                state: DisputeState::Open,
+                reason: "general".into(),
+                created_at: Time::now(),
+            }),
+        }
+        Some(())
+    }
+
+    fn refund(&mut self, amount: i64, outside: bool) -> ProviderRefund {
+        let refund = ProviderRefund {
+            id: format!("{}_refund_{}", self.id, self.refunds.len()),
+            amount,
+            state: ProviderRefundState::Succeeded,
+            outside,
+            failure_reason: None,
+            created_at: Time::now(),
+        };
+        self.refunds.push(refund.clone());
+        refund
+    }
+
+    fn into_statement(self) -> Statement {
+        let Self { id, amount, currency, status, refunds, disputes } = self;
+        let state = match status {
+            Status::Open => IntentState::Open,
+            Status::Declined => IntentState::Declined("The sandbox declined the payment.".into()),
+            Status::Processing => IntentState::Processing,
+            Status::Cancelled => IntentState::Cancelled,
+            Status::Captured => IntentState::Captured,
+        };
+        let creator = Creator::ThisDeployment;
+        let intent =
+            Intent { id, client_secret: None, amount, currency, state, order: None, creator };
+        Statement { intent, refunds, disputes }
     }
 }

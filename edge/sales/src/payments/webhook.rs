@@ -5,14 +5,13 @@ use axum::http::HeaderMap;
 use base::crash;
 use base::error::{Error, Result};
 use base::http::{Data, Empty, header};
-use base::jobs::Payload as _;
 use base::time::Time;
 use bytes::Bytes;
 use secrecy::ExposeSecret as _;
 use serde_json::Value;
 use utoipa_axum::routes;
 
-use super::{Provider, SyncPayment, records, signature};
+use super::{Provider, job_for_event, records, signature};
 use crate::app::{App, Routes};
 
 pub(crate) fn routes() -> Routes {
@@ -41,7 +40,7 @@ async fn receive_stripe_event(
     if let Some(intent) = object["payment_intent"].as_str().or(object["id"].as_str())
         && let Some(payment) = records::by_intent(&app.store, intent).await?
     {
-        SyncPayment(payment.id).job(&payment.tenant_id).submit(&app.store).await?;
+        job_for_event(&payment).submit(&app.store).await?;
         crash::point("webhook_recorded");
     }
     Ok(Empty {}.into())

@@ -15,6 +15,7 @@ use super::Passenger;
 use super::facts::Ticket;
 use super::rule_set::{Compiled, PriceRule, PriceRules};
 use crate::app::{App, Routes};
+use crate::payments::amounts::Chargeable;
 use crate::rules::{self, RuleOwner};
 
 const MAX_SCENARIOS: usize = 50;
@@ -113,14 +114,19 @@ struct PriceStep {
     error: Option<&'static str>,
 }
 
-fn explain(draft: &Compiled, saved: &Compiled, ticket: Ticket) -> PricePreview {
+fn explain(draft: &Compiled, saved: &Compiled, ticket: Ticket, unit: Chargeable) -> PricePreview {
     let (base_price, mut steps) = (ticket.base_price, Vec::new());
     let current_price = saved.price(ticket.clone(), |_, _| {});
     let price = draft.price(ticket, |rule, effect| {
         let (price, error) = (effect.unwrap_or(None), effect.err());
         steps.push(PriceStep { rule: rule.to_owned(), price, error });
     });
-    PricePreview { base_price, price, current_price, steps }
+    PricePreview {
+        base_price,
+        price: unit.round(price),
+        current_price: unit.round(current_price),
+        steps,
+    }
 }
 
 /// Price what-if scenarios without saving anything
@@ -143,7 +149,9 @@ async fn preview_prices(
     let currency = owner.org.as_ref().map_or("", |org| &org.currency);
     let mut previews = Vec::new();
     for (index, scenario) in body.scenarios.iter().enumerate() {
-        previews.push(explain(&draft, &saved, scenario.ticket(index, currency)?));
+        let ticket = scenario.ticket(index, currency)?;
+        let unit = Chargeable::or_any(&app.config, &ticket.currency);
+        previews.push(explain(&draft, &saved, ticket, unit));
         tokio::task::yield_now().await;
     }
     Ok(previews.into())

@@ -17,6 +17,7 @@ use super::rule_set::Compiled;
 use crate::app::App;
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::Show;
+use crate::payments::amounts::Chargeable;
 
 /// The evaluation steps that one list, search or quote may take.
 const MAX_STEPS: usize = 500_000;
@@ -40,6 +41,7 @@ struct Kind<'a> {
 pub struct Tariff<'a> {
     rules: Arc<Compiled>,
     legs: u16,
+    chargeable: Chargeable,
     /// The facts that all tickets share. Empty if there are no rules.
     shared: Ticket,
     /// By zone. Empty unless a rule reads it.
@@ -87,7 +89,9 @@ impl<'a> Tariff<'a> {
         let shared =
             if rules.is_empty() { Ticket::default() } else { timetable_facts(app, show, legs) };
         let (seats_left, prices) = Default::default();
-        Ok(Self { rules, legs: legs.count(), shared, seats_left, prices, steps_left: MAX_STEPS })
+        let (legs, chargeable) =
+            (legs.count(), Chargeable::or_any(&app.config, &show.terms.currency));
+        Ok(Self { rules, legs, chargeable, shared, seats_left, prices, steps_left: MAX_STEPS })
     }
 
     fn set_occupancy(&mut self, trip: &pb::GetTripResponse, held: &[Places<'_>]) {
@@ -112,7 +116,7 @@ impl<'a> Tariff<'a> {
     pub fn price(&mut self, zone: &'a PricedZone, passenger: Passenger) -> Option<i64> {
         let (rules, base_price) = (&self.rules, zone.price(self.legs));
         if rules.is_empty() {
-            return Some(base_price);
+            return Some(self.chargeable.round(base_price));
         }
         let kind = Kind {
             base_price,
@@ -131,6 +135,7 @@ impl<'a> Tariff<'a> {
                 counter!("rule_failures_total", "kind" => "pricing").increment(1);
             }
         });
+        let price = self.chargeable.round(price);
         self.prices.insert(kind, price);
         Some(price)
     }

@@ -1,5 +1,6 @@
 //! Vehicles. The API calls them buses, but a train or a ferry is one too.
 
+use base::config::Config;
 use base::error::{Error, Result};
 use base::store::{Executor, Transaction, row, sql};
 use base::time::Time;
@@ -28,9 +29,16 @@ impl Bus {
         Ok(wire_layout(&layouts::parse(self.layout.clone()).await?))
     }
 
-    /// Fails unless the prices fit this vehicle's zones.
-    pub(super) fn offer(&self, currency: &str, prices: &[Price], queued: bool) -> Result<Offer> {
+    /// Fails unless the prices fit this vehicle's zones and can be charged.
+    pub(super) fn offer(
+        &self,
+        config: &Config,
+        currency: &str,
+        prices: &[Price],
+        queued: bool,
+    ) -> Result<Offer> {
         pricing::check(prices, &Vec::from_iter(self.zones.iter().map(String::as_str)))?;
+        pricing::check_payable(config, currency, prices)?;
         Offer::new(currency, prices.to_vec(), queued)
     }
 }

@@ -174,7 +174,7 @@ async fn open_missing(template: &Template<'_>) -> Result<()> {
         }
     }
     let terms = &schedule.definition;
-    let offer = bus.offer(&terms.currency, &terms.prices, terms.waiting_room)?;
+    let offer = bus.offer(&app.config, &terms.currency, &terms.prices, terms.waiting_room)?;
     let offer = offer.time_zones(line.time_zones());
     let origin = Origin { schedule: Some((&schedule.id, 0)), ..Origin::default() };
     let open_all = async {

@@ -143,7 +143,12 @@ async fn preview_import(
     let (db, org) = (&app.store.reader, &staff.org);
     let import = imports::get(db, &org.id, &id).await?;
     let bus = named_in("bus_id", buses::get(db, &org.id, &settings.bus_id).await)?;
-    bus.offer(settings.currency.as_ref().unwrap_or(&org.currency), &settings.prices, false)?;
+    bus.offer(
+        &app.config,
+        settings.currency.as_ref().unwrap_or(&org.currency),
+        &settings.prices,
+        false,
+    )?;
     plans::check(&app, org, Resource::Places, bus.capacity.into())?;
     check_days(org, &import.feed, &settings)?;
     // The new run number discards the result of a preview that is under way.

@@ -77,8 +77,12 @@ async fn execute(app: &App, import: &Import) -> Result<Difference> {
     let bus = buses::get(&app.store.reader, &org.id, &settings.bus_id).await?;
     org.ensure_active()?;
     plans::check(app, &org, Resource::Places, bus.capacity.into())?;
-    let offer =
-        bus.offer(settings.currency.as_ref().unwrap_or(&org.currency), &settings.prices, false)?;
+    let offer = bus.offer(
+        &app.config,
+        settings.currency.as_ref().unwrap_or(&org.currency),
+        &settings.prices,
+        false,
+    )?;
     let feed = load(app, &org, import, settings).await?;
     let (from, days, prefix) =
         (settings.from.0, settings.days, imports::trip_prefix(&org, &import.name));

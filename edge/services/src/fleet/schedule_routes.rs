@@ -222,7 +222,7 @@ async fn revise(
     let bus = named_in("bus_id", buses::get(db, &org.id, &body.bus_id).await)?;
     let currency = old.as_ref().map_or(&org.currency, |old| &old.definition.currency);
     let definition = body.definition(&line, currency)?;
-    bus.offer(&definition.currency, &definition.prices, false)?;
+    bus.offer(&app.config, &definition.currency, &definition.prices, false)?;
     if old.is_some() && definition.currency != *currency {
         return Err(Error::invalid("currency", "cannot be changed"));
     }

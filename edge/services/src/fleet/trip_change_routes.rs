@@ -177,6 +177,7 @@ impl VehicleSwapRequest {
         let mut repriced = false;
         if let Some(prices) = &self.prices {
             pricing::check(prices, &Vec::from_iter(bus.zones.iter().map(String::as_str)))?;
+            pricing::check_payable(&app.config, &show.terms.currency, prices)?;
             repriced = pricing::differ(&offer.prices, prices, &bus.zones);
             offer.prices.clone_from(prices);
         }

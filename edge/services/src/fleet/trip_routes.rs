@@ -231,7 +231,9 @@ async fn create_catalog_trip(
     let line = named_in("route_id", lines::get(db, &org.id, &body.route_id).await)?;
     let bus = named_in("bus_id", buses::get(db, &org.id, &body.bus_id).await)?;
     let currency = body.currency.as_ref().unwrap_or(&org.currency);
-    let offer = bus.offer(currency, &body.prices, body.waiting_room)?.time_zones(line.time_zones());
+    let offer = bus
+        .offer(&app.config, currency, &body.prices, body.waiting_room)?
+        .time_zones(line.time_zones());
     let title = lines::title("title", body.title.as_ref().unwrap_or(&line.name))?;
     let departure = line.departure(body.date, body.departure)?;
     if departure.has_passed() {

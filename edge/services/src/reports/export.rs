@@ -9,7 +9,7 @@ use super::load::{self, Load, LoadReport};
 use super::periods::Scope;
 use super::sales::{SalesFigures, SalesReport};
 
-const SALES_COLUMNS: [&str; 13] = [
+const SALES_COLUMNS: [&str; 14] = [
     "period",
     "currency",
     "reservations",
@@ -23,6 +23,7 @@ const SALES_COLUMNS: [&str; 13] = [
     "paid",
     "refunded",
     "revenue",
+    "other_returns",
 ];
 
 pub(super) fn sales(report: &SalesReport) -> Result<Csv> {
@@ -40,6 +41,7 @@ pub(super) fn sales(report: &SalesReport) -> Result<Csv> {
             {
                 cells.push(amount(minor, currency)?);
             }
+            cells.push(amount(counts.other_returns, currency)?);
             csv.row(cells);
         }
     }

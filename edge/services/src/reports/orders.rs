@@ -21,7 +21,7 @@ const KEY: &str = "tenant_id, starts_at, show_id, currency";
 const COUNTED: &str = "(
     SELECT tenant_id, at - at % 900000 AS starts_at, show_id, currency, kind, quantity, amount
     FROM order_events WHERE seq > $1 AND seq <= $2
-        AND (kind IN ('reserved', 'confirmed', 'paid', 'refunded')
+        AND (kind IN ('reserved', 'confirmed', 'paid', 'refunded', 'other_return')
             OR kind = 'cancelled' AND previous = 'confirmed')
     UNION ALL
     SELECT tenant_id, reserved_at - reserved_at % 900000, show_id, currency, 'converted', 0, 0
@@ -30,7 +30,7 @@ const COUNTED: &str = "(
 /// A column, the kind of event that it counts, and what each such event adds.
 type Figure = (&'static str, &'static str, &'static str);
 
-const FIGURES: [Figure; 9] = [
+const FIGURES: [Figure; 10] = [
     ("reservations", "reserved", "1"),
     ("converted", "converted", "1"),
     ("bookings", "confirmed", "1"),
@@ -40,6 +40,7 @@ const FIGURES: [Figure; 9] = [
     ("cancelled_sales", "cancelled", "amount"),
     ("paid", "paid", "amount"),
     ("refunded", "refunded", "amount"),
+    ("other_returns", "other_return", "amount"),
 ];
 
 /// Returns once it has caught up.

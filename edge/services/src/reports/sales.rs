@@ -30,10 +30,18 @@ pub(super) struct Counts {
     pub(super) cancelled_sales: i64,
     /// Captured by the payment provider, including payments that got no seat.
     pub(super) paid: i64,
+    /// Returned for places, also by chargeback. A refund that fails is subtracted again.
     pub(super) refunded: i64,
+    /// Goodwill, partial chargebacks and overpayments. Absent if zero.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) other_returns: i64,
 }
 row!(Counts: reservations, converted, bookings, tickets, sales, cancelled_tickets, cancelled_sales,
-    paid, refunded);
+    paid, refunded, other_returns);
+
+fn is_zero(amount: &i64) -> bool {
+    *amount == 0
+}
 
 impl Counts {
     fn add(&mut self, other: &Self) {
@@ -46,6 +54,7 @@ impl Counts {
         self.cancelled_sales += other.cancelled_sales;
         self.paid += other.paid;
         self.refunded += other.refunded;
+        self.other_returns += other.other_returns;
     }
 }
 
@@ -53,7 +62,7 @@ impl Counts {
 pub(super) struct SalesFigures {
     #[serde(flatten)]
     pub(super) counts: Counts,
-    /// Paid less refunded.
+    /// Paid less refunded and other returns.
     pub(super) revenue: i64,
     /// Converted over reservations. Null without reservations.
     pub(super) conversion: Option<f64>,
@@ -62,7 +71,7 @@ pub(super) struct SalesFigures {
 impl From<Counts> for SalesFigures {
     fn from(counts: Counts) -> Self {
         let conversion = ratio(counts.converted, counts.reservations);
-        Self { counts, revenue: counts.paid - counts.refunded, conversion }
+        Self { counts, revenue: counts.paid - counts.refunded - counts.other_returns, conversion }
     }
 }
 
@@ -139,7 +148,8 @@ async fn quarters(store: &Store, scope: &Scope) -> Result<Vec<Quarter>> {
             CAST(SUM(cancelled_tickets) AS BIGINT) AS cancelled_tickets,
             CAST(SUM(cancelled_sales) AS BIGINT) AS cancelled_sales,
             CAST(SUM(paid) AS BIGINT) AS paid,
-            CAST(SUM(refunded) AS BIGINT) AS refunded
+            CAST(SUM(refunded) AS BIGINT) AS refunded,
+            CAST(SUM(other_returns) AS BIGINT) AS other_returns
         FROM (SELECT * FROM report_sales UNION ALL SELECT * FROM report_past_sales) AS sums
         WHERE tenant_id = $1 AND starts_at >= $2 AND starts_at < $3 AND ($4 IS NULL OR show_id = $4)
         GROUP BY starts_at, currency";

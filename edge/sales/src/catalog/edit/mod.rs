@@ -115,6 +115,7 @@ pub async fn apply(app: &App, actor: Actor<'_>, show: &Show, edit: ShowEdit) -> 
     let mut offer = show.terms.offer();
     if let Some(prices) = edit.prices.clone() {
         pricing::check(&prices, &Vec::from_iter(trip.zones.iter().map(|zone| &*zone.zone)))?;
+        pricing::check_payable(&app.config, &offer.currency, &prices)?;
         offer.prices = prices;
     }
     offer.waiting_room = edit.waiting_room.unwrap_or(offer.waiting_room);

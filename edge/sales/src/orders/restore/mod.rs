@@ -24,11 +24,9 @@ use tokio::time::sleep;
 
 use self::findings::Findings;
 use self::unseen::Unseen;
-use super::reconcile::{self, Finding, Reconciliation};
+use super::reconcile::{self, Reconciliation};
+use super::unknown;
 use crate::app::{App, Tasks};
-use crate::ids::OrderId;
-use crate::payments::{Capture, Provider, records as payments};
-use base::time::Time;
 
 const POLL_INTERVAL_MS: u64 = 100;
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -57,7 +55,7 @@ pub async fn run(app: &App, refund_unknown: bool) -> Result<Reconciliation> {
     let mut report = Reconciliation::default();
     let mut refunded = HashSet::new();
     if refund_unknown {
-        refunded = refund_unknown_payments(app, &mut report).await?;
+        refunded = unknown::refund(app, &mut report).await?;
     }
     loop {
         let repair = async {
@@ -118,27 +116,4 @@ async fn repair_shard(
         }
     }
     findings
-}
-
-/// Returns the bookings that those payments were for.
-async fn refund_unknown_payments(
-    app: &App,
-    report: &mut Reconciliation,
-) -> Result<HashSet<HoldId>> {
-    let provider = Provider::current(app)?;
-    let since = Time::now().minus_s(app.config.saga.reconcile_window_s);
-    let mut bookings = HashSet::new();
-    for (intent, capture) in provider.captures(since).await? {
-        if payments::by_intent(&app.store, &intent).await?.is_some() {
-            continue;
-        }
-        let order = provider.retrieve(&intent).await?.booking;
-        bookings.extend(order.into_iter().flat_map(OrderId::bookings));
-        if capture == Capture::Kept {
-            let refund = provider.refund(&intent, None).await;
-            report
-                .note(&intent, refund.map(|_| Finding::Repaired("not in the database; refunded")));
-        }
-    }
-    Ok(bookings)
 }

@@ -1,0 +1,53 @@
+//! Holds the places of a late payment again.
+
+use base::error::Result;
+use gateway::inventory::holds::HoldRequest;
+
+use super::bookings::Booking;
+use super::observe::Read;
+use super::ride::Ride;
+use super::tickets;
+use crate::app::App;
+use crate::catalog::shows::Show;
+
+/// A bank debit takes days, and the cluster remembers an expired hold for less.
+pub(super) async fn retake(app: &App, booking: &Booking) -> Result<()> {
+    let read = Read::new(app, booking).await?;
+    let ride = Ride::new(&read.show, booking.from_stop, booking.to_stop, &app.config);
+    let is_as_sold = booking.ride.has_stops_of(&ride) && !read.is_replaced(booking);
+    if read.hold.is_some() || !is_as_sold || !has_priced_zones(app, &read.show, booking).await? {
+        return Ok(());
+    }
+    let trip = &read.show.trip_id;
+    let hold = hold_request(booking).into_command(trip, booking.id, booking.seats.is_empty())?;
+    match app.cluster.call(trip, |client| client.execute_outcome(trip, &hold)).await {
+        Err(error) if error.status() >= 500 => Err(error),
+        // After a refusal the confirm finds no hold, and the payment is refunded.
+        _ => Ok(()),
+    }
+}
+
+/// On another vehicle, the same seat names can be in other zones.
+async fn has_priced_zones(app: &App, show: &Show, booking: &Booking) -> Result<bool> {
+    let zones = match app.shows.seat_zones(&app.cluster, show).await {
+        Err(error) if error.status() < 500 => return Ok(false),
+        zones => zones?,
+    };
+    Ok(tickets::issue(booking).iter().all(|ticket| {
+        let index = ticket.seat.as_ref().and_then(|seat| zones.get(seat));
+        index.is_none_or(|&index| show.terms.zones[index].name == ticket.zone)
+    }))
+}
+
+fn hold_request(booking: &Booking) -> HoldRequest {
+    let is_standing = booking.seats.is_empty();
+    HoldRequest {
+        seats: booking.seats.clone(),
+        zone: booking.zone.clone().filter(|_| is_standing),
+        quantity: is_standing.then_some(booking.quantity),
+        buyer_id: Some(booking.user_id.clone()),
+        from_stop: Some(booking.from_stop),
+        to_stop: Some(booking.to_stop),
+        ..HoldRequest::default()
+    }
+}

@@ -1,0 +1,147 @@
+//! Payment issues: money that needs a decision by staff.
+
+mod detect;
+pub mod resolve;
+pub(super) mod routes;
+
+use base::error::{Error, Result};
+use base::store::{Store, Transaction, row, sql, text_enum};
+use base::time::Time;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::ids::{OrderId, PaymentId};
+
+/// Money that needs, or needed, a decision by staff.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+#[non_exhaustive]
+pub struct PaymentIssue {
+    /// The issue's id.
+    pub id: String,
+    /// The organisation that decides. It is `default` if there are several, or none.
+    #[serde(rename = "organisation_id")]
+    pub tenant_id: String,
+    /// What has happened.
+    pub kind: IssueKind,
+    /// Null for a payment that the database lacks.
+    #[schema(value_type = Option<String>)]
+    pub(super) order_id: Option<OrderId>,
+    #[schema(value_type = Option<String>)]
+    pub(super) payment_id: Option<PaymentId>,
+    /// The provider's id for the payment.
+    pub transaction_id: String,
+    /// What is owed, disputed or overpaid, in minor units.
+    pub amount: i64,
+    /// An ISO 4217 code.
+    pub currency: String,
+    /// The cause.
+    pub detail: String,
+    /// When it was noticed.
+    pub created_at: Time,
+    /// Null while it is open.
+    pub closed_at: Option<Time>,
+    /// Null while it is open, and if it ended without a decision by staff.
+    pub resolution: Option<Resolution>,
+    /// Given with the resolution.
+    pub note: Option<String>,
+}
+row!(PaymentIssue: id, tenant_id, kind, order_id, payment_id, transaction_id, amount, currency,
+    detail, created_at, closed_at, resolution, note);
+
+/// The cause of a payment issue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum IssueKind {
+    /// A refund failed, or was refused or cancelled. No other is sent until staff decide.
+    RefundFailed,
+    /// A refund's job is out of retries. Reconciliation queues it again.
+    RefundNotSent,
+    /// A refund has been pending for a week.
+    RefundPending,
+    /// A refund failed that was not owed for a ticket.
+    GoodwillFailed,
+    /// The buyer disputes the payment.
+    Dispute,
+    /// A dispute over a part of the payment was lost, and the tickets are still valid.
+    PartialChargeback,
+    /// More has gone back than was due.
+    Overpaid,
+    /// The provider refuses to show or cancel the payment.
+    UnreadablePayment,
+    /// The provider has captured a payment that the database lacks.
+    UnknownPayment,
+}
+text_enum!(IssueKind);
+
+/// A decision on a payment issue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Resolution {
+    /// Send the money through the provider.
+    Refund,
+    /// The buyer was paid in another way, such as by bank transfer.
+    Paid,
+    /// The shop keeps the money.
+    Withhold,
+    /// Close the issue and change nothing else.
+    Dismiss,
+}
+text_enum!(Resolution);
+
+impl IssueKind {
+    /// The decisions that staff can take.
+    #[must_use]
+    pub fn resolutions(self) -> &'static [Resolution] {
+        match self {
+            _ if self.is_debt() => &[Resolution::Refund, Resolution::Paid, Resolution::Withhold],
+            Self::UnknownPayment => &[Resolution::Refund, Resolution::Dismiss],
+            _ => &[Resolution::Dismiss],
+        }
+    }
+
+    pub(super) fn is_debt(self) -> bool {
+        matches!(self, Self::RefundFailed | Self::RefundNotSent)
+    }
+}
+
+impl PaymentIssue {
+    pub(super) fn is_open(&self) -> bool {
+        self.closed_at.is_none()
+    }
+}
+
+pub(super) async fn find(store: &Store, id: &str) -> Result<Option<PaymentIssue>> {
+    sql!("SELECT * FROM payment_issues WHERE id = $1", id).optional(&store.reader).await
+}
+
+async fn get(store: &Store, id: &str) -> Result<PaymentIssue> {
+    find(store, id).await?.ok_or_else(|| Error::not_found("payment issue"))
+}
+
+/// Of all organisations.
+pub async fn list_open(store: &Store, limit: u32) -> Result<Vec<PaymentIssue>> {
+    let select = "SELECT * FROM payment_issues WHERE closed_at IS NULL
+        ORDER BY tenant_id, created_at LIMIT $1";
+    sql!(select, limit).all(&store.reader).await
+}
+
+pub async fn count_open(store: &Store) -> Result<i64> {
+    sql!("SELECT COUNT(*) FROM payment_issues WHERE closed_at IS NULL").count(&store.reader).await
+}
+
+/// Returns false, and changes nothing, if the stored issue is closed.
+pub(super) async fn save(tx: &mut Transaction, issue: &PaymentIssue) -> Result<bool> {
+    let upsert = "INSERT INTO payment_issues (id, tenant_id, kind, order_id, payment_id,
+            transaction_id, currency, created_at, amount, detail, closed_at, resolution, note)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
+        ON CONFLICT (id) DO UPDATE
+            SET amount = $9, detail = $10, closed_at = $11, resolution = $12, note = $13
+            WHERE payment_issues.closed_at IS NULL";
+    let PaymentIssue { id, tenant_id, kind, order_id, payment_id, transaction_id, .. } = issue;
+    let PaymentIssue { currency, created_at, amount, detail, closed_at, .. } = issue;
+    let row = sql!(upsert, id, tenant_id, kind, order_id, payment_id, transaction_id, currency);
+    let row = row.bind(created_at).bind(amount).bind(detail).bind(closed_at);
+    Ok(row.bind(&issue.resolution).bind(&issue.note).execute(&mut **tx).await? == 1)
+}

@@ -1,0 +1,176 @@
+//! Staff decisions on payment issues, from the API and the command line.
+
+use base::error::{Code, Error, Result};
+use base::jobs::{self, JobKind, JobState};
+use base::store::Transaction;
+use base::time::Time;
+use base::{money, validate};
+use identity::audit::{self, Actor};
+use serde::Deserialize;
+use serde_json::json;
+use utoipa::ToSchema;
+
+use super::{IssueKind, PaymentIssue, Resolution};
+use crate::app::App;
+use crate::ids::PaymentId;
+use crate::orders::change::{Change, Effect};
+use crate::orders::locked::{self, Locked};
+use crate::orders::payment_sync::sync_payment;
+use crate::orders::refunds::RefundState;
+use crate::orders::{self, unknown};
+use crate::payments::failure::Failure;
+use crate::payments::{Provider, records as payments};
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = IssueDecision)]
+pub(super) struct Decision {
+    resolution: Resolution,
+    /// Such as the reference of a bank transfer. It is kept, so leave personal data out.
+    note: Option<String>,
+    /// Refuses the decision if the issue's amount is another by now.
+    if_amount: Option<i64>,
+}
+
+/// `id` names an issue or a dead refund job.
+pub async fn as_operator(
+    app: &App,
+    id: &str,
+    resolution: Resolution,
+    note: Option<&str>,
+) -> Result<PaymentIssue> {
+    let issue = match super::find(&app.store, id).await? {
+        Some(issue) => issue,
+        None => issue_of_job(app, id).await?,
+    };
+    let decision = Decision { resolution, note: note.map(Into::into), if_amount: None };
+    run(app, Actor::system(&issue.tenant_id), &issue, decision).await
+}
+
+/// A job that died under an earlier release has no issue yet.
+async fn issue_of_job(app: &App, id: &str) -> Result<PaymentIssue> {
+    let job = jobs::find(&app.store, id).await?;
+    let job = job.filter(|job| (job.kind, job.state) == (JobKind::RefundPayment, JobState::Dead));
+    let job = job.ok_or_else(|| Error::not_found("payment issue or dead refund job"))?;
+    let payment = payments::get(&app.store.reader, job.subject.parse()?).await?;
+    refresh(app, payment.id).await?;
+    let (order, error) = (payment.booking_id, job.last_error.unwrap_or_default());
+    locked::update(app, order, |it| it.step_failed(payment.id, IssueKind::RefundNotSent, &error))
+        .await?;
+    let order = orders::get(&app.store, order).await?;
+    let issue = order.open_issues(payment.id).find(|issue| issue.kind.is_debt()).cloned();
+    issue.ok_or_else(|| Code::CONFLICT.error("nothing is owed any more; retry the job to end it"))
+}
+
+/// Repeating a decision succeeds; contradicting one does not.
+pub(super) async fn run(
+    app: &App,
+    actor: Actor<'_>,
+    issue: &PaymentIssue,
+    mut decision: Decision,
+) -> Result<PaymentIssue> {
+    let allowed = issue.kind.resolutions();
+    if !allowed.contains(&decision.resolution) {
+        let names = Vec::from_iter(allowed.iter().map(ToString::to_string)).join(", ");
+        return Err(Error::invalid("resolution", format!("{} allows only: {names}", issue.kind)));
+    }
+    decision.note = decision.note.map(|note| validate::line("note", &note, 0..=500)).transpose()?;
+    decision.if_amount.get_or_insert(issue.amount);
+    if issue.is_open() {
+        Box::pin(apply(app, actor, issue, &decision)).await?;
+    }
+    let issue = super::get(&app.store, &issue.id).await?;
+    match issue.resolution {
+        Some(same) if same == decision.resolution => Ok(issue),
+        Some(other) => Err(Code::CONFLICT.error(format!("the issue was resolved as {other}"))),
+        None => Err(Code::CONFLICT.error("the issue is closed, because its cause is gone")),
+    }
+}
+
+async fn apply(
+    app: &App,
+    actor: Actor<'_>,
+    issue: &PaymentIssue,
+    decision: &Decision,
+) -> Result<()> {
+    let Some((order, payment)) = issue.order_id.zip(issue.payment_id) else {
+        let closed = decision.close(issue)?;
+        if decision.resolution == Resolution::Refund {
+            unknown::send_back(app, &issue.transaction_id).await?;
+        }
+        let mut tx = app.store.begin().await?;
+        if super::save(&mut tx, &closed).await? {
+            record(&mut tx, actor, &closed).await?;
+        }
+        return Ok(tx.commit().await?);
+    };
+    if issue.kind.is_debt() {
+        refresh(app, payment).await?;
+    }
+    let mut locked = Locked::begin(app, order).await?;
+    let issues = &mut locked.change.order.issues;
+    let Some(stored) = issues.iter_mut().find(|it| it.id == issue.id && it.is_open()) else {
+        return Ok(());
+    };
+    *stored = decision.close(stored)?;
+    record(&mut locked.tx, actor, stored).await?;
+    if issue.kind.is_debt() {
+        locked.change.resolve_debt(payment, decision.resolution)?;
+        jobs::discard_dead(&mut locked.tx, JobKind::RefundPayment, &payment.to_string()).await?;
+    }
+    locked.commit().await
+}
+
+/// A refund may have gone through meanwhile. Only a provider that is gone for good is skipped.
+async fn refresh(app: &App, id: PaymentId) -> Result<()> {
+    if Provider::of(app, &payments::get(&app.store.reader, id).await?).is_err() {
+        return Ok(());
+    }
+    match sync_payment(app, id).await {
+        Err(error) if Failure::of(&error) == Some(Failure::Refused) => Ok(()),
+        result => result,
+    }
+}
+
+async fn record(tx: &mut Transaction, actor: Actor<'_>, issue: &PaymentIssue) -> Result<()> {
+    let PaymentIssue { id, kind, resolution, amount, currency, transaction_id, .. } = issue;
+    let details = json!({"kind": kind, "resolution": resolution, "amount": amount,
+        "currency": currency, "transaction_id": transaction_id});
+    audit::record(tx, actor, "payment_issue.resolve", id, details).await
+}
+
+impl Decision {
+    fn close(&self, issue: &PaymentIssue) -> Result<PaymentIssue> {
+        if self.if_amount != Some(issue.amount) {
+            let amount = money::format(issue.amount, &issue.currency)?;
+            return Err(Code::CONFLICT.error(format!("the issue's amount is {amount} by now")));
+        }
+        let (closed_at, resolution) = (Some(Time::now()), Some(self.resolution));
+        Ok(PaymentIssue { closed_at, resolution, note: self.note.clone(), ..issue.clone() })
+    }
+}
+
+impl Change {
+    fn resolve_debt(&mut self, id: PaymentId, resolution: Resolution) -> Result<()> {
+        let due = self.refunds_in(id, RefundState::Due);
+        let payment = self.order.payments.iter_mut().find(|payment| payment.id == id);
+        let payment = payment.ok_or_else(|| Error::not_found("payment"))?;
+        let before = payment.clone();
+        match resolution {
+            Resolution::Refund => self.effects.push(Effect::Refund(id)),
+            Resolution::Paid => payment.paid_manually += before.expected().owed(),
+            Resolution::Withhold if before.expected().owed() != before.settled().owed() => {
+                return Err(Code::CONFLICT.error("another refund of this payment is pending"));
+            }
+            Resolution::Withhold => {
+                for index in due {
+                    self.order.refunds[index].state = RefundState::Withheld;
+                    payment.refund_due -= self.order.refunds[index].amount;
+                }
+            }
+            Resolution::Dismiss => {}
+        }
+        self.settle(&before);
+        Ok(())
+    }
+}

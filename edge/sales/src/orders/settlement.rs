@@ -1,0 +1,182 @@
+//! Applies the provider's statement to an order. It is pure, and depends only on the present
+//! state, so events can be late, repeated or missing.
+
+use base::time::Time;
+
+use super::bookings::Booking;
+use super::change::{CANCELLED, Change, Effect};
+use super::events::EventKind;
+use super::issues::IssueKind;
+use super::notices::Notice;
+use super::refunds::{Refund, RefundState};
+use crate::ids::PaymentId;
+use crate::payments::records::{Payment, PaymentStatus};
+use crate::payments::statement::{IntentState, Statement};
+
+const CHARGED_BACK: &str = "the bank reversed the payment after a dispute";
+const MIN_POLL_MS: i64 = 60_000;
+const MAX_POLL_MS: i64 = 6 * 3_600_000;
+
+impl Change {
+    pub(super) fn payment_read(&mut self, id: PaymentId, read: &Statement) {
+        self.close_issues(id, IssueKind::UnreadablePayment);
+        let Some(payment) = self.order.payment_mut(id) else { return };
+        let is_delayed = read.intent.state == IntentState::Processing;
+        payment.delayed_since = is_delayed.then_some(payment.delayed_since.unwrap_or(self.now));
+        match &read.intent.state {
+            IntentState::Captured => self.capture_read(id, read),
+            _ if payment.status.is_captured() => {}
+            IntentState::Open | IntentState::Processing => {
+                (payment.status, payment.failed_reason) = (PaymentStatus::Pending, None);
+            }
+            IntentState::Declined(reason) => self.payment_failed(id, reason),
+            IntentState::Cancelled => self.payment_failed(id, "The payment was cancelled."),
+        }
+        // The checkout then shows this attempt, and starts no other.
+        if is_delayed && self.order.first().is_unpaid() {
+            self.attach(id);
+        }
+        let poll = self.order.payment(id).and_then(|payment| next_poll(payment, self.now));
+        self.effects.extend(poll.map(|at| Effect::WatchPayment(id, at)));
+    }
+
+    fn capture_read(&mut self, id: PaymentId, read: &Statement) {
+        let is_with_staff = self.order.open_issues(id).any(|issue| issue.kind.is_debt());
+        let Some(payment) = self.order.payment_mut(id) else { return };
+        let before = payment.clone();
+        payment.captured_amount = Some(read.intent.amount);
+        payment.provider_refunds.clone_from(&read.refunds);
+        // The list is empty if the API key may not read it.
+        if !read.disputes.is_empty() {
+            payment.disputes.clone_from(&read.disputes);
+        }
+        if before.captured_amount.is_none() {
+            payment.outside_credit = payment.unmarked_due;
+        } else if is_with_staff {
+            // A dashboard refund then replaces the failed one, and is not goodwill.
+            let new = payment.outside_total() - before.outside_total();
+            payment.outside_credit += new.clamp(0, before.expected().owed());
+        }
+        payment.outside_credit = payment.outside_credit.min(payment.outside_total());
+        let (old, new) = (before.expected(), payment.expected());
+        let objection = if read.kept() == 0 {
+            Some("the payment was refunded at the provider")
+        } else {
+            (!read.intent.matches(payment)).then_some("the amount paid differs from the price")
+        };
+        self.payment_captured(id, objection);
+        // The shop's own refund ends no other ticket, even if it takes the last of the money.
+        if read.kept() == 0 && new.unrequested() > old.unrequested() && self.order.is_paid_by(id) {
+            self.cancel(None, if new.charged_back > 0 { CHARGED_BACK } else { CANCELLED });
+        }
+        self.settle(&before);
+    }
+
+    /// Makes the refunds, statuses, reports and issues follow the payment's balance.
+    pub(super) fn settle(&mut self, before: &Payment) {
+        let Some(mut payment) = self.order.payment(before.id).cloned() else { return };
+        let covered = (payment.refund_due - payment.settled().owed()).max(0);
+        self.reopen_refunds(&mut payment, covered);
+        self.complete_refunds(&mut payment, before, covered);
+        let other_returns = (payment.settled().returned() - payment.refunded_amount).max(0);
+        if other_returns != payment.other_returns {
+            let amount = other_returns - payment.other_returns;
+            let part = Booking { quantity: 0, amount, ..self.order.first().clone() };
+            self.log(EventKind::OtherReturn, &part);
+            payment.other_returns = other_returns;
+        }
+        self.update_statuses(&mut payment);
+        self.update_issues(before, &payment);
+        if before.is_disputed() && self.order.amount_to_send(&payment) > 0 {
+            self.effects.push(Effect::Refund(payment.id));
+        }
+        if let Some(stored) = self.order.payment_mut(payment.id) {
+            *stored = payment;
+        }
+    }
+
+    /// Takes first the refunds whose transaction has failed, and then the newest.
+    fn reopen_refunds(&mut self, payment: &mut Payment, covered: i64) {
+        let mut done = self.refunds_in(payment.id, RefundState::Refunded);
+        done.sort_by_key(|&index| {
+            let id = self.order.refunds[index].transaction_id.as_ref();
+            payment.provider_refunds.iter().any(|it| Some(&it.id) == id && it.has_failed())
+        });
+        while payment.refunded_amount > covered
+            && let Some(index) = done.pop()
+        {
+            let refund = &mut self.order.refunds[index];
+            (refund.state, refund.returned_earlier) = (RefundState::Due, 0);
+            refund.transaction_id = None;
+            payment.refunded_amount -= refund.amount;
+            self.log_refund(index, -1);
+        }
+    }
+
+    fn complete_refunds(&mut self, payment: &mut Payment, before: &Payment, covered: i64) {
+        let done = self.refunds_in(payment.id, RefundState::Refunded);
+        let earlier: i64 = done.iter().map(|&at| self.order.refunds[at].returned_earlier).sum();
+        let balance = payment.settled();
+        let mut unannounced = balance.sent - (payment.refunded_amount - earlier);
+        let mut succeeded = payment.provider_refunds.iter().filter(|it| it.has_succeeded());
+        let transaction = succeeded.rfind(|it| !before.provider_refunds.contains(it));
+        for index in self.refunds_in(payment.id, RefundState::Due) {
+            let refund = &mut self.order.refunds[index];
+            if payment.refunded_amount + refund.amount > covered {
+                continue;
+            }
+            let amount = unannounced.clamp(0, refund.amount);
+            let earlier = (refund.amount - amount).min(balance.returned() - balance.sent);
+            unannounced -= amount;
+            payment.refunded_amount += refund.amount;
+            (refund.state, refund.returned_earlier) = (RefundState::Refunded, earlier);
+            refund.transaction_id = transaction.map(|it| it.id.clone());
+            let notice = Notice::Refunded { amount, earlier, reason: refund.reason.clone() };
+            self.effects.push(Effect::Announce(refund.booking_id, notice));
+            self.log_refund(index, 1);
+        }
+    }
+
+    fn update_statuses(&mut self, payment: &mut Payment) {
+        let refunds = self.order.refunds.iter().filter(|refund| refund.payment_id == payment.id);
+        for booking in &mut self.order.bookings {
+            if booking.payment_id == Some(payment.id) && booking.refund_status.is_some() {
+                let own = refunds.clone().filter(|refund| refund.booking_id == booking.id);
+                booking.refund_status = Some(status_of(own));
+            }
+        }
+        if matches!(payment.status, PaymentStatus::Refunding | PaymentStatus::Refunded) {
+            payment.status = status_of(refunds);
+        }
+    }
+
+    /// Positions in the order's refunds.
+    pub(super) fn refunds_in(&self, payment: PaymentId, state: RefundState) -> Vec<usize> {
+        let all = self.order.refunds.iter().enumerate();
+        all.filter(|(_, it)| (it.payment_id, it.state) == (payment, state)).map(|it| it.0).collect()
+    }
+
+    fn log_refund(&mut self, index: usize, sign: i64) {
+        let Refund { booking_id, quantity, amount, .. } = self.order.refunds[index];
+        if let Ok(booking) = self.order.booking(booking_id).cloned() {
+            self.log(EventKind::Refunded, &Booking { quantity, amount: sign * amount, ..booking });
+        }
+    }
+}
+
+fn status_of<'a>(refunds: impl Iterator<Item = &'a Refund>) -> PaymentStatus {
+    refunds.fold(PaymentStatus::Refunded, |status, refund| match (status, refund.state) {
+        (PaymentStatus::Refunding, _) | (_, RefundState::Due) => PaymentStatus::Refunding,
+        (_, RefundState::Withheld) => PaymentStatus::Success,
+        (_, RefundState::Refunded) => status,
+    })
+}
+
+/// Covers a lost event about anything undecided. The pause is its age, so it doubles each time.
+fn next_poll(payment: &Payment, now: Time) -> Option<Time> {
+    let refunds = payment.provider_refunds.iter().filter(|it| it.is_pending());
+    let disputes = payment.disputes.iter().filter(|it| it.is_undecided());
+    let starts = refunds.map(|it| it.created_at).chain(disputes.map(|it| it.created_at));
+    let age_ms = now.0 - starts.chain(payment.delayed_since).max()?.0;
+    Some(Time(now.0 + age_ms.clamp(MIN_POLL_MS, MAX_POLL_MS)))
+}

@@ -1,0 +1,143 @@
+//! The provider's side of a payment. Amounts are in ISO 4217 minor units.
+
+use base::time::Time;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::records::Payment;
+use crate::ids::OrderId;
+
+/// An intent with all that has happened to its money.
+pub struct Statement {
+    pub intent: Intent,
+    /// Oldest first.
+    pub refunds: Vec<ProviderRefund>,
+    pub disputes: Vec<Dispute>,
+}
+
+impl Statement {
+    /// The captured money that is neither returned nor on its way back.
+    pub fn kept(&self) -> i64 {
+        let refunded = self.refunds.iter().filter(|it| !it.has_failed()).map(|it| it.amount);
+        let lost = self.disputes.iter().map(Dispute::lost_amount);
+        (self.intent.amount - refunded.chain(lost).sum::<i64>()).max(0)
+    }
+}
+
+/// The account's recent objects. Refunds and disputes come with the id of their intent.
+#[derive(Default)]
+pub struct Activity {
+    pub intents: Vec<Intent>,
+    pub refunds: Vec<(String, ProviderRefund)>,
+    pub disputes: Vec<(String, Dispute)>,
+}
+
+pub struct Intent {
+    pub id: String,
+    pub(super) client_secret: Option<String>,
+    pub amount: i64,
+    /// In upper case.
+    pub currency: String,
+    pub state: IntentState,
+    /// The order that it was created for, if the provider stores that.
+    pub order: Option<OrderId>,
+    pub creator: Creator,
+}
+
+#[derive(PartialEq, Eq)]
+pub enum IntentState {
+    Open,
+    /// The buyer may still try again on the same intent.
+    Declined(String),
+    /// The buyer has paid with a method whose result can take days.
+    Processing,
+    Cancelled,
+    Captured,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Creator {
+    ThisDeployment,
+    /// A release of Seatgrid that sent no deployment id.
+    EarlierRelease,
+    Other,
+}
+
+impl Intent {
+    pub fn is_captured(&self) -> bool {
+        self.state == IntentState::Captured
+    }
+
+    pub fn is_payable(&self) -> bool {
+        matches!(self.state, IntentState::Open | IntentState::Declined(_))
+    }
+
+    pub fn matches(&self, payment: &Payment) -> bool {
+        self.amount == payment.amount && self.currency == payment.currency
+    }
+}
+
+#[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ProviderRefund {
+    pub id: String,
+    pub amount: i64,
+    pub state: ProviderRefundState,
+    /// Whether it lacks the edge's metadata, as a refund from the provider's dashboard does.
+    pub outside: bool,
+    pub failure_reason: Option<String>,
+    pub created_at: Time,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum ProviderRefundState {
+    Pending,
+    /// It can still fail later.
+    Succeeded,
+    Failed,
+    Cancelled,
+}
+
+impl ProviderRefund {
+    pub fn is_pending(&self) -> bool {
+        self.state == ProviderRefundState::Pending
+    }
+
+    pub fn has_succeeded(&self) -> bool {
+        self.state == ProviderRefundState::Succeeded
+    }
+
+    pub fn has_failed(&self) -> bool {
+        !self.is_pending() && !self.has_succeeded()
+    }
+}
+
+#[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Dispute {
+    pub id: String,
+    pub amount: i64,
+    pub state: DisputeState,
+    pub reason: String,
+    pub created_at: Time,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum DisputeState {
+    /// Undecided, and the payment can still be refunded.
+    Inquiry,
+    Open,
+    /// Closed without a chargeback.
+    Won,
+    Lost,
+}
+
+impl Dispute {
+    pub fn is_undecided(&self) -> bool {
+        matches!(self.state, DisputeState::Inquiry | DisputeState::Open)
+    }
+
+    pub fn lost_amount(&self) -> i64 {
+        if self.state == DisputeState::Lost { self.amount } else { 0 }
+    }
+}

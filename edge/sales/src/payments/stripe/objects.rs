@@ -1,0 +1,95 @@
+//! Stripe's JSON objects.
+
+use base::time::Time;
+use serde::Deserialize;
+use serde_json::Value;
+
+use crate::payments::amounts::from_stripe;
+use crate::payments::statement::{
+    Creator, Dispute, DisputeState, Intent, IntentState, ProviderRefund, ProviderRefundState,
+};
+
+#[derive(Deserialize)]
+pub(super) struct List {
+    pub(super) data: Vec<Object>,
+    pub(super) has_more: bool,
+}
+
+/// A PaymentIntent, a Refund or a Dispute. An unknown status counts as undecided.
+#[derive(Deserialize)]
+pub(super) struct Object {
+    pub(super) id: String,
+    pub(super) created: i64,
+    pub(super) payment_intent: Option<String>,
+    amount: i64,
+    currency: String,
+    status: Option<String>,
+    client_secret: Option<String>,
+    reason: Option<String>,
+    failure_reason: Option<String>,
+    #[serde(default)]
+    is_charge_refundable: bool,
+    #[serde(default)]
+    metadata: Value,
+    #[serde(default)]
+    last_payment_error: Value,
+}
+
+impl Object {
+    pub(super) fn into_intent(self, deployment: &str) -> Intent {
+        let error = &self.last_payment_error;
+        Intent {
+            state: match self.status.as_deref() {
+                Some("succeeded") => IntentState::Captured,
+                Some("canceled") => IntentState::Cancelled,
+                Some("processing") => IntentState::Processing,
+                Some("requires_payment_method") if !error.is_null() => {
+                    IntentState::Declined(error["message"].as_str().unwrap_or("Declined.").into())
+                }
+                _ => IntentState::Open,
+            },
+            creator: match self.metadata["seatgrid_deployment"].as_str() {
+                Some(id) if id == deployment => Creator::ThisDeployment,
+                None if self.metadata["seatgrid_payment_id"].is_string() => Creator::EarlierRelease,
+                _ => Creator::Other,
+            },
+            order: self.metadata["seatgrid_booking_id"].as_str().and_then(|id| id.parse().ok()),
+            amount: from_stripe(self.amount, &self.currency),
+            currency: self.currency.to_ascii_uppercase(),
+            client_secret: self.client_secret,
+            id: self.id,
+        }
+    }
+
+    pub(super) fn into_refund(self) -> ProviderRefund {
+        ProviderRefund {
+            state: match self.status.as_deref() {
+                Some("succeeded") => ProviderRefundState::Succeeded,
+                Some("failed") => ProviderRefundState::Failed,
+                Some("canceled") => ProviderRefundState::Cancelled,
+                _ => ProviderRefundState::Pending,
+            },
+            // Any id counts, so that a change of the id does not repeat earlier refunds.
+            outside: !self.metadata["seatgrid_deployment"].is_string(),
+            amount: from_stripe(self.amount, &self.currency),
+            failure_reason: self.failure_reason,
+            created_at: Time::from_unix_s(self.created),
+            id: self.id,
+        }
+    }
+
+    pub(super) fn into_dispute(self) -> Dispute {
+        Dispute {
+            state: match self.status.as_deref() {
+                Some("lost") => DisputeState::Lost,
+                Some("won" | "warning_closed" | "prevented") => DisputeState::Won,
+                _ if self.is_charge_refundable => DisputeState::Inquiry,
+                _ => DisputeState::Open,
+            },
+            amount: from_stripe(self.amount, &self.currency),
+            reason: self.reason.unwrap_or_default(),
+            created_at: Time::from_unix_s(self.created),
+            id: self.id,
+        }
+    }
+}
