@@ -11,6 +11,7 @@ type Omitted =
   | "estimated"
   | "id"
   | "matches"
+  | "other_returns"
   | "platform"
   | "source_key"
   | "station"

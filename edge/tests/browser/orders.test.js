@@ -6,6 +6,7 @@ import { test } from "node:test";
 
 import { PHONE } from "./buyer.js";
 import { useShop } from "./fixture.js";
+import { eventually } from "./shop.js";
 
 const { shop, visit } = useShop();
 const DAY_MS = 86_400_000;
@@ -108,4 +109,36 @@ test("an order is held for review, and the operator approves it", async (t) => {
   await operator.follow("History");
   await operator.assertSees("Approved");
   await operator.audit("review-history");
+});
+
+test("a delayed payment is explained, and its failed refund is resolved in the console", async (t) => {
+  const { session, shows } = await newOperator();
+  const account = await shop.register();
+  const call = (path, body) => shop.api(path, body, account.access_token);
+  const { id } = await call("/bookings/reserve", { show_id: shows[0].id, seats: ["3A"] });
+  const payment = `/payments/${(await call("/payments", { booking_id: id })).id}`;
+  const bank = (outcome) => call(`${payment}/sandbox`, { outcome });
+  const paymentIs = (check) => eventually("the payment", async () => check(await call(payment)));
+  await bank("delay");
+  await paymentIs((it) => it.delayed_since);
+  const buyer = await visit(t, `/bookings/${id}`, { session: account });
+  await buyer.assertSees("Your bank is processing the payment");
+  await bank("succeed");
+  await call(`/bookings/${id}/confirm`, {});
+  await call(`/bookings/${id}/cancel`, {});
+  await paymentIs((it) => it.status === "refunded");
+  await bank("fail_refund");
+  await paymentIs((it) => it.status === "refunding");
+
+  const operator = await visit(t, "/console/payments", { session });
+  await operator.assertSees("The buyer is still owed this money");
+  await operator.audit("payment-issues");
+  await operator.press("Mark as paid");
+  await operator.page.getByLabel("Note").fill("<b>Transfer 17</b>");
+  await operator.press("Confirm");
+  await operator.assertSees("No payment needs attention.");
+  await operator.page.getByRole("link", { name: "History" }).click();
+  await operator.assertSees("<b>Transfer 17</b>");
+  await operator.audit("payment-history");
+  assert.equal((await call(payment)).paid_manually, 2000);
 });

@@ -38,6 +38,12 @@ export function paymentCard(order, payment, context) {
 /** @param {Journey} order @param {Payment | null} payment @param {ViewContext} context */
 function paymentStep({ id, bookings, amount, currency }, payment, { reload, signal }) {
   if (!shop.payment_provider) return alertBox("This shop is not accepting payments at the moment.");
+  if (payment?.delayed_since) {
+    const text =
+      "Your bank is processing the payment, which can take days. If the reservation has run out by" +
+      " then, we confirm the seats if they are free and refund you otherwise.";
+    return h("p", { class: "notice info", role: "status" }, text);
+  }
   if (
     payment?.status === "pending" &&
     payment.transaction_id &&
@@ -55,7 +61,10 @@ function paymentStep({ id, bookings, amount, currency }, payment, { reload, sign
     const reason = payment.failed_reason ?? "The payment failed.";
     return form(start, alertBox(`${reason} You have not been charged.`), submitButton("Try again"));
   }
-  const account = h("dl", {}, h("dt", {}, "Booking as"), h("dd", {}, currentUser()?.email));
+  const address =
+    currentUser()?.email ??
+    h("a", { href: "#/profile/email" }, "Add an e-mail address to get your tickets");
+  const account = h("dl", {}, h("dt", {}, "Booking as"), h("dd", {}, address));
   const price = h("strong", {}, money(amount, currency));
   const tickets = bookings.reduce((sum, { quantity }) => sum + quantity, 0);
   const size = joined(

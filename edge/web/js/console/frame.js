@@ -9,6 +9,7 @@ import { sections as orgs } from "../orgs/console.js";
 import { capitalised } from "../orgs/roles.js";
 import { newOrgPage } from "../orgs/settings.js";
 import { errorPage, notFoundPage } from "../pages/error.js";
+import { sections as payments } from "../payments/console.js";
 import { sections as pricing } from "../pricing/console.js";
 import { sections as reports } from "../reports/console.js";
 import { sections as tickets } from "../tickets/console.js";
@@ -33,7 +34,16 @@ import { select } from "./ui.js";
  * @property {{path: RegExp, page: (context: ConsoleContext) => HTMLElement | Promise<HTMLElement>}[]} routes
  */
 
-const SECTIONS = [...fleet, ...pricing, ...waitlist, ...tickets, ...fraud, ...reports, ...orgs];
+const SECTIONS = [
+  ...fleet,
+  ...pricing,
+  ...waitlist,
+  ...tickets,
+  ...fraud,
+  ...payments,
+  ...reports,
+  ...orgs,
+];
 
 /** @param {PageContext} context Its `id` is the path below #/console. */
 export async function consoleFrame(context) {

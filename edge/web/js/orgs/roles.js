@@ -3,7 +3,7 @@
 /** @type {Record<string, string>} */
 export const ROLES = {
   owner: "Everything, including settings and the audit log",
-  manager: "Fleet, trips, prices, fraud review, check-in, reports and staff",
+  manager: "Fleet, trips, prices, fraud review, payment issues, check-in, reports and staff",
   dispatcher: "Fleet, trips and check-in",
   analyst: "Reports",
   conductor: "Check-in",

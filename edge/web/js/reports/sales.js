@@ -42,11 +42,20 @@ function inCurrency({ currency, total, periods }, range, timeZone) {
     { label: "Tickets cancelled", text: ({ cancelled_tickets }) => `${cancelled_tickets}` },
     { label: "Conversion", text: ({ conversion }) => percent(conversion) },
   ];
+  if (periods.some((row) => row.other_returns)) {
+    figures.splice(3, 0, { label: "Other returns", text: (row) => price(row.other_returns ?? 0) });
+  }
   const rows = periods.map((row) => ({ ...row, label: periodLabel(row, range, timeZone) }));
   /** @param {"revenue" | "tickets"} name */
   const bars = (name) => rows.map((row) => ({ label: row.label, value: row[name] }));
   const active = rows.filter(
-    (row) => row.reservations || row.tickets || row.cancelled_tickets || row.paid || row.refunded,
+    (row) =>
+      row.reservations ||
+      row.tickets ||
+      row.cancelled_tickets ||
+      row.paid ||
+      row.refunded ||
+      row.other_returns,
   );
   const title = `Sales in ${currency} by ${range.by}`;
   const columns = figures.map(({ label, text }) => ({ label, cell: text, numeric: true }));

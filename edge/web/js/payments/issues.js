@@ -1,0 +1,139 @@
+// Failed refunds, disputes and other money that needs a decision.
+
+import { badge, consolePage, openDialog, table, tabs } from "../console/ui.js";
+import { ruleScope } from "../pricing/scope.js";
+import { reloadPage } from "../router.js";
+import { h } from "../ui/dom.js";
+import { button, field, submitButton } from "../ui/form.js";
+import { dateAndTime, joined, money } from "../ui/format.js";
+import { pager } from "../ui/layout.js";
+
+/** @import { Schema } from "#api" */
+/** @import { Scope } from "../pricing/scope.js" */
+/** @typedef {Schema<"PaymentIssueView">} Issue */
+
+/** @type {Record<Issue["kind"], [title: string, advice: string]>} */
+const KINDS = {
+  refund_failed: ["Refund failed", "The buyer is still owed this money. Ask how to return it."],
+  refund_not_sent: ["Refund not sent", "The provider kept failing. The shop will try again."],
+  refund_pending: ["Refund still pending", "Check the refund and your balance at the provider."],
+  goodwill_failed: ["Goodwill refund failed", "The shop does not send it again."],
+  dispute: ["Payment disputed", "Respond at the provider. If you lose, the tickets become void."],
+  partial_chargeback: ["Partly charged back", "The tickets stay valid unless they are cancelled."],
+  overpaid: ["Too much returned", "Ask the buyer for the difference, or write it off."],
+  unreadable_payment: ["Payment cannot be read", "Check that it is in the provider's account."],
+  unknown_payment: ["Payment without an order", "Look it up at the provider before refunding it."],
+};
+
+/** @type {Record<Schema<"Resolution">, {action: string, effect: string, outcome: string}>} */
+const RESOLUTIONS = {
+  refund: {
+    action: "Send refund",
+    effect: "The money goes back to the buyer's original payment method.",
+    outcome: "Refund sent",
+  },
+  paid: {
+    action: "Mark as paid",
+    effect: "Do this after you have paid the buyer in another way. The buyer gets a confirmation.",
+    outcome: "Paid another way",
+  },
+  withhold: {
+    action: "Keep the money",
+    effect: "The buyer gets no refund for these tickets. This cannot be undone.",
+    outcome: "Money kept",
+  },
+  dismiss: {
+    action: "Dismiss",
+    effect: "The issue leaves this list. No money moves.",
+    outcome: "Dismissed",
+  },
+};
+
+/** @param {import("../console/frame.js").ConsoleContext} context */
+export async function issuesPage(context) {
+  const { query, org } = context;
+  const closed = Boolean(context.id);
+  const path = closed ? "/payments/history" : "/payments";
+  const scope = ruleScope(context, path);
+  const filter = `page=${Number(query.get("page")) || 1}&closed=${closed}`;
+  const { data: issues, meta } = await scope.request("GET", `/operator/payment-issues?${filter}`);
+  const content = closed
+    ? [history(issues, org.time_zone)]
+    : issues.map((issue) => issueCard(issue, scope, org.time_zone));
+  const intro = "Failed refunds, disputes and other money that needs a decision.";
+  return consolePage(
+    scope.title("Payment issues"),
+    { intro, actions: [scope.switcher] },
+    tabs("Payment issues", [
+      { label: "Open", href: scope.link("/payments"), current: !closed },
+      { label: "History", href: scope.link("/payments/history"), current: closed },
+    ]),
+    !content.length && h("p", "table-empty muted", "No payment needs attention."),
+    ...content,
+    pager(meta, `/console${path}`, query),
+  );
+}
+
+/** @param {Issue} issue @param {Scope} scope @param {string} timeZone */
+function issueCard(issue, scope, timeZone) {
+  const [title, advice] = KINDS[issue.kind];
+  const buyer = joined(issue.buyer_name, issue.buyer_email);
+  const facts = Object.entries({
+    Order: issue.bookings[0]?.order_reference,
+    Bookings: issue.bookings.map((booking) => `${booking.title} (${booking.status})`).join(", "),
+    Noticed: dateAndTime(issue.created_at, timeZone),
+    "At the provider": issue.transaction_id,
+  }).map(([term, value]) => value && h("div", {}, h("dt", {}, term), h("dd", {}, value)));
+  return h(
+    "article",
+    { class: "card stack review", "aria-label": joined(title, issue.buyer_name) },
+    h(
+      "div",
+      "spread total",
+      h("div", {}, h("h2", {}, title), h("p", "muted", buyer)),
+      h("strong", {}, money(issue.amount, issue.currency)),
+    ),
+    h("p", "notice warning", advice),
+    h("p", {}, h("strong", {}, "Cause: "), issue.detail),
+    h("dl", "review-facts", ...facts),
+    h("div", "toolbar", ...issue.resolutions.map((it) => resolveButton(issue, it, scope))),
+  );
+}
+
+/** @param {Issue} issue @param {Schema<"Resolution">} resolution @param {Scope} scope */
+function resolveButton({ id, amount, currency }, resolution, scope) {
+  const { action, effect } = RESOLUTIONS[resolution];
+  /** @param {Record<string, string>} values */
+  const resolve = ({ note }) => {
+    const decision = { resolution, note: note || null, if_amount: amount };
+    return scope
+      .request("POST", `/operator/payment-issues/${id}/resolve`, decision)
+      .then(reloadPage);
+  };
+  return button(action, () =>
+    openDialog(`${action}: ${money(amount, currency)}`, submitButton("Confirm"), resolve, [
+      h("p", "muted", effect),
+      field("Note", { name: "note", maxlength: 500 }, "Optional. Leave personal data out."),
+    ]),
+  );
+}
+
+/** @param {Issue[]} issues @param {string} timeZone */
+function history(issues, timeZone) {
+  /** @param {Issue} issue */
+  const outcome = ({ resolution }) =>
+    resolution ? badge(RESOLUTIONS[resolution].outcome, "info") : badge("Ended at the provider");
+  return table(
+    "Closed payment issues",
+    [
+      { label: "Closed", cell: (issue) => dateAndTime(issue.closed_at, timeZone) },
+      { label: "Issue", cell: (issue) => KINDS[issue.kind][0] },
+      { label: "Order", cell: (it) => it.bookings[0]?.order_reference ?? it.transaction_id },
+      { label: "Outcome", cell: outcome },
+      { label: "Note", cell: (issue) => issue.note },
+      { label: "Amount", cell: (issue) => money(issue.amount, issue.currency), numeric: true },
+    ],
+    issues,
+    "No payment issue has been closed.",
+  );
+}
