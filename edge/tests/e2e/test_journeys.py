@@ -86,11 +86,11 @@ def test_trips_must_fit_together(sqlite_shop):
 
 
 def test_unpaid_journey_is_cancelled_whole(shop):
-    journey = Journey(shop).begin()
+    journey = Journey(shop).begin().capture()
     ok(journey.user.post(f"bookings/{journey.booking_ids[1]}/cancel"))
     assert [shop.inventory(show).taken() for show in journey.shows] == [{}, {}]
     refused(journey.reserve(), 410, "BOOKING_CANCELLED")
-    journey.capture().webhook().assert_settled("cancelled", "cancelled")
+    journey.webhook().assert_settled("cancelled", "cancelled")
 
 
 def test_confirmed_trips_are_cancelled_one_by_one_or_together(shop):

@@ -104,7 +104,7 @@ def test_prices_and_bookings_follow_a_renamed_zone(shop, fleet, seated):
             seats if seated else {"name": "Ferry", "zones": [{"name": zone, "capacity": 5}]}
         )
 
-    trip = fleet.trip(bus_id=vehicle("Floor")["id"], prices=[{"zone": "Floor", "amount": 9}])
+    trip = fleet.trip(bus_id=vehicle("Floor")["id"], prices=[{"zone": "Floor", "amount": 90}])
     user, bus = shop.user(), vehicle("Deck")
     booking = ok(user.reserve(trip, "1A") if seated else user.reserve(trip, quantity=2), 201)
     swapped = ok(fleet.staff.post(f"catalog/trips/{trip['id']}/vehicle", bus_id=bus["id"]))
@@ -129,10 +129,10 @@ def test_edit_applies_only_the_previewed_plan(shop, fleet):
 
 
 def test_swap_to_a_vehicle_with_an_unpriced_zone_is_refused(fleet):
-    trip = fleet.trip(bus_id=fleet.bus(standing(5))["id"], prices=[{"zone": "Floor", "amount": 9}])
+    trip = fleet.trip(bus_id=fleet.bus(standing(5))["id"], prices=[{"zone": "Floor", "amount": 90}])
     path, bus = f"catalog/trips/{trip['id']}/vehicle", fleet.bus()["id"]
     assert invalid(fleet.staff.post(path, bus_id=bus))["field"] == "prices"
-    assert ok(fleet.staff.post(path, bus_id=bus, prices=[{"amount": 5}]))["state"] == "on_sale"
+    assert ok(fleet.staff.post(path, bus_id=bus, prices=[{"amount": 50}]))["state"] == "on_sale"
 
 
 @pytest.mark.parametrize("place", ["console", "cluster"])

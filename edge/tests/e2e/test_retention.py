@@ -43,10 +43,9 @@ def test_abandoned_orders_go_once_their_payments_are_cancelled(new_shop, backend
     until_equal(lambda: shop.db.query("SELECT * FROM jobs WHERE kind = 'sync_payment'"), [])
 
 
-def test_a_capture_that_was_never_reported_is_refunded_instead_of_purged(new_shop):
+def test_a_capture_that_was_never_reported_is_booked_instead_of_purged(new_shop):
     shop = new_shop()
     order = Order(shop).begin()
-    ok(order.cancel())
     order.capture()
     age_bookings(shop, 31)
     shop.stripe.failing = "payment_intents"
@@ -54,7 +53,7 @@ def test_a_capture_that_was_never_reported_is_refunded_instead_of_purged(new_sho
     until(lambda: "the purge of orders and shows failed" in shop.logs())
     shop.stripe.failing = None
     shop.edge.restart()
-    order.assert_refunded()
+    order.assert_booked()
 
 
 def test_purged_events_stay_in_the_sales_report_and_its_rebuild(new_shop, backend):

@@ -195,7 +195,7 @@ def test_shortened_trip_keeps_its_stops_and_follows_the_times(line):
 
 
 def test_swapped_trip_keeps_the_prices_that_its_schedule_lacks(shop, line):
-    floor = {"bus_id": line.bus(standing(5))["id"], "prices": [{"zone": "Floor", "amount": 9}]}
+    floor = {"bus_id": line.bus(standing(5))["id"], "prices": [{"zone": "Floor", "amount": 90}]}
     bus = line.bus(REPLACEMENT)["id"]
     ok(line.staff.post(f"{line.first_path}/vehicle", bus_id=bus))
     trip = line.change(**floor)

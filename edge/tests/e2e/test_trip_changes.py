@@ -130,9 +130,9 @@ def test_publishing_by_prefix_skips_cancelled_trips(sqlite_shop):
 def test_cancelled_or_deleted_trip_leaves_the_shop(shop, delete):
     show = shop.show()
     trip, paid = shop.inventory(show), Order(shop, show).buy()
-    paying = Order(shop, show, seat="1B").begin()
+    paying = Order(shop, show, seat="1B").begin().capture()
     ok(trip.delete(force=True) if delete else trip.post("cancel"))
-    paying.capture().webhook().await_payment("refunded")
+    paying.webhook().await_payment("refunded")
     await_off_sale(shop, show)
     not_found(paid.user.reserve(show, "2A"))
     assert publish(shop, trip).status_code == (404 if delete else 410)

@@ -18,6 +18,20 @@ from harness.client import Client, unique
 from harness.processes import free_port
 
 _ACCOUNTS = {}
+# localstripe has these from old versions of the API.
+_OUTDATED_FIELDS = {"charges", "date", "invoice"}
+
+
+def _current(value):
+    """An object of localstripe, as Stripe would send it."""
+    if value["object"] == "list":
+        return value | {"data": [_current(item) for item in value["data"]]}
+    value = {name: item for name, item in value.items() if name not in _OUTDATED_FIELDS}
+    if value.get("latest_charge"):
+        value["latest_charge"] = value["latest_charge"]["id"]
+    if value["object"] == "charge":
+        value["refunds"] = _current(value["refunds"])
+    return value
 
 
 @web.middleware
@@ -27,11 +41,22 @@ async def _select_account(request, handler):
     call = f"{request.method} {request.path}"
     if from_edge:
         account.calls.append((call, request.headers.get("Idempotency-Key")))
-        if account.failing and account.failing in call:
-            return web.json_response({"error": {"message": "injected failure"}}, status=500)
+        pairs = [*request.query.items(), *(await request.post()).items()]
+        account.requests.append((request.method, request.path, pairs))
+        if status := account.injected_status(call, request.headers.get("Idempotency-Key")):
+            return web.json_response({"error": {"message": "injected failure"}}, status=status)
     # The body has been read by now, so the handler does not yield to another account's request.
     resources.store = account.store
-    response = await handler(request)
+    if call == "GET /v1/disputes":
+        response = web.json_response(account.list_disputes(request.query.get("payment_intent")))
+    else:
+        response = await handler(request)
+    if from_edge and response.status == 200:
+        body = json.loads(response.text)
+        if call == "POST /v1/refunds":
+            body["status"] = account.store[f"refund:{body['id']}"].status = account.refund_status
+        account.responses.append(_current(body))
+        response = web.json_response(account.responses[-1])
     while from_edge and account.stalling and account.stalling in call:
         await asyncio.sleep(0.02)
     return response
@@ -73,13 +98,87 @@ class StripeAccount:
             "secret_key": key,
             "publishable_key": "pk_test_shop",
             "webhook_secret": self.secret,
+            "jobs_per_second": 1000,
         }
         self.api = Client(url, {"X-Test": "1"}).bearer(key)
         self.store = {}
-        self.calls = []
+        self.calls, self.requests, self.responses, self.delivered = [], [], [], []
+        self.disputes = {}
+        self.refund_status = "succeeded"
+        self.per_second, self.rate_limited, self._admitted = None, 0, []
+        self._rejected = None
         # The edge's calls whose "METHOD path" contains this text fail, or get their response late.
         self.failing = self.stalling = None
         _ACCOUNTS[key] = self
+
+    def reject(self, target, status):
+        """Fails the edge's calls that have this idempotency key, or this text in "METHOD path"."""
+        self._rejected = target, status
+
+    def recover(self):
+        self.failing = self.stalling = self._rejected = None
+
+    def injected_status(self, call, key):
+        if self.failing and self.failing in call:
+            return 500
+        if (rejected := self._rejected) and (rejected[0] in call or rejected[0] == key):
+            return rejected[1]
+        if self.per_second:
+            self._admitted = [at for at in self._admitted if at > time.monotonic() - 1]
+            if len(self._admitted) >= self.per_second:
+                self.rate_limited += 1
+                return 429
+            self._admitted.append(time.monotonic())
+        return None
+
+    def payment_methods(self):
+        pairs = (pair for _, _, pairs in self.requests for pair in pairs)
+        return {value for name, value in pairs if name.startswith("payment_method_types")}
+
+    def stored_intent(self, payment):
+        return self.store[f"payment_intent:{payment['transaction_id']}"]
+
+    def set_charge(self, payment, status):
+        """With `pending`, the intent is `processing`, as during a bank debit."""
+        self.stored_intent(payment).latest_charge.status = status
+
+    def _stored_refunds(self, payment):
+        refunds = (it for it in list(self.store.values()) if it.object == "refund")
+        return [it for it in refunds if it.payment_intent == payment["transaction_id"]]
+
+    def change_refund(self, payment, position=-1, **fields):
+        refund = self._stored_refunds(payment)[position]
+        vars(refund).update(fields)
+        return refund._export()
+
+    def dispute(self, payment, status, **fields):
+        """Opens or changes the payment's dispute. localstripe has none."""
+        intent = self.stored_intent(payment)
+        self.disputes[intent.id] = {
+            "id": f"du_{intent.id[3:]}",
+            "object": "dispute",
+            "created": intent.created,
+            "amount": intent.amount,
+            "currency": intent.currency,
+            "charge": intent.latest_charge.id,
+            "payment_intent": intent.id,
+            "reason": "fraudulent",
+            "status": status,
+            "is_charge_refundable": status.startswith(("warning", "won")),
+        } | fields
+        return self.disputes[intent.id]
+
+    def list_disputes(self, intent):
+        found = [it for it in self.disputes.values() if intent in (None, it["payment_intent"])]
+        return {"object": "list", "data": found[::-1], "has_more": False}
+
+    def returned(self, payment):
+        """The money that the buyer has got back."""
+        disputes = self.list_disputes(payment["transaction_id"])["data"]
+        lost = sum(it["amount"] for it in disputes if it["status"] == "lost")
+        return lost + sum(
+            r.amount for r in self._stored_refunds(payment) if r.status == "succeeded"
+        )
 
     def intent(self, payment):
         return self.api.get(_intent_path(payment)).raise_for_status().json()
@@ -116,10 +215,14 @@ class StripeAccount:
         subject = self.intent(payment)
         if kind.startswith("charge."):
             subject = subject["charges"]["data"][0]
+        return self.event_about(subject, kind)
+
+    def event_about(self, subject, kind):
         event = {"id": unique("evt_"), "object": "event", "created": int(time.time())}
-        return json.dumps(event | {"type": kind, "data": {"object": subject}})
+        return json.dumps(event | {"type": kind, "data": {"object": _current(subject)}})
 
     def deliver(self, edge, payload):
+        self.delivered.append(payload)
         response = post_webhook(edge, payload, sign(payload, self.secret))
         assert response.status_code == 200, response.text
 

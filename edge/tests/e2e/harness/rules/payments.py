@@ -1,0 +1,28 @@
+"""Access rules of the routes for payment issues."""
+
+from harness import routes
+from harness.client import ok
+from harness.journey import org_show
+from harness.routes import RIVAL, Rule, can
+from harness.waiting import until
+
+
+class Resources(routes.Resources):
+    def issue(self):
+        booking = ok(self.owner.reserve(org_show(self.org), "1A"), 201)
+        payment = ok(self.owner.pay(booking), 201)
+        for outcome in ("succeed", "dispute"):
+            ok(self.owner.post(f"payments/{payment['id']}/sandbox", outcome=outcome), 202)
+        self.owner.await_status(f"bookings/{booking['id']}", "confirmed")
+        select = "SELECT id FROM payment_issues WHERE payment_id = ?"
+        return until(lambda: self.shop.db.query(select, payment["id"]))[0]["id"]
+
+
+RULES = [
+    Rule("GET operator/payment-issues", can("fraud")),
+    Rule(
+        "POST operator/payment-issues/{issue}/resolve",
+        can("fraud") - RIVAL,
+        {"resolution": "dismiss"},
+    ),
+]
