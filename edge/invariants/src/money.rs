@@ -9,13 +9,70 @@ use crate::{Booking, Fare, Ticket};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Ledger {
     pub captured: i64,
+    /// Refunds that have succeeded, and lost disputes.
     pub refunded: i64,
+    /// The part of `refunded` that the shop did not send.
+    pub unrequested: i64,
+    pub records: Records,
+}
+
+/// What only the shop knows of an order's money. See [`Ledger::with_records`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Records {
+    paid_manually: i64,
+    other_returns: i64,
+    /// Refunds that are due or withheld.
+    unsent: i64,
+}
+
+impl Ledger {
+    /// For an order that had a failed or outside refund or a dispute. Takes the responses of
+    /// `GET /orders/{id}` and `GET /operator/payment-issues`, and checks that each exception in
+    /// them has a cause.
+    pub fn with_records(self, order: &Value, open_issues: &Value) -> Result<Self> {
+        for refund in rows(&order["refunds"]).filter(|refund| refund["state"] == "due") {
+            let id = &refund["payment_id"];
+            let is_waiting = rows(&order["payments"]).filter(|it| it["id"] == *id).any(|payment| {
+                rows(&payment["disputes"]).any(|it| it["state"] == "open")
+                    || rows(&payment["provider_refunds"]).any(|it| it["state"] == "pending")
+            });
+            let is_shown = rows(open_issues).any(|it| it["payment_id"] == *id);
+            ensure!(is_waiting || is_shown, "no issue shows what is owed in {order}");
+        }
+        let records = Records {
+            paid_manually: sum(rows(&order["payments"]), "paid_manually"),
+            other_returns: sum(rows(&order["payments"]), "other_returns"),
+            unsent: sum(rows(&order["refunds"]).filter(|it| it["state"] != "refunded"), "amount"),
+        };
+        // A refund that has partly arrived is still unsent, and that part is another return.
+        let explained = self.unrequested + records.unsent;
+        ensure!(records.other_returns <= explained, "too much was sent: {self:?} for {order}");
+        Ok(Self { records, ..self })
+    }
+
+    /// What the buyer has got back for places.
+    #[must_use]
+    pub fn for_places(self) -> i64 {
+        self.refunded + self.records.paid_manually - self.records.other_returns
+    }
+
+    fn for_tickets(self) -> i64 {
+        self.captured - self.for_places() - self.records.unsent
+    }
+}
+
+fn rows(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+fn sum<'a>(rows: impl Iterator<Item = &'a Value>, field: &str) -> i64 {
+    rows.filter_map(|row| row[field].as_i64()).sum()
 }
 
 /// The shop keeps exactly the price of an order's confirmed bookings.
 pub fn order_balances(ledger: Ledger, bookings: &[&Booking]) -> Result<()> {
     let sold: i64 = bookings.iter().filter(|it| it.is_confirmed()).map(|it| it.amount).sum();
-    ensure!(ledger.captured - ledger.refunded == sold, "{ledger:?} for {bookings:?}");
+    ensure!(ledger.for_tickets() == sold, "{ledger:?} for {bookings:?}");
     Ok(())
 }
 
@@ -36,13 +93,10 @@ pub fn tickets_keep_their_price(
 
 /// Checks the response of `GET /orders/{id}`.
 pub fn order_rows_balance(ledger: Ledger, order: &Value) -> Result<()> {
-    let sum = |list: &str, field: &str| -> i64 {
-        let rows = order[list].as_array().into_iter().flatten();
-        rows.filter(|row| row["state"] != "void").filter_map(|row| row[field].as_i64()).sum()
-    };
-    let balances = sum("tickets", "price") == ledger.captured - ledger.refunded
-        && sum("refunds", "amount") == ledger.refunded
-        && sum("payments", "refunded_amount") == ledger.refunded;
+    let live = rows(&order["tickets"]).filter(|ticket| ticket["state"] != "void");
+    let balances = sum(live, "price") == ledger.for_tickets()
+        && sum(rows(&order["refunds"]), "amount") == ledger.captured - ledger.for_tickets()
+        && sum(rows(&order["payments"]), "refunded_amount") == ledger.for_places();
     ensure!(balances && order["reference"].is_string(), "{ledger:?} for {order}");
     Ok(())
 }
@@ -52,15 +106,17 @@ pub fn report_balances(report: &Value, ledgers: &[Ledger], confirmed: &[&Booking
     let total = &report["currencies"][0]["total"];
     let figure = |name: &str| total[name].as_i64().unwrap_or(0);
     let net = |name: &str| figure(name) - figure(&format!("cancelled_{name}"));
-    let expected: [i64; 4] = [
+    let expected: [i64; 5] = [
         ledgers.iter().map(|ledger| ledger.captured).sum(),
-        ledgers.iter().map(|ledger| ledger.refunded).sum(),
+        ledgers.iter().map(|ledger| ledger.for_places()).sum(),
+        ledgers.iter().map(|ledger| ledger.records.other_returns).sum(),
         confirmed.iter().map(|booking| booking.amount).sum(),
         confirmed.iter().map(|booking| i64::from(booking.quantity)).sum(),
     ];
+    let [paid, refunded, other] = ["paid", "refunded", "other_returns"].map(figure);
     ensure!(
-        [figure("paid"), figure("refunded"), net("sales"), net("tickets")] == expected,
-        "paid, refunded, net sales and net tickets must be {expected:?} in {total}"
+        [paid, refunded, other, net("sales"), net("tickets")] == expected,
+        "paid, refunded, other returns, net sales and net tickets must be {expected:?} in {total}"
     );
     Ok(())
 }

@@ -62,14 +62,20 @@ impl Database {
         &self,
         payments: impl IntoIterator<Item = &String>,
     ) -> Result<Ledger> {
-        let select = "SELECT amount, refunded_amount FROM sandbox_intents
+        let select = "SELECT amount, refunded_amount, refunds FROM sandbox_intents
             WHERE payment_id = $1 AND status = 'captured'";
         let mut total = Ledger::default();
         for payment in payments {
-            let query = sqlx::query_as::<_, (i64, i64)>(select).bind(payment.clone());
-            for (captured, refunded) in query.fetch_all(&self.pool).await? {
+            let query = sqlx::query_as::<_, (i64, i64, String)>(select).bind(payment.clone());
+            for (captured, refunded, refunds) in query.fetch_all(&self.pool).await? {
                 total.captured += captured;
                 total.refunded += refunded;
+                let refunds: Vec<serde_json::Value> = serde_json::from_str(&refunds)?;
+                let own = refunds
+                    .iter()
+                    .filter(|it| it["outside"] == false && it["state"] == "succeeded");
+                total.unrequested +=
+                    refunded - own.filter_map(|it| it["amount"].as_i64()).sum::<i64>();
             }
         }
         Ok(total)

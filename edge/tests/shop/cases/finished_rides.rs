@@ -83,7 +83,8 @@ fn a_payment_that_finishes_after_the_arrival_is_refunded() -> Result<()> {
         buyer.finish_payment(&payment, "succeed").await?;
         app.settle().await?;
 
-        let all = Ledger { captured: booking.amount, refunded: booking.amount };
+        let all =
+            Ledger { captured: booking.amount, refunded: booking.amount, ..Ledger::default() };
         assert_eq!(app.database.ledger([&payment]).await?, all);
         assert!(!buyer.booking(&booking.id).await?.is_confirmed());
         assert_eq!(app.holds(&show).await?, []);

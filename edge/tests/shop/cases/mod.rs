@@ -3,6 +3,7 @@
 mod admission;
 mod finished_rides;
 mod outside_changes;
+mod payments;
 mod trip_changes;
 
 use anyhow::Result;

@@ -240,8 +240,9 @@ async fn pay(world: &mut World<'_>, sale: &Sale, payment: Payment) -> Result<()>
     match buyer.start_payment(&booking.id).await {
         Ok(id) => {
             let attempts = world.payments.entry(booking.order_id().to_owned()).or_default();
-            attempts.push(id);
-            attempts.dedup();
+            if !attempts.contains(&id) {
+                attempts.push(id);
+            }
         }
         // The provider still accepts an earlier attempt.
         Err(error) if error.is::<Refusal>() && world.payments.contains_key(booking.order_id()) => {}

@@ -62,7 +62,7 @@ fn finished_rides_stay(world: &World<'_>, now: &Observation) -> Result<()> {
     for sale in now.sales.iter().filter(|sale| !world.announced.retimed.contains(&sale.trip)) {
         let Some(old) = world.before.sale(&sale.booking.id) else { continue };
         let (was, is) = (&old.booking, &sale.booking);
-        if was.arrives_at <= now.time_ms {
+        if was.arrives_at <= now.time_ms && !world.announced.charged_back.contains(&is.id) {
             ensure!(old.paid_places() == sale.paid_places(), "{was:?} became {is:?}");
         }
     }
@@ -118,8 +118,9 @@ fn buyers_were_told(world: &World<'_>, now: &Observation) -> Result<()> {
         ensure!(is_known, "no message after {old:?} became {booking:?}");
     }
     for (order, ledger) in &now.ledgers {
-        let refund = ledger.refunded - before.ledgers.get(order).map_or(0, |old| old.refunded);
-        ensure!(refund == 0 || now.order(order).any(was_told), "no message for {ledger:?}");
+        let refund =
+            ledger.for_places() - before.ledgers.get(order).map_or(0, |old| old.for_places());
+        ensure!(refund <= 0 || now.order(order).any(was_told), "no message for {ledger:?}");
     }
     Ok(())
 }

@@ -3,6 +3,7 @@
 //! To add an action, give it a variant, a weight and a match arm in its actor's module. If it may
 //! end or retime bookings, it says so in `World::announced`.
 
+mod bank;
 mod buyers;
 mod check_in;
 mod gateway;

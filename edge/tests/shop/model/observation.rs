@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use client_sdk::ids::TripId;
 use client_sdk::{TripView, pb};
 use shop_invariants::{Hold, Ride};
@@ -59,7 +59,13 @@ impl Observation {
         }
         now.sales.sort_by_key(|sale| (sale.booking.created_at, sale.trip));
         for (order, payments) in &world.payments {
-            now.ledgers.insert(order.clone(), world.app.database.ledger(payments).await?);
+            let mut ledger = world.app.database.ledger(payments).await?;
+            if world.bank_orders.contains(order) {
+                let view = world.app.admin.get(&format!("orders/{order}")).await?.ok()?;
+                let issues = world.org.staff.get("operator/payment-issues").await?.ok()?;
+                ledger = ledger.with_records(&view, &issues).context("owed money is shown")?;
+            }
+            now.ledgers.insert(order.clone(), ledger);
         }
         Ok(now)
     }

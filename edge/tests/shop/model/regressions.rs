@@ -2,6 +2,7 @@
 
 use anyhow::{Result, ensure};
 
+use super::bank::BankAction::*;
 use super::buyers::BuyerAction::*;
 use super::buyers::Party;
 use super::buyers::Payment::*;
@@ -46,4 +47,22 @@ fn excluding_a_day_announces_the_bookings_of_gateways_too() -> Result<()> {
         (0, Gateway(Sell { trip: 0, quantity: 1 })),
         (1, Staff(ExcludeDay { day: 1 })),
     ])
+}
+
+#[test]
+fn money_adds_up_after_each_decision_on_a_failed_refund() -> Result<()> {
+    let scenarios = ["refund", "paid", "withhold"].map(|resolution| {
+        vec![
+            (0, Buyer(Reserve(FAMILY, Confirmed))),
+            (1, Bank(Goodwill { nth: 0 })),
+            (1, Buyer(super::buyers::BuyerAction::Cancel { nth: 0 })),
+            (2, Bank(FailRefund { nth: 0 })),
+            (3, Bank(Resolve { resolution })),
+        ]
+    });
+    for outcome in runner::run(&scenarios)? {
+        let all_ran = outcome.trace.iter().all(|(_, result)| result == "OK");
+        ensure!(outcome.failure.is_none() && all_ran, "{outcome}");
+    }
+    Ok(())
 }

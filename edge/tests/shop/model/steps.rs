@@ -5,6 +5,7 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 
+use super::bank::{self, BankAction};
 use super::buyers::{self, BuyerAction};
 use super::gateway::{self, GatewayAction};
 use super::staff::{self, StaffAction};
@@ -34,6 +35,7 @@ pub(super) enum Action {
     Buyer(BuyerAction),
     Staff(StaffAction),
     Gateway(GatewayAction),
+    Bank(BankAction),
 }
 
 impl Action {
@@ -59,11 +61,12 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
         5 => buyers::actions().prop_map(Action::Buyer),
         3 => staff::actions().prop_map(Action::Staff),
         3 => gateway::actions().prop_map(Action::Gateway),
+        3 => bank::actions().prop_map(Action::Bank),
     ];
     let opening = buyers::opening().prop_map(|both| both.map(|it| (0, Action::Buyer(it))).to_vec());
     // Few rounds with many actions each provoke races.
     let rounds = vec(0..ROUNDS.len(), 2..6);
-    let strategy = (opening, rounds, vec(action, 8..20));
+    let strategy = (opening, rounds, vec(action, 10..24));
     let mut runner =
         TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
     let (mut steps, rounds, actions) =

@@ -37,6 +37,8 @@ pub(super) struct World<'a> {
     pub(super) keyed_request: Option<(usize, Buyer, Value)>,
     /// Payment ids by order, oldest first.
     pub(super) payments: BTreeMap<String, Vec<String>>,
+    /// The orders that had an event at the provider. All others must be settled in full.
+    pub(super) bank_orders: BTreeSet<String>,
     /// The trip of each hold that belongs to a customer of the gateway.
     pub(super) foreign_holds: BTreeMap<String, usize>,
     /// Trips that were deleted or archived at any time.
@@ -54,6 +56,8 @@ pub(super) struct Announced {
     /// How many further bookings may end on some trips.
     pub(super) endings: Vec<(Range<usize>, u64)>,
     pub(super) retimed: BTreeSet<usize>,
+    /// These bookings may end even after their ride.
+    pub(super) charged_back: BTreeSet<String>,
 }
 
 impl Announced {
@@ -94,6 +98,7 @@ impl<'a> World<'a> {
             sales: Vec::new(),
             keyed_request: None,
             payments: BTreeMap::new(),
+            bank_orders: BTreeSet::new(),
             foreign_holds: BTreeMap::new(),
             removed: BTreeSet::new(),
             admitted: BTreeMap::new(),
@@ -106,6 +111,7 @@ impl<'a> World<'a> {
         let result = match action {
             Action::Buyer(action) => Box::pin(action.apply(self)).await,
             Action::Staff(action) => Box::pin(action.apply(self)).await,
+            Action::Bank(action) => Box::pin(action.apply(self)).await,
             Action::Gateway(action) => Box::pin(action.apply(self)).await,
         };
         match result {

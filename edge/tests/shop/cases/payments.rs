@@ -1,0 +1,37 @@
+//! Payments whose result takes days.
+
+use anyhow::Result;
+
+use super::Purchase;
+use crate::app::clock::at;
+use crate::app::org::{FARE, Org};
+use crate::app::run;
+
+#[test]
+fn a_bank_debit_that_outlasts_the_record_of_its_hold_gets_its_seat_if_that_is_free() -> Result<()> {
+    run(async |app| {
+        let show = Org::create(app).await?.show(app, at(4, "08:00")).await?;
+        let (buyer, mut debits) = (app.buyer().await?, Vec::new());
+        for seat in ["1A", "1B"] {
+            let booking = buyer.reserve(show.seats(&[seat])).await?.id;
+            let payment = buyer.start_payment(&booking).await?;
+            buyer.finish_payment(&payment, "delay").await?;
+            debits.push((booking, payment));
+        }
+        // A command on the trip makes the cluster expire the holds, and the next one forget them.
+        for (day, seat) in [(0, "1B"), (2, "2A")] {
+            app.advance_to(at(day, "12:00")).await?;
+            Purchase::new(app, show.seats(&[seat])).await?;
+        }
+        let expected = [("confirmed", 0), ("expired", FARE)];
+        for ((booking, payment), (status, refunded)) in debits.iter().zip(expected) {
+            let hold = app.gateway.get(&show.inventory(&format!("/holds/{booking}"))).await?;
+            assert_eq!(hold.code(), "HOLD_NOT_FOUND");
+            buyer.finish_payment(payment, "succeed").await?;
+            app.settle().await?;
+            assert_eq!(buyer.booking(booking).await?.status, status);
+            assert_eq!(app.database.ledger([payment]).await?.refunded, refunded);
+        }
+        Ok(())
+    })
+}
