@@ -102,7 +102,7 @@ async fn apply(
         if super::save(&mut tx, &closed).await? {
             record(&mut tx, actor, &closed).await?;
         }
-        return Ok(tx.commit().await?);
+        return tx.commit().await;
     };
     if issue.kind.is_debt() {
         refresh(app, payment).await?;
