@@ -143,6 +143,16 @@ def _tls_context(credentials: Credentials) -> ssl.SSLContext:
     return context
 
 
+def _from_status(error: GRPCError, method: str) -> AttemptError:
+    message = error.message or f"{method} returned {error.status.name}"
+    # grpclib drops the `Problem` of a call that is rejected before its request has ended.
+    if error.status is Status.FAILED_PRECONDITION and "has replaced history" in message:
+        return failed(Code.HISTORY_CHANGED, message)
+    failure = failed(_CODES.get(error.status, Code.UNKNOWN_OUTCOME), message)
+    failure.is_unimplemented = error.status is Status.UNIMPLEMENTED
+    return failure
+
+
 class Connection:
     """An HTTP/2 connection that opens on demand. Every failure is an `AttemptError`."""
 
@@ -198,14 +208,7 @@ class Connection:
             problem = stream.trailing_metadata and stream.trailing_metadata.get(_PROBLEM_KEY)
             if isinstance(problem, bytes):
                 raise AttemptError(Problem.FromString(problem)) from None
-            message = error.message or f"{method.name} returned {error.status.name}"
-            # grpclib drops the `Problem` of a call that is rejected before its request has ended.
-            is_limited = HISTORY_KEY in metadata and error.status is Status.FAILED_PRECONDITION
-            if is_limited and "history" in message:
-                raise failed(Code.HISTORY_CHANGED, message) from None
-            failure = failed(_CODES.get(error.status, Code.UNKNOWN_OUTCOME), message)
-            failure.is_unimplemented = error.status is Status.UNIMPLEMENTED
-            raise failure from None
+            raise _from_status(error, method.name) from None
         except TimeoutError:
             raise lost(f"{self.address} timed out", sent=stream.peer is not None) from None
         except Exception as error:
