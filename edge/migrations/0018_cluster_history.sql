@@ -29,7 +29,9 @@ CREATE TABLE blocked_trips (
 CREATE TABLE trip_definitions (
     show_id TEXT PRIMARY KEY,
     tenant_id TEXT NOT NULL,
-    definition TEXT NOT NULL
+    definition TEXT NOT NULL,
+    -- Set if the trip was opened again after a restore. Another restore can bring the first back.
+    first_incarnation BIGINT
 );
 
 -- The hold's fence when the booking last followed a change in the cluster.

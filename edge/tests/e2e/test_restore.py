@@ -93,6 +93,23 @@ def test_nothing_is_sold_before_reconciliation_or_in_an_older_history(
         second.assert_booked()
 
 
+def test_a_second_restore_may_bring_back_a_trip_that_was_reopened(run_cluster, run_shop, tmp_path):
+    with run_cluster() as cluster, run_shop(cluster=cluster) as shop:
+        cluster.cli("backup", "create", tmp_path / "older")
+        first = Order(shop).buy()
+        cluster.cli("backup", "create", tmp_path / "newer")
+        restore_cluster(cluster, tmp_path / "older")
+        await_reconciled(shop)
+        second, history = (
+            Order(shop, first.show, seat="2A").buy(),
+            shop.edge.metric("cluster_history"),
+        )
+        restore_cluster(cluster, tmp_path / "newer")
+        await_reconciled(shop, history)
+        first.assert_booked()
+        second.assert_booked()
+
+
 def test_a_running_edge_notices_a_restored_database(new_shop, tmp_path):
     shop = new_shop()
     show, deleted = shop.show(), shop.show()

@@ -12,7 +12,7 @@ from harness.client import ok
 from harness.fleet import Fleet
 from harness.order import await_saga
 from harness.restore import await_followed, await_reconciled, restore_cluster, shard_of
-from harness.shop import PRICES, REPLACEMENT, Shop, stops
+from harness.shop import PRICES, REPLACEMENT, SHORT_HOLDS, Shop, stops
 from harness.tickets import Purchase, org_show, standing_show
 from harness.waiting import DEADLINE_S, from_now, until, until_equal
 from harness.waitlist import TWO_SEATS, SoldOut
@@ -209,6 +209,21 @@ def a_lost_reservation_can_still_be_paid(shop: Shop) -> Steps:
     user.await_status(f"bookings/{booking['id']}", "confirmed")
 
 
+def a_hold_that_was_paid_late_is_confirmed_again(shop: Shop) -> Steps:
+    show, user = shop.show(rules=SHORT_HOLDS), shop.admin
+    trip, booking = shop.inventory(show), ok(user.reserve(show, "1A"), 201)
+    payment = ok(user.pay(booking), 201)
+    shop.await_taken(show, {})
+    other = trip.hold("1A", ttl_ms=600_000)
+    yield
+    ok(trip.command(other, "release"))
+    ok(user.post(f"payments/{payment['id']}/sandbox", outcome="succeed"), 202)
+    user.await_status(f"bookings/{booking['id']}", "confirmed")
+    yield
+    yield
+    assert trip.lookup({"hold_id": booking["id"]})["state"] == "confirmed"
+
+
 def cursors_of_the_lost_history_do_not_resume(shop: Shop) -> Steps:
     trip = shop.trip()
     yield
@@ -239,7 +254,7 @@ def tickets_and_reports_follow_the_new_history(shop: Shop) -> Steps:
 
 
 def sell_without_the_edge(shop: Shop, trip: str, *seats: str) -> None:
-    shop.cluster.cli("confirm", trip, shop.cluster.cli("hold", trip, *seats)["hold_id"])
+    shop.cluster.cli("confirm", trip, shop.cluster.cli("hold", trip, *seats)["hold"])
 
 
 def a_seat_sold_again_by_another_client_is_replaced_or_refunded(shop: Shop) -> Steps:
@@ -309,14 +324,12 @@ def test_a_running_edge_gives_paid_bookings_their_places_back(run_cluster, run_s
             cancelled_deleted_and_replaced_trips_stay_so,
             a_ride_under_way_keeps_its_used_ticket,
             a_lost_reservation_can_still_be_paid,
+            a_hold_that_was_paid_late_is_confirmed_again,
             cursors_of_the_lost_history_do_not_resume,
             tickets_and_reports_follow_the_new_history,
         )
-        # The second restore loses the repairs of the first.
-        for _ in range(2):
-            history = shop.edge.metric("cluster_history")
-            restore_cluster(cluster, shop.directory / "backup")
-            await_reconciled(shop, history)
+        restore_cluster(cluster, shop.directory / "backup")
+        await_reconciled(shop)
         advance(situations)
         advance(situations)
         assert shop.edge.metric("restore_findings_total", outcome="refunded") == 0

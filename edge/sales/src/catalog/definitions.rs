@@ -9,7 +9,7 @@ use base::time::Time;
 use client_sdk::{TripView, pb};
 use serde::{Deserialize, Serialize};
 
-use super::shows;
+use super::shows::{self, Show};
 use crate::app::App;
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -72,6 +72,21 @@ row!(Row: definition);
 pub(crate) async fn find(store: &Store, show: &str) -> Result<Option<Definition>> {
     let select = sql!("SELECT definition FROM trip_definitions WHERE show_id = $1", show);
     Ok(select.optional::<Row>(&store.reader).await?.map(|row| row.definition))
+}
+
+/// The lost trip that the show's was opened in place of, if any.
+pub(crate) async fn first_incarnation(store: &Store, show: &str) -> Result<Option<u64>> {
+    let select = "SELECT first_incarnation FROM trip_definitions
+        WHERE show_id = $1 AND first_incarnation IS NOT NULL";
+    let first = sql!(select, show).optional::<(i64,)>(&store.reader).await?;
+    Ok(first.map(|(first,)| first.cast_unsigned()))
+}
+
+pub(super) async fn keep_first_incarnation(store: &Store, show: &Show) -> Result<()> {
+    let update = "UPDATE trip_definitions SET first_incarnation = $2
+        WHERE show_id = $1 AND first_incarnation IS NULL";
+    let first = show.terms.incarnation.map(u64::cast_signed);
+    sql!(update, show.id, first).execute(&store.writer).await.map(drop)
 }
 
 /// The transaction must have written the show.

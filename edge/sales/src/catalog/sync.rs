@@ -73,6 +73,7 @@ pub(crate) async fn set_incarnation(app: &App, id: &str, incarnation: u64) -> Re
         "UPDATE shows SET revision = revision + 1, terms = $3 WHERE id = $1 AND revision = $2";
     loop {
         let mut show = shows::get(&app.store, id).await?;
+        definitions::keep_first_incarnation(&app.store, &show).await?;
         if show.terms.incarnation.replace(incarnation) == Some(incarnation) {
             return Ok(show);
         }
@@ -126,10 +127,11 @@ async fn write(
     if update.execute(&mut *tx).await? == 0 {
         return Ok(false);
     }
-    definitions::save(&mut tx, &show.id, &Definition::new(history, trip.clone())).await?;
     if !show.terms.describe(trip) {
+        definitions::delete(&mut tx, &show.id).await?;
         app.hooks()?.show_replaced(&mut tx, show).await?;
     }
+    definitions::save(&mut tx, &show.id, &Definition::new(history, trip.clone())).await?;
     let names = |terms: &Terms| Vec::from_iter(terms.zones.iter().map(|zone| zone.name.clone()));
     if state != show.trip_state
         || terms.stops != show.terms.stops

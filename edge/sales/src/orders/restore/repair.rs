@@ -97,8 +97,9 @@ impl Repair<'_> {
         let bookings = self.bookings().await?;
         let is_booked = bookings.iter().any(|it| self.is_paid(it) && !it.ride.has_started(now));
         let stored = definitions::find(&app.store, &show.id).await?;
+        let first = definitions::first_incarnation(&app.store, &show.id).await?;
         let (history, unseen) = (gate.history, &self.unseen);
-        Ok(Evidence { history, show, stored, present, unseen, is_over, is_booked }.decide())
+        Ok(Evidence { history, show, first, stored, present, unseen, is_over, is_booked }.decide())
     }
 
     async fn restore(&mut self, target: &Target, present: Option<Definition>) -> Result<()> {
@@ -154,7 +155,9 @@ impl Repair<'_> {
     async fn adopt(&mut self, target: &Target) -> Result<()> {
         let app = self.trip.app;
         let new = self.trip.read(TripView::default()).await?.incarnation;
-        if target.incarnation.is_none_or(|former| former == new) {
+        if target.incarnation.is_none_or(|former| former == new)
+            && self.show.terms.incarnation == target.incarnation
+        {
             return Ok(());
         }
         for booking in self.bookings().await? {

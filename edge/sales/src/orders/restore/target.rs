@@ -32,6 +32,8 @@ pub(super) enum Decision {
 pub(super) struct Evidence<'a> {
     pub(super) history: u64,
     pub(super) show: &'a Show,
+    /// The incarnations from this one to the show's all stand for the same trip.
+    pub(super) first: Option<u64>,
     pub(super) stored: Option<Definition>,
     pub(super) present: Option<Definition>,
     pub(super) unseen: &'a Changes,
@@ -45,7 +47,8 @@ impl Evidence<'_> {
     pub(super) fn decide(&self) -> Decision {
         let (show, known) = (self.show, self.show.terms.incarnation);
         let found = self.present.as_ref().map(|it| it.trip.incarnation);
-        let is_same = self.present.as_ref().is_some_and(|it| show.terms.describe(&it.trip));
+        let is_same = self.present.as_ref().is_some_and(|it| show.terms.describe(&it.trip))
+            || self.first.is_some() && (self.first..known).contains(&found);
         let removed = self.unseen.removed.filter(|(position, _)| Some(*position) > known);
         if let Some((_, at)) = removed.filter(|_| !is_same) {
             return Decision::Gone(Some(at));
@@ -56,7 +59,7 @@ impl Evidence<'_> {
             return if is_back { Decision::Delete } else { Decision::Gone(None) };
         }
         let was_restored = self.stored.as_ref().is_some_and(|it| it.history < self.history);
-        let predecessor = found.filter(|_| was_restored && found < known);
+        let predecessor = found.filter(|_| was_restored && !is_same && found < known);
         let present = self.present.as_ref().filter(|_| predecessor.is_none());
         let mut definition = match (present, &self.stored) {
             (Some(present), Some(stored)) if is_same => self.newer(stored, present),
