@@ -68,6 +68,7 @@ async fn run_checks(app: &App) -> Vec<(&'static str, Result<()>)> {
     vec![
         ("database", database),
         ("cluster", cluster),
+        ("history", app.cluster.ensure_ready()),
         ("writer", writer),
         ("jobs", jobs(app, stall)),
     ]
@@ -80,6 +81,9 @@ async fn bounded(check: impl Future<Output = Result<()>>) -> Result<()> {
 
 async fn cluster(app: &App) -> Result<()> {
     let topology = app.cluster.client.topology().await?;
+    if topology.history > app.cluster.history() {
+        return Err(Code::UNAVAILABLE.error("the cluster has a new history"));
+    }
     if topology.shards.iter().all(|shard| shard.leader == 0) {
         return Err(Code::UNAVAILABLE.error("no shard has a leader"));
     }
