@@ -11,6 +11,7 @@ use axum::response::Response;
 use base::error::{Error, Result};
 use base::http::{IdempotencyKey, header, mark_replayed};
 use base::ids;
+use base::store::created;
 use identity::accounts::reads;
 use identity::accounts::users::Role;
 use identity::auth::stored_responses::Key;
@@ -57,8 +58,10 @@ async fn run_once(
         let status = StatusCode::from_u16(status).map_err(Error::internal)?;
         return Ok(mark_replayed((status, [(CONTENT_TYPE, "application/json")], body)));
     }
+    let request_id = ids::derive(&[&key.id, &key.fingerprint]).to_string();
+    let handler = next.run(Request::from_parts(parts, body.into()));
     let (response, accounts) = tokio::select! {
-        handled = reads::track(next.run(Request::from_parts(parts, body.into()))) => handled,
+        handled = reads::track(created::REQUEST.scope(request_id, handler)) => handled,
         never = keep_claimed(&key) => match never {},
     };
     if !response.status().is_success() {

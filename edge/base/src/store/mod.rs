@@ -3,6 +3,7 @@
 pub mod bulk_insert;
 pub mod columns;
 pub mod counters;
+pub mod created;
 mod fault;
 pub mod keys;
 mod migrations;

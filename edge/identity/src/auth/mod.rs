@@ -53,6 +53,7 @@ const EXPIRED: &[&str] = &[
     "DELETE FROM verification_tokens WHERE expires_at < $1",
     "DELETE FROM signing_keys WHERE expires_at < $1",
     "DELETE FROM idempotency_keys WHERE expires_at < $1",
+    base::store::created::EXPIRED,
 ];
 
 const PERSONAL: &[Table] = &[

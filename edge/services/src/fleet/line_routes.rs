@@ -6,7 +6,7 @@ use axum::extract::State;
 use base::error::{Code, Result};
 use base::http::{Created, Data, Json, Page, Paging, Path, Query};
 use base::ids;
-use base::store::{Executor, sql};
+use base::store::{Executor, created, sql};
 use identity::audit;
 use identity::orgs::{self, Member, Org, Staff, can};
 use serde_json::json;
@@ -51,6 +51,7 @@ async fn create_route(
     let (line, org) = (body.into_line(ids::new(), &staff.org, &[])?, &staff.org.id);
     let insert = "INSERT INTO routes (id, tenant_id, name, stops) VALUES ($1, $2, $3, $4)";
     let mut tx = app.store.begin().await?;
+    created::once(&mut tx, org, &line.id).await?;
     let count = sql!("SELECT COUNT(*) FROM routes WHERE tenant_id = $1", org);
     if count.count(&mut *tx).await? >= MAX_LINES {
         return Err(Code::CONFLICT.error(format!("an organisation has at most {MAX_LINES} routes")));

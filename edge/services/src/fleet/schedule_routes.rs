@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Created, Data, Empty, Json, Page, Paging, Path, Query};
-use base::store::sql;
+use base::store::{created, sql};
 use base::time::Time;
 use base::{ids, validate};
 use identity::audit;
@@ -279,6 +279,7 @@ async fn write(app: &App, staff: &Member, new: &Schedule, body: &ScheduleRequest
         .execute(&mut *tx)
         .await?;
     if *revision == 1 {
+        created::once(&mut tx, tenant_id, id).await?;
         let count = sql!("SELECT COUNT(*) FROM trip_schedules WHERE tenant_id = $1", tenant_id);
         plans::check(app, &staff.org, Resource::Schedules, count.count(&mut *tx).await?)?;
     }
