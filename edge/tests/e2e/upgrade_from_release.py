@@ -124,7 +124,7 @@ def audit(shop: Shop, shows: list[dict], sales: list[Sale]) -> None:
         assert sale.read()["status"] == booking
         sale.user.await_status(f"payments/{sale.payment['id']}", payment)
         scan = shop.shared_org.owner.post("operator/check-ins", code=sale.code)
-        assert scan.status_code == (410 if sale.cancelled else 201), scan.text
+        assert scan.status_code == (410 if sale.cancelled else 200), scan.text
     ledger = shop.db.query("SELECT * FROM sandbox_intents WHERE status = 'captured'")
     assert sorted(
         (it["payment_id"], it["amount"] - it["refunded_amount"]) for it in ledger
