@@ -271,10 +271,12 @@ mod tests {
     use std::net::SocketAddr;
 
     use proto::pb::HoldRequest;
+    use proto::pb::inventory_client::InventoryClient;
     use tokio::net::{TcpListener, TcpSocket};
+    use tonic::transport::Endpoint;
 
     use super::*;
-    use crate::state::peers::Peers;
+    use crate::security::NodeTls;
 
     fn call(kind: CallKind) -> Call {
         let deadline = Instant::now() + DEFAULT_TIMEOUT;
@@ -282,10 +284,8 @@ mod tests {
     }
 
     async fn forward_hold(address: SocketAddr) -> Code {
-        let mut client = Peers::default()
-            .client(&Default::default(), 1, &format!("http://{address}"))
-            .unwrap()
-            .inventory();
+        let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
+        let mut client = InventoryClient::new(NodeTls::default().channel(&endpoint, 1));
         let call = call(CallKind::Command);
         let response = client.hold(call.request(HoldRequest::default()));
         call.outcome(LeaderHint::default(), response).await.unwrap_err().code()
