@@ -1,4 +1,4 @@
-//! Checks the invariants while the load is paused.
+//! Checks the invariants. The load must be paused.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,6 @@ type Checks = Vec<(Rule, Result<()>)>;
 
 /// Jobs need time, so only what is still wrong after the timeout is a violation.
 pub(super) async fn run(shop: &Shop<'_>) -> Result<()> {
-    let _paused = shop.load.write().await;
     let (findings, mut checks) = (&shop.system.findings, Checks::new());
     let settled = until(async || {
         checks.clear();

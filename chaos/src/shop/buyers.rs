@@ -13,7 +13,7 @@ use super::system::Session;
 use crate::sim::rng::SeededRng;
 
 /// Buyers choose among this many of the newest trips.
-const POPULAR_TRIPS: usize = 3;
+pub(super) const POPULAR_TRIPS: usize = 3;
 
 /// Acts until dropped.
 pub(super) async fn run(shop: &Shop<'_>, buyer: Session<'_>, pause_ms: u64, mut rng: SeededRng) {
@@ -90,7 +90,7 @@ pub(super) async fn cancel(buyer: Session<'_>, booking: &Booking) -> Result<()> 
     buyer.post(&format!("bookings/{}/cancel", booking.id), json!({})).await.map(drop)
 }
 
-async fn reserve(buyer: Session<'_>, request: Value) -> Result<Booking> {
+pub(super) async fn reserve(buyer: Session<'_>, request: Value) -> Result<Booking> {
     Ok(serde_json::from_value(buyer.post("bookings/reserve", request).await?)?)
 }
 
@@ -107,7 +107,7 @@ async fn submit_card(buyer: Session<'_>, booking: &Booking, accepted: bool) -> R
     Ok(intent)
 }
 
-async fn pay(buyer: Session<'_>, booking: &Booking) -> Result<Paid> {
+pub(super) async fn pay(buyer: Session<'_>, booking: &Booking) -> Result<Paid> {
     let (journal, id) = (&buyer.system.journal, &booking.id);
     let intent = submit_card(buyer, booking, true).await?;
     let confirmed = buyer.post(&format!("bookings/{id}/confirm"), json!({})).await?;

@@ -21,7 +21,7 @@ pub(super) const JOINERS: RangeInclusive<u64> = 4..=5;
 
 /// Slow heartbeats save CPU, and long election timeouts keep leaders on a loaded machine.
 const SETTINGS: &str = "\
-raft = { heartbeat_ms = 200, election_timeout_min_ms = 1000, election_timeout_max_ms = 1500 }
+raft = { heartbeat_ms = 300, election_timeout_min_ms = 1000, election_timeout_max_ms = 1500 }
 storage.segment_mib = 1
 memory.reserve_mib = 1
 retention.max_outage_credit_s = 10

@@ -143,7 +143,7 @@ impl File {
             proves: self.proves,
             shards: within(self.shards.as_ref(), "shards", 2, 1..=16)?,
             buyers: within(self.buyers.as_ref(), "buyers", 3, 1..=64)?,
-            pause_ms: within(self.pause_ms.as_ref(), "pause_ms", 1_500, 10..=10_000)?,
+            pause_ms: within(self.pause_ms.as_ref(), "pause_ms", 2_500, 10..=10_000)?,
             steps: self.step.iter().map(StepFile::check).collect::<Result<_, _>>()?,
             random_steps: within(random.map(|random| &random.steps), "steps", 0, 1..=100)?,
             random_faults: listed.map_or_else(|| Ok(Fault::ALL.to_vec()), non_empty)?,

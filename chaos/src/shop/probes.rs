@@ -8,7 +8,7 @@ use super::edges::Edge;
 use super::rules::Rule;
 use super::setup::Shop;
 
-const INTERVAL: Duration = Duration::from_secs(2);
+const INTERVAL: Duration = Duration::from_secs(3);
 /// How long an edge may take to notice that it cannot sell.
 const GRACE_MS: u64 = 30_000;
 

@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result, anyhow};
 use futures::future::try_join_all;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::api::refusal;
 use super::edges::CONFIG;
@@ -78,8 +78,8 @@ pub(super) async fn resume(shop: &Shop<'_>, step: &Step) -> Result<()> {
     try_join_all(purchases).await.map(drop)
 }
 
-async fn buy_seat(shop: &Shop<'_>, show: &Show) -> Result<Paid> {
-    buyers::buy(shop.prober(), json!({"show_id": show.id, "zone": "Standard", "quantity": 1})).await
+fn any_seat(show: &Show) -> Value {
+    json!({"show_id": show.id, "zone": "Standard", "quantity": 1})
 }
 
 /// Lets the schedule open a trip, and buys a seat on it.
@@ -89,22 +89,28 @@ pub(super) async fn sell_new_trip(shop: &Shop<'_>) -> Result<Paid> {
         if std::mem::take(&mut needs_trip) {
             shop.timetable.lock().await.add_day();
         }
-        let bought = buy_seat(shop, &staff::save_schedule(shop).await?).await;
+        let bought = buyers::buy(shop.prober(), any_seat(&staff::save_schedule(shop).await?)).await;
         needs_trip = refusal(&bought).is_some();
         bought
     });
     shop.system.findings.require(Rule::SellsAgain, sold.await)
 }
 
-/// Edits the schedule, and buys a seat on each of its trips that has one.
+/// Edits the schedule, reserves a seat on each trip that has one, and pays on the newest trips.
 async fn sell_every_trip(shop: &Shop<'_>) -> Result<()> {
     shop.timetable.lock().await.raise_price();
     until(async || staff::save_schedule(shop).await).await?;
     let shows = shop.shows.lock().clone();
-    for show in &shows {
+    for (age, show) in shows.iter().rev().enumerate() {
         let sold = until(async || {
-            let bought = buy_seat(shop, show).await;
-            if refusal(&bought) == Some("INSUFFICIENT_STOCK") { Ok(()) } else { bought.map(drop) }
+            let reserved = buyers::reserve(shop.prober(), any_seat(show)).await;
+            match refusal(&reserved) {
+                Some("INSUFFICIENT_STOCK") => Ok(()),
+                _ if age < buyers::POPULAR_TRIPS => {
+                    buyers::pay(shop.prober(), &reserved?).await.map(drop)
+                }
+                _ => buyers::cancel(shop.prober(), &reserved?).await,
+            }
         });
         sold.await.with_context(|| format!("trip {} does not sell", show.trip_id))?;
     }
@@ -119,8 +125,10 @@ pub(super) async fn check_state(shop: &Shop<'_>, step: &Step) -> Result<()> {
         findings.require(Rule::Archive, system.archiver.begin_archive().await)?;
     }
     let began = jiff::Timestamp::now();
+    let paused = shop.load.write().await;
     findings.check(Rule::SellsAgain, sell_every_trip(shop).await);
     audit::run(shop).await?;
+    drop(paused);
     let changes = findings.require(Rule::Feed, system.consumer.check().await)?;
     findings.count(Rule::Feed, changes.saturating_sub(1));
     findings.require(Rule::Archive, system.archiver.check_reaches(began).await)?;

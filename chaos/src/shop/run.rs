@@ -114,7 +114,7 @@ pub async fn run(
     }
     let invalid = ended.err().filter(|error| !error.is::<Recorded>()).map(|it| format!("{it:#}"));
     save_evidence(&system).await?;
-    Ok(Report { seed, deployment, fired, skipped, ..results(&system, invalid) })
+    Ok(report(&system, seed, deployment, fired, skipped, invalid))
 }
 
 async fn load(shop: &Shop<'_>, plan: &Plan, mut rng: SeededRng) {
@@ -176,8 +176,14 @@ async fn save_evidence(system: &System) -> Result<()> {
     Ok(())
 }
 
-/// The part of a report that comes from the journal and the findings.
-fn results(system: &System, invalid: Option<String>) -> Report {
+fn report(
+    system: &System,
+    seed: u64,
+    deployment: &'static str,
+    fired: Vec<Fired>,
+    skipped: Vec<Fault>,
+    invalid: Option<String>,
+) -> Report {
     let (journal, mut calls) = (system.journal.lock(), BTreeMap::new());
     for call in &journal.calls {
         *calls.entry(format!("{} {}", call.kind.name(), call.outcome.name())).or_default() += 1;
@@ -194,10 +200,10 @@ fn results(system: &System, invalid: Option<String>) -> Report {
         (true, None) => Verdict::Passed,
     };
     Report {
-        seed: 0,
-        deployment: "",
-        fired: Vec::new(),
-        skipped: Vec::new(),
+        seed,
+        deployment,
+        fired,
+        skipped,
         took_ms: system.clock.now_ms(),
         paid_bookings: journal.paid.len() as u64 + journal.excused,
         invalid: Vec::from_iter(invalid),

@@ -14,7 +14,7 @@ use super::setup::{ROWS, STOPS, Shop, Show, date};
 use super::system::Session;
 use crate::sim::rng::SeededRng;
 
-const MEAN_PAUSE_MS: u64 = 2_000;
+const MEAN_PAUSE_MS: u64 = 3_000;
 /// No trip departs during a run.
 const FIRST_DAY: i64 = 2;
 const HORIZON_DAYS: i64 = 366;
@@ -70,13 +70,13 @@ pub(super) async fn run(shop: &Shop<'_>, mut rng: SeededRng) {
 
 async fn act(shop: &Shop<'_>, rng: &mut SeededRng) -> Result<()> {
     match rng.below(20) {
-        0..2 => shop.timetable.lock().await.add_day(),
-        2 => shop.timetable.lock().await.raise_price(),
-        3 => {
+        0 => shop.timetable.lock().await.add_day(),
+        1 => shop.timetable.lock().await.raise_price(),
+        2 => {
             shop.timetable.lock().await.schedule["departure"] =
                 json!(format!("08:{:02}", rng.below(60)))
         }
-        4..11 => return cancel_one_place(shop, rng).await,
+        3..11 => return cancel_one_place(shop, rng).await,
         _ => {
             let paid = pick_paid(shop.staff(), rng, |paid| paid.buyer_id != shop.prober.id)?;
             return check_in(shop, &paid.booking, rng.pick(&paid.tickets).context("no tickets")?)

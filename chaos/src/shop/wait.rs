@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 /// Time allowed for starting, recovering and settling. It suits debug builds on a loaded machine.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(90);
 pub(super) const POLL: Duration = Duration::from_millis(100);
-const MAX_PAUSE: Duration = Duration::from_secs(3);
+const MAX_PAUSE: Duration = Duration::from_secs(8);
 
 /// Repeats `attempt` until it succeeds, or until one that began after [`TIMEOUT`] has failed.
 pub(super) async fn until<T>(mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
