@@ -24,6 +24,13 @@ tls:
   edgeSecret: ""
   # monitor, for the PodMonitor. Default: RELEASE-monitor-tls.
   monitorSecret: ""
+  # backup, with the role ops. Default: RELEASE-backup-tls.
+  backupSecret: ""
+  certManager:
+    # With an issuer, such as {name: seatgrid-ca}, cert-manager creates and renews all certificates,
+    # and the secrets above are not used. The issuer must be a private CA for this cluster alone.
+    issuerRef: {}
+    duration: 2160h
 
 node:
   # Nodes have consecutive ids. See docs/INSTALL.md before changing these in a running cluster.
@@ -52,12 +59,18 @@ edge:
   # An existing secret with the keys database-url (PostgreSQL) and metrics-token. Default:
   # RELEASE-edge.
   secret: ""
+  # The base of links in e-mails. Default: the ingress's host, with https if it has a tlsSecret.
   publicUrl: ""
-  # The ingress controller's address ranges, whose X-Forwarded-For is used for rate limits.
+  # The ingress controller's address ranges, whose X-Forwarded-For is used for rate limits. Default
+  # with an ingress: all private ranges, so any pod that reaches an edge can choose its address.
   trustedProxies: []
+  # Database connections of each replica, at least 4. Default: 16.
+  databasePoolSize: null
+  # Must exceed the time for which the proxy keeps idle connections. Default: 75000.
+  idleTimeoutMs: null
   autoscaling:
     minReplicas: 2
-    # Each replica opens up to 16 database connections.
+    # PostgreSQL must accept databasePoolSize connections for each, and for two more in an update.
     maxReplicas: 6
     targetCpuPercent: 70
   resources:
@@ -73,8 +86,39 @@ edge:
     # No ingress is created without a host.
     host: ""
     className: ""
-    annotations: {}
+    # A timetable upload has up to 32 MiB and takes up to 120 s. These are for ingress-nginx and the
+    # F5 NGINX controller, whose defaults are 1 MiB and 60 s.
+    annotations:
+      nginx.ingress.kubernetes.io/proxy-body-size: 32m
+      nginx.ingress.kubernetes.io/proxy-read-timeout: "130"
+      nginx.org/client-max-body-size: 32m
+      nginx.org/proxy-read-timeout: 130s
     tlsSecret: ""
+
+backup:
+  # s3://BUCKET/PREFIX, or a directory below /var/lib/seatgrid/backups with existingClaim. Nothing is
+  # backed up without it, and nothing is ever deleted from it.
+  destination: ""
+  # In UTC. The alerts expect a backup every day.
+  schedule: "30 2 * * *"
+  # A backup that takes longer is stopped, so that it cannot block the next one.
+  timeoutSeconds: 21600
+  # Also archive the log continuously, for point-in-time restores.
+  archiver: true
+  # A volume claim. With the archiver, two pods mount it, so it needs ReadWriteMany.
+  existingClaim: ""
+  # An existing secret with variables such as AWS_ACCESS_KEY_ID.
+  envSecret: ""
+  # An existing secret with backup.key from `seatgrid backup keygen`, to encrypt with.
+  keySecret: ""
+  # An existing service account, for web identity.
+  serviceAccountName: ""
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 512Mi}
+  nodeSelector: {}
+  tolerations: []
+  env: []
 
 tracing:
   # An OTLP/gRPC collector, such as http://otel-collector:4317.

@@ -36,7 +36,7 @@ app.kubernetes.io/component: {{ last . }}
 {{ .Values.edge.secret | default (printf "%s-edge" .Release.Name) }}
 {{- end }}
 
-{{/* Pod settings of nodes and edges. Takes the root context and the component's values. */}}
+{{/* Settings of every pod. Takes the root context and the component's values. */}}
 {{- define "seatgrid.pod" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
@@ -110,13 +110,35 @@ enabled = true
 {{ .Values.node.extraConfig }}
 {{- end }}
 
+{{- define "seatgrid.publicUrl" -}}
+{{- $edge := .Values.edge -}}
+{{- if $edge.publicUrl -}}
+{{ $edge.publicUrl }}
+{{- else if and $edge.ingress.host (not (regexMatch `(?m)^\s*public_url\s*=` $edge.extraConfig)) -}}
+{{- if hasPrefix "*" $edge.ingress.host }}
+{{- fail "set edge.publicUrl: links in e-mails cannot use the wildcard in edge.ingress.host" }}
+{{- end -}}
+{{ empty $edge.ingress.tlsSecret | ternary "http" "https" }}://{{ $edge.ingress.host }}
+{{- end -}}
+{{- end }}
+
 {{- define "seatgrid.edgeConfig" -}}
 {{ include "seatgrid.sharedConfig" . }}
 
 [edge]
 listen = "0.0.0.0:8080"
-http.trusted_proxies = {{ toJson .Values.edge.trustedProxies }}
-{{- with .Values.edge.publicUrl }}
+{{- $proxies := .Values.edge.trustedProxies }}
+{{- if and .Values.edge.ingress.host (not $proxies) }}
+{{- $proxies = list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "100.64.0.0/10" "fc00::/7" }}
+{{- end }}
+http.trusted_proxies = {{ toJson $proxies }}
+{{- with .Values.edge.idleTimeoutMs }}
+http.idle_timeout_ms = {{ int . }}
+{{- end }}
+{{- with .Values.edge.databasePoolSize }}
+database.max_connections = {{ int . }}
+{{- end }}
+{{- with include "seatgrid.publicUrl" . }}
 public_url = {{ quote . }}
 {{- end }}
 {{ .Values.edge.extraConfig }}

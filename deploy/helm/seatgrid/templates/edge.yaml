@@ -82,9 +82,7 @@ spec:
               valueFrom:
                 secretKeyRef: {name: {{ include "seatgrid.edgeSecret" . }}, key: metrics-token}
             {{- if .Values.tls.enabled }}
-            - {name: SEATGRID_TLS_CA, value: /etc/seatgrid/tls/ca.crt}
-            - {name: SEATGRID_TLS_CERT, value: /etc/seatgrid/tls/edge.crt}
-            - {name: SEATGRID_TLS_KEY, value: /etc/seatgrid/tls/edge.key}
+            {{- include "seatgrid.tlsEnv" "edge" | nindent 12 }}
             {{- end }}
             {{- range .Values.edge.env }}
             - {{ toJson . }}
@@ -116,10 +114,7 @@ spec:
         - name: config
           configMap: {name: {{ $name }}}
         {{- if .Values.tls.enabled }}
-        - name: tls
-          secret:
-            secretName: {{ .Values.tls.edgeSecret | default (printf "%s-tls" $name) }}
-            defaultMode: 0440
+        {{- include "seatgrid.tlsVolume" (list . "edge") | nindent 8 }}
         {{- end }}
 {{- with .Values.edge.ingress }}
 {{- if .host }}

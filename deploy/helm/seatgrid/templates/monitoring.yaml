@@ -18,6 +18,11 @@ spec:
         - {targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
       {{- if .Values.tls.enabled }}
       {{- $secret := .Values.tls.monitorSecret | default (printf "%s-monitor-tls" .Release.Name) }}
+      {{- $file := "monitor" }}
+      {{- if (.Values.tls.certManager).issuerRef }}
+      {{- $secret = printf "%s-monitor-cert" .Release.Name }}
+      {{- $file = "tls" }}
+      {{- end }}
       scheme: https
       tlsConfig:
         # Pods are scraped by address, so verify the service's name, which every node has.
@@ -25,8 +30,8 @@ spec:
         ca:
           secret: {name: {{ $secret }}, key: ca.crt}
         cert:
-          secret: {name: {{ $secret }}, key: monitor.crt}
-        keySecret: {name: {{ $secret }}, key: monitor.key}
+          secret: {name: {{ $secret }}, key: {{ $file }}.crt}
+        keySecret: {name: {{ $secret }}, key: {{ $file }}.key}
       {{- end }}
 {{- if .Values.edge.enabled }}
 ---

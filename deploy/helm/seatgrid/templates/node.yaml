@@ -95,6 +95,8 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
             - {name: SEATGRID_CONFIG, value: /etc/seatgrid/config/cluster.toml}
+            # A pod that is added by raising node.replicas becomes a member, and so ready.
+            - {name: SEATGRID_AUTO_JOIN, value: "true"}
             {{- range .Values.node.env }}
             - {{ toJson . }}
             {{- end }}
@@ -126,10 +128,7 @@ spec:
         - name: config
           configMap: {name: {{ $name }}}
         {{- if .Values.tls.enabled }}
-        - name: tls
-          secret:
-            secretName: {{ .Values.tls.nodeSecret | default (printf "%s-tls" $name) }}
-            defaultMode: 0440
+        {{- include "seatgrid.tlsVolume" (list . "node") | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
