@@ -153,3 +153,104 @@ tests:
           - {labels: '{alertname="SeatgridWaitingRoomDeep", job="seatgrid-edge"}', value: 1}
           - {labels: '{alertname="SeatgridOutboxLag", job="seatgrid-edge"}', value: 1}
           - {labels: '{alertname="SeatgridDeadJobs", job="seatgrid-edge"}', value: 1}
+
+  - name: cluster health
+    interval: 1m
+    input_series:
+      - {series: 'seatgrid_replication_factor_unsafe{job="bad"}', values: 1x15}
+      - {series: 'seatgrid_replication_factor_unsafe{job="good"}', values: 1 0x15}
+      - {series: 'seatgrid_disk_low{job="bad"}', values: 1x15}
+      - {series: 'seatgrid_disk_low{job="good"}', values: 1 0x15}
+      - {series: 'seatgrid_disk_full{job="bad"}', values: 1x15}
+      - {series: 'seatgrid_disk_full{job="good"}', values: 1 0x15}
+      - {series: 'seatgrid_disk_shedding_shards{job="bad"}', values: 1x15}
+      - {series: 'seatgrid_disk_shedding_shards{job="good"}', values: 1 0x15}
+      - {series: 'seatgrid_foreign_history_peers{job="bad"}', values: 1x15}
+      - {series: 'seatgrid_foreign_history_peers{job="good"}', values: 1 0x15}
+      - {series: 'seatgrid_archive_needs_backup{job="bad"}', values: 1x15}
+      - {series: 'seatgrid_archive_needs_backup{job="good"}', values: 1 0x15}
+      - {series: 'seatgrid_metadata_has_leader{job="bad"}', values: 0x15}
+      - {series: 'seatgrid_cluster_map_revision{job="bad"}', values: 4x15}
+      - {series: 'seatgrid_metadata_has_leader{job="no group"}', values: 0x15}
+      - {series: 'seatgrid_cluster_map_revision{job="no group"}', values: 0x15}
+      - {series: 'seatgrid_overload_refusals_total{job="bad"}', values: 0+1x15}
+      - {series: 'seatgrid_overload_refusals_total{job="burst"}', values: 0x13 900x1}
+      - {series: 'seatgrid_last_archive_timestamp_seconds{job="never"}', values: 0x15}
+      - {series: 'seatgrid_last_archive_timestamp_seconds{job="7m"}', values: 480x15}
+      - {series: 'seatgrid_last_archive_timestamp_seconds{job="4m"}', values: 660x15}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="SeatgridReplicationFactorUnsafe", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridDiskLow", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridDiskFull", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridDiskSheddingHolds", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridPeerOfAnotherHistory", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridArchiveNeedsBackup", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridMetadataLeaderless", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridOverloaded", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridArchiveOld", job="7m"}', value: 1}
+
+  - name: payments, restores and sinks
+    interval: 1m
+    input_series:
+      - {series: 'payment_issues_open{job="seatgrid-edge"}', values: 1x10}
+      - {series: 'payment_issues_open{job="seatgrid-edge-good"}', values: 1 0x10}
+      - {series: 'reconciliation_unresolved{job="seatgrid-edge"}', values: 1x10}
+      - {series: 'reconciliation_unresolved{job="seatgrid-edge-good"}', values: 1 0x10}
+      - {series: 'restore_blocked_trips{job="seatgrid-edge"}', values: 1x10}
+      - {series: 'restore_blocked_trips{job="seatgrid-edge-good"}', values: 1 0x10}
+      - {series: 'cluster_history_refused{job="seatgrid-edge"}', values: 1x10}
+      - {series: 'cluster_history_refused{job="seatgrid-edge-good"}', values: 1 0x10}
+      - {series: 'sink_failing{job="seatgrid-edge"}', values: 1x10}
+      - {series: 'sink_failing{job="seatgrid-edge-good"}', values: 1 0x10}
+      - {series: 'sink_paused{job="seatgrid-edge"}', values: 1x10}
+      - {series: 'sink_paused{job="seatgrid-edge-good"}', values: 1 0x10}
+      - {series: 'sink_dead_letters{job="seatgrid-edge"}', values: 1x10}
+      - {series: 'sink_dead_letters{job="seatgrid-edge-good"}', values: 1 0x10}
+      - {series: 'sink_cursor_expired{job="seatgrid-edge"}', values: 1x10}
+      - {series: 'sink_cursor_expired{job="seatgrid-edge-good"}', values: 1 0x10}
+      - {series: 'restore_findings_total{job="seatgrid-edge-new", outcome="refunded"}', values: _x5 1x5}
+      - {series: 'restore_findings_total{job="seatgrid-edge", outcome="refunded"}', values: 0 1x9}
+      - {series: 'restore_findings_total{job="seatgrid-edge", outcome="repaired"}', values: 0 1x9}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="SeatgridPaymentIssues", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridReconciliationUnresolved", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridTripsBlockedAfterRestore", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridClusterHistoryRefused", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridSinkFailing", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridSinkPaused", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridSinkDeadLetters", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridSinkCursorExpired", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridBookingsLostInRestore", job="seatgrid-edge-new", outcome="refunded"}', value: 1}
+          - {labels: '{alertname="SeatgridBookingsLostInRestore", job="seatgrid-edge", outcome="refunded"}', value: 1}
+
+  - name: outside services
+    interval: 1m
+    input_series:
+      - {series: 'edge_check_ok{job="seatgrid-edge", check="database"}', values: 0x20}
+      - {series: 'edge_check_ok{job="seatgrid-edge", check="cluster"}', values: 1x19 0}
+      - {series: 'db_errors_total{job="seatgrid-edge", kind="read_only"}', values: 0x19 1}
+      - {series: 'db_errors_total{job="seatgrid-edge", kind="locked"}', values: 0+1x20}
+      - {series: 'payment_provider_errors_total{job="seatgrid-edge", kind="credentials"}', values: 0x19 1}
+      - {series: 'payment_provider_errors_total{job="seatgrid-edge", kind="server_error"}', values: 0+1x20}
+      - {series: 'payment_provider_errors_total{job="seatgrid-edge-good", kind="server_error"}', values: 0x17 9x2}
+      - {series: 'outside_calls_total{job="seatgrid-edge", service="sms", result="misconfigured"}', values: 0x19 1}
+      - {series: 'outside_calls_total{job="seatgrid-edge", service="email", result="transient"}', values: 0 1x9 2x9}
+      - {series: 'outside_calls_total{job="seatgrid-edge", service="email", result="ok"}', values: 5x20}
+      - {series: 'outside_calls_total{job="seatgrid-edge", service="oidc", result="transient"}', values: 0+1x20}
+      - {series: 'outside_calls_total{job="seatgrid-edge", service="oidc", result="ok"}', values: 0+1x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="SeatgridEdgeNotReady", job="seatgrid-edge", check="database"}', value: 1}
+          - {labels: '{alertname="SeatgridDatabaseRefusing", job="seatgrid-edge", kind="read_only"}', value: 1}
+          - {labels: '{alertname="SeatgridPaymentKeyRejected", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridPaymentProviderErrors", job="seatgrid-edge"}', value: 1}
+          - {labels: '{alertname="SeatgridOutsideServiceMisconfigured", job="seatgrid-edge", service="sms"}', value: 1}
+          - {labels: '{alertname="SeatgridOutsideServiceDown", job="seatgrid-edge", service="email"}', value: 1}

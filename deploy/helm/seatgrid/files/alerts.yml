@@ -112,6 +112,90 @@ groups:
         annotations:
           summary: "A certificate of {{ $labels.instance }} expires within 3 days"
           runbook_url: docs/OPERATIONS.md#certificate-expiry
+      # Includes the requests that are shed before they count as commands.
+      - alert: SeatgridOverloaded
+        expr: sum by (job) (rate(seatgrid_overload_refusals_total[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has been shedding load for 5 minutes"
+          runbook_url: docs/OPERATIONS.md#overload
+      # The revision is 0 in a cluster that has no metadata group yet.
+      - alert: SeatgridMetadataLeaderless
+        expr: max by (job) (seatgrid_metadata_has_leader and seatgrid_cluster_map_revision > 0) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The metadata group of {{ $labels.job }} has no leader"
+          runbook_url: docs/OPERATIONS.md#metadata-group-without-a-leader
+      - alert: SeatgridRepairsPaused
+        expr: max by (job) (seatgrid_rebalance_paused) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} does not replace lost replicas while rebalancing is paused"
+          runbook_url: docs/OPERATIONS.md#repairs-paused
+      - alert: SeatgridReplicationFactorUnsafe
+        expr: max by (job) (seatgrid_replication_factor_unsafe) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The replication factor of {{ $labels.job }} is 1 or exceeds its members"
+          runbook_url: docs/OPERATIONS.md#unsafe-replication-factor
+      - alert: SeatgridDiskLow
+        expr: seatgrid_disk_low > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full"
+          runbook_url: docs/OPERATIONS.md#low-disk-space
+      - alert: SeatgridDiskFull
+        expr: seatgrid_disk_full > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The free disk space of {{ $labels.instance }} is below its reserve"
+          runbook_url: docs/OPERATIONS.md#low-disk-space
+      - alert: SeatgridDiskSheddingHolds
+        expr: sum by (job) (seatgrid_disk_shedding_shards) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} shards of {{ $labels.job }} reject new holds for lack of disk space"
+          runbook_url: docs/OPERATIONS.md#low-disk-space
+      - alert: SeatgridPeerOfAnotherHistory
+        expr: seatgrid_foreign_history_peers > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} and a peer are on different sides of a restore"
+          runbook_url: docs/OPERATIONS.md#peer-of-another-history
+      - alert: SeatgridBackupMissing
+        expr: max by (job) (seatgrid_last_backup_timestamp_seconds) == 0
+        for: 26h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has never been backed up"
+          runbook_url: docs/OPERATIONS.md#backup-or-archive-too-old
+      - alert: SeatgridBackupOld
+        expr: time() - max by (job) (seatgrid_last_backup_timestamp_seconds > 0) > 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ $labels.job }} is older than 26 hours"
+          runbook_url: docs/OPERATIONS.md#backup-or-archive-too-old
+      - alert: SeatgridArchiveOld
+        expr: time() - max by (job) (seatgrid_last_archive_timestamp_seconds > 0) > 5 * 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The log of {{ $labels.job }} has not been archived for 5 minutes"
+          runbook_url: docs/OPERATIONS.md#backup-or-archive-too-old
+      - alert: SeatgridArchiveNeedsBackup
+        expr: max by (job) (seatgrid_archive_needs_backup) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The log archive of {{ $labels.job }} cannot be restored without a new backup"
+          runbook_url: docs/OPERATIONS.md#backup-or-archive-too-old
   - name: seatgrid-edge
     rules:
       - alert: SeatgridHttpErrors
@@ -136,15 +220,16 @@ groups:
         annotations:
           summary: "The p99 API latency of {{ $labels.job }} is above 500 ms"
           runbook_url: docs/OPERATIONS.md#high-latency
+      # The edge waits 5 s for a database connection, so a higher threshold would miss that.
       - alert: SeatgridBookingLatencyCritical
         expr: |
           histogram_quantile(0.99, sum by (job, le) (rate(http_request_duration_seconds_bucket{
             job=~"seatgrid-edge.*", route=~".*/(reserve|lock|confirm)"
-          }[5m]))) > 10
+          }[5m]))) > 5
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The p99 booking latency of {{ $labels.job }} is above 10 s"
+          summary: "The p99 booking latency of {{ $labels.job }} is above 5 s"
           runbook_url: docs/OPERATIONS.md#high-latency
       - alert: SeatgridCircuitBreakerOpen
         expr: rate(circuit_breaker_rejections_total{job=~"seatgrid-edge.*"}[1m]) > 0
@@ -181,3 +266,127 @@ groups:
         annotations:
           summary: "{{ $value }} jobs of {{ $labels.job }} are out of retries"
           runbook_url: docs/OPERATIONS.md#outbox-backlog
+      - alert: SeatgridEdgeNotReady
+        expr: edge_check_ok{job=~"seatgrid-edge.*"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is not ready: its {{ $labels.check }} check fails"
+          runbook_url: docs/OPERATIONS.md#edge-not-ready
+      - alert: SeatgridDatabaseRefusing
+        expr: |
+          increase(db_errors_total{
+            job=~"seatgrid-edge.*", kind=~"read_only|disk_full|storage|denied|pooler"
+          }[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The database refuses statements of {{ $labels.instance }}: {{ $labels.kind }}"
+          runbook_url: docs/OPERATIONS.md#edge-not-ready
+      - alert: SeatgridPaymentIssues
+        expr: max by (job) (payment_issues_open{job=~"seatgrid-edge.*"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} payment issues of {{ $labels.job }} need a decision"
+          runbook_url: docs/OPERATIONS.md#payments-that-need-attention
+      - alert: SeatgridPaymentKeyRejected
+        expr: |
+          sum by (job) (increase(
+            payment_provider_errors_total{job=~"seatgrid-edge.*", kind="credentials"}[15m]
+          )) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The payment provider rejects the key of {{ $labels.job }}"
+          runbook_url: docs/OPERATIONS.md#payments-that-need-attention
+      - alert: SeatgridPaymentProviderErrors
+        expr: |
+          sum by (job) (increase(
+            payment_provider_errors_total{job=~"seatgrid-edge.*", kind!="credentials"}[5m]
+          )) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Calls from {{ $labels.job }} to the payment provider keep failing"
+          runbook_url: docs/OPERATIONS.md#payments-that-need-attention
+      - alert: SeatgridReconciliationUnresolved
+        expr: max by (job) (reconciliation_unresolved{job=~"seatgrid-edge.*"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Reconciliation in {{ $labels.job }} cannot repair {{ $value }} differences"
+          runbook_url: docs/OPERATIONS.md#unresolved-reconciliation
+      - alert: SeatgridTripsBlockedAfterRestore
+        expr: max by (job) (restore_blocked_trips{job=~"seatgrid-edge.*"}) > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} trips of {{ $labels.job }} are off sale until they are reconciled"
+          runbook_url: docs/OPERATIONS.md#unresolved-reconciliation
+      # A new edge can finish before its first scrape, which `increase` does not see.
+      - alert: SeatgridBookingsLostInRestore
+        expr: |
+          sum by (job, outcome) (increase(
+            restore_findings_total{job=~"seatgrid-edge.*", outcome!="repaired"}[1h]
+          ) > 0 or (
+            restore_findings_total{job=~"seatgrid-edge.*", outcome!="repaired"} > 0
+              unless restore_findings_total offset 1h
+          ))
+        labels: {severity: warning}
+        annotations:
+          summary: "Bookings of {{ $labels.job }} are {{ $labels.outcome }} after a restore"
+          runbook_url: docs/OPERATIONS.md#unresolved-reconciliation
+      - alert: SeatgridClusterHistoryRefused
+        expr: cluster_history_refused{job=~"seatgrid-edge.*"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sells nothing: its cluster is from before a restore"
+          runbook_url: docs/OPERATIONS.md#unresolved-reconciliation
+      - alert: SeatgridSinkFailing
+        expr: max by (job, sink) (sink_failing{job=~"seatgrid-edge.*"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Sink {{ $labels.sink }} of {{ $labels.job }} cannot deliver"
+          runbook_url: docs/OPERATIONS.md#sink-failing
+      - alert: SeatgridSinkPaused
+        expr: max by (job, sink) (sink_paused{job=~"seatgrid-edge.*"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Sink {{ $labels.sink }} of {{ $labels.job }} is paused"
+          runbook_url: docs/OPERATIONS.md#sink-failing
+      - alert: SeatgridSinkDeadLetters
+        expr: max by (job, sink) (sink_dead_letters{job=~"seatgrid-edge.*"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Sink {{ $labels.sink }} of {{ $labels.job }} has given up on {{ $value }} messages"
+          runbook_url: docs/OPERATIONS.md#sink-failing
+      - alert: SeatgridSinkCursorExpired
+        expr: max by (job, sink) (sink_cursor_expired{job=~"seatgrid-edge.*"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Sink {{ $labels.sink }} of {{ $labels.job }} has missed changes and stopped"
+          runbook_url: docs/OPERATIONS.md#sink-failing
+      - alert: SeatgridOutsideServiceMisconfigured
+        expr: |
+          sum by (job, service) (increase(
+            outside_calls_total{job=~"seatgrid-edge.*", result="misconfigured"}[15m]
+          )) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.service }} service rejects the settings of {{ $labels.job }}"
+          runbook_url: docs/OPERATIONS.md#outside-service-failing
+      # Retries can be ten minutes apart.
+      - alert: SeatgridOutsideServiceDown
+        expr: |
+          sum by (job, service) (increase(
+            outside_calls_total{job=~"seatgrid-edge.*", result="transient"}[15m]
+          )) > 0 unless sum by (job, service) (increase(
+            outside_calls_total{job=~"seatgrid-edge.*", result="ok"}[5m]
+          )) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "All calls from {{ $labels.job }} to the {{ $labels.service }} service fail"
+          runbook_url: docs/OPERATIONS.md#outside-service-failing
