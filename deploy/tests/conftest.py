@@ -2,16 +2,25 @@
 
 from collections.abc import Iterator
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
 from collector import Collector
+from deployment import Deployment
 from dev_cluster import DevCluster
 from harness import run
+from monitoring import CAUSES
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--release-build", action="store_true", help="the binary embeds the shop")
+    parser.addoption("--alert-causes", action="store_true", help="run only the alerts' causes")
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    wanted = config.getoption("--alert-causes")
+    items[:] = [item for item in items if item.path.match(CAUSES) == wanted]
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -30,3 +39,9 @@ def collector(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Collector]:
 def dev(tmp_path_factory: pytest.TempPathFactory, collector: Collector) -> Iterator[DevCluster]:
     with ExitStack() as stack:
         yield DevCluster(stack, tmp_path_factory.mktemp("dev"), collector.url)
+
+
+@pytest.fixture
+def site(tmp_path: Path) -> Iterator[Deployment]:
+    with ExitStack() as stack:
+        yield Deployment(stack, tmp_path)

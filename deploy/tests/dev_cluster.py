@@ -14,6 +14,8 @@ class DevCluster:
             "OTEL_EXPORTER_OTLP_ENDPOINT": collector,
             "OTEL_BSP_SCHEDULE_DELAY": "100",
             "RUST_LOG": "warn,seatgrid_edge=debug",
+            # Gives the sink metrics a series. No server listens at this address.
+            "SEATGRID_EDGE__SINKS__BUS__NATS__SERVERS": "nats://127.0.0.1:1",
         }
         command = [SEATGRID, "dev", "--secure", "-ojson", "--dir", self.data, "--reserve-mib=0"]
         stack.enter_context(background(log, *command, env=env))

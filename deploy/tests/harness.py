@@ -17,6 +17,7 @@ Json = dict[str, Any]
 
 ROOT = Path(__file__).parents[2]
 DEPLOY = ROOT / "deploy"
+LAYOUT = ROOT / "samples/layouts/coach-50.json"
 SEATGRID = os.environ["SEATGRID"]
 TOOLS = Path(os.environ["DEPLOY_TOOLS"])
 DEADLINE_S = 90
@@ -102,7 +103,9 @@ class Buyer:
     def __init__(self, url: str, tls: ssl.SSLContext | None = None) -> None:
         self.url, self.tls = url, tls
         self.headers: dict[str, str] = {}
-        account = {"email": f"{uuid.uuid4()}@example.com", "password": "a long password"}
+        self.payment: str | None = None
+        self.email = f"{uuid.uuid4()}@example.com"
+        account = {"email": self.email, "password": "a long password"}
         session = self.call("auth/register", account | {"full_name": "Ann"})
         self.headers["Authorization"] = f"Bearer {session['access_token']}"
 
@@ -110,14 +113,17 @@ class Buyer:
         response = http(f"{self.url}/api/v1/{path}", body, self.headers, self.tls)
         return dict(json.loads(response)["data"])
 
+    def reserve(self, seat: str, trip: str = "coach-101") -> str:
+        return str(self.call("bookings/reserve", {"trip_id": trip, "seats": [seat]})["id"])
+
     def buy(self, seat: str, trip: str = "coach-101") -> str:
         """Reserves and pays for a seat, and returns the id of the confirmed booking."""
-        booking = self.call("bookings/reserve", {"trip_id": trip, "seats": [seat]})["id"]
-        payment = self.call("payments", {"booking_id": booking})["id"]
-        self.call(f"payments/{payment}/sandbox", {"outcome": "succeed"})
+        booking = self.reserve(seat, trip)
+        self.payment = self.call("payments", {"booking_id": booking})["id"]
+        self.call(f"payments/{self.payment}/sandbox", {"outcome": "succeed"})
 
         def confirmed() -> None:
             assert self.call(f"bookings/{booking}")["status"] == "confirmed"
 
         until(confirmed)
-        return str(booking)
+        return booking

@@ -10,6 +10,7 @@ import ssl
 from collections.abc import Iterable, Mapping
 from contextlib import ExitStack
 from pathlib import Path
+from subprocess import Popen
 from tempfile import TemporaryDirectory
 
 from harness import AS_NOBODY, NOBODY, SEATGRID, background, http, run, until
@@ -26,6 +27,7 @@ election_timeout_max_ms = 1200
 class Hosts:
     def __init__(self, stack: ExitStack, directory: Path, names: list[str]) -> None:
         self.stack, self.directory = stack, directory
+        self.servers: dict[str, Popen[bytes]] = {}
         self.numbers = {name: number for number, name in enumerate(names, 1)}
         lines = [f"10.99.0.{number} {name}\n" for name, number in self.numbers.items()]
         (directory / "hosts").write_text("".join(lines) + f"{BRIDGE} postgres jaeger\n")
@@ -52,8 +54,17 @@ class Hosts:
         self, name: str, args: Iterable[str], env: Mapping[str, str], files: Mapping[str, str]
     ) -> list[str]:
         """Starts a server, and returns the command line for further commands on its host."""
+        command = self.command(name, args, env, files)
+        log = self.directory / name / "log"
+        self.servers[name] = self.stack.enter_context(background(log, *command))
+        return [*command[: command.index(SEATGRID) + 1], "--timeout=30s", "-ojson"]
+
+    def command(
+        self, name: str, args: Iterable[str], env: Mapping[str, str], files: Mapping[str, str]
+    ) -> list[str]:
+        """Writes a container's files, and returns its command line."""
         root = self.directory / name
-        root.mkdir()
+        root.mkdir(exist_ok=True)
 
         def moved(text: str) -> str:
             return re.sub(r"/(etc|var/lib)/seatgrid", lambda found: f"{root}{found[0]}", text)
@@ -64,27 +75,30 @@ class Hosts:
         env = {**env, "SEATGRID_RESERVE_MIB": "0", "SEATGRID_WORKERS": "1"}
         command = ["ip", "netns", "exec", f"host{self.numbers[name]}", "env"]
         command += [*(f"{key}={moved(value)}" for key, value in env.items()), SEATGRID]
-        self.stack.enter_context(background(root / "log", *command, *map(moved, args)))
-        return [*command, "--timeout=30s", "-ojson"]
+        return [*command, *map(moved, args)]
 
     def start_postgres(self, user: str, password: str) -> None:
-        """Creates a user and a database of the same name, as PostgreSQL's image does."""
-        programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
-        home = Path(self.stack.enter_context(TemporaryDirectory()))
-        shutil.chown(home, NOBODY, NOBODY)
-        (home / "password").write_text(password)
-        account = f"--username={user}", "--pwfile=password", "--auth=scram-sha-256"
-        run(*AS_NOBODY, programs / "initdb", "--no-sync", *account, "data", cwd=home)
-        # SCRAM takes seconds in a debug build of the edge.
-        (home / "data/pg_hba.conf").write_text("host all all all password\n")
-        server = programs / "postgres", "-D", "data", "-F", "-h", BRIDGE, "-k", ""
-        self.stack.enter_context(background(home / "postgres.log", *AS_NOBODY, *server))
-        create = programs / "createdb", "-h", BRIDGE, "-U", user, user
-        until(lambda: run(*create, env={"PGPASSWORD": password}))
+        start_postgres(self.stack, BRIDGE, user, password)
 
     def await_ready(self, name: str, url: str, tls: ssl.SSLContext | None = None) -> None:
         """Requests a probe's URL, in which 127.0.0.1 stands for the host."""
         until(lambda: http(url.replace("127.0.0.1", name), tls=tls))
+
+
+def start_postgres(stack: ExitStack, host: str, user: str, password: str) -> None:
+    """Creates a user and a database of the same name, as PostgreSQL's image does."""
+    programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
+    home = Path(stack.enter_context(TemporaryDirectory()))
+    shutil.chown(home, NOBODY, NOBODY)
+    (home / "password").write_text(password)
+    account = f"--username={user}", "--pwfile=password", "--auth=scram-sha-256"
+    run(*AS_NOBODY, programs / "initdb", "--no-sync", *account, "data", cwd=home)
+    # SCRAM takes seconds in a debug build of the edge.
+    (home / "data/pg_hba.conf").write_text("host all all all password\n")
+    server = programs / "postgres", "-D", "data", "-F", "-h", host, "-k", ""
+    stack.enter_context(background(home / "postgres.log", *AS_NOBODY, *server))
+    create = programs / "createdb", "-h", host, "-U", user, user
+    until(lambda: run(*create, env={"PGPASSWORD": password}))
 
 
 def shrunk(config: str) -> str:

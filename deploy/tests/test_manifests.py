@@ -2,22 +2,18 @@
 
 import json
 import shutil
-import ssl
 import subprocess
 import tomllib
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any
 
 import pytest
-import yaml
 
+from chart import CHART, Release, render
 from collector import Collector
-from harness import DEPLOY, ROOT, SEATGRID, Buyer, http, run, until
+from harness import DEPLOY, LAYOUT, SEATGRID, Buyer, http, run, until
 from hosts import BRIDGE, Hosts, put_on_sale
 
-CHART = DEPLOY / "helm/seatgrid"
-LAYOUT = ROOT / "samples/layouts/coach-50.json"
 NODES = [f"sg-node-{n}.sg-node.shop.svc.cluster.local" for n in (1, 2, 3)]
 # No collector listens at this endpoint, which must not affect sales.
 EVERYTHING = (
@@ -27,7 +23,7 @@ EVERYTHING = (
 )
 
 
-@pytest.mark.parametrize("unit", ["seatgrid-node@.service", "seatgrid-edge.service"])
+@pytest.mark.parametrize("unit", sorted(it.name for it in DEPLOY.glob("systemd/*.service")))
 def test_units_are_valid_and_sandboxed(unit: str, tmp_path: Path) -> None:
     text = (DEPLOY / "systemd" / unit).read_text()
     (tmp_path / unit).write_text(text.replace("/usr/local/bin/seatgrid", SEATGRID))
@@ -73,12 +69,6 @@ def test_the_compose_services_sell_a_ticket(tmp_path: Path) -> None:
         until(traced)
 
 
-def render(settings: str) -> dict[tuple[str, str], Any]:
-    run("helm", "lint", "--strict", CHART, "--set", settings)
-    text = run("helm", "template", "sg", CHART, "--namespace=shop", "--set", settings)
-    return {(it["kind"], it["metadata"]["name"]): it for it in yaml.safe_load_all(text) if it}
-
-
 def test_the_chart_renders_with_and_without_its_options() -> None:
     objects = render(EVERYTHING)
     assert len(objects["PrometheusRule", "sg"]["spec"]["groups"]) == 2
@@ -92,56 +82,17 @@ def test_the_chart_renders_with_and_without_its_options() -> None:
     assert b"at least" in subprocess.run(too_few, capture_output=True).stderr
 
 
-class Release:
-    """Does for a rendered pod what the kubelet would."""
-
-    def __init__(self, hosts: Hosts, certs: Path) -> None:
-        self.hosts, self.objects = hosts, render(EVERYTHING)
-        self.tls = ssl.create_default_context(cafile=certs / "ca.crt")
-
-        def secret(name: str) -> dict[str, str]:
-            return {f.name: f.read_text() for f in [certs / "ca.crt", *certs.glob(f"{name}*")]}
-
-        self.secrets = {
-            "sg-node-tls": secret("node-"),
-            "sg-edge-tls": secret("edge."),
-            "sg-edge": {"database-url": "postgres://sg:a@postgres/sg", "metrics-token": "token"},
-        }
-
-    def start(self, host: str, kind: str, name: str, ordinal: int = 0) -> list[str]:
-        pod = self.objects[kind, name]["spec"]["template"]["spec"]
-        [container] = pod["containers"]
-        env = {}
-        for variable in container["env"]:
-            source = variable.get("valueFrom", {}).get("secretKeyRef")
-            value = self.secrets[source["name"]][source["key"]] if source else variable.get("value")
-            env[variable["name"]] = value or str(ordinal)
-        mounts = {mount["name"]: mount["mountPath"] for mount in container["volumeMounts"]}
-        files: dict[str, str] = {}
-        for volume in pod["volumes"]:
-            if "secret" in volume:
-                data = self.secrets[volume["secret"]["secretName"]]
-            else:
-                data = self.objects["ConfigMap", volume["configMap"]["name"]]["data"]
-            files |= {f"{mounts[volume['name']]}/{key}": text for key, text in data.items()}
-        args = [word.replace("$(NODE_ID)", env.get("NODE_ID", "")) for word in container["args"]]
-        return self.hosts.start(host, args, env, files)
-
-    def probe(self, host: str, kind: str, name: str) -> None:
-        [container] = self.objects[kind, name]["spec"]["template"]["spec"]["containers"]
-        ports = {port["name"]: port["containerPort"] for port in container["ports"]}
-        for probe in ["startupProbe", "livenessProbe", "readinessProbe"]:
-            get = container[probe]["httpGet"]
-            url = f"{get.get('scheme', 'http').lower()}://{host}:{ports[get['port']]}{get['path']}"
-            self.hosts.await_ready(host, url, self.tls)
-
-
 def test_the_pods_of_the_chart_sell_a_ticket(tmp_path: Path) -> None:
     certs, service = tmp_path / "certs", "sg.shop.svc.cluster.local"
     names = [f"--node={n}={host},{service}" for n, host in enumerate(NODES, 1)]
     run(SEATGRID, "certs", "init", "--dir", certs, *names)
+
+    def secret(name: str) -> dict[str, str]:
+        return {f.name: f.read_text() for f in [certs / "ca.crt", *certs.glob(f"{name}*")]}
+
     with ExitStack() as stack:
-        release = Release(Hosts(stack, tmp_path, [*NODES, "edge"]), certs)
+        release = Release(Hosts(stack, tmp_path, [*NODES, "edge"]), certs, EVERYTHING)
+        release.secrets |= {"sg-node-tls": secret("node-"), "sg-edge-tls": secret("edge.")}
         release.hosts.start_postgres("sg", "a")
         first = release.objects["StatefulSet", "sg-node"]["spec"]["ordinals"]["start"]
         for ordinal, host in enumerate(NODES, first):

@@ -5,25 +5,19 @@ import re
 import secrets
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
-from urllib.parse import urlencode, urlsplit
+from urllib.parse import urlsplit
 
 import pytest
 import yaml
 
 from collector import Collector
 from dev_cluster import DevCluster
-from harness import DEPLOY, ROOT, background, http, run, until
+from harness import DEPLOY, ROOT, background, run, until
+from monitoring import ALERTS, CAUSES, NOT_TRIED, rules, values
 
-ALERTS = DEPLOY / "monitoring/alerts.yml"
 PIPELINE = "seatgrid.v1.Inventory/Pipeline"
 RESERVE = "POST /api/v1/bookings/reserve"
 CALLER = "00f067aa0ba902b7"
-
-
-def rules() -> list[Any]:
-    groups = yaml.safe_load(ALERTS.read_text())["groups"]
-    return [rule for group in groups for rule in group["rules"]]
 
 
 def await_paths(collector: Collector, trace: str, expected: set[str]) -> None:
@@ -114,11 +108,6 @@ def prometheus(dev: DevCluster, tmp_path: Path) -> Iterator[str]:
         yield "http://127.0.0.1:9090/api/v1"
 
 
-def values(prometheus: str, query: str) -> list[float]:
-    series = json.loads(http(f"{prometheus}/query?{urlencode({'query': query})}"))["data"]["result"]
-    return [float(one["value"][1]) for one in series if one["value"][1] != "NaN"]
-
-
 def test_every_dashboard_query_and_alert_has_data(dev: DevCluster, prometheus: str) -> None:
     def all_are_scraped() -> None:
         assert values(prometheus, "up") == [1, 1, 1, 1]
@@ -127,6 +116,8 @@ def test_every_dashboard_query_and_alert_has_data(dev: DevCluster, prometheus: s
     buyer = dev.buyer()
     buyer.buy("3A")
     dev.cli("feed", "reset", "reports", "--to", "oldest")
+    dev.cli("backup", "create", f"{dev.data}/backup", "--max-rate=0")
+    dev.cli("backup", "archive", f"{dev.data}/archive")
     dashboard = (DEPLOY / "monitoring/dashboard.json").read_text()
     for variable in ["node", "edge"]:
         dashboard = dashboard.replace(f"${variable}s", f"seatgrid-{variable}")
@@ -144,10 +135,11 @@ def test_every_dashboard_query_and_alert_has_data(dev: DevCluster, prometheus: s
 
 
 def test_alerts_fire_at_their_thresholds() -> None:
-    tests = DEPLOY / "monitoring/alerts_test.yml"
+    tests = list(DEPLOY.glob("monitoring/*_test.yml"))
     run("promtool", "check", "rules", "--lint-fatal", ALERTS)
-    run("promtool", "test", "rules", tests)
-    assert [rule["alert"] for rule in rules() if rule["alert"] not in tests.read_text()] == []
+    run("promtool", "test", "rules", *tests)
+    text = "".join(file.read_text() for file in tests)
+    assert [rule["alert"] for rule in rules() if rule["alert"] not in text] == []
 
 
 def test_every_alert_links_to_a_section_of_the_runbook() -> None:
@@ -155,3 +147,16 @@ def test_every_alert_links_to_a_section_of_the_runbook() -> None:
     anchors = {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
     links = {rule["annotations"]["runbook_url"] for rule in rules()}
     assert links - {f"docs/OPERATIONS.md#{anchor}" for anchor in anchors} == set()
+
+
+def test_every_alert_has_a_tested_cause_or_is_documented_as_not_tried() -> None:
+    source = "".join(file.read_text() for file in Path(__file__).parent.glob(CAUSES))
+    calls = "".join(re.findall(r"\.fires\(([^)]*)\)", source))
+    tried = set(re.findall(r'"(\w+)"', calls))
+    shipped = {rule["alert"].removeprefix("Seatgrid"): rule for rule in rules()}
+    assert sorted([*tried, *NOT_TRIED]) == sorted(shipped)
+    page = (ROOT / "docs/OBSERVABILITY.md").read_text()
+    rows = re.findall(r"^\| `(\w+)` \| (critical|warning) \|(.*)", page, re.MULTILINE)
+    assert {name: (severity, "Not tried" in text) for name, severity, text in rows} == {
+        name: (rule["labels"]["severity"], name in NOT_TRIED) for name, rule in shipped.items()
+    }

@@ -1,0 +1,138 @@
+"""Each alert about nodes fires from its cause. Run with `.ci/deploy BINARY --alert-causes`."""
+
+import shutil
+
+from deployment import Deployment
+from harness import ROOT, SEATGRID, run
+
+MIB = 1 << 20
+HALL = ROOT / "samples/layouts/hall-1000.json"
+
+
+def start_load(site: Deployment, *flags: str) -> None:
+    site.start("load", SEATGRID, "load", "--duration=10m", "--workers=1", "--timeout=30s", *flags)
+
+
+def test_killed_nodes(site: Deployment) -> None:
+    site.start_cluster(3)
+    alerts = site.monitor()
+    with alerts.fires("TargetDown", "ShardsUnderReplicated"):
+        site.kill("node-3")
+    with alerts.fires("ShardLeaderless", "MetadataLeaderless", "NodeNotReady"):
+        site.kill("node-2")
+    site.start_node(2)
+    site.start_node(3)
+    alerts.await_inactive("TargetDown", "ShardsUnderReplicated", "MetadataLeaderless")
+
+
+def test_unsafe_placement_settings(site: Deployment) -> None:
+    site.start_cluster(3)
+    alerts = site.monitor()
+    with alerts.fires("ReplicationFactorUnsafe"):
+        site.cli("cluster", "rebalance", "--replication-factor=5", "--no-wait")
+    with alerts.fires("RepairsPaused"):
+        site.cli("cluster", "rebalance", "pause")
+
+
+def test_one_node_of_three_is_restored(site: Deployment) -> None:
+    site.start_cluster(3)
+    site.cli("backup", "create", "backup")
+    with site.monitor().fires("PeerOfAnotherHistory"):
+        site.restore_node(1, "backup")
+
+
+def test_a_node_gets_the_disk_of_a_cloned_cluster(site: Deployment) -> None:
+    site.start_cluster(3)
+    nodes = list(site.processes)
+    site.kill(*nodes)
+    for n in site.ids:
+        shutil.copytree(site.directory / f"data-{n}", site.directory / f"clone-{n}")
+    site.start_nodes("clone")
+    site.cli("hold", "coach-101", "1A")
+    site.cli("check")
+    site.cli("cluster", "snapshot")
+    site.kill(*nodes)
+    site.config.write_text(site.config.read_text() + "[audit]\ninterval_s = 1\n")
+    site.start_nodes()
+    with site.monitor().fires("AuditAlarm"):
+        site.kill("node-3")
+        site.start_node(3, "clone")
+
+
+def test_a_disk_fills_up(site: Deployment) -> None:
+    volume = site.directory / "data-1"
+    volume.mkdir()
+    run("mount", "-t", "tmpfs", "-o", "size=128m", "none", volume)
+    site.stack.callback(run, "umount", "--lazy", volume)
+    site.start_cluster()
+    alerts = site.monitor()
+
+    def leave_free(mib: int) -> None:
+        with (volume / "filler").open("ab") as filler:
+            filler.write(bytes(shutil.disk_usage(volume).free - mib * MIB))
+
+    # The default reserve is a quarter of so small a volume.
+    with alerts.fires("DiskLow"):
+        leave_free(40)
+    with alerts.fires("DiskFull", "DiskSheddingHolds"):
+        leave_free(24)
+    (volume / "filler").unlink()
+    alerts.await_inactive("DiskLow", "DiskFull", "DiskSheddingHolds")
+
+
+def test_slow_fsyncs_under_load(site: Deployment) -> None:
+    site.start_cluster()
+    site.cli("trip", "open", "hall", "--layout", HALL)
+    start_load(site, "--mode=open", "--rate=20")
+    with site.monitor().fires("SlowDisk", "LatencyHigh", "CommandErrors", "Overloaded"):
+        delay = "--trace=fdatasync", "--inject=fdatasync:delay_enter=800ms"
+        site.start("strace", "strace", "-f", *delay, "-p", site.processes["node-1"].pid)
+
+
+def test_memory_use_nears_the_limit(site: Deployment) -> None:
+    # The test does not change the machine's cgroups. Like LXCFS, it replaces /proc/meminfo.
+    (site.directory / "meminfo").write_text(f"MemTotal: {512 * 1024} kB\n")
+    script = 'mount --bind meminfo /proc/meminfo && exec "$@"'
+
+    def restart(reserve_mib: int) -> None:
+        site.kill("node-1")
+        site.env["SEATGRID_RESERVE_MIB"] = str(reserve_mib)
+        site.start_node(1, wrapper=("unshare", "--mount", "sh", "-c", script, "sh"))
+
+    site.start_cluster()
+    restart(0)
+    with site.monitor().fires("MemoryHigh"):
+        restart(400)
+
+
+def test_a_consumer_group_is_abandoned(site: Deployment) -> None:
+    site.start_cluster()
+    site.cli("trip", "open", "hall", "--layout", HALL)
+    site.cli("feed", "reset", "reports", "--to=end")
+    with site.monitor().fires("FeedLag"):
+        start_load(site, "--mode=open", "--rate=500")
+
+
+def test_certificates_near_their_expiry(site: Deployment) -> None:
+    site.start_cluster(tls=True)
+    alerts = site.monitor()
+    with alerts.fires("CertificateExpiring"):
+        site.cli("certs", "rotate", "--days=13")
+    with alerts.fires("CertificateExpiryImminent"):
+        site.cli("certs", "rotate", "--days=2")
+    site.cli("certs", "rotate")
+    alerts.await_inactive("CertificateExpiring", "CertificateExpiryImminent")
+
+
+def test_backups_and_the_archiver_stop(site: Deployment) -> None:
+    site.start_cluster()
+    alerts = site.monitor()
+    with alerts.fires("ArchiveNeedsBackup"):
+        site.start("archiver", SEATGRID, "backup", "archive", "archive", "--follow")
+    site.cli("backup", "create", "backup")
+    alerts.await_inactive("ArchiveNeedsBackup", "BackupMissing")
+    with alerts.fires("BackupOld", "ArchiveOld"):
+        site.kill("archiver")
+    with alerts.fires("BackupMissing"):
+        site.kill("node-1")
+        site.start_nodes("new")
