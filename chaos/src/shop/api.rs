@@ -14,8 +14,8 @@ use super::rules::{Findings, Rule};
 use crate::verify::call::{Kind, Outcome};
 
 /// Longer than the edges' own timeout.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
-const READY_TIMEOUT: Duration = Duration::from_secs(3);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(17);
+const READY_TIMEOUT: Duration = Duration::from_secs(4);
 const PAGE: usize = 100;
 
 /// The credentials of a user or an API key.

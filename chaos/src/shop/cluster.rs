@@ -46,15 +46,16 @@ fn addresses(ports: &Ports, id: u64) -> [SocketAddr; 3] {
 }
 
 impl Cluster {
-    /// Writes the configuration. No node runs yet.
-    pub(super) async fn create(mut seatgrid: Seatgrid, shards: u64) -> Result<Self> {
+    /// Writes the configuration. No node runs yet. [`Self::silence`] needs `proxied`.
+    pub(super) async fn create(mut seatgrid: Seatgrid, shards: u64, proxied: bool) -> Result<Self> {
         let ports = Ports::claim(3 * *JOINERS.end() as u16)?;
         let routes = MEMBERS.map(|id| ((CLIENTS, id), addresses(&ports, id)[0])).collect();
-        let network = Network::start(&routes).await?;
+        let network =
+            if proxied { Network::start(&routes).await? } else { Network::straight(routes) };
         let mut config = format!("{SETTINGS}[cluster]\nid = 'chaos'\nshards = {shards}\n");
         for id in MEMBERS {
             let [client, peer, admin] = addresses(&ports, id);
-            let via = network.address(CLIENTS, id).context("a member has no proxy")?;
+            let via = network.address(CLIENTS, id).context("a member has no route")?;
             config += &format!(
                 "[[cluster.nodes]]\nid = {id}\nclient = '{client}'\npeer = '{peer}'\n\
                  admin = '{admin}'\nclient_via = '{via}'\n"

@@ -72,7 +72,8 @@ impl<'a> Nemesis<'a> {
                 .with_context(|| format!("cannot prepare {}", fault.name()))?;
         }
         if step.loses_data() {
-            recovery::sell_new_trip(shop).await?;
+            recovery::open_trip(shop).await?;
+            recovery::buy_seat(shop).await?;
             tokio::time::sleep(Duration::from_millis(step.for_ms)).await;
         }
         // Faults that need traffic begin before those that stop it.
@@ -240,7 +241,7 @@ impl<'a> Nemesis<'a> {
     async fn open_disputes(&mut self) -> Result<()> {
         let system = self.shop.system;
         for won in [false, true] {
-            let paid = recovery::sell_new_trip(self.shop).await?;
+            let paid = recovery::buy_seat(self.shop).await?;
             system.journal.lock().announce_loss(&paid.booking.id, u32::from(!won));
             self.disputes
                 .push((system.provider.state.lock().account.open_dispute(&paid.intent)?, won));
@@ -250,7 +251,7 @@ impl<'a> Nemesis<'a> {
 
     /// The refund fails only after the shop has recorded its success.
     async fn fail_refund(&self) -> Result<()> {
-        let (buyer, paid) = (self.shop.prober(), recovery::sell_new_trip(self.shop).await?);
+        let (buyer, paid) = (self.shop.prober(), recovery::buy_seat(self.shop).await?);
         until(async || buyers::cancel(buyer, &paid.booking).await).await?;
         let refunded = until(async || {
             let order = buyer.get(&format!("orders/{}", paid.booking.id)).await?;

@@ -12,6 +12,8 @@ use super::setup::{Shop, Show};
 use super::wait::until;
 use super::{Fault, Step, audit, buyers, probes, staff};
 
+const SOLD_OUT: &str = "INSUFFICIENT_STOCK";
+
 impl Step {
     pub(super) fn any(&self, test: fn(Fault) -> bool) -> bool {
         self.faults.iter().copied().any(test)
@@ -82,15 +84,20 @@ fn any_seat(show: &Show) -> Value {
     json!({"show_id": show.id, "zone": "Standard", "quantity": 1})
 }
 
-/// Lets the schedule open a trip, and buys a seat on it.
-pub(super) async fn sell_new_trip(shop: &Shop<'_>) -> Result<Paid> {
-    let mut needs_trip = true;
+/// Lets the schedule open a trip.
+pub(super) async fn open_trip(shop: &Shop<'_>) -> Result<()> {
+    shop.timetable.lock().await.add_day();
+    shop.system.findings.require(Rule::SellsAgain, staff::apply_schedule(shop).await)
+}
+
+/// Buys a seat on the newest trip, and opens another if that is sold out.
+pub(super) async fn buy_seat(shop: &Shop<'_>) -> Result<Paid> {
     let sold = until(async || {
-        if std::mem::take(&mut needs_trip) {
-            shop.timetable.lock().await.add_day();
+        let request = shop.shows.lock().last().map(any_seat).context("no trip is on sale")?;
+        let bought = buyers::buy(shop.prober(), request).await;
+        if refusal(&bought) == Some(SOLD_OUT) {
+            open_trip(shop).await?;
         }
-        let bought = buyers::buy(shop.prober(), any_seat(&staff::save_schedule(shop).await?)).await;
-        needs_trip = refusal(&bought).is_some();
         bought
     });
     shop.system.findings.require(Rule::SellsAgain, sold.await)
@@ -99,13 +106,13 @@ pub(super) async fn sell_new_trip(shop: &Shop<'_>) -> Result<Paid> {
 /// Edits the schedule, reserves a seat on each trip that has one, and pays on the newest trips.
 async fn sell_every_trip(shop: &Shop<'_>) -> Result<()> {
     shop.timetable.lock().await.raise_price();
-    until(async || staff::save_schedule(shop).await).await?;
+    staff::apply_schedule(shop).await?;
     let shows = shop.shows.lock().clone();
     for (age, show) in shows.iter().rev().enumerate() {
         let sold = until(async || {
             let reserved = buyers::reserve(shop.prober(), any_seat(show)).await;
             match refusal(&reserved) {
-                Some("INSUFFICIENT_STOCK") => Ok(()),
+                Some(SOLD_OUT) => Ok(()),
                 _ if age < buyers::POPULAR_TRIPS => {
                     buyers::pay(shop.prober(), &reserved?).await.map(drop)
                 }

@@ -85,8 +85,9 @@ pub async fn run(
     directory: &Path,
     say: impl Fn(&str),
 ) -> Result<Report> {
-    let system = System::create(plan, options, directory).await?;
-    let (has_postgres, mut steps) = (system.database.postgres().is_ok(), plan.schedule(seed));
+    let mut steps = plan.schedule(seed);
+    let system = System::create(plan, &steps, options, directory).await?;
+    let has_postgres = system.database.postgres().is_ok();
     let deployment = match (has_postgres, options.sqlite) {
         (true, _) => "two edges on PostgreSQL",
         (false, true) => "one edge on SQLite",

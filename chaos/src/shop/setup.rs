@@ -11,7 +11,6 @@ use super::api::{Caller, text};
 use super::edges::CONFIG;
 use super::staff::{self, Timetable};
 use super::system::{Session, System};
-use super::wait::until;
 
 pub(super) const LIMITS: Limits = Limits { tickets_per_day: 10_000, unpaid_tickets: 8 };
 pub(super) const STOPS: [&str; 3] = ["Hills", "Market", "Coast"];
@@ -75,7 +74,7 @@ impl<'a> Shop<'a> {
             gateway,
             buyers,
         };
-        until(async || staff::save_schedule(&shop).await).await?;
+        staff::apply_schedule(&shop).await?;
         Ok(shop)
     }
 

@@ -10,8 +10,9 @@ use super::api::{refusal, text};
 use super::buyers::pick_paid;
 use super::edges::CONFIG;
 use super::rules::Rule;
-use super::setup::{ROWS, STOPS, Shop, Show, date};
+use super::setup::{ROWS, STOPS, Shop, date};
 use super::system::Session;
+use super::wait::until;
 use crate::sim::rng::SeededRng;
 
 const MEAN_PAUSE_MS: u64 = 3_000;
@@ -83,17 +84,33 @@ async fn act(shop: &Shop<'_>, rng: &mut SeededRng) -> Result<()> {
                 .await;
         }
     }
-    save_schedule(shop).await.map(drop)
+    save_schedule(shop).await?;
+    read_trips(shop).await
 }
 
-/// Sends the schedule, and returns its last trip once all are up to date.
-pub(super) async fn save_schedule(shop: &Shop<'_>) -> Result<Show> {
+async fn save_schedule(shop: &Shop<'_>) -> Result<()> {
     let timetable = shop.timetable.lock().await;
-    let saved = shop.staff().put(&timetable.path, timetable.schedule.clone()).await?;
-    ensure!(saved["up_to_date"] == true && saved["problem"].is_null(), "not applied: {saved}");
-    let shows: Vec<Show> = shop.staff().list("catalog/trips").await?;
-    shop.shows.lock().clone_from(&shows);
-    shows.last().cloned().context("the schedule has no trips")
+    shop.staff().put(&timetable.path, timetable.schedule.clone()).await.map(drop)
+}
+
+/// Saves the schedule, and waits until its trips are up to date.
+pub(super) async fn apply_schedule(shop: &Shop<'_>) -> Result<()> {
+    let timetable = shop.timetable.lock().await;
+    let (staff, path) = (shop.staff(), &timetable.path);
+    until(async || staff.put(path, timetable.schedule.clone()).await).await?;
+    until(async || {
+        let saved = staff.get(path).await?;
+        ensure!(saved["up_to_date"] == true && saved["problem"].is_null(), "not applied: {saved}");
+        read_trips(shop).await
+    })
+    .await
+}
+
+/// Shows the trips to the buyers.
+async fn read_trips(shop: &Shop<'_>) -> Result<()> {
+    let shows = shop.staff().list("catalog/trips").await?;
+    *shop.shows.lock() = shows;
+    Ok(())
 }
 
 /// Uses the inventory API, so the shop learns of it from the feed.

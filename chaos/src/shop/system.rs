@@ -21,7 +21,7 @@ use super::process::{Process, Seatgrid};
 use super::provider::Provider;
 use super::rules::Findings;
 use super::wait::{POLL, until};
-use super::{Options, Plan};
+use super::{Fault, Options, Plan, Step};
 
 /// Attempts of a write whose outcome is unknown.
 const ATTEMPTS: usize = 3;
@@ -42,7 +42,12 @@ pub(super) struct System {
 
 impl System {
     /// Starts the nodes, the database and the provider, and configures the rest.
-    pub(super) async fn create(plan: &Plan, options: &Options, directory: &Path) -> Result<Self> {
+    pub(super) async fn create(
+        plan: &Plan,
+        steps: &[Step],
+        options: &Options,
+        directory: &Path,
+    ) -> Result<Self> {
         let program = options.binary.canonicalize();
         let program =
             program.with_context(|| format!("cannot run {}", options.binary.display()))?;
@@ -54,7 +59,8 @@ impl System {
             mutant: options.mutant,
             endpoints: Vec::new(),
         };
-        let cluster = Cluster::create(seatgrid, plan.shards).await?;
+        let proxied = steps.iter().any(|step| step.faults.contains(&Fault::SilentNode));
+        let cluster = Cluster::create(seatgrid, plan.shards, proxied).await?;
         cluster.start(MEMBERS)?;
         let database = Database::create(directory, options.sqlite).await?;
         let provider = Provider::start().await?;
