@@ -22,7 +22,9 @@ impl NodeState {
     }
 
     fn accepts_calls(&self) -> bool {
-        !*self.draining.borrow() && self.access.can_authenticate()
+        !*self.draining.borrow()
+            && self.access.can_authenticate()
+            && self.history().waits_for().is_none()
     }
 
     fn is_led(&self, shard: ShardId) -> bool {
