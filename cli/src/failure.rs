@@ -165,7 +165,9 @@ impl From<Error> for Failure {
                 }
             }
             Error::Unknown { .. } => {
-                hint = Some("retry with the same id to learn the outcome safely".to_owned());
+                let advice = "a read can be repeated; a change may have taken effect, so check \
+                              first, or retry with the same id if the command has --id";
+                hint = Some(advice.to_owned());
             }
             Error::CursorExpired { shard, first_offset, lost_history, .. } => {
                 detail["shard"] = json!(shard.get());
