@@ -18,7 +18,7 @@ from harness.client import Client, unique
 from harness.processes import free_port
 
 _ACCOUNTS = {}
-# localstripe has these from old versions of the API.
+# localstripe has these, but the `stripe` package does not.
 _OUTDATED_FIELDS = {"charges", "date", "invoice"}
 
 
@@ -29,6 +29,8 @@ def _current(value):
     value = {name: item for name, item in value.items() if name not in _OUTDATED_FIELDS}
     if value.get("latest_charge"):
         value["latest_charge"] = value["latest_charge"]["id"]
+    if value["object"] == "refund":
+        del value["livemode"]
     if value["object"] == "charge":
         value["refunds"] = _current(value["refunds"])
     return value
