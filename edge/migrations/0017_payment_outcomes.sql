@@ -16,6 +16,7 @@ WHERE refund_due > 0;
 
 ALTER TABLE refunds ADD COLUMN returned_earlier BIGINT NOT NULL DEFAULT 0;
 ALTER TABLE refunds ADD COLUMN transaction_id TEXT;
+ALTER TABLE refunds ADD COLUMN delayed_since BIGINT;
 
 CREATE TABLE payment_issues (
     id TEXT PRIMARY KEY,

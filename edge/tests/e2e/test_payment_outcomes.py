@@ -57,6 +57,8 @@ def test_refund_that_fails_later_is_owed_until_staff_pay_it(shop):
     assert (issue["amount"], issue["buyer_email"]) == (FARE, order.user.email)
     assert ok(order.user.get(order.path))["payment_status"] == "refunding"
     assert (balance(order), sales(org)) == ({"due": FARE}, (0, None, FARE))
+    assert "could not be made to your payment method" in last_mail(order)
+    assert len(order.message_ids()) == 3
     assert shop.other_edge.metric("payment_issues_open") == before + 1
     assert issue["id"] in shop.run("saga", "list").stdout
     assert issue["id"] in shop.run("saga", "reconcile", status=1).stdout
@@ -190,6 +192,7 @@ def test_cancellation_during_a_dispute_waits_for_its_result(one, result, sent):
     one.stripe.dispute(order.payment, "under_review")
     ok(order.cancel())
     assert (balance(order), one.jobs("--dead")) == ({"due": FARE}, [])
+    assert "the refund waits for the result" in last_mail(order)
     announce(one, "charge.dispute.closed", one.stripe.dispute(order.payment, result))
     assert (balance(order), one.stripe.refunds(order.payment)) == ({"refunded": FARE}, sent)
 

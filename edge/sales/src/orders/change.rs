@@ -238,6 +238,7 @@ impl Change {
             reason: reason.to_owned(),
             state: RefundState::Due,
             returned_earlier: 0,
+            delayed_since: None,
             transaction_id: None,
             created_at: self.now,
         });

@@ -157,6 +157,7 @@ fn add_refunds(order: &mut Order, booking: &Booking) {
             reason: reason.as_deref().unwrap_or(CANCELLED).to_owned(),
             state,
             returned_earlier: 0,
+            delayed_since: None,
             transaction_id: None,
             created_at: payment.created_at,
         });

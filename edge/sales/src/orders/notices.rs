@@ -13,6 +13,7 @@ pub(super) enum Notice {
     Changed { former: Box<Ride>, former_seats: Vec<String>, swapped: bool },
     Cancelled { whole_trip: bool, explanation: Option<String> },
     Voided { seats: Vec<String>, quantity: u32, amount: i64, reason: &'static str },
+    RefundDelayed { reason: String, disputed: bool },
     Refunded { amount: i64, earlier: i64, reason: String },
 }
 
@@ -56,6 +57,9 @@ impl Notice {
                 .value("quantity", quantity)
                 .value("refund", amount)
                 .value("reason", reason),
+            Self::RefundDelayed { reason, disputed } => {
+                message("refund_delayed").value("reason", reason).value("disputed", disputed)
+            }
             Self::Refunded { amount, earlier, reason } => message("payment_refunded")
                 .value("refund", amount)
                 .value("earlier", earlier)

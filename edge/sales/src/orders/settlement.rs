@@ -87,11 +87,29 @@ impl Change {
         }
         self.update_statuses(&mut payment);
         self.update_issues(before, &payment);
+        self.announce_delays(&payment);
         if before.is_disputed() && self.order.amount_to_send(&payment) > 0 {
             self.effects.push(Effect::Refund(payment.id));
         }
         if let Some(stored) = self.order.payment_mut(payment.id) {
             *stored = payment;
+        }
+    }
+
+    /// Tells the buyer once of each refund that waits for a dispute or for staff.
+    pub(super) fn announce_delays(&mut self, payment: &Payment) {
+        if self.order.amount_to_send(payment) == payment.expected().owed() {
+            return;
+        }
+        for index in self.refunds_in(payment.id, RefundState::Due) {
+            let refund = &mut self.order.refunds[index];
+            // The shop has promised no refund for a chargeback that the bank has taken back.
+            if refund.delayed_since.is_none() && refund.reason != CHARGED_BACK {
+                refund.delayed_since = Some(self.now);
+                let (reason, disputed) = (refund.reason.clone(), payment.is_disputed());
+                let notice = Notice::RefundDelayed { reason, disputed };
+                self.effects.push(Effect::Announce(refund.booking_id, notice));
+            }
         }
     }
 
@@ -107,7 +125,7 @@ impl Change {
         {
             let refund = &mut self.order.refunds[index];
             (refund.state, refund.returned_earlier) = (RefundState::Due, 0);
-            refund.transaction_id = None;
+            (refund.transaction_id, refund.delayed_since) = (None, None);
             payment.refunded_amount -= refund.amount;
             self.log_refund(index, -1);
         }

@@ -26,7 +26,7 @@ fn a_bank_debit_that_outlasts_the_record_of_its_hold_gets_its_seat_if_that_is_fr
         let expected = [("confirmed", 0), ("expired", FARE)];
         for ((booking, payment), (status, refunded)) in debits.iter().zip(expected) {
             let hold = app.gateway.get(&show.inventory(&format!("/holds/{booking}"))).await?;
-            assert_eq!(hold.code(), "HOLD_NOT_FOUND");
+            assert_eq!(hold.code(), "UNKNOWN_HOLD");
             buyer.finish_payment(payment, "succeed").await?;
             app.settle().await?;
             assert_eq!(buyer.booking(booking).await?.status, status);

@@ -114,7 +114,8 @@ impl Change {
     pub(in crate::orders) fn step_failed(&mut self, id: PaymentId, kind: IssueKind, error: &str) {
         let Some(payment) = self.order.payment(id).cloned() else { return };
         if kind.is_debt() {
-            return self.open_debt(&payment, kind, error);
+            self.open_debt(&payment, kind, error);
+            return self.announce_delays(&payment);
         }
         let cause =
             Cause { kind, key: String::new(), amount: payment.amount, detail: error.into() };
