@@ -120,6 +120,7 @@ def test_a_running_edge_notices_a_restored_database(new_shop, tmp_path):
     ok(cancelled.cancel())
     ok(shop.inventory(deleted).delete(force=True))
     ok(shop.inventory(show).post("update", title="Renamed"))
+    unknown = Order(shop).buy()
     gone.await_payment("refunded")
     cancelled.assert_refunded()
     later = "SELECT 1 FROM cluster_history WHERE heartbeat > ? + 1"
@@ -133,3 +134,7 @@ def test_a_running_edge_notices_a_restored_database(new_shop, tmp_path):
     assert shop.stripe.refunds(gone.payment) == [gone.booking["amount"]]
     assert shop.inventory(deleted).get("seats").status_code == 404
     assert ok(shop.public.get(f"shows/{show['id']}"))["title"] == "Renamed"
+    # The database has lost this order's show too.
+    shop.cli("saga", "reconcile", "--after-restore", "--refund-unknown")
+    assert shop.stripe.refunds(unknown.payment) == [unknown.booking["amount"]]
+    assert unknown.owners() == []

@@ -18,7 +18,8 @@ use std::time::Duration;
 use base::cluster::{self, Gate};
 use base::error::Result;
 use client_sdk::ids::{HoldId, TripId};
-use futures::{StreamExt as _, stream};
+use client_sdk::pb;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gateway::history::{self, blocked, lease};
 use tokio::time::sleep;
 
@@ -26,6 +27,7 @@ use self::findings::Findings;
 use self::unseen::Unseen;
 use super::reconcile::{self, Reconciliation};
 use super::unknown;
+use super::{bookings, saga};
 use crate::app::{App, Tasks};
 
 const POLL_INTERVAL_MS: u64 = 100;
@@ -63,10 +65,35 @@ pub async fn run(app: &App, refund_unknown: bool) -> Result<Reconciliation> {
             repair_all(app, &refunded, &mut report).await
         };
         if lease::with(app, Box::pin(repair)).await?.is_some() {
+            Box::pin(release_without_show(app, &refunded, &mut report)).await?;
             return reconcile::extend(app, report).await;
         }
         sleep(Duration::from_millis(POLL_INTERVAL_MS)).await;
     }
+}
+
+/// The database may have lost the show along with a refunded order, so all trips are searched.
+async fn release_without_show(
+    app: &App,
+    refunded: &HashSet<HoldId>,
+    report: &mut Reconciliation,
+) -> Result<()> {
+    if refunded.is_empty() {
+        return Ok(());
+    }
+    let request = pb::ListHoldsRequest { page_size: 1000, ..Default::default() };
+    let mut holds = app.cluster.current().list_holds(request);
+    while let Some(hold) = holds.try_next().await? {
+        let id = HoldId::from_slice(&hold.hold_id)?;
+        if refunded.contains(&id) && !bookings::exists(&app.store, id).await? {
+            let trip: TripId = hold.trip_id.parse()?;
+            match saga::release_hold(app, &trip, &hold).await {
+                Ok(()) => report.repaired.push(format!("booking {id}: refunded; seats released")),
+                Err(error) => report.unresolved.push(format!("booking {id}: {error}")),
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Tries each blocked trip once. `refunded` are bookings whose payments the database has lost.
