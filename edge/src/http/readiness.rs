@@ -5,6 +5,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use base::error::{Code, Error, Result};
+use client_sdk::Client;
+use client_sdk::ids::TripId;
+use futures::future::select_ok;
 use metrics::gauge;
 use serde_json::{Map, Value};
 use tokio::sync::Mutex;
@@ -15,6 +18,8 @@ use crate::layers::App;
 pub(super) const CHECK_TIMEOUT: Duration = Duration::from_millis(2800);
 /// `/readyz` is public, and each round commits a write.
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
+/// The reads of the shards start over this time, so that a healthy cluster gets only the first.
+const READ_SPREAD: Duration = Duration::from_secs(1);
 
 /// The failed checks by name.
 type Failures = Vec<(&'static str, Error)>;
@@ -87,7 +92,21 @@ async fn cluster(app: &App) -> Result<()> {
     if topology.shards.iter().all(|shard| shard.leader == 0) {
         return Err(Code::UNAVAILABLE.error("no shard has a leader"));
     }
-    Ok(())
+    // A node without a quorum still names the last leader that it knew.
+    let client = &app.cluster.client;
+    let reads = (0..client.shard_count()).map(|shard| Box::pin(read_shard(client, shard)));
+    select_ok(reads).await.map(drop)
+}
+
+/// Makes a linearizable read of a hold that does not exist. Only a live leader can answer it.
+async fn read_shard(client: &Client, shard: u32) -> Result<()> {
+    sleep(READ_SPREAD * shard / client.shard_count()).await;
+    let mut trips = (0_u64..).filter_map(|n| format!("readyz-{n}").parse::<TripId>().ok());
+    let trip = trips.find(|trip| client.shard_of(trip).get() == shard).expect("the ids never end");
+    match client.get_hold(&trip, client_sdk::new_command_id().into()).await.map_err(Error::from) {
+        Err(error) if error.is_outage() => Err(error),
+        _ => Ok(()),
+    }
 }
 
 fn jobs(app: &App, stall: Duration) -> Result<()> {
