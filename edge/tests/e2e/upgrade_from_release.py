@@ -29,6 +29,7 @@ OLD = os.environ["SEATGRID_OLD"]
 CLUSTER_VERSION = 4
 BUYERS = 3
 PAUSE_S = 1
+SETTINGS = {"payments": {"provider": "sandbox"}, "stripe": None, "saga": {"step_timeout_ms": 5000}}
 
 
 class ThreeNodes(Cluster):
@@ -139,10 +140,16 @@ def audit(shop: Shop, shows: list[dict], sales: list[Sale]) -> None:
     print(f"{len(sales)} sales, of which {len(sales) - kept} were refunded")
 
 
+@pytest.fixture(scope="module")
+def stripe_url():
+    with localstripe_server() as url:
+        yield url
+
+
 @pytest.fixture
-def old_shop(backend, new_database, tmp_path_factory, monkeypatch):
+def old_shop(backend, new_database, stripe_url, tmp_path_factory, monkeypatch):
     directory = tmp_path_factory.mktemp("shop")
-    with closing(ThreeNodes(directory)) as cluster, localstripe_server() as stripe_url:
+    with closing(ThreeNodes(directory)) as cluster:
         for number in cluster.nodes:
             cluster.run_node(number, OLD)
         cluster.await_ready()
@@ -150,7 +157,7 @@ def old_shop(backend, new_database, tmp_path_factory, monkeypatch):
             with monkeypatch.context() as patch:
                 patch.setattr(Edge, "program", OLD)
                 patch.setattr(shop, "run", partial(shop.run, program=OLD))
-                shop.start(payments={"provider": "sandbox"}, saga={"step_timeout_ms": 5000})
+                shop.start(**SETTINGS)
                 shop.admin = shop.staff("admin")
             yield shop
 
