@@ -12,16 +12,15 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass
 from functools import partial
-from pathlib import Path
 
 import httpx
 import pytest
-import tomli_w
 
-from harness.client import HTTP, ok
-from harness.processes import BINARY, Cluster, Edge, Server, free_port
+from harness.client import ok
+from harness.processes import BINARY, Edge, free_port
 from harness.provider import localstripe_server
 from harness.shop import Shop, User
+from harness.three_nodes import ThreeNodes
 from harness.tickets import standing_show
 from harness.waiting import until, until_equal
 
@@ -30,40 +29,6 @@ CLUSTER_VERSION = 4
 BUYERS = 3
 PAUSE_S = 1
 SETTINGS = {"payments": {"provider": "sandbox"}, "stripe": None, "saga": {"step_timeout_ms": 5000}}
-
-
-class ThreeNodes(Cluster):
-    program = BINARY
-
-    def __init__(self, directory: Path) -> None:
-        self.config, roles = directory / "cluster.toml", ("client", "peer", "admin")
-        self.nodes = {n: Server(directory / f"node-{n}.log") for n in (1, 2, 3)}
-        self.members = [
-            {"id": n} | {role: f"127.0.0.1:{free_port()}" for role in roles} for n in self.nodes
-        ]
-        self.endpoints = [f"http://{member['client']}" for member in self.members]
-        cluster = {"id": "upgrade", "shards": 2, "nodes": self.members}
-        self.config.write_text(tomli_w.dumps({"cluster": cluster}))
-
-    def run_node(self, number: int, program: str) -> None:
-        node, size = self.nodes[number], ("--workers", 1, "--reserve-mib", 0)
-        if node.process:
-            assert node.stop(signal.SIGTERM) == 0
-        node.program = program
-        node.spawn("node", "--config", self.config, "--id", number, "--data-dir", number, *size)
-
-    def await_ready(self) -> None:
-        for member in self.members:
-            assert answered(partial(HTTP.get, f"http://{member['admin']}/readyz")).is_success
-
-    def versions(self) -> set[int]:
-        shards = self.cli("cluster", "shards")["shards"]
-        return {it.get("cluster_version") for shard in shards for it in shard["replicas"]}
-
-    def close(self) -> None:
-        for node in self.nodes.values():
-            if node.process:
-                node.stop(signal.SIGKILL)
 
 
 def answered(request) -> httpx.Response:
