@@ -2,7 +2,7 @@
 //!
 //! Both work from allow-lists. The only text that is copied from a log is a timestamp and numbers.
 
-/// Messages of this and earlier releases, one per line.
+/// Messages of this and earlier releases, one per line. `.ci/log_messages.py` adds new ones.
 const MESSAGES: &str = include_str!("log_messages.txt");
 
 const LEVELS: [&str; 3] = ["ERROR", "WARN", "INFO"];
