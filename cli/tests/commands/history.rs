@@ -127,6 +127,8 @@ async fn each_restore_of_one_backup_has_its_own_history_and_greater_fences() {
         restore(&mut cluster, &[1], flags);
         let next = hold(&cluster, "2A");
         assert!(seats_from(&client, lost).await.unwrap_err().is_history_changed());
+        let warns = || cluster.text("feed tail --group g --no-follow", 0).contains("was restored");
+        assert!(warns() && !warns());
         let now = client.history().await.unwrap();
         assert!(next > fence && now > history, "{next} after {fence}, {now} after {history}");
         (fence, history) = (next, now);

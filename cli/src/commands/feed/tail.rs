@@ -11,7 +11,7 @@ use crate::commands::watch::NamedChange;
 use crate::context::Context;
 use crate::escape;
 use crate::failure::Failure;
-use crate::output::{Output, Show, try_line};
+use crate::output::{Output, Show, try_line, unix_ms_text};
 
 /// How often `--no-follow` checks the progress of the group's other members.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
@@ -67,6 +67,7 @@ async fn follow(
         remaining: args.limit.unwrap_or(u64::MAX),
     };
     let Some(group) = args.group else { return tail.read(start).await };
+    tail.warn_after_restore(&group).await?;
     let consumer = tail.client.consumer(GroupOptions::new(&group).start(start)).await?;
     tail.consume(&group, joined.insert(consumer)).await
 }
@@ -88,6 +89,24 @@ impl Tail {
             && !self.has_caught_up(|shard| feed.offsets().get(&ShardId::new(shard)).copied())
         {
             self.print(&feed.next().await?)?;
+        }
+        Ok(())
+    }
+
+    /// A restore takes the group's offsets back, so no cursor shows that it has read lost changes.
+    async fn warn_after_restore(&self, group: &str) -> Result<(), Failure> {
+        let history = self.client.history().await?;
+        if history == 0 {
+            return Ok(());
+        }
+        let feeds = self.client.describe_feed().await?;
+        let mut states = feeds.iter().flat_map(|feed| &feed.groups);
+        if !states.any(|state| state.name == group && state.lease_until_ms > history) {
+            eprintln!(
+                "warning: the cluster was restored or recovered at {}; changes that this group \
+                 read before then may have been undone; see docs/RECOVERY.md",
+                unix_ms_text(history)
+            );
         }
         Ok(())
     }
