@@ -48,7 +48,7 @@ impl Archiver {
 
     async fn catch_up(&self) -> Result<()> {
         let line = format!("backup archive {}", self.archive.lock());
-        self.seatgrid.run(&line).await.map(drop)
+        until(async || self.seatgrid.run(&line).await).await.map(drop)
     }
 
     /// Returns the path of a new backup.

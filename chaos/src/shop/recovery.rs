@@ -127,15 +127,14 @@ async fn sell_every_trip(shop: &Shop<'_>) -> Result<()> {
 /// Checks all state. It follows each loss of data, because a later restore could hide a mistake.
 pub(super) async fn check_state(shop: &Shop<'_>, step: &Step) -> Result<()> {
     let (system, findings) = (shop.system, &shop.system.findings);
+    let _paused = shop.load.write().await;
     if step.any(Fault::changes_history) {
         findings.require(Rule::Archive, system.archiver.check_refusal().await)?;
         findings.require(Rule::Archive, system.archiver.begin_archive().await)?;
     }
     let began = jiff::Timestamp::now();
-    let paused = shop.load.write().await;
     findings.check(Rule::SellsAgain, sell_every_trip(shop).await);
     audit::run(shop).await?;
-    drop(paused);
     let changes = findings.require(Rule::Feed, system.consumer.check().await)?;
     findings.count(Rule::Feed, changes.saturating_sub(1));
     findings.require(Rule::Archive, system.archiver.check_reaches(began).await)?;
