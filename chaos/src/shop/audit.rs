@@ -9,7 +9,7 @@ use super::api::refusal;
 use super::journal::Journal;
 use super::observation::Observation;
 use super::rules::{Recorded, Rule};
-use super::setup::{LIMITS, STOPS, Shop};
+use super::setup::{LIMITS, PROBE_TRIP, STOPS, Shop};
 use super::staff;
 use super::wait::until;
 
@@ -67,7 +67,7 @@ fn evaluate(shop: &Shop<'_>, now: &Observation) -> Checks {
         let now_ms = jiff::Timestamp::now().as_millisecond();
         checks.push((Rule::Limits, LIMITS.check(sales.map(|sale| &sale.booking), now_ms)));
     }
-    money_adds_up(now, &shop.probe_show.trip_id, &mut checks);
+    money_adds_up(now, &mut checks);
     checks
 }
 
@@ -101,7 +101,7 @@ fn paid_bookings_stay(journal: &Journal, now: &Observation, checks: &mut Checks)
     }
 }
 
-fn money_adds_up(now: &Observation, probe_trip: &str, checks: &mut Checks) {
+fn money_adds_up(now: &Observation, checks: &mut Checks) {
     let unpaid =
         now.confirmed().map(|it| &it.booking.id).filter(|id| !now.ledgers.contains_key(*id));
     for id in now.ledgers.keys().chain(unpaid) {
@@ -109,7 +109,7 @@ fn money_adds_up(now: &Observation, probe_trip: &str, checks: &mut Checks) {
         let balance = money::order_balances(ledger, now.booking(id).as_slice());
         checks.push((Rule::Money, balance.with_context(|| format!("order {id}"))));
     }
-    let is_reported = |booking: &Booking| booking.trip_id != probe_trip;
+    let is_reported = |booking: &Booking| booking.trip_id != PROBE_TRIP;
     let mut ledgers = Vec::new();
     for (id, (order, ledger)) in &now.orders {
         let balance = money::order_rows_balance(*ledger, order);
@@ -124,7 +124,7 @@ fn money_adds_up(now: &Observation, probe_trip: &str, checks: &mut Checks) {
 /// Scans the organisation's tickets with the codes that their buyers first received.
 async fn scan_all(shop: &Shop<'_>, now: &Observation) -> Result<()> {
     let paid = shop.system.journal.lock().paid.clone();
-    for (id, paid) in paid.iter().filter(|(_, it)| it.booking.trip_id != shop.probe_show.trip_id) {
+    for (id, paid) in paid.iter().filter(|(_, it)| it.booking.trip_id != PROBE_TRIP) {
         for ticket in &paid.tickets {
             if now.sales[id].tickets.iter().any(|valid| valid.id == ticket.id) {
                 staff::check_in(shop, &paid.booking, ticket).await?;

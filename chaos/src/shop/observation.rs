@@ -8,7 +8,7 @@ use serde_json::Value;
 use shop_invariants::{Booking, Hold, Ledger, Ticket};
 
 use super::buyers;
-use super::setup::{Shop, Show, date};
+use super::setup::{PROBE_TRIP, Shop, Show, date};
 
 pub(super) struct Sale {
     pub(super) buyer_id: String,
@@ -48,8 +48,8 @@ impl Observation {
         // Holds expire meanwhile. In this order, an expired booking has none.
         let client = system.cluster.client().await?;
         let shows: Vec<Show> = shop.staff().list("catalog/trips").await?;
-        for show in shows.iter().chain([&shop.probe_show]) {
-            now.read_trip(&client, &show.trip_id).await?;
+        for trip_id in shows.iter().map(|show| show.trip_id.as_str()).chain([PROBE_TRIP]) {
+            now.read_trip(&client, trip_id).await?;
         }
         now.read_money(shop).await?;
         for entry in std::fs::read_dir(system.directory().join("mail"))? {

@@ -6,15 +6,14 @@ use anyhow::{Context as _, Result};
 
 use super::edges::Edge;
 use super::rules::Rule;
-use super::setup::Shop;
+use super::setup::{Shop, probe_request};
 
 const INTERVAL: Duration = Duration::from_secs(3);
 /// How long an edge may take to notice that it cannot sell.
 const GRACE_MS: u64 = 30_000;
 
 pub(super) async fn reserve(shop: &Shop<'_>, edge: &Edge) -> Result<()> {
-    let reserved =
-        shop.prober().only(edge).post_once("bookings/reserve", shop.probe_request()).await;
+    let reserved = shop.prober().only(edge).post_once("bookings/reserve", probe_request()).await;
     reserved.map(drop).with_context(|| format!("{} does not sell", edge.process.name))
 }
 

@@ -8,7 +8,7 @@ use super::api::refusal;
 use super::edges::CONFIG;
 use super::journal::Paid;
 use super::rules::Rule;
-use super::setup::{Shop, Show};
+use super::setup::{Shop, Show, probe_request};
 use super::wait::until;
 use super::{Fault, Step, audit, buyers, probes, staff};
 
@@ -73,7 +73,7 @@ pub(super) async fn resume(shop: &Shop<'_>, step: &Step) -> Result<()> {
         }
         let bought = until(async || {
             edge.api.check_ready().await?;
-            buyers::buy(shop.prober().only(edge), shop.probe_request()).await
+            buyers::buy(shop.prober().only(edge), probe_request()).await
         });
         bought.await.with_context(|| format!("{} does not sell", edge.process.name))
     });

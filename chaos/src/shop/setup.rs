@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use shop_invariants::places::Limits;
 use tokio::sync::RwLock;
 
-use super::api::{Caller, text};
+use super::api::{Caller, refusal, text};
 use super::edges::CONFIG;
 use super::staff::{self, Timetable};
 use super::system::{Session, System};
@@ -16,6 +16,8 @@ pub(super) const LIMITS: Limits = Limits { tickets_per_day: 10_000, unpaid_ticke
 pub(super) const STOPS: [&str; 3] = ["Hills", "Market", "Coast"];
 /// Rows of seats A and B. Trips are small, so that buyers compete and waitlists form.
 pub(super) const ROWS: u64 = 6;
+/// Belongs to no organisation, and never sells out.
+pub(super) const PROBE_TRIP: &str = "probe";
 const ORGANISATION: &str = "coast";
 const PASSWORD: &str = "correct horse";
 /// Has the lowest cost that Argon2 allows.
@@ -35,8 +37,6 @@ pub(super) struct Shop<'a> {
     pub(super) buyers: Vec<Caller>,
     /// The buyer of the harness's own purchases, which no random action cancels.
     pub(super) prober: Caller,
-    /// Belongs to no organisation, and never sells out.
-    pub(super) probe_show: Show,
     pub(super) timetable: tokio::sync::Mutex<Timetable>,
     /// The schedule's trips, by departure.
     pub(super) shows: Mutex<Vec<Show>>,
@@ -57,13 +57,13 @@ impl<'a> Shop<'a> {
         let gateway = Caller { token: Some(text(&key, "key")?), ..Caller::default() };
         let org =
             json!({"id": ORGANISATION, "name": "Coast", "time_zone": "UTC", "currency": "EUR"});
-        session.post("orgs", org).await?;
+        create(session, "orgs", org).await?;
         let staff = Caller { organisation: Some(ORGANISATION), ..admin.clone() };
         system.session(&staff).put("operator/fraud", json!({"limits": LIMITS})).await?;
         system.session(&gateway).post("trips", probe_trip()).await?;
-        let offer = json!({"trip_id": "probe", "currency": "EUR", "prices": [{"amount": 500}]});
+        let offer = json!({"trip_id": PROBE_TRIP, "currency": "EUR", "prices": [{"amount": 500}]});
+        create(session, "shows", offer).await?;
         let shop = Self {
-            probe_show: serde_json::from_value(session.post("shows", offer).await?)?,
             timetable: Timetable::create(system.session(&staff)).await?.into(),
             prober: account(system, "prober", "user").await?,
             shows: Mutex::default(),
@@ -85,10 +85,16 @@ impl<'a> Shop<'a> {
     pub(super) fn prober(&self) -> Session<'_> {
         self.system.session(&self.prober)
     }
+}
 
-    pub(super) fn probe_request(&self) -> Value {
-        json!({"show_id": self.probe_show.id, "quantity": 1})
-    }
+pub(super) fn probe_request() -> Value {
+    json!({"trip_id": PROBE_TRIP, "quantity": 1})
+}
+
+/// A conflict means that an attempt which timed out has succeeded.
+async fn create(session: Session<'_>, path: &str, body: Value) -> Result<()> {
+    let created = session.post(path, body).await;
+    if refusal(&created) == Some("CONFLICT") { Ok(()) } else { created.map(drop) }
 }
 
 /// The UTC date in some days.
@@ -100,7 +106,7 @@ pub(super) fn date(days: i64) -> String {
 
 fn probe_trip() -> Value {
     json!({
-        "trip_id": "probe",
+        "trip_id": PROBE_TRIP,
         "title": "Ferry",
         "layout": {"name": "Ferry", "zones": [{"name": "Deck", "capacity": 10_000}]},
         "stops": [
