@@ -210,9 +210,9 @@ impl From<client_sdk::Error> for Error {
             Refused(refusal) => code.error(&refusal.message).with_refusal(*refusal),
             Invalid(invalid) if invalid.field.is_empty() => code.error(invalid.message),
             Invalid(invalid) => code.error(invalid.message).detail("field", invalid.field),
-            Overloaded { retry_after, .. } => {
-                Self::overloaded().detail("retry_after_s", retry_after.as_secs() + 1)
-            }
+            Overloaded { retry_after, message, .. } => Self::overloaded()
+                .caused_by(message)
+                .detail("retry_after_s", retry_after.as_secs() + 1),
             CursorExpired { first_offset, lost_history: true, .. } => code
                 .error("a restore of the cluster has undone changes before this offset")
                 .detail("first_offset", first_offset)
