@@ -4,6 +4,7 @@
 //! stored encrypted in the organisation's row, and every edge process connects with it.
 
 use std::collections::{HashMap, HashSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use base::config::{ClusterAccess, Config};
 use base::error::{Error, Result};
@@ -12,7 +13,7 @@ use base::time::Time;
 use client_sdk::{Client, Credentials, pb};
 use futures::FutureExt as _;
 use secrecy::{ExposeSecret as _, SecretString};
-use tokio::sync::{Mutex, OnceCell};
+use tokio::sync::Mutex;
 
 use super::{Org, plans};
 use crate::app::App;
@@ -25,10 +26,31 @@ const SETTING: &str = "edge.cluster.ops_token_file or ops_cert_file";
 pub struct Tenants {
     /// Verifies the cluster, and identifies no caller.
     tls: Credentials,
-    ops_credentials: Credentials,
-    ops: OnceCell<Client>,
+    ops: Mutex<Ops>,
+    is_rejected: AtomicBool,
     /// The id of the token in use, by organisation. Held during a sync.
     connected: Mutex<HashMap<String, String>>,
+}
+
+/// The credential that manages tenants.
+struct Ops {
+    credentials: Credentials,
+    /// The last contents of `ops_token_file`.
+    token: SecretString,
+    client: Option<Client>,
+}
+
+impl Ops {
+    /// Drops the client if the file has another token.
+    fn read_token(&mut self, config: &Config) -> Result<()> {
+        let Some(file) = &config.cluster.ops_token_file else { return Ok(()) };
+        let token = std::fs::read_to_string(file).map_err(|e| Error::invalid(SETTING, e))?;
+        if token != self.token.expose_secret() {
+            let credentials = self.credentials.clone().token(token.trim_start_matches('\u{feff}'));
+            *self = Self { credentials, token: token.into(), client: None };
+        }
+        Ok(())
+    }
 }
 
 struct Token {
@@ -53,21 +75,45 @@ impl Tenants {
             let tls = ca_file.as_ref().map(Credentials::tls);
             tls.ok_or_else(|| Error::invalid(SETTING, "needs edge.cluster.ca_file"))
         };
-        let ops_credentials = match (ops_token_file, ops_cert_file) {
-            (Some(file), _) => {
-                let token =
-                    std::fs::read_to_string(file).map_err(|e| Error::invalid(SETTING, e))?;
-                tls()?.token(token.trim_start_matches('\u{feff}'))
-            }
+        let credentials = match (ops_token_file, ops_cert_file) {
+            (Some(_), _) => tls()?,
             (None, Some(cert)) => tls()?.certificate(cert, cert.with_extension("key")),
             (None, None) => return Ok(None),
         };
-        let (ops, connected) = (OnceCell::new(), Mutex::default());
-        Ok(Some(Self { tls: tls()?, ops_credentials, ops, connected }))
+        let mut ops = Ops { credentials, token: String::new().into(), client: None };
+        ops.read_token(config)?;
+        let (is_rejected, connected) = Default::default();
+        Ok(Some(Self { tls: tls()?, ops: Mutex::new(ops), is_rejected, connected }))
     }
 
-    async fn ops(&self, app: &App) -> Result<&Client> {
-        self.ops.get_or_try_init(|| connect(app, &self.ops_credentials)).await
+    /// Whether the cluster has rejected the `ops` credential since it last worked.
+    pub fn is_rejected(&self) -> bool {
+        self.is_rejected.load(Ordering::Relaxed)
+    }
+
+    /// The `ops` client, and the cluster's tenants.
+    async fn list(&self, app: &App) -> Result<(Client, Vec<pb::Tenant>)> {
+        let mut ops = self.ops.lock().await;
+        if let Err(error) = ops.read_token(&app.config) {
+            tracing::warn!(%error, "keeping the previous token");
+        }
+        let client = match ops.client.clone() {
+            Some(client) => client,
+            None => connect(app, &ops.credentials).await.map_err(|e| self.failed(e))?,
+        };
+        ops.client = Some(client.clone());
+        drop(ops);
+        let tenants = client.tenants().await.map_err(|e| self.failed(e))?;
+        self.is_rejected.store(false, Ordering::Relaxed);
+        Ok((client, tenants))
+    }
+
+    fn failed(&self, error: client_sdk::Error) -> Error {
+        if matches!(error.code(), pb::Code::Unauthenticated | pb::Code::PermissionDenied) {
+            self.is_rejected.store(true, Ordering::Relaxed);
+            tracing::error!(%error, "the cluster rejects {SETTING}; replace the file");
+        }
+        refused(error)
     }
 
     async fn sync(&self, app: &App, organisations: Statement) -> Result<()> {
@@ -77,10 +123,9 @@ impl Tenants {
         if records.is_empty() {
             return Ok(());
         }
-        let ops = self.ops(app).await?;
-        let tenants = ops.tenants().await.map_err(refused)?;
+        let (ops, tenants) = &self.list(app).await?;
         let tenants: HashMap<_, _> = tenants.iter().map(|it| (it.name.clone(), it)).collect();
-        let tokens = ops.tokens().await.map_err(refused)?;
+        let tokens = ops.tokens().await.map_err(|e| self.failed(e))?;
         let live: HashSet<_> = tokens.into_iter().filter(is_live).map(|token| token.id).collect();
         for Record(org, token) in records {
             let synced = async {
@@ -88,7 +133,8 @@ impl Tenants {
                 let (id, secret) = live_token(app, ops, &org, token, &live).await?;
                 if connected.get(&org.id) != Some(&id) {
                     let credentials = self.tls.clone().token(secret.expose_secret());
-                    app.cluster.set_tenant(&org.id, connect(app, &credentials).await?);
+                    let client = connect(app, &credentials).await.map_err(refused)?;
+                    app.cluster.set_tenant(&org.id, client);
                     connected.insert(org.id.clone(), id);
                 }
                 Result::<()>::Ok(())
@@ -143,7 +189,7 @@ pub(super) async fn sync_now(app: &App, org: &Org) {
 pub(super) async fn is_in_use(app: &App, org: &Org) -> Result<bool> {
     let (name, prefix) = (name(&org.id), org.trip_prefix());
     if let Some(tenants) = &app.tenants {
-        let all = tenants.ops(app).await?.tenants().await.map_err(refused)?;
+        let (_, all) = tenants.list(app).await?;
         let overlaps = |other: &str| other.starts_with(&prefix) || prefix.starts_with(other);
         if all.iter().any(|other| other.name == name || overlaps(&other.prefix)) {
             return Ok(true);
@@ -152,10 +198,10 @@ pub(super) async fn is_in_use(app: &App, org: &Org) -> Result<bool> {
     Ok(app.cluster.client.usage(&prefix).await?.trips > 0)
 }
 
-async fn connect(app: &App, credentials: &Credentials) -> Result<Client> {
+async fn connect(app: &App, credentials: &Credentials) -> Result<Client, client_sdk::Error> {
     let own = &app.cluster.client;
     let client = Client::connect_with(own.endpoints(), own.options().clone(), credentials);
-    Box::pin(client).await.map_err(refused)
+    Box::pin(client).await
 }
 
 /// The cause is the edge's configuration or the cluster, never the caller's request.
