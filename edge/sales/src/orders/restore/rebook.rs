@@ -55,6 +55,11 @@ impl Rebooking<'_> {
                 has_moved |= self.move_back(booking, sold_at(booking)).await?;
             }
         }
+        // Standing places and other seats can run out, so the earlier payment gets them first.
+        let paid_at = payment_times(self.trip, show).await?;
+        let rank =
+            |it: &Booking| (it.status == BookingStatus::Confirming, paid_at.get(&it.id).copied());
+        paid.sort_by_key(|booking| booking.seats.is_empty().then(|| rank(booking)));
         let mut unseated = Vec::new();
         for booking in paid {
             if let Some(places) = self.missing(booking, &read).await?
@@ -63,6 +68,7 @@ impl Rebooking<'_> {
                 unseated.push((booking, places));
             }
         }
+        unseated.sort_by_key(|(booking, _)| rank(booking));
         for (booking, places) in unseated {
             self.reseat(booking, &places).await?;
         }
@@ -249,6 +255,14 @@ async fn fences(trip: Trip<'_>, show: &Show) -> Result<HashMap<HoldId, u64>> {
         WHERE show_id = $1 AND status IN ('review', 'confirmed')";
     let rows: Vec<(String, i64)> = sql!(select, show.id).all(&trip.app.store.reader).await?;
     rows.into_iter().map(|(id, fence)| Ok((id.parse()?, fence.cast_unsigned()))).collect()
+}
+
+/// When the payment of each booking began.
+async fn payment_times(trip: Trip<'_>, show: &Show) -> Result<HashMap<HoldId, i64>> {
+    let select = "SELECT b.id, COALESCE(p.created_at, b.created_at) FROM bookings b
+        LEFT JOIN payments p ON p.id = b.payment_id WHERE b.show_id = $1";
+    let rows: Vec<(String, i64)> = sql!(select, show.id).all(&trip.app.store.reader).await?;
+    rows.into_iter().map(|(id, at)| Ok((id.parse()?, at))).collect()
 }
 
 pub(super) async fn has_block(trip: Trip<'_>, booking: &Booking) -> Result<bool> {
