@@ -35,11 +35,11 @@ pub(crate) fn manifest() -> Manifest {
 }
 
 impl Layers {
+    /// Call `gateway::history::refresh` before using the cluster.
     pub(crate) async fn new(config: Config, store: Store, client: Client) -> Result<App> {
         let base = base::app::Services::new(config, store, client, manifest());
         let identity = identity::app::Services::new(base, services::notifications::has_sms).await?;
         let below = gateway::app::Services::new(identity)?;
-        gateway::history::refresh(&below).await?;
         let mut shop = None;
         if !below.config.gateway_only {
             let sales = sales::app::Services::new(below.clone()).await?;

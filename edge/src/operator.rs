@@ -7,6 +7,7 @@ use base::store::{self, Store};
 use base::tenant::PLATFORM;
 use client_sdk::Client;
 use client_sdk::ids::TripId;
+use gateway::history;
 use identity::accounts::password::Password;
 use identity::accounts::users::{self, Profile, Role, User};
 use identity::audit::{self, Actor};
@@ -107,7 +108,9 @@ impl Operator {
             Some(slug) => Some(events::by_slug(&self.0.store, slug).await?.id),
             None => None,
         };
-        Ok(publish::run(self.0.shop()?, trip, offer, event.as_deref()).await?.is_some())
+        Ok(publish::run(self.shop_to_change().await?, trip, offer, event.as_deref())
+            .await?
+            .is_some())
     }
 
     /// Creates a published event, unless the slug is taken.
@@ -134,24 +137,33 @@ impl Operator {
         resolution: Resolution,
         note: Option<&str>,
     ) -> Result<PaymentIssue> {
-        issues::resolve::as_operator(self.0.shop()?, id, resolution, note).await
+        issues::resolve::as_operator(self.shop_to_change().await?, id, resolution, note).await
     }
 
     /// Lists the unknown payments that [`Self::reconcile_after_restore`] would refund, and changes
     /// nothing.
     pub async fn preview_unknown_refunds(&self) -> Result<Reconciliation> {
-        unknown::preview(self.0.shop()?).await
+        let mut report = unknown::preview(self.0.shop()?).await?;
+        report.notes.extend(history::preview(&self.0).await?);
+        Ok(report)
     }
 
     /// Compares recent payments with the provider and the cluster, and repairs what it safely can.
     pub async fn reconcile(&self) -> Result<Reconciliation> {
-        reconcile::run(self.0.shop()?).await
+        reconcile::run(self.shop_to_change().await?).await
     }
 
     /// Like [`Self::reconcile`], after the cluster or the database was restored from a backup.
     /// Paid bookings that the cluster lacks are booked again or refunded. With `refund_unknown`,
     /// captured payments that the database lacks are refunded and their seats released.
     pub async fn reconcile_after_restore(&self, refund_unknown: bool) -> Result<Reconciliation> {
-        restore::run(self.0.shop()?, refund_unknown).await
+        restore::run(self.shop_to_change().await?, refund_unknown).await
+    }
+
+    /// Stores a new history and blocks the trips, which a read-only operation must not do.
+    async fn shop_to_change(&self) -> Result<&services::app::App> {
+        let shop = self.0.shop()?;
+        Box::pin(history::refresh(&self.0)).await?;
+        Ok(shop)
     }
 }

@@ -78,6 +78,7 @@ impl Server {
         let store = store.map_err(|error| Error::invalid("edge.tls", error.to_string()))?;
         let database = database::open(&config).await?;
         let app = Layers::new(config, database, client).await?;
+        gateway::history::refresh(&app).await?;
         let acceptor = store.map(|store| {
             let store = Arc::clone(app.certificate.get_or_init(|| store));
             Acceptor::new(store, Protocol::Http1, Clients::Anonymous)

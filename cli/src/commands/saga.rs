@@ -176,6 +176,7 @@ impl Show for Reconciliation {
         lines.extend(self.refunded.iter().map(|finding| format!("refunded    {finding}")));
         lines.extend(self.would_refund.iter().map(|payment| format!("to refund   {payment}")));
         lines.extend(self.unresolved.iter().map(|finding| format!("unresolved  {finding}")));
+        lines.extend(self.notes.iter().map(|note| format!("note        {note}")));
         Vec::from_iter(lines.iter().map(|line| escape::inline(line))).join("\n")
     }
 }

@@ -108,6 +108,19 @@ pub async fn accept(app: &App) -> Result<()> {
     load(app, None).await
 }
 
+/// Describes the change of history that [`accept`] would store, if any.
+pub async fn preview(app: &App) -> Result<Option<String>> {
+    let known = Stored::read(&app.store).await?.history.cast_unsigned();
+    let reported = Box::pin(app.cluster.client.history()).await?;
+    let age = if reported > known { "a new" } else { "an older" };
+    Ok((reported != known).then(|| {
+        format!(
+            "the cluster has {age} history, {reported}; \
+            a real run stores it in place of {known} and reconciles the trips"
+        )
+    }))
+}
+
 /// Does nothing if another process has begun a reconciliation since `stored` was read.
 async fn begin(app: &App, stored: &Stored, history: u64, cause: &str) -> Result<()> {
     let update = "UPDATE cluster_history SET run = $2, history = $3,

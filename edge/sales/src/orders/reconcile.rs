@@ -40,6 +40,9 @@ pub struct Reconciliation {
     /// In a dry run, the payments that a real run would refund.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub would_refund: Vec<String>,
+    /// In a dry run, what else a real run would change.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }
 
 impl Reconciliation {
