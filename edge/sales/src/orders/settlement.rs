@@ -45,6 +45,7 @@ impl Change {
         let Some(payment) = self.order.payment_mut(id) else { return };
         let before = payment.clone();
         payment.captured_amount = Some(read.intent.amount);
+        payment.paid_manually = payment.paid_manually.max(read.intent.paid_manually);
         payment.provider_refunds.clone_from(&read.refunds);
         // The list is empty if the API key may not read it.
         if !read.disputes.is_empty() {

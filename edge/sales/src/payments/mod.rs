@@ -115,6 +115,16 @@ impl Provider {
         }
     }
 
+    /// Stores with the intent what staff have paid. The sandbox would lose it with the database.
+    pub async fn note_paid_manually(&self, payment: &Payment) -> Result<()> {
+        match (self, &payment.transaction_id) {
+            (Self::Stripe(stripe), Some(id)) => {
+                stripe.note_paid_manually(id, payment.paid_manually).await
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// What was created since the given time, or can have failed since.
     pub async fn activity(&self, since: Time) -> Result<Activity> {
         match self {

@@ -182,8 +182,16 @@ impl Entry {
             Status::Captured => IntentState::Captured,
         };
         let creator = Creator::ThisDeployment;
-        let intent =
-            Intent { id, client_secret: None, amount, currency, state, order: None, creator };
+        let intent = Intent {
+            id,
+            client_secret: None,
+            amount,
+            currency,
+            state,
+            order: None,
+            creator,
+            paid_manually: 0,
+        };
         Statement { intent, refunds, disputes }
     }
 }

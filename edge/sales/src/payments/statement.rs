@@ -20,7 +20,7 @@ impl Statement {
     pub fn kept(&self) -> i64 {
         let refunded = self.refunds.iter().filter(|it| !it.has_failed()).map(|it| it.amount);
         let lost = self.disputes.iter().map(Dispute::lost_amount);
-        (self.intent.amount - refunded.chain(lost).sum::<i64>()).max(0)
+        (self.intent.amount - self.intent.paid_manually - refunded.chain(lost).sum::<i64>()).max(0)
     }
 }
 
@@ -42,6 +42,8 @@ pub struct Intent {
     /// The order that it was created for, if the provider stores that.
     pub order: Option<OrderId>,
     pub creator: Creator,
+    /// The copy of [`Payment::paid_manually`] that survives a restore of the database.
+    pub paid_manually: i64,
 }
 
 #[derive(PartialEq, Eq)]

@@ -80,6 +80,12 @@ pub(super) async fn run(
         Box::pin(apply(app, actor, issue, &decision)).await?;
     }
     let issue = super::get(&app.store, &issue.id).await?;
+    if let (Some(Resolution::Paid), Some(payment)) = (issue.resolution, issue.payment_id)
+        && let Err(error) = Box::pin(note_at_provider(app, payment)).await
+    {
+        let text = "the manual payment is not noted at the provider; resolve the issue again";
+        tracing::warn!(issue = issue.id, %error, "{text}");
+    }
     match issue.resolution {
         Some(same) if same == decision.resolution => Ok(issue),
         Some(other) => Err(Code::CONFLICT.error(format!("the issue was resolved as {other}"))),
@@ -130,6 +136,12 @@ async fn refresh(app: &App, id: PaymentId) -> Result<()> {
         Err(error) if Failure::of(&error) == Some(Failure::Refused) => Ok(()),
         result => result,
     }
+}
+
+/// Keeps a restored database from paying the buyer again.
+async fn note_at_provider(app: &App, id: PaymentId) -> Result<()> {
+    let payment = payments::get(&app.store.reader, id).await?;
+    Provider::of(app, &payment)?.note_paid_manually(&payment).await
 }
 
 async fn record(tx: &mut Transaction, actor: Actor<'_>, issue: &PaymentIssue) -> Result<()> {

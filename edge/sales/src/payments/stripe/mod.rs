@@ -103,6 +103,11 @@ impl Stripe {
         Ok(self.api.post("refunds", &key, &form).await?.into_refund())
     }
 
+    pub(super) async fn note_paid_manually(&self, id: &str, total: i64) -> Result<()> {
+        let form = [("metadata[seatgrid_paid_manually]", total.to_string())];
+        self.api.post(&format!("payment_intents/{id}"), &ids::new(), &form).await.map(drop)
+    }
+
     pub(super) async fn activity(&self, since: Time) -> Result<Activity> {
         let (mut all, earlier) = (Activity::default(), since.minus_s(REFUND_FAILURE_WINDOW_S));
         for object in self.api.list("payment_intents", None, since).await? {

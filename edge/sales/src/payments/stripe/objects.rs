@@ -38,6 +38,8 @@ pub(super) struct Object {
 impl Object {
     pub(super) fn into_intent(self, deployment: &str) -> Intent {
         let error = &self.last_payment_error;
+        let amount = from_stripe(self.amount, &self.currency);
+        let manual = self.metadata["seatgrid_paid_manually"].as_str().and_then(|n| n.parse().ok());
         Intent {
             state: match self.status.as_deref() {
                 Some("succeeded") => IntentState::Captured,
@@ -54,7 +56,8 @@ impl Object {
                 _ => Creator::Other,
             },
             order: self.metadata["seatgrid_booking_id"].as_str().and_then(|id| id.parse().ok()),
-            amount: from_stripe(self.amount, &self.currency),
+            amount,
+            paid_manually: manual.filter(|paid| (0..=amount).contains(paid)).unwrap_or(0),
             currency: self.currency.to_ascii_uppercase(),
             client_secret: self.client_secret,
             id: self.id,
