@@ -4,9 +4,12 @@ import shutil
 
 import pytest
 
-from harness.client import ok
+from harness import stripe_types
+from harness.client import ok, refused
 from harness.order import Order, await_idle
+from harness.payments import announce, await_issue, balance, issues, platform, resolve
 from harness.restore import await_followed, await_reconciled, copy_sqlite, restore_cluster
+from harness.tickets import org_show
 from harness.waiting import until, until_equal
 
 
@@ -138,3 +141,78 @@ def test_a_running_edge_notices_a_restored_database(new_shop, tmp_path):
     shop.cli("saga", "reconcile", "--after-restore", "--refund-unknown")
     assert shop.stripe.refunds(unknown.payment) == [unknown.booking["amount"]]
     assert unknown.owners() == []
+
+
+def test_a_dry_run_changes_nothing_and_a_real_run_names_a_full_disk(
+    run_cluster, run_shop, tmp_path
+):
+    with run_cluster() as cluster, run_shop(cluster=cluster) as shop:
+        show = shop.show()
+        cluster.cli("backup", "create", tmp_path / "backup")
+        Order(shop, show).buy()
+        shop.edge.kill()
+        restore_cluster(cluster, tmp_path / "backup")
+        cluster.restart_with(disk={"reserve_mib": 2**20}, memory={"reserve_mib": 1})
+        before = shop.db.dump()
+        command = "saga", "reconcile", "--after-restore", "--refund-unknown"
+        assert "has a new history" in shop.run(*command, "--dry-run").stdout
+        shop.jobs()
+        assert shop.db.dump() == before
+        assert "disk.reserve_mib" in shop.run(*command, status=1).stdout
+
+
+def test_a_lost_ops_token_is_reported_and_replaced_without_a_restart(
+    run_cluster, run_shop, tmp_path
+):
+    with run_cluster(secure=True) as cluster:
+        certs, token = cluster.directory / "certs", tmp_path / "ops.token"
+        files = {"ca": "ca.crt", "cert": "edge.crt", "key": "edge.key", "ops_token": token}
+        access = {f"{name}_file": str(certs / file) for name, file in files.items()}
+
+        def replace_token():
+            token.write_text(cluster.cli("token", "create", "edge", "--role", "ops")["token"])
+
+        cluster.cli("backup", "create", tmp_path / "backup")
+        replace_token()
+        with run_shop(cluster=cluster, access=access) as shop:
+            show, buyer = org_show(shop), shop.user()
+            ok(buyer.reserve(show, "1A"), 201)
+            restore_cluster(cluster, tmp_path / "backup")
+            until(lambda: "rejects edge.cluster.ops_token_file" in shop.logs())
+            until(lambda: shop.public.get("/readyz").is_success)
+            assert shop.edge.metric("edge_check_ok", check="tenants") == 0
+            replace_token()
+            until(lambda: buyer.reserve(show, "2A").is_success)
+            ok(shop.public.get("/readyz"))
+            assert shop.edge.metric("edge_check_ok", check="tenants") == 1
+
+
+def test_a_restored_database_does_not_repeat_a_manual_payment(new_shop, tmp_path):
+    shop = new_shop()
+
+    def failed_refund():
+        order = Order(shop).buy()
+        ok(order.cancel())
+        order.assert_refunded()
+        announce(shop, "refund.updated", shop.stripe.change_refund(order.payment, status="failed"))
+        return order, await_issue(order, "refund_failed")
+
+    known, issue = failed_refund()
+    copy_sqlite(shop.db.path, tmp_path / "edge.db")
+    lost, lost_issue = failed_refund()
+    shop.stripe.reject("POST /v1/payment_intents/", 400)
+    ok(resolve(platform(shop), issue, "paid"))
+    until(lambda: "not noted at the provider" in shop.logs())
+    shop.stripe.recover()
+    for each in (issue, lost_issue):
+        ok(resolve(platform(shop), each, "paid"))
+    shop.edge.kill()
+    copy_sqlite(tmp_path / "edge.db", shop.db.path)
+    shop.edge.start()
+
+    refused(resolve(platform(shop), issue, "refund"), 409, "CONFLICT")
+    shop.cli("saga", "reconcile", "--after-restore", "--refund-unknown")
+    assert (balance(known), issues(known)) == ({"refunded": issue["amount"]}, [])
+    assert [shop.stripe.returned(order.payment) for order in (known, lost)] == [0, 0]
+    for request in shop.stripe.requests:
+        stripe_types.check_request(*request)

@@ -272,6 +272,19 @@ def a_seat_sold_again_by_another_client_is_replaced_or_refunded(shop: Shop) -> S
     assert "refunded after a restore" in finding
 
 
+def the_earlier_payment_gets_the_last_place(shop: Shop) -> Steps:
+    layout = TWO_SEATS | {"rows": [["1A", "1B", "1C"]]}
+    seated, standing = org_show(shop, prices=PRICES[:1], layout=layout), standing_show(shop, 2)
+    yield
+    sales = [Sale(shop, seated, seat) for seat in ("1A", "1B")]
+    sales += [Sale(shop, standing, zone="Floor", quantity=1) for _ in range(2)]
+    yield
+    sell_without_the_edge(shop, seated["trip_id"], "1A", "1B")
+    sell_without_the_edge(shop, standing["trip_id"], "--zone=Floor", "--quantity=1")
+    yield
+    assert [sale.read()["status"] for sale in sales] == ["confirmed", "cancelled"] * 2
+
+
 def changes_made_since_the_restore_are_kept(shop: Shop) -> Steps:
     show, closed, deleted = shop.show(), shop.show(), shop.show()
     swapped, refunded = Sale(shop, show, "1A"), Sale(shop, deleted, "1A")
@@ -342,6 +355,7 @@ def test_reconciliation_continues_after_crashes_and_other_clients_changes(run_cl
             a_lost_trip_is_reopened_with_its_bookings,
             holds_blocks_channels_limits_and_a_freeze_give_way,
             a_seat_sold_again_by_another_client_is_replaced_or_refunded,
+            the_earlier_payment_gets_the_last_place,
             changes_made_since_the_restore_are_kept,
         )
         for edge in shop.edges:

@@ -20,7 +20,7 @@ def restore_cluster(cluster: Cluster, backup: Path) -> None:
     shutil.move(data, lost)
     config = cluster.directory / "cluster.toml"
     seatgrid("backup", "restore", backup, "--config", config, "--id", 1, "--data-dir", data)
-    cluster.start()
+    cluster.start(secure=bool(cluster.credentials))
 
 
 def copy_sqlite(source: Path, target: Path) -> None:

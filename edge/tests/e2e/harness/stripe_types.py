@@ -30,6 +30,7 @@ _REQUESTS = {
     r"POST /v1/payment_intents": params.PaymentIntentCreateParams,
     r"GET /v1/payment_intents": params.PaymentIntentListParams,
     r"GET /v1/payment_intents/\w+": params.PaymentIntentRetrieveParams,
+    r"POST /v1/payment_intents/\w+": params.PaymentIntentModifyParams,
     r"POST /v1/payment_intents/\w+/cancel": params.PaymentIntentCancelParams,
     r"POST /v1/refunds": params.RefundCreateParams,
     r"GET /v1/refunds": params.RefundListParams,
