@@ -119,8 +119,8 @@ impl Api {
             _ => Kind::Other,
         };
         let (time, completed_ms) = (jiff::Timestamp::now().to_string(), self.clock.now_ms());
-        let request = format!("{} {route} {body}", self.url);
-        let call = Call { time, request, kind, outcome, invoked_ms, completed_ms, result };
+        let (edge, request) = (self.url.clone(), format!("{route} {body}"));
+        let call = Call { time, edge, request, kind, outcome, invoked_ms, completed_ms, result };
         self.journal.lock().calls.push(call);
         response.context(route)
     }

@@ -29,6 +29,7 @@ impl Clock {
 pub(super) struct Call {
     /// The wall clock at its end, for comparison with logs.
     pub(super) time: String,
+    pub(super) edge: String,
     pub(super) request: String,
     pub(super) kind: Kind,
     pub(super) outcome: Outcome,
@@ -78,6 +79,13 @@ impl Journal {
         let is_owed = self.paid.contains_key(&booking.id);
         let may_lose = self.may_lose.get(&booking.id).copied().unwrap_or(0);
         if is_owed { booking.quantity.saturating_sub(may_lose) } else { 0 }
+    }
+
+    /// Whether the edge at `url` has acknowledged a reservation since a time.
+    pub(super) fn has_sold_since(&self, url: &str, since_ms: u64) -> bool {
+        let mut recent = self.calls.iter().rev().take_while(|call| call.completed_ms >= since_ms);
+        recent
+            .any(|call| call.edge == url && call.kind == Kind::Hold && call.outcome == Outcome::Ok)
     }
 
     /// Stops requiring what was acknowledged after a database backup began.

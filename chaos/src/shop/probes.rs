@@ -39,11 +39,13 @@ pub(super) async fn run(shop: &Shop<'_>, edge: &Edge) {
     loop {
         tokio::time::sleep(INTERVAL).await;
         let _running = shop.load.read().await;
-        let began_ms = clock.now_ms();
+        let began_ms = clock.now_ms() - INTERVAL.as_millis() as u64;
         let reserved = reserve(shop, edge).await;
         let ready = edge.api.check_ready().await.is_ok();
-        let took_ms = clock.now_ms() - began_ms + INTERVAL.as_millis() as u64;
-        let honest = match outage.observe(reserved.is_ok(), ready, took_ms) {
+        let took_ms = clock.now_ms() - began_ms;
+        // Buyers' sales count too: after a restore, an edge is ready once its first trip sells.
+        let sold = shop.system.journal.lock().has_sold_since(&edge.api.url, began_ms);
+        let honest = match outage.observe(sold, ready, took_ms) {
             true => reserved.context(format!("/readyz has been 200 for {} s", GRACE_MS / 1_000)),
             false => Ok(()),
         };
