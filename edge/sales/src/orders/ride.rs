@@ -81,6 +81,11 @@ impl Ride {
         self.incarnation.zip(incarnation).is_none_or(|(own, other)| own == other)
     }
 
+    /// Whether it is on a later incarnation. `u64::MAX` marks a converted ride of an earlier trip.
+    pub(crate) fn is_after(&self, incarnation: Option<u64>) -> bool {
+        self.incarnation.zip(incarnation).is_some_and(|(own, other)| own > other && own != u64::MAX)
+    }
+
     pub(super) fn has_stops_of(&self, other: &Self) -> bool {
         self.origin.name == other.origin.name && self.destination.name == other.destination.name
     }

@@ -72,7 +72,10 @@ pub(super) async fn admit(
     };
     let (outdated, ticket) = (present != scanned, Ticket::from(present));
     ticket.ensure_valid_on(request.trip_id.as_deref())?;
-    if is_replaced || !booking.ride.is_on(show.terms.incarnation) {
+    // When a lost trip is opened again, its bookings get the new incarnation before its show does.
+    let is_reopening = booking.ride.is_after(show.terms.incarnation)
+        && app.cluster.ensure_unblocked(show.trip_id.as_str()).is_err();
+    if is_replaced || !(is_reopening || booking.ride.is_on(show.terms.incarnation)) {
         return Err(ticket.refusal(WRONG_TRIP, "the ticket is for an earlier trip with this id"));
     }
     let holder = users::read(store, &mut *locked.tx, &first.holder_id).await?.full_name;
