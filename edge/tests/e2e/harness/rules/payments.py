@@ -11,9 +11,12 @@ class Resources(routes.Resources):
     def issue(self):
         booking = ok(self.owner.reserve(org_show(self.org), "1A"), 201)
         payment = ok(self.owner.pay(booking), 201)
-        for outcome in ("succeed", "dispute"):
-            ok(self.owner.post(f"payments/{payment['id']}/sandbox", outcome=outcome), 202)
+        sandbox = f"payments/{payment['id']}/sandbox"
+        ok(self.owner.post(sandbox, outcome="succeed"), 202)
         self.owner.await_status(f"bookings/{booking['id']}", "confirmed")
+        # Unlike an open dispute, this leaves no job that polls the provider.
+        for outcome in ("goodwill", "fail_refund"):
+            ok(self.owner.post(sandbox, outcome=outcome), 202)
         select = "SELECT id FROM payment_issues WHERE payment_id = ?"
         return until(lambda: self.shop.db.query(select, payment["id"]))[0]["id"]
 
