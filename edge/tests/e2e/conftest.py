@@ -1,6 +1,7 @@
 """Fixtures. `shop` is shared within a file; `new_shop` starts a private one."""
 
 from contextlib import ExitStack, closing, contextmanager
+from zlib import crc32
 
 import pytest
 
@@ -10,6 +11,31 @@ from harness.databases import Sqlite, postgres_server  # noqa: E402
 from harness.processes import Cluster  # noqa: E402
 from harness.provider import localstripe_server  # noqa: E402
 from harness.shop import Shop  # noqa: E402
+
+BACKENDS = ("sqlite", "postgres")
+# These test the databases themselves, or run different situations on each.
+ALWAYS_BOTH = {"test_database_faults", "test_migrations", "test_restored_trips", "test_startup"}
+
+
+def pytest_addoption(parser):
+    text = "run a test that suits both databases on only one, chosen by its file"
+    parser.addoption("--one-database", action="store_true", help=text)
+
+
+def pytest_collection_modifyitems(config, items):
+    names = {item.nodeid for item in items}
+
+    def is_repeat(item):
+        backend = item.callspec.params.get("backend") if hasattr(item, "callspec") else None
+        chosen = BACKENDS[crc32(item.path.stem.encode()) % 2]
+        if backend in (None, chosen) or item.path.stem in ALWAYS_BOTH:
+            return False
+        return item.nodeid.replace(backend, chosen) in names - {item.nodeid}
+
+    if config.getoption("--one-database"):
+        repeats = set(filter(is_repeat, items))
+        config.hook.pytest_deselected(items=list(repeats))
+        items[:] = [item for item in items if item not in repeats]
 
 
 @pytest.fixture(scope="session")
@@ -74,7 +100,7 @@ def postgres_shop(run_shop):
         yield shop
 
 
-@pytest.fixture(params=["sqlite", "postgres"])
+@pytest.fixture(params=BACKENDS)
 def backend(request):
     return request.param
 
