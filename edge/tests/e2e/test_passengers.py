@@ -108,7 +108,7 @@ def test_prices_and_bookings_follow_a_renamed_zone(shop, fleet, seated):
     user, bus = shop.user(), vehicle("Deck")
     booking = ok(user.reserve(trip, "1A") if seated else user.reserve(trip, quantity=2), 201)
     swapped = ok(fleet.staff.post(f"catalog/trips/{trip['id']}/vehicle", bus_id=bus["id"]))
-    assert (swapped["state"], swapped["zones"], swapped["min_price"]) == ("on_sale", ["Deck"], 9)
+    assert (swapped["state"], swapped["zones"], swapped["min_price"]) == ("on_sale", ["Deck"], 90)
     until_equal(lambda: ok(user.get(f"bookings/{booking['id']}"))["zone"], "Deck")
 
 

@@ -371,3 +371,21 @@ def test_reconciliation_continues_after_crashes_and_other_clients_changes(run_cl
             edge.start()
         await_reconciled(shop)
         advance(situations)
+
+
+def test_a_ticket_is_admitted_while_its_lost_trip_is_being_reopened(run_cluster, run_shop):
+    with run_cluster() as cluster, run_shop(cluster=cluster, payments=SETTINGS["payments"]) as shop:
+        cluster.cli("backup", "create", shop.directory / "backup")
+        sale, gateway = Sale(shop, shop.show(), "3A"), shop.gateway
+        await_followed(shop)
+        await_saga(shop)
+        shop.edge.kill()
+        restore_cluster(cluster, shop.directory / "backup")
+        crash = {"SEATGRID_CRASH_AT": "booking_restored"}
+        shop.edge.spawn("edge", "--config", shop.edge.config, env=crash)
+        assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
+        # As if another edge were still repairing the trip.
+        shop.db.query("UPDATE cluster_history SET lease_until = lease_until + 3600000")
+        shop.edge.start()
+        ok(gateway.post("check-ins", code=sale.issued[0]))
+        assert shop.edge.metric("restore_blocked_trips") > 0
