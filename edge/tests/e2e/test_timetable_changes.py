@@ -200,7 +200,7 @@ def test_swapped_trip_keeps_the_prices_that_its_schedule_lacks(shop, line):
     ok(line.staff.post(f"{line.first_path}/vehicle", bus_id=bus))
     trip = line.change(**floor)
     assert (trip["overrides"], trip["bus_id"]) == (["vehicle"], bus)
-    assert (trip["state"], trip["min_price"]) == ("on_sale", 9)
+    assert (trip["state"], trip["min_price"]) == ("on_sale", 90)
     assert Order(shop, trip, seat="21A").booking["amount"] == 1500
 
 
