@@ -1,7 +1,7 @@
 //! A trip as a virtual actor: the owner of one seat map while the trip is active.
 //!
 //! Like an Orleans grain, a trip has an identity, private state and serial execution, but no task
-//! or mailbox. Its shard runs it and passivates it when idle. See `docs/adr/0001-virtual-trips.md`.
+//! or mailbox. Its shard runs it and passivates it when idle. See ADR 1 in `docs/adr`.
 //!
 //! A panic during apply fences only that trip, at the same entry on every replica. A fenced trip
 //! rejects all requests.

@@ -32,7 +32,7 @@ const RECONNECT_PAUSE: Duration = Duration::from_millis(20);
 /// Unanswered renewal requests that are remembered. An older one would grant an expired lease.
 const MAX_PENDING_RENEWALS: usize = 16;
 
-/// Answers to one session. Unbounded, but openraft bounds the requests in flight.
+/// Answers to one session. Unbounded: it holds at most one per request in flight.
 type Answers = mpsc::UnboundedSender<pb::ReplicateResponse>;
 
 /// The stream to one peer.

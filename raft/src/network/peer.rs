@@ -413,7 +413,7 @@ fn start_session<M: Machine>(
     heartbeat: Option<Vote>,
     answers: mpsc::Sender<pb::ReplicateResponse>,
 ) -> mpsc::UnboundedSender<AppendRequest> {
-    // Unbounded, but the sender's openraft bounds the requests in flight.
+    // Unbounded: it grows while this replica's disk stalls and the leader keeps sending.
     let (requests, stream) = mpsc::unbounded_channel();
     tokio::spawn(async move {
         let (received_at, granted_at) = (TypeConfig::now(), Instant::now());
