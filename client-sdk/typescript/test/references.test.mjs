@@ -93,7 +93,7 @@ test("a misspelt selection cancels nothing", async () => {
 
 test("every method refuses an unknown option by name", async () => {
   const [unknown, refusal] = [{ colour: "red" }, { kind: "invalid", field: "colour" }];
-  const withoutOptions = ["constructor", "clusterId", "shardCount", "shardOf", "close"];
+  const withoutOptions = ["constructor", "clusterId", "shardCount", "shardOf", "history", "close"];
   const valid = {
     batch: [{ commands: [] }],
     setChannel: [{ channel: {} }],
