@@ -373,6 +373,25 @@ def test_reconciliation_continues_after_crashes_and_other_clients_changes(run_cl
         advance(situations)
 
 
+def test_a_crash_after_reseating_does_not_displace_the_other_client(run_cluster, run_shop):
+    with run_cluster() as cluster, run_shop(cluster=cluster, payments=SETTINGS["payments"]) as shop:
+        show = shop.show()
+        cluster.cli("backup", "create", shop.directory / "backup")
+        sale = Sale(shop, show, "1A")
+        await_followed(shop)
+        await_saga(shop)
+        shop.edge.kill()
+        restore_cluster(cluster, shop.directory / "backup")
+        sell_without_the_edge(shop, sale.trip.id, "1A")
+        crash = {"SEATGRID_CRASH_AT": "sale_resumed"}
+        shop.edge.spawn("edge", "--config", shop.edge.config, env=crash)
+        assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
+        shop.db.query("UPDATE cluster_history SET lease_until = 0")
+        shop.edge.start()
+        await_reconciled(shop)
+        assert sale.read()["seats"] == sale.trip.lookup(sale.hold)["seats"] != ["1A"]
+
+
 def test_a_ticket_is_admitted_while_its_lost_trip_is_being_reopened(run_cluster, run_shop):
     with run_cluster() as cluster, run_shop(cluster=cluster, payments=SETTINGS["payments"]) as shop:
         cluster.cli("backup", "create", shop.directory / "backup")

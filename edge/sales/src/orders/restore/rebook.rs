@@ -237,8 +237,15 @@ impl Rebooking<'_> {
         }
         crash::point("booking_restored");
         if let Some(hold) = trip.hold(id).await? {
-            // A repeated reserve releases a hold whose fence it does not know.
-            let update = "UPDATE bookings SET fence = $2, followed_fence = NULL WHERE id = $1";
+            // A repeated reserve releases a hold whose fence it does not know. Other seats are no
+            // new claim on the booked ones, which a repair after a crash would take from their owner.
+            let update = match booking.matches(&hold) {
+                true => "UPDATE bookings SET fence = $2, followed_fence = NULL WHERE id = $1",
+                false => {
+                    "UPDATE bookings SET fence = $2, followed_fence = COALESCE(followed_fence, fence)
+                    WHERE id = $1"
+                }
+            };
             sql!(update, id, hold.fence.cast_signed()).execute(&trip.app.store.writer).await?;
         }
         Ok(refused)
