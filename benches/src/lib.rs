@@ -8,19 +8,32 @@
 
 #![warn(missing_docs)]
 
+#[cfg(feature = "comparison")]
 pub mod capacity;
+#[cfg(feature = "comparison")]
 pub mod comparison;
+#[cfg(feature = "comparison")]
 pub mod cost;
+#[cfg(feature = "comparison")]
 mod deprecated;
+#[cfg(feature = "comparison")]
 pub mod lane;
+#[cfg(feature = "comparison")]
 pub mod load_driver;
 pub mod pace;
+#[cfg(feature = "comparison")]
 pub mod report;
+#[cfg(feature = "comparison")]
 pub mod results;
+#[cfg(feature = "comparison")]
 pub mod sampler;
+#[cfg(feature = "comparison")]
 pub mod system;
+#[cfg(feature = "comparison")]
 pub mod systems;
+#[cfg(feature = "comparison")]
 pub mod workload;
 
+#[cfg(feature = "comparison")]
 #[allow(deprecated)]
 pub use deprecated::{contest, course, watch, work};

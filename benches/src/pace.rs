@@ -9,6 +9,7 @@ use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use tokio::sync::Notify;
 
+#[cfg(feature = "comparison")]
 #[allow(deprecated)]
 pub use crate::deprecated::Metronome;
 

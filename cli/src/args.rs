@@ -5,9 +5,8 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 
 use crate::commands::{
-    api_key, bench, block, booking, capacity, channel, cluster, completions, dev, edge, fault,
-    feed, hold, holds, import, layout, lifecycle, manifest, member, node, publish, saga, sale,
-    seat, show, trip, update, user, watch,
+    block, booking, channel, cluster, completions, dev, fault, feed, hold, holds, import, layout,
+    lifecycle, manifest, member, node, sale, seat, show, trip, update, watch,
 };
 use crate::output::Output;
 use crate::{check, load, value};
@@ -134,14 +133,17 @@ pub(crate) enum Command {
     /// Starts each system in turn on its own ports and directories, runs the same workload and
     /// stops it. Systems that are not installed are skipped (Debian: `apt install redis-server
     /// postgresql etcd-server`).
-    Bench(Box<bench::Args>),
+    #[cfg(feature = "bench")]
+    Bench(Box<crate::commands::bench::Args>),
     /// Estimate the cluster size for a target throughput.
     ///
     /// Measures the CPU cost of holds and refusals and the throughput of one trip on three local
     /// nodes, then extrapolates. Measurements and estimates are reported separately.
-    Capacity(capacity::Args),
+    #[cfg(feature = "bench")]
+    Capacity(crate::commands::capacity::Args),
     /// Run a no-op server, which `bench` uses to measure the load generator's own limit.
     #[command(hide = true)]
+    #[cfg(feature = "bench")]
     BenchNullServer {
         /// Local port to listen on.
         #[arg(long)]
@@ -156,20 +158,9 @@ pub(crate) enum Command {
     Dev(dev::Args),
     /// Run one node of a cluster.
     Node(node::Args),
-    /// Serve the HTTP API and the web shop.
-    Edge(edge::Args),
-    /// Check tickets by their QR codes, offline or through the edge.
-    ///
-    /// Prints one line per code. Exits with 0 if all were admitted, and with 4 if any was refused.
-    CheckIn(crate::commands::check_in::Args),
-    /// Inspect, retry and reconcile checkout jobs.
-    Saga(saga::Args),
-    /// Manage accounts of the shop.
-    #[command(subcommand)]
-    User(user::UserCommand),
-    /// Manage keys of the HTTP inventory API.
-    #[command(subcommand)]
-    ApiKey(api_key::ApiKeyCommand),
+    #[cfg(feature = "edge")]
+    #[command(flatten)]
+    Shop(crate::commands::shop::ShopCommand),
     /// Print a shell completion script.
     Completions(completions::Args),
     /// Write a man page for every command.
@@ -184,7 +175,8 @@ pub(crate) enum TripCommand {
     #[command(subcommand)]
     Import(import::ImportCommand),
     /// Price trips and put them on sale in the shop.
-    Publish(publish::Args),
+    #[cfg(feature = "edge")]
+    Publish(crate::commands::shop::publish::Args),
     /// List trips.
     List(trip::ListArgs),
     /// Show a trip and optionally its seats.

@@ -291,19 +291,6 @@ impl From<std::io::Error> for Failure {
     }
 }
 
-impl From<edge::Error> for Failure {
-    fn from(error: edge::Error) -> Self {
-        let exit = match error.status() {
-            400 => Exit::Usage,
-            404 => Exit::NotFound,
-            401..500 => Exit::Refused,
-            503 | 504 => Exit::Unavailable,
-            _ => Exit::Failed,
-        };
-        Self::with_exit(exit, escape::inline(&error.to_string()))
-    }
-}
-
 impl From<LayoutError> for Failure {
     fn from(error: LayoutError) -> Self {
         Self { hint: error.hint(), ..Self::new(error.to_string()) }

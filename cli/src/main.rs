@@ -1,5 +1,8 @@
 //! The `seatgrid` command.
 
+// Some helpers serve only optional commands.
+#![cfg_attr(not(all(feature = "bench", feature = "edge")), allow(dead_code))]
+
 mod args;
 mod backup;
 mod check;
@@ -9,6 +12,7 @@ mod context;
 mod cpu_idle;
 mod escape;
 mod failure;
+mod features;
 mod health;
 mod load;
 mod memory;
@@ -22,7 +26,6 @@ mod value;
 use std::ffi::{OsStr, OsString};
 use std::process::ExitCode;
 
-use benches::systems::{null, null_call};
 use clap::Parser as _;
 use clap::error::ErrorKind;
 
@@ -61,6 +64,7 @@ fn report_parse_error(words: &[OsString], error: clap::Error) -> ExitCode {
             Failure::usage(message)
                 .hint("ids and names must be UTF-8; only paths may contain other bytes")
         }
+        _ if let Some(failure) = features::missing_command(&error) => failure,
         _ if !error.use_stderr() || output == Output::Table => error.exit(),
         _ => Failure::from(error),
     };
@@ -77,13 +81,16 @@ fn asks_for_json(words: &[OsString]) -> bool {
 }
 
 fn start(cli: Cli) -> Result<(), Failure> {
+    #[cfg(feature = "bench")]
     if let Command::BenchNullServer { port, grpc } = cli.command {
+        use benches::systems::{null, null_call};
         let served = if grpc { null_call::serve_forever(port) } else { null::serve_forever(port) };
         return Ok(served?);
     }
     let mut builder = tokio::runtime::Builder::new_multi_thread();
     let threads = match &cli.command {
         Command::Node(args) => args.workers(),
+        #[cfg(feature = "bench")]
         Command::Bench(_) | Command::Capacity(_) => Some(benches::load_driver::threads()),
         _ => None,
     };
@@ -97,7 +104,10 @@ fn start(cli: Cli) -> Result<(), Failure> {
             // These commands handle shutdown signals themselves.
             Command::Dev(args) => commands::dev::run(&context, args).await,
             Command::Node(args) => commands::node::run(&context, args).await,
-            Command::Edge(args) => commands::edge::run(&context, args).await,
+            #[cfg(feature = "edge")]
+            Command::Shop(command @ commands::shop::ShopCommand::Edge(_)) => {
+                commands::shop::run(&context, command).await
+            }
             Command::Load(args) => load::run(&context, args).await,
             Command::Feed(command @ FeedCommand::Tail(_)) => {
                 commands::feed::run(&context, command).await

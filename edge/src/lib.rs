@@ -16,11 +16,11 @@ mod server;
 
 pub use base::error::Error;
 pub use base::jobs::{Job, JobKind, JobState};
-pub use base::s3;
 pub use base::time::Time;
 pub use identity::accounts::password::Password;
 pub use identity::accounts::users::{Role, User};
 pub use identity::auth::api_keys::{NewApiKey, Scope};
+pub use s3;
 pub use sales::catalog::pricing::Price;
 pub use sales::catalog::shows::Offer;
 pub use sales::orders::issues::{IssueKind, PaymentIssue, Resolution};

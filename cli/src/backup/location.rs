@@ -57,7 +57,7 @@ impl StoreArg {
 
 /// Builds the client for `BUCKET/PREFIX`. This sends no request.
 fn bucket(url: &str, builder: AmazonS3Builder, timeout: Duration) -> Result<Store, Failure> {
-    let (builder, prefix) = edge::s3::locate(url, builder)
+    let (builder, prefix) = s3::locate(url, builder)
         .map_err(|error| Failure::usage(escape::inline(&error.to_string())))?;
     Ok(Store::s3(format!("s3://{url}"), builder, prefix, timeout)?)
 }

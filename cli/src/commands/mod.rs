@@ -1,14 +1,14 @@
 //! Subcommand implementations and dispatch.
 
-pub(crate) mod api_key;
 pub(crate) mod audit_log;
+#[cfg(feature = "bench")]
 pub(crate) mod bench;
 pub(crate) mod block;
 pub(crate) mod booking;
+#[cfg(feature = "bench")]
 pub(crate) mod capacity;
 pub(crate) mod certs;
 pub(crate) mod channel;
-pub(crate) mod check_in;
 pub(crate) mod cluster;
 mod cluster_health;
 pub(crate) mod cluster_init;
@@ -16,7 +16,6 @@ pub(crate) mod completions;
 pub(crate) mod debug;
 mod definition;
 pub(crate) mod dev;
-pub(crate) mod edge;
 pub(crate) mod fault;
 pub(crate) mod feed;
 pub(crate) mod hold;
@@ -32,15 +31,15 @@ pub(crate) mod node;
 pub(crate) mod outcome;
 pub(crate) mod places;
 mod plan;
-pub(crate) mod publish;
 pub(crate) mod rebalance;
 pub(crate) mod revocation;
 pub(crate) mod rules;
-pub(crate) mod saga;
 pub(crate) mod sale;
 pub(crate) mod sale_state;
 pub(crate) mod seat;
 pub(crate) mod seat_drawing;
+#[cfg(feature = "edge")]
+pub(crate) mod shop;
 pub(crate) mod show;
 pub(crate) mod stops;
 pub(crate) mod tenant;
@@ -49,7 +48,6 @@ pub(crate) mod token;
 pub(crate) mod trip;
 pub(crate) mod unsafe_recover;
 pub(crate) mod update;
-pub(crate) mod user;
 pub(crate) mod waitlist;
 pub(crate) mod watch;
 
@@ -65,7 +63,8 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Trip(TripCommand::List(args)) => trip::list(context, args).await,
         Command::Trip(TripCommand::Show(args)) => show::run(context, args).await,
         Command::Trip(TripCommand::Watch(args)) => watch::run(context, args).await,
-        Command::Trip(TripCommand::Publish(args)) => publish::run(context, args).await,
+        #[cfg(feature = "edge")]
+        Command::Trip(TripCommand::Publish(args)) => shop::publish::run(context, args).await,
         Command::Trip(TripCommand::Manifest(args)) => manifest::run(context, args).await,
         Command::Trip(TripCommand::Update(args)) => update::update(context, *args).await,
         Command::Trip(TripCommand::SwapVehicle(args)) => update::swap_vehicle(context, args).await,
@@ -100,8 +99,11 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Backup(args) => crate::backup::run(context, args).await,
         Command::Debug(args) => debug::run(context, args).await,
         Command::Fault(args) => fault::run(context, args).await,
+        #[cfg(feature = "bench")]
         Command::Bench(args) => bench::run(context, *args).await,
+        #[cfg(feature = "bench")]
         Command::Capacity(args) => capacity::run(context, args).await,
+        #[cfg(feature = "bench")]
         Command::BenchNullServer { .. } => unreachable!("handled before the runtime starts"),
         Command::Check(args) => crate::check::run(context, args).await,
         Command::Completions(args) => completions::run(context, args),
@@ -109,11 +111,8 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Top(args) => crate::top::run(context, args).await,
         Command::Dev(args) => dev::run(context, args).await,
         Command::Node(args) => node::run(context, args).await,
-        Command::Edge(args) => edge::run(context, args).await,
-        Command::CheckIn(args) => check_in::run(context, args).await,
-        Command::Saga(args) => saga::run(context, args).await,
-        Command::User(args) => user::run(context, args).await,
-        Command::ApiKey(args) => api_key::run(context, args).await,
+        #[cfg(feature = "edge")]
+        Command::Shop(command) => shop::run(context, command).await,
         Command::Load(args) => crate::load::run(context, args).await,
     }
 }

@@ -15,7 +15,6 @@ pub mod jobs;
 pub mod money;
 pub mod outside;
 pub mod progress;
-pub mod s3;
 pub mod service;
 pub mod spans;
 pub mod store;

@@ -3,6 +3,7 @@
 mod banner;
 mod samples;
 mod secure;
+#[cfg_attr(not(feature = "edge"), path = "no_shop.rs")]
 mod shop;
 
 use std::fmt::Write as _;
@@ -14,11 +15,11 @@ use std::time::Duration;
 
 use client_sdk::{Client, Credentials, Options};
 use proto::ids::TripId;
-use tokio::net::TcpListener;
 use tokio::process::{Child, Command};
 use tokio::task::JoinSet;
 
 use self::banner::{Banner, NodeInfo};
+use self::shop::Shop;
 use crate::connection::{ConnectionArgs, create_private_files};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
@@ -94,7 +95,7 @@ impl Args {
 }
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
-    let listener = (!args.no_edge).then(|| shop::listen(args.http_port)).transpose()?;
+    let shop = Shop::listen(&args)?;
     create_private_files();
     let config = write_config(&args)?;
     if args.secure {
@@ -111,7 +112,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         nodes.spawn(runner.keep_running(!args.no_restart, stopped.clone()));
     }
     let finished = tokio::select! {
-        served = serve(context, &args, listener) => served,
+        served = serve(context, &args, shop) => served,
         () = node::shutdown_signal(false) => Ok(()),
     };
     context.output.status("stopping");
@@ -122,34 +123,25 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
 }
 
 /// Waits for leaders, opens the samples, prints the banner and serves until cancelled.
-async fn serve(
-    context: &Context,
-    args: &Args,
-    listener: Option<TcpListener>,
-) -> Result<(), Failure> {
+async fn serve(context: &Context, args: &Args, shop: Option<Shop>) -> Result<(), Failure> {
     let client = args.client("admin", Options::default().deadline(READY_TIMEOUT)).await?;
     let trips = if args.no_samples { Vec::new() } else { samples::open(&client).await? };
-    let _flush = listener.is_some().then(|| shop::start_telemetry(&args.dir)).transpose()?;
-    let shop = match listener {
-        Some(listener) => Some(shop::start(args, listener, &trips).await?),
-        None => None,
-    };
-    let (server, shop) = shop.unzip();
     let nodes = (1..).zip(args.endpoints()).map(|(node, endpoint)| NodeInfo {
         node,
         endpoint,
         metrics: format!("{}://127.0.0.1:{}/metrics", args.scheme(), args.port + 199 + node),
         log: log_path(&args.dir, node).display().to_string(),
     });
-    context.print(&Banner {
+    let banner = Banner {
         dir: args.dir.display().to_string(),
         nodes: nodes.collect(),
         trips: trips.iter().map(TripId::to_string).collect(),
-        shop,
+        shop: None,
         env_file: args.secure.then(|| args.dir.join(secure::ENV_FILE).display().to_string()),
-    })?;
-    if let Some(server) = server {
-        server.run(std::future::pending()).await;
+    };
+    match shop {
+        Some(shop) => shop.serve(context, args, &trips, banner).await?,
+        None => context.print(&banner)?,
     }
     std::future::pending().await
 }

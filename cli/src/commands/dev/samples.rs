@@ -2,6 +2,7 @@
 
 use client_sdk::layout::Layout;
 use client_sdk::{Client, OpenTrip, TripView, pb};
+#[cfg(feature = "edge")]
 use edge::{Offer, Operator, Price, User};
 use jiff::Timestamp;
 use proto::ids::TripId;
@@ -98,6 +99,7 @@ pub(super) async fn open(client: &Client) -> Result<Vec<TripId>, Failure> {
 }
 
 /// Puts the trips returned by [`open`] on sale.
+#[cfg(feature = "edge")]
 pub(super) async fn publish(
     operator: &Operator,
     owner: &User,

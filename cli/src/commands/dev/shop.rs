@@ -11,10 +11,11 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use proto::ids::TripId;
 use tokio::net::TcpListener;
 
-use super::banner::ShopInfo;
+use super::banner::{Banner, ShopInfo};
 use super::{Args, samples};
-use crate::commands::edge::{bind, read_config};
-use crate::commands::user::generate_password;
+use crate::commands::shop::edge::{bind, read_config};
+use crate::commands::shop::user::generate_password;
+use crate::context::Context;
 use crate::failure::Failure;
 use crate::telemetry::{self, Flush, Service};
 
@@ -22,16 +23,38 @@ const DEFAULT_PORT: u16 = 8080;
 const ADMIN_EMAIL: &str = "admin@seatgrid.test";
 const URL_SYNTAX: &AsciiSet = &CONTROLS.add(b'%').add(b'?').add(b'#').add(b' ');
 
-pub(super) fn listen(port: Option<u16>) -> Result<TcpListener, Failure> {
-    let on = |port| bind(([127, 0, 0, 1], port).into());
-    match port {
-        Some(port) => on(port).map_err(|failure| failure.hint("choose another --http-port")),
-        None => on(DEFAULT_PORT).or_else(|_| on(0)),
+pub(super) struct Shop(TcpListener);
+
+impl Shop {
+    /// Binds the port before any node starts. `None` with `--no-edge`.
+    pub(super) fn listen(args: &Args) -> Result<Option<Self>, Failure> {
+        let on = |port| bind(([127, 0, 0, 1], port).into());
+        let listener = match args.http_port {
+            _ if args.no_edge => return Ok(None),
+            Some(port) => on(port).map_err(|failure| failure.hint("choose another --http-port")),
+            None => on(DEFAULT_PORT).or_else(|_| on(0)),
+        };
+        Ok(Some(Self(listener?)))
+    }
+
+    /// Completes and prints the banner, and serves until cancelled.
+    pub(super) async fn serve(
+        self,
+        context: &Context,
+        args: &Args,
+        trips: &[TripId],
+        banner: Banner,
+    ) -> Result<(), Failure> {
+        let _flush = start_telemetry(&args.dir)?;
+        let (server, info) = start(args, self.0, trips).await?;
+        context.print(&Banner { shop: Some(info), ..banner })?;
+        server.run(std::future::pending()).await;
+        Ok(())
     }
 }
 
 /// Sets the shop up, and returns its server and its part of the banner.
-pub(super) async fn start(
+async fn start(
     args: &Args,
     listener: TcpListener,
     trips: &[TripId],
@@ -58,7 +81,7 @@ pub(super) async fn start(
 }
 
 /// Logs to `edge.log`. Like the nodes, the shop exports traces if `OTEL_*` variables say so.
-pub(super) fn start_telemetry(dir: &Path) -> Result<Flush, Failure> {
+fn start_telemetry(dir: &Path) -> Result<Flush, Failure> {
     let log = fs::File::options().create(true).append(true).open(dir.join("edge.log"))?;
     Ok(telemetry::start(Service::Edge, &Default::default(), Some(log), &Default::default()))
 }

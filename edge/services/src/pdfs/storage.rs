@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use base::config::Config;
 use base::error::{Error, Result};
+use base::ids;
 use base::outside::{self, Class, Failure, Peer};
 use base::store::columns::to_json;
 use base::store::sqlite_file;
-use base::{ids, s3};
 use bytes::Bytes;
 use futures::{FutureExt as _, TryFutureExt as _, TryStreamExt as _};
 use object_store::aws::{AmazonS3, AmazonS3Builder};

@@ -9,7 +9,7 @@ use node::config::{HostPort, NodeSpec};
 use node::telemetry::TracingOptions;
 use serde_json::json;
 
-use super::node::raise_open_file_limit;
+use crate::commands::node::raise_open_file_limit;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::telemetry::{self, Service};
@@ -95,13 +95,13 @@ fn read_tracing(path: &Path) -> Result<TracingOptions, Failure> {
     Ok(file.tracing)
 }
 
-pub(super) fn bind(address: SocketAddr) -> Result<tokio::net::TcpListener, Failure> {
+pub(crate) fn bind(address: SocketAddr) -> Result<tokio::net::TcpListener, Failure> {
     raise_open_file_limit();
     Server::bind(address)
         .map_err(|error| Failure::new(format!("cannot listen on {address}: {error}")))
 }
 
-pub(super) fn read_config(path: Option<&Path>) -> Result<Config, Failure> {
+pub(crate) fn read_config(path: Option<&Path>) -> Result<Config, Failure> {
     let source = path.map_or("environment".into(), Path::to_string_lossy);
     let text = path.map(|path| node::text_file::read(path, MAX_FILE_BYTES)).transpose();
     let text = text.map_err(|error| Failure::usage(format!("{source}: {error}")))?;

@@ -54,7 +54,7 @@ impl Show for Created {
     }
 }
 
-pub(super) fn generate_password() -> String {
+pub(crate) fn generate_password() -> String {
     Alphanumeric.sample_string(&mut rand::rng(), 20)
 }
 
