@@ -3,7 +3,8 @@
 use proto::ids::{BuyerId, HoldId, Legs, SeatNo, ZoneNo};
 use seatgrid_actors::seat_map::*;
 
-use crate::model::{Item, Model};
+use crate::item::Item;
+use crate::model::Model;
 
 /// A rejection without its message.
 pub(crate) fn rejected(code: RejectionCode) -> Refusal {

@@ -10,6 +10,7 @@ mod commands;
 mod consumer;
 mod dedup;
 mod fit;
+mod item;
 mod manage;
 mod manage_commands;
 mod model;

@@ -15,7 +15,8 @@ use proto::ids::{Legs, SeatNo};
 use seatgrid_actors::seat_map::*;
 
 use crate::access::require;
-use crate::model::{Item, Model};
+use crate::item::Item;
+use crate::model::Model;
 
 impl Model {
     /// Takes the plan of the next update.

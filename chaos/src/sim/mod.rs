@@ -23,6 +23,7 @@ pub mod rng;
 pub mod run;
 pub mod scenario;
 pub mod shrink;
+mod supervisor;
 mod timing;
 pub mod trace;
 pub mod transport;

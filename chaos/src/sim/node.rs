@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::shard::{ShardHandle, ShardScheduler};
-use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SupervisionEvent};
+use ractor::{Actor as _, ActorCell};
 use raft::disk::{Fault, MemDisk, PowerCut};
 use raft::network::peer::PeerHandler;
 use raft::runtime::Gate;
@@ -24,6 +24,7 @@ use super::placement::{MIN_VOTERS, Placement};
 use super::plan::{Plan, Storage};
 use super::rebalancer::Rebalancer;
 use super::rng::SeededRng;
+use super::supervisor::Supervisor;
 use super::timing::Timing;
 use super::trace::Trace;
 use super::transport::{Network, SimTransport, address};
@@ -472,34 +473,5 @@ impl Exits {
             // If the queue is full, other errors are already pending.
             let _ = self.world.exits.try_send((self.node, self.number, why.to_owned()));
         }
-    }
-}
-
-/// The root of a process's actors: when a shard's actor dies, the process stops.
-struct Supervisor;
-
-impl Actor for Supervisor {
-    type Msg = ();
-    type State = Exits;
-    type Arguments = Exits;
-
-    async fn pre_start(
-        &self,
-        _myself: ActorRef<()>,
-        exits: Exits,
-    ) -> Result<Exits, ActorProcessingErr> {
-        Ok(exits)
-    }
-
-    async fn handle_supervisor_evt(
-        &self,
-        _myself: ActorRef<()>,
-        event: SupervisionEvent,
-        exits: &mut Exits,
-    ) -> Result<(), ActorProcessingErr> {
-        if let SupervisionEvent::ActorFailed(_, why) = event {
-            exits.tell(&format!("an actor failed: {why}"));
-        }
-        Ok(())
     }
 }

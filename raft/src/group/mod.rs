@@ -2,6 +2,7 @@
 
 pub(crate) mod epoch;
 pub(crate) mod membership;
+mod proposals;
 pub(crate) mod recovery;
 pub(crate) mod shard_log;
 
@@ -12,10 +13,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::future::BoxFuture;
 use openraft::async_runtime::watch::WatchReceiver as _;
-use openraft::errors::{ClientWriteError, ForwardReason};
 use openraft::type_config::TypeConfigExt as _;
 use openraft::{BasicNode, Raft, RaftMetrics, ServerState};
 use parking_lot::Mutex;
@@ -30,15 +28,14 @@ use crate::election::successor::{self, Candidate};
 use crate::group::epoch::{EpochFence, SUPERSEDED};
 use crate::group::membership::MemberLinks;
 use crate::group::recovery::RecoveryState;
-use crate::group::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};
+use crate::group::shard_log::{Leadership, ShardLog, Stopped};
 use crate::log::store::LogStore;
 use crate::machine::{Machine, StateMachine};
-use crate::mutant::{Mutant, planted};
 use crate::network::client::{GroupNetwork, Links};
 use crate::network::thrifty_replication::ThriftyQuorum;
 use crate::network::version::BASE_VERSION;
 use crate::snapshot::ShardSnapshots;
-use crate::types::{LeaderId, OnComplete, TypeConfig, Vote, WriteResult};
+use crate::types::{TypeConfig, Vote};
 use crate::wal::GroupId;
 
 /// Lease periods without contact after which a leader is presumed gone. Elections have begun by
@@ -435,75 +432,4 @@ fn is_confirmed(metrics: &RaftMetrics<TypeConfig>, within: Duration) -> bool {
     let is_alone = metrics.membership_config.membership().voter_ids().nth(1).is_none();
     let acked = metrics.last_quorum_acked;
     is_alone || acked.is_some_and(|acked| TypeConfig::now() < acked.into_inner() + within)
-}
-
-impl<M: Machine> ShardLog for Replica<M> {
-    fn propose(
-        &self,
-        term: u64,
-        payload: Bytes,
-        failed: OnFailure,
-    ) -> BoxFuture<'_, Result<(), Stopped>> {
-        let kept = payload.clone();
-        let done = OnComplete(Box::new(move |result: WriteResult| match result {
-            Ok(_) => {}
-            Err(ClientWriteError::ForwardToLeader(to))
-                if to.reason == ForwardReason::LeaseExpired =>
-            {
-                failed(ProposeError::Lapsed(kept));
-            }
-            Err(ClientWriteError::ForwardToLeader(to)) => {
-                failed(ProposeError::NotLeader(to.leader_id));
-            }
-            Err(_) => failed(ProposeError::Unknown),
-        }));
-        let leader = LeaderId { term, node_id: self.inner.node_id };
-        let write = self.inner.raft.write(payload.into()).with_leader(leader).responder(done);
-        Box::pin(async move { write.await.map_err(|_| Stopped) })
-    }
-
-    fn newest_payload(&self) -> Result<Option<Bytes>, Stopped> {
-        self.inner.log.newest_payload().map_err(|_| Stopped)
-    }
-
-    fn leadership(&self) -> Leadership {
-        let metrics = self.inner.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let term = metrics.vote.leader_id.term;
-        let leads = metrics.state == ServerState::Leader
-            && metrics.vote.committed
-            && metrics.vote.leader_id.node_id == self.inner.node_id
-            && metrics.running_state.is_ok();
-        let confirmed = is_confirmed(&metrics, self.inner.lease);
-        let caught_up =
-            metrics.last_applied.is_some_and(|id| id.leader_id == metrics.vote.leader_id);
-        let handing_over = leads && self.inner.handing_over.load(Ordering::Acquire) == term;
-        let membership = metrics.membership_config.membership();
-        let is_acked = confirmed || planted(Mutant::LeasesFromNewVotersOnly);
-        let has_lease = leads && is_acked && self.grants().has_quorum(metrics.vote, membership);
-        Leadership {
-            leader: metrics.current_leader,
-            term,
-            leads,
-            confirmed: leads && confirmed,
-            may_answer: has_lease && caught_up && !handing_over,
-            handing_over,
-        }
-    }
-
-    fn supported_version(&self) -> u32 {
-        Self::supported_version(self)
-    }
-
-    fn leadership_moves(&self) -> BoxFuture<'static, ()> {
-        // The cheaper server metrics are published before the metrics that `leadership` reads.
-        let mut metrics = self.inner.raft.metrics();
-        drop(metrics.borrow_and_update());
-        Box::pin(async move {
-            if metrics.changed().await.is_err() {
-                // A stopped replica never changes leadership.
-                std::future::pending::<()>().await;
-            }
-        })
-    }
 }
