@@ -53,6 +53,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .bytes(".seatgrid.v1")
         .skip_debug([".seatgrid.v1.CreateTokenResponse"])
         .compile_fds(descriptors.clone())?;
+    let clients = out.join("seatgrid.v1.rs");
+    let call = "crate::codec::unary::call(&mut self.inner, ";
+    fs::write(&clients, fs::read_to_string(&clients)?.replace("self.inner.unary(", call))?;
     // Servers are generated separately because they use a custom codec.
     let servers = out.join("servers");
     fs::create_dir_all(&servers)?;

@@ -1,9 +1,11 @@
 //! Runs pipelined commands and unary RPCs through the retry loop.
 
+use std::any::Any;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use proto::ids::{CommandId, ShardId};
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
@@ -22,6 +24,16 @@ use crate::topology::node::Node;
 
 /// State shared by all clones of a client.
 pub(crate) type Shared = retry::Shared<Node>;
+
+/// The response of any unary RPC.
+type AnyResponse = Box<dyn Any + Send>;
+
+/// Starts an attempt, given the node, the time left and whether an earlier one may have executed.
+type UnaryCall<'a> = Box<
+    dyn FnMut(Arc<Node>, Duration, bool) -> BoxFuture<'a, Result<AnyResponse, tonic::Status>>
+        + Send
+        + 'a,
+>;
 
 impl Shared {
     /// Sends a command to the leader of `shard`, retrying until the deadline. Also returns whether
@@ -54,8 +66,9 @@ impl Shared {
     /// should forward it to the node.
     pub(crate) async fn unary<T, F, R>(&self, shard: ShardId, call: F) -> Result<T, Error>
     where
-        F: FnMut(Arc<Node>, Duration) -> R,
-        R: Future<Output = Result<T, tonic::Status>>,
+        F: FnMut(Arc<Node>, Duration) -> R + Send,
+        T: Send + 'static,
+        R: Future<Output = Result<T, tonic::Status>> + Send,
     {
         self.unary_within(self.options.attempt_timeout, shard, call).await
     }
@@ -68,39 +81,42 @@ impl Shared {
         mut call: F,
     ) -> Result<T, Error>
     where
-        F: FnMut(Arc<Node>, Duration) -> R,
-        R: Future<Output = Result<T, tonic::Status>>,
+        F: FnMut(Arc<Node>, Duration) -> R + Send,
+        T: Send + 'static,
+        R: Future<Output = Result<T, tonic::Status>> + Send,
     {
         self.unary_attempts(timeout, shard, None, |node, left, _| call(node, left)).await
     }
 
     /// Sends `message` to the leader of `shard`, and marks attempts after a lost reply as resent.
-    pub(crate) async fn rpc<M: Clone, T, R>(
+    pub(crate) async fn rpc<M: Clone + Send, T, R>(
         &self,
         timeout: Duration,
         shard: ShardId,
         message: M,
-        call: impl Fn(Channel, tonic::Request<M>) -> R,
+        call: impl Fn(Channel, tonic::Request<M>) -> R + Send,
     ) -> Result<T, Error>
     where
-        R: Future<Output = Result<tonic::Response<T>, tonic::Status>>,
+        T: Send + 'static,
+        R: Future<Output = Result<tonic::Response<T>, tonic::Status>> + Send,
     {
         self.tracked_rpc(timeout, shard, None, message, call).await
     }
 
     /// Like [`Self::rpc`]. With the `id` of a command, an unknown outcome also marks later calls.
-    pub(crate) async fn tracked_rpc<M: Clone, T, R>(
+    pub(crate) async fn tracked_rpc<M: Clone + Send, T, R>(
         &self,
         timeout: Duration,
         shard: ShardId,
         id: Option<CommandId>,
         message: M,
-        call: impl Fn(Channel, tonic::Request<M>) -> R,
+        call: impl Fn(Channel, tonic::Request<M>) -> R + Send,
     ) -> Result<T, Error>
     where
-        R: Future<Output = Result<tonic::Response<T>, tonic::Status>>,
+        T: Send + 'static,
+        R: Future<Output = Result<tonic::Response<T>, tonic::Status>> + Send,
     {
-        let attempt = |node: Arc<Node>, left, resent| {
+        let attempt = move |node: Arc<Node>, left, resent| {
             let mut request = timed(message.clone(), left);
             if resent {
                 proto::metadata::mark_resent(request.metadata_mut());
@@ -115,32 +131,51 @@ impl Shared {
         timeout: Duration,
         shard: ShardId,
         id: Option<CommandId>,
-        mut call: impl FnMut(Arc<Node>, Duration, bool) -> R,
+        mut call: impl FnMut(Arc<Node>, Duration, bool) -> R + Send,
     ) -> Result<T, Error>
     where
-        R: Future<Output = Result<T, tonic::Status>>,
+        T: Send + 'static,
+        R: Future<Output = Result<T, tonic::Status>> + Send,
     {
-        let deadline = Instant::now() + self.options.deadline;
-        let attempt = |node: Arc<Node>, resent| {
-            let until = deadline.min(Instant::now() + timeout);
-            let left = until.saturating_duration_since(Instant::now());
-            bounded(call(node.clone(), left, resent), node, until)
-        };
-        let span = spans::call(shard);
-        let tracked = id.map(|id| self.unanswered.track_unary(id));
-        let is_retry = tracked.as_ref().is_some_and(TrackedCall::is_retry);
-        tracked.iter().for_each(|tracked| tracked.set_in_doubt(true));
-        let answer = self
-            .further_attempts(is_retry, shard, deadline, attempt)
-            .instrument(span.clone())
-            .await;
-        if let Some(tracked) = tracked
-            && !answer.as_ref().is_err_and(Error::may_have_executed)
-        {
-            tracked.answered();
-        }
-        spans::record_result(&span, &answer);
-        answer
+        let call: UnaryCall<'_> = Box::new(move |node, left, resent| {
+            let response = call(node, left, resent);
+            Box::pin(async move { Ok(Box::new(response.await?) as AnyResponse) })
+        });
+        let response = self.retry_unary(timeout, shard, id, call).await?;
+        Ok(*response.downcast().expect("every attempt returns a T"))
+    }
+
+    /// Boxed and not generic, so that the retry loop is compiled once, not per RPC and calling crate.
+    fn retry_unary<'a>(
+        &'a self,
+        timeout: Duration,
+        shard: ShardId,
+        id: Option<CommandId>,
+        mut call: UnaryCall<'a>,
+    ) -> BoxFuture<'a, Result<AnyResponse, Error>> {
+        Box::pin(async move {
+            let deadline = Instant::now() + self.options.deadline;
+            let attempt = |node: Arc<Node>, resent| {
+                let until = deadline.min(Instant::now() + timeout);
+                let left = until.saturating_duration_since(Instant::now());
+                bounded(call(node.clone(), left, resent), node, until)
+            };
+            let span = spans::call(shard);
+            let tracked = id.map(|id| self.unanswered.track_unary(id));
+            let is_retry = tracked.as_ref().is_some_and(TrackedCall::is_retry);
+            tracked.iter().for_each(|tracked| tracked.set_in_doubt(true));
+            let answer = self
+                .further_attempts(is_retry, shard, deadline, attempt)
+                .instrument(span.clone())
+                .await;
+            if let Some(tracked) = tracked
+                && !answer.as_ref().is_err_and(Error::may_have_executed)
+            {
+                tracked.answered();
+            }
+            spans::record_result(&span, &answer);
+            answer
+        })
     }
 }
 
@@ -185,11 +220,11 @@ pub(crate) fn timed<T>(message: T, timeout: Duration) -> tonic::Request<T> {
 }
 
 /// Runs one unary attempt with a deadline and updates the node's health.
-async fn bounded<T>(
-    call: impl Future<Output = Result<T, tonic::Status>>,
+async fn bounded(
+    call: BoxFuture<'_, Result<AnyResponse, tonic::Status>>,
     node: Arc<Node>,
     until: Instant,
-) -> Result<T, Failure> {
+) -> Result<AnyResponse, Failure> {
     let failure = match tokio::time::timeout_at(until, call).await {
         Ok(Ok(answer)) => {
             if node.health.is_troubled() {

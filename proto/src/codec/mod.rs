@@ -1,10 +1,11 @@
 //! The server-side gRPC codec.
 //!
 //! It rejects malformed requests with INVALID_ARGUMENT, where tonic's codec would report INTERNAL,
-//! and checks a request's decoded size before allocating. Clients use tonic's codec, since a
+//! and checks a request's decoded size before allocating. Clients report INTERNAL, since a
 //! malformed response really is a server bug.
 
 pub mod shape;
+pub(crate) mod unary;
 
 use std::error::Error;
 use std::marker::PhantomData;
