@@ -31,6 +31,7 @@ const MIGRATIONS: &[Migration] = &[
     ("breaking: process counters", include_str!("../migrations/0020_process_counters.sql")),
 ];
 
+#[base::boxed]
 pub(crate) async fn open(config: &Config) -> Result<Store> {
     let store = Store::open(config, MIGRATIONS).await?;
     identity::personal_data::encrypt_existing(&store, &layers::manifest()).await?;

@@ -36,6 +36,7 @@ pub(crate) fn manifest() -> Manifest {
 
 impl Layers {
     /// Call `gateway::history::refresh` before using the cluster.
+    #[base::boxed]
     pub(crate) async fn new(config: Config, store: Store, client: Client) -> Result<App> {
         let base = base::app::Services::new(config, store, client, manifest());
         let identity = identity::app::Services::new(base, services::notifications::has_sms).await?;

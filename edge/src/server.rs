@@ -11,13 +11,14 @@ use axum::extract::ConnectInfo;
 use base::config::{Config, ProviderName, Tls};
 use base::error::{Error, Result};
 use client_sdk::Client;
+use futures::FutureExt as _;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
 use tls::{Acceptor, CertStore, Clients, Listener, Protocol};
 use tokio::net::{TcpListener, TcpSocket};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinSet;
 use tower::ServiceExt as _;
 
@@ -101,14 +102,20 @@ impl Server {
     }
 
     /// Serves until `stop` completes, then lets running requests and jobs finish.
-    pub async fn run(mut self, stop: impl Future<Output = ()>) {
+    pub async fn run(self, stop: impl Future<Output = ()>) {
+        let (stopping, stopped) = oneshot::channel();
+        futures::future::join(self.serve(stopped), stop.map(|()| stopping.send(()))).await.0
+    }
+
+    #[base::boxed]
+    async fn serve(mut self, stopped: oneshot::Receiver<()>) {
         let (app, mut workers) = (self.app.clone(), self.app.start_tasks());
         let connections = GracefulShutdown::new();
         tokio::select! {
             () = self.accept(&connections) => {}
             never = http::readiness::monitor(&app) => match never {},
             never = watch_tasks(&app, &mut workers) => match never {},
-            () = stop => {}
+            _ = stopped => {}
         }
         drop(self.listener);
         self.app.shutdown.cancel();

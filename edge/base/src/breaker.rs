@@ -23,16 +23,21 @@ impl Breaker {
 
     /// Runs `call` unless the breaker is open. Only outages count as failures.
     pub async fn call<T>(&self, call: impl Future<Output = Result<T>>) -> Result<T> {
-        if !self.state.is_call_permitted() {
-            metrics::counter!("circuit_breaker_rejections_total").increment(1);
-            let message = format!("{} is unavailable (circuit breaker open)", self.dependency);
-            return Err(Code::UNAVAILABLE.error(message));
-        }
+        self.ensure_closed()?;
         let result = call.await;
         match &result {
             Err(error) if error.is_outage() => self.state.on_error(),
             _ => self.state.on_success(),
         }
         result
+    }
+
+    fn ensure_closed(&self) -> Result<()> {
+        if !self.state.is_call_permitted() {
+            metrics::counter!("circuit_breaker_rejections_total").increment(1);
+            let message = format!("{} is unavailable (circuit breaker open)", self.dependency);
+            return Err(Code::UNAVAILABLE.error(message));
+        }
+        Ok(())
     }
 }

@@ -168,17 +168,23 @@ impl Cluster {
     where
         F: Future<Output = Result<T, client_sdk::Error>>,
     {
+        let (client, breaker) = self.route(trip).await?;
+        // SDK futures are large; boxing keeps them from being copied through every caller.
+        breaker.call(Box::pin(call(client)).err_into()).await
+    }
+
+    async fn route(&self, trip: &TripId) -> Result<(&Client, &Breaker)> {
         let (owner, history) = match RECONCILED_HISTORY.try_with(|history| *history) {
             Ok(history) => (self, history),
             Err(_) => (self.tenant(tenant::of_trip(trip)).unwrap_or(self), self.admit(trip).await?),
         };
         let client = owner.in_history(history);
         let breaker = &owner.breakers[client.shard_of(trip).get() as usize];
-        // SDK futures are large; boxing keeps them from being copied through every caller.
-        breaker.call(Box::pin(call(client)).err_into()).await
+        Ok((client, breaker))
     }
 
     /// A trip with its live holds and bookings, whose legs refer to the returned stops.
+    #[crate::boxed]
     pub async fn trip_with_holds(
         &self,
         id: &TripId,

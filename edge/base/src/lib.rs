@@ -4,6 +4,7 @@
 
 pub mod app;
 pub mod breaker;
+pub mod cache;
 pub mod cluster;
 pub mod config;
 pub mod crash;
@@ -21,3 +22,8 @@ pub mod store;
 pub mod tenant;
 pub mod time;
 pub mod validate;
+
+/// Makes an `async fn` return a boxed future. Use it on functions that other crates call: each of
+/// them otherwise compiles the body again, with everything that it awaits.
+#[doc(no_inline)]
+pub use async_recursion::async_recursion as boxed;

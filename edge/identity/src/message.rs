@@ -109,6 +109,7 @@ impl Message {
     }
 
     /// Enqueues a job for each configured channel that reaches the recipient.
+    #[base::boxed]
     pub async fn enqueue(self, app: &App, tx: &mut Transaction) -> Result<()> {
         let user = match &self.user {
             Some(id) => Some(users::read(&app.store, &mut **tx, id).await?),

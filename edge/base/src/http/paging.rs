@@ -12,7 +12,7 @@ use crate::validate;
 /// Rows are counted this far from the start of the page, so that a long list costs no more.
 const COUNTED_ROWS: u64 = 10_000;
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Deserialize, IntoParams)]
+#[derive(Clone, Copy, Debug, Deserialize, IntoParams)]
 #[serde(default)]
 #[into_params(parameter_in = Query)]
 pub struct Paging {

@@ -77,6 +77,7 @@ impl NewJob {
         Self { message: Some((template.to_owned(), message)), ..self }
     }
 
+    #[crate::boxed]
     pub async fn enqueue(self, tx: &mut Transaction) -> Result<()> {
         let upsert = "INSERT INTO jobs
                 (id, tenant_id, kind, subject, payload, template, message, run_at)
@@ -92,6 +93,7 @@ impl NewJob {
     }
 
     /// Enqueues a job that accompanies no other change.
+    #[crate::boxed]
     pub async fn submit(self, store: &Store) -> Result<()> {
         let mut tx = store.begin().await?;
         self.enqueue(&mut tx).await?;

@@ -6,6 +6,7 @@ use crate::store::{Store, sql};
 use crate::time::Time;
 
 /// Returns true in one process per interval.
+#[crate::boxed]
 pub async fn claim(store: &Store, name: &str, interval_s: u32) -> Result<bool> {
     let upsert = "INSERT INTO schedules (name, last_run_at) VALUES ($1, $2)
         ON CONFLICT (name) DO UPDATE SET last_run_at = $2 WHERE schedules.last_run_at <= $3";

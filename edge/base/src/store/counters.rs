@@ -18,6 +18,7 @@ pub(super) async fn touch(tx: &mut Transaction) -> Result<()> {
 
 /// Draws `count` numbers and returns the first. Other transactions wait here until `tx` ends, so
 /// this must be the last lock that it takes.
+#[crate::boxed]
 pub async fn draw(tx: &mut Transaction, name: &str, count: usize) -> Result<i64> {
     let update =
         "UPDATE counters SET last_number = last_number + $2 WHERE name = $1 RETURNING last_number";

@@ -30,6 +30,7 @@ pub fn missing() -> Error {
 }
 
 /// The configured keys, then the generated one if there is one.
+#[crate::boxed]
 pub async fn load(config: &Config, db: &Pool) -> Result<Vec<Secret>> {
     let configured = config.encryption.keys.iter().map(|key| parse(key.expose_secret()));
     let mut keys = configured.collect::<Result<Vec<_>>>()?;
@@ -79,6 +80,7 @@ pub async fn stored(db: &Pool, name: &str) -> Result<Option<String>> {
 }
 
 /// The stored value of this name. The first process stores `initial`.
+#[crate::boxed]
 pub async fn shared(db: &Pool, name: &str, initial: &str) -> Result<String> {
     if let Some(value) = stored(db, name).await? {
         return Ok(value);
@@ -89,6 +91,7 @@ pub async fn shared(db: &Pool, name: &str, initial: &str) -> Result<String> {
 }
 
 /// Stores the index key as sealed with a new key, and drops the generated key.
+#[crate::boxed]
 pub async fn replace(store: &Store, new: &Sealed) -> Result<()> {
     let mut tx = store.begin().await?;
     sql!("UPDATE secrets SET value = $2 WHERE name = $1", INDEX_KEY, new).execute(&mut *tx).await?;

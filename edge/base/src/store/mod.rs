@@ -96,6 +96,7 @@ impl Store {
     }
 
     /// Begins a write transaction. Using the pools while it is open can deadlock.
+    #[crate::boxed]
     pub async fn begin(&self) -> Result<Transaction> {
         Box::pin(Transaction::begin(&self.writer, self.timeouts().lock)).await
     }
@@ -107,6 +108,7 @@ impl Store {
     }
 
     /// Checks that the database commits writes, and that this release can use its schema.
+    #[crate::boxed]
     pub async fn probe(&self) -> Result<()> {
         if ProcessMutant::SharesAnOrderLock.is_planted() {
             return sql!("SELECT 1").execute(&self.reader).await.map(drop);
@@ -118,6 +120,7 @@ impl Store {
     }
 
     /// Commits a transaction that may have enqueued jobs.
+    #[crate::boxed]
     pub async fn commit_jobs(&self, tx: Transaction) -> Result<()> {
         tx.commit().await?;
         self.new_jobs.send_replace(());

@@ -61,6 +61,7 @@ impl Pool {
         self.shared.refusal.get_or_init(|| error.clone());
     }
 
+    #[crate::boxed]
     pub async fn acquire(&self) -> Result<Connection> {
         if let Some(error) = self.shared.refusal.get() {
             return Err(error.clone());

@@ -49,6 +49,7 @@ impl Transaction {
 
     /// If the connection is lost, asks for the outcome on another. If that fails too, the error
     /// has the detail `outcome: unknown`.
+    #[crate::boxed]
     pub async fn commit(mut self) -> Result<()> {
         let Err(error) = self.end("COMMIT").await else { return Ok(()) };
         if !matches!(Fault::of(&error), Some(Fault::Timeout | Fault::Connection)) {

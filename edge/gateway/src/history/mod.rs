@@ -82,6 +82,7 @@ async fn poll(app: App) -> Result<()> {
 }
 
 /// Begins a reconciliation if either store was restored, and updates this process's gate.
+#[base::boxed]
 pub async fn refresh(app: &App) -> Result<()> {
     let _refreshing = app.history.refreshing.lock().await;
     // Read first, so that another process's progress cannot make the cluster look older.
@@ -100,6 +101,7 @@ pub async fn refresh(app: &App) -> Result<()> {
 }
 
 /// Begins a reconciliation with the cluster's present history, even if that is an older one.
+#[base::boxed]
 pub async fn accept(app: &App) -> Result<()> {
     let _refreshing = app.history.refreshing.lock().await;
     let stored = Stored::read(&app.store).await?;
@@ -109,6 +111,7 @@ pub async fn accept(app: &App) -> Result<()> {
 }
 
 /// Describes the change of history that [`accept`] would store, if any.
+#[base::boxed]
 pub async fn preview(app: &App) -> Result<Option<String>> {
     let known = Stored::read(&app.store).await?.history.cast_unsigned();
     let reported = Box::pin(app.cluster.client.history()).await?;

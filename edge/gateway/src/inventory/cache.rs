@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use axum::http::HeaderMap;
 use axum::response::Response;
+use base::cache::Cache;
 use base::cluster::Cluster;
 use base::error::Result;
 use base::http::{Data, Tagged};
 use base::store::columns::to_json;
 use client_sdk::ids::{Legs, TripId};
 use client_sdk::{TripView, pb};
-use moka::future::Cache;
 use serde::Deserialize;
 use tokio::time::Instant;
 use unicode_normalization::UnicodeNormalization as _;
@@ -53,7 +53,7 @@ impl ReadQuery {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Detail {
     Totals,
     Seats,
@@ -80,7 +80,8 @@ impl CachedTrip {
     }
 }
 
-#[derive(Clone, PartialEq, Eq, Hash)]
+/// Its `Debug` form is the cache key.
+#[derive(Debug)]
 struct Key {
     trip: TripId,
     legs: Option<Legs>,
@@ -92,31 +93,25 @@ struct Key {
 
 pub struct TripCache {
     cluster: Cluster,
-    reads: Cache<Key, Arc<CachedTrip>>,
+    reads: Cache<Arc<CachedTrip>>,
     /// Gateway writes by trip hash. The count is part of the key, so a write bypasses older reads.
     writes: Box<[AtomicU64]>,
     /// General-admission zones by trip.
-    standing_zones: Cache<TripId, Arc<[String]>>,
+    standing_zones: Cache<Arc<[String]>>,
 }
 
 impl TripCache {
     pub fn new(cluster: Cluster) -> Self {
-        let weight = |_: &Key, read: &Arc<CachedTrip>| ENTRY_WEIGHT + read.trip.seats.len() as u32;
+        let weight = |read: &Arc<CachedTrip>| ENTRY_WEIGHT + read.trip.seats.len() as u32;
         Self {
             cluster,
-            reads: Cache::builder()
-                .time_to_live(TTL)
-                .weigher(weight)
-                .max_capacity(MAX_SEATS)
-                .build(),
+            reads: Cache::weighted(MAX_SEATS, Some(TTL), weight),
             writes: (0..WRITE_COUNTERS).map(|_| AtomicU64::new(0)).collect(),
-            standing_zones: Cache::builder()
-                .time_to_live(TTL)
-                .max_capacity(MAX_SEATS / u64::from(ENTRY_WEIGHT))
-                .build(),
+            standing_zones: Cache::new(MAX_SEATS / u64::from(ENTRY_WEIGHT), Some(TTL)),
         }
     }
 
+    #[base::boxed]
     pub async fn get(
         &self,
         trip: &TripId,
@@ -132,7 +127,7 @@ impl TripCache {
         // Callers that find the same read too old share its successor. A read that started after
         // this call is current, whatever version was asked for.
         loop {
-            let read = self.reads.try_get_with_by_ref(&key, self.load(&key)).await?;
+            let read = self.reads.get_or_load(&format!("{key:?}"), self.load(&key)).await?;
             if Some(read.trip.version) >= query.min_version || read.started >= called {
                 return Ok(read);
             }
@@ -159,7 +154,7 @@ impl TripCache {
         };
         Ok(self
             .standing_zones
-            .try_get_with_by_ref(trip, load)
+            .get_or_load(trip.as_str(), load)
             .await?
             .iter()
             .any(|name| name.nfc().eq(zone.nfc())))
@@ -168,7 +163,7 @@ impl TripCache {
     /// Records a write that may have changed the trip's zones.
     pub async fn record_update(&self, trip: &TripId) {
         self.record_write(trip);
-        self.standing_zones.invalidate(trip).await;
+        self.standing_zones.invalidate(trip.as_str()).await;
     }
 
     pub(super) fn record_write(&self, trip: &TripId) {

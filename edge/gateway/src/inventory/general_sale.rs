@@ -8,6 +8,7 @@ use base::time::Time;
 use client_sdk::ids::TripId;
 use client_sdk::{TripView, pb};
 
+#[base::boxed]
 pub async fn read(cluster: &Cluster, id: &TripId, view: TripView) -> Result<pb::GetTripResponse> {
     let mut trip = cluster.call(id, |client| client.trip(id, view)).await?;
     let restricts_seats = trip.rules.is_some_and(|rules| rules.entitlements != 0)

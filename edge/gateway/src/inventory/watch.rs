@@ -52,6 +52,7 @@ impl Cursor {
 }
 
 /// Streams the changes after a version. Only a gateway's stream names holds and buyers.
+#[base::boxed]
 pub async fn stream(
     app: App,
     trip: &TripId,

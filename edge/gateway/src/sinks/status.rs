@@ -77,6 +77,7 @@ async fn status(sink: &Sink, shards: &[pb::ShardFeed]) -> Result<SinkStatus> {
     })
 }
 
+#[base::boxed]
 pub async fn update_gauges(app: &App) {
     // These need neither the cluster nor the database.
     for sink in &app.sinks {

@@ -75,6 +75,7 @@ impl Credentials {
     }
 
     /// Returns a snapshot read after this call began. Concurrent callers share one read.
+    #[base::boxed]
     pub async fn reload(&self) -> Result<Arc<Snapshot>> {
         let called = Instant::now();
         let mut last = self.last_reload.lock().await;

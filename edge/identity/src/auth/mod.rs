@@ -19,12 +19,12 @@ use std::time::Duration;
 
 use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
+use base::cache::Cache;
 use base::config::Config;
 use base::error::{Code, Error, Result};
 use base::http::header;
 use base::ids;
 use base::store::{Store, Table, Transaction};
-use moka::future::Cache;
 
 use self::credentials::Credentials;
 use self::oidc::Oidc;
@@ -122,7 +122,7 @@ fn invalid_token() -> Error {
 pub struct Authenticator {
     pub credentials: Credentials,
     oidc: Option<Oidc>,
-    verified: Cache<String, Arc<Principal>>,
+    verified: Cache<Arc<Principal>>,
 }
 
 impl Authenticator {
@@ -131,10 +131,7 @@ impl Authenticator {
         Ok(Self {
             credentials: Credentials::load(store).await?,
             oidc: config.oidc.as_ref().map(|oidc| Oidc::new(oidc, store)).transpose()?,
-            verified: Cache::builder()
-                .max_capacity(VERIFIED_TOKENS)
-                .time_to_live(VERIFIED_TTL)
-                .build(),
+            verified: Cache::new(VERIFIED_TOKENS, Some(VERIFIED_TTL)),
         })
     }
 

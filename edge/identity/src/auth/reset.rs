@@ -18,6 +18,7 @@ const TTL_S: u32 = 3600;
 
 /// Called when the e-mail is sent, so that the outbox never holds a usable token.
 /// The token is invalid if `email` is no longer the user's address.
+#[base::boxed]
 pub async fn issue(store: &Store, user: &str, email: &str) -> Result<String> {
     let (token, mut tx) = (ids::secret(), store.begin().await?);
     if users::read_locked(store, &mut tx, user).await?.email.as_deref() == Some(email) {

@@ -121,6 +121,7 @@ impl Member {
     }
 
     /// Reads the membership on every request, so that a removal takes effect at once.
+    #[base::boxed]
     pub async fn of_request(parts: &mut Parts, app: &App) -> Result<Self> {
         let SignedIn(user) = SignedIn::from_request_parts(parts, app).await?;
         let id = match parts.headers.get(HEADER) {

@@ -139,12 +139,14 @@ impl Org {
     }
 }
 
+#[base::boxed]
 pub async fn get(store: &Store, id: &str) -> Result<Org> {
     let org = sql!("SELECT * FROM organisations WHERE id = $1", id).optional(&store.reader).await?;
     org.ok_or_else(|| Error::not_found("organisation"))
 }
 
 /// Orders the transactions that count something of the organisation before they add to it.
+#[base::boxed]
 pub async fn lock(tx: &mut Transaction, id: &str) -> Result<()> {
     let lock = sql!("UPDATE organisations SET name = name WHERE id = $1", id);
     lock.execute(&mut **tx).await.map(drop)

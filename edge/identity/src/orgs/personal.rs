@@ -18,6 +18,7 @@ pub async fn find(db: impl Executor, organizer: &str) -> Result<Option<Org>> {
     sql!(SELECT, organizer).optional(db).await
 }
 
+#[base::boxed]
 pub async fn find_or_create(app: &App, tx: &mut Transaction, organizer: &str) -> Result<Org> {
     Org { organizer_id: Some(organizer.to_owned()), ..blank(app)? }.insert(tx, organizer).await?;
     sql!(SELECT, organizer).one(&mut **tx).await

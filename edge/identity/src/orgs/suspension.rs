@@ -9,6 +9,7 @@ use super::Org;
 use crate::audit::{self, Actor};
 
 /// Suspends the organisation for a reason, or lifts the suspension. Repeating it changes nothing.
+#[base::boxed]
 pub async fn set(tx: &mut Transaction, admin: &str, id: &str, reason: Option<&str>) -> Result<Org> {
     let org = locked(tx, id).await?.ok_or_else(|| Error::not_found("organisation"))?;
     if org.suspension_reason.as_deref() == reason {
@@ -24,6 +25,7 @@ pub async fn set(tx: &mut Transaction, admin: &str, id: &str, reason: Option<&st
 }
 
 /// Fails if the tenant is suspended. Otherwise a suspension waits for the transaction.
+#[base::boxed]
 pub async fn lock_active(tx: &mut Transaction, tenant: &str) -> Result<()> {
     locked(tx, tenant).await?.map_or(Ok(()), |org| org.ensure_active())
 }

@@ -17,6 +17,7 @@ pub enum Meter {
 text_enum!(Meter);
 
 /// Counts in the transaction of the metered change, so that a retry cannot count twice.
+#[base::boxed]
 pub async fn add(tx: &mut Transaction, tenant: &str, meter: Meter, amount: u32) -> Result<()> {
     if tenant == PLATFORM || amount == 0 {
         return Ok(());

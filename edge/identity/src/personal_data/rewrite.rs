@@ -70,6 +70,7 @@ impl Column {
 }
 
 /// Encrypts a database from before encryption. It continues where a crash has stopped it.
+#[base::boxed]
 pub async fn encrypt_existing(store: &Store, manifest: &Manifest) -> Result<()> {
     if keys::stored(&store.reader, ENCRYPTED).await?.is_some() {
         return Ok(());

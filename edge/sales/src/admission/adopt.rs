@@ -18,6 +18,7 @@ use crate::pricing::Passenger;
 
 /// Prices the hold now. A repeated call returns the stored booking. Passengers that are not listed
 /// are adults. After a refusal, the caller releases the hold.
+#[base::boxed]
 pub async fn reservation(
     app: &App,
     show: &Arc<Show>,

@@ -70,7 +70,7 @@ impl Admitted<'_> {
     ) -> Result<Written> {
         let written = slot.write(NewOrder { order, demands: self.demands }).await?;
         if matches!(written, Written::OverLimit(_)) {
-            Box::pin(app.over_limit.0.insert(self.user.to_owned(), ())).await;
+            app.over_limit.0.insert(self.user.to_owned(), ()).await;
         }
         Ok(written)
     }

@@ -14,6 +14,7 @@ use crate::orders::locked::Locked;
 const DAY_S: u32 = 86_400;
 
 /// Refunds a paid order that exceeds `tickets_per_day`. Returns whether to go on confirming it.
+#[base::boxed]
 pub async fn admit(app: &App, order: &Order) -> Result<bool> {
     if !order.first().expires_at.has_passed() {
         return Ok(true);

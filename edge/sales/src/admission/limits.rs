@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use base::cache::Cache;
 use base::error::{Code, Error, Result};
 use base::store::{Executor, row, sql};
 use base::time::Time;
 use base::validate;
-use moka::future::Cache;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -142,15 +142,10 @@ const MAX_OVER_LIMIT_USERS: u64 = 100_000;
 
 /// Users that recently exceeded a limit. Only theirs are checked before the hold, which keeps SQL
 /// off the path of other buyers' refusals.
-pub struct OverLimit(pub(super) Cache<String, ()>);
+pub struct OverLimit(pub(super) Cache<()>);
 
 impl Default for OverLimit {
     fn default() -> Self {
-        Self(
-            Cache::builder()
-                .time_to_live(OVER_LIMIT_TTL)
-                .max_capacity(MAX_OVER_LIMIT_USERS)
-                .build(),
-        )
+        Self(Cache::new(MAX_OVER_LIMIT_USERS, Some(OVER_LIMIT_TTL)))
     }
 }

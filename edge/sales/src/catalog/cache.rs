@@ -4,13 +4,12 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use base::cache::Cache;
 use base::cluster::Cluster;
 use base::error::{Error, Result};
 use base::http::{Page, Paging};
 use base::store::Store;
 use client_sdk::TripView;
-use client_sdk::ids::TripId;
-use moka::future::Cache;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::listing::{self, ShowFilter};
@@ -30,27 +29,27 @@ pub(crate) type SeatZones = Arc<HashMap<String, usize>>;
 #[derive(Clone)]
 pub struct ShowCache {
     store: Store,
-    shows: Cache<String, Arc<Show>>,
-    lists: Cache<(ShowFilter, Paging), Page<ShowView>>,
+    shows: Cache<Arc<Show>>,
+    lists: Cache<Page<ShowView>>,
     /// By trip and the show's revision.
-    seat_zones: Cache<(TripId, i64), SeatZones>,
+    seat_zones: Cache<SeatZones>,
 }
 
 impl ShowCache {
     pub fn new(store: Store) -> Self {
-        let weight = |_: &(TripId, i64), seats: &SeatZones| seats.len() as u32 + 1;
+        let weight = |seats: &SeatZones| seats.len() as u32 + 1;
         Self {
             store,
-            shows: Cache::builder().time_to_live(SHOW_TTL).max_capacity(MAX_SHOWS).build(),
-            lists: Cache::builder().time_to_live(LIST_TTL).max_capacity(MAX_LISTS).build(),
-            seat_zones: Cache::builder().weigher(weight).max_capacity(MAX_SEATS).build(),
+            shows: Cache::new(MAX_SHOWS, Some(SHOW_TTL)),
+            lists: Cache::new(MAX_LISTS, Some(LIST_TTL)),
+            seat_zones: Cache::weighted(MAX_SEATS, None, weight),
         }
     }
 
     /// A show in any status.
     pub async fn get(&self, id: &str) -> Result<Arc<Show>> {
         let load = async { Box::pin(shows::get(&self.store, id)).await.map(Arc::new) };
-        Ok(self.shows.try_get_with_by_ref(id, load).await?)
+        self.shows.get_or_load(id, load).await
     }
 
     pub async fn published(&self, id: &str) -> Result<Arc<Show>> {
@@ -65,7 +64,7 @@ impl ShowCache {
         paging: Paging,
     ) -> Result<Page<ShowView>> {
         let load = listing::upcoming(app, filter, paging);
-        Ok(self.lists.try_get_with((filter.clone(), paging), load).await?)
+        self.lists.get_or_load(&format!("{filter:?} {paging:?}"), load).await
     }
 
     pub async fn seat_zones(&self, cluster: &Cluster, show: &Show) -> Result<SeatZones> {
@@ -81,7 +80,7 @@ impl ShowCache {
                 .filter_map(|seat| Some((seat.name.nfc().collect(), *zones.get(&seat.zone)?)));
             Result::<_>::Ok(Arc::new(seats.collect()))
         };
-        Ok(self.seat_zones.try_get_with((trip.clone(), show.revision), load).await?)
+        self.seat_zones.get_or_load(&format!("{} {trip}", show.revision), load).await
     }
 
     /// Also drops what is cached by revision, which a restored database uses again.

@@ -158,6 +158,7 @@ pub(super) async fn managed_org(store: &Store, user: &Principal, tenant: &str) -
 }
 
 /// Creates an event in the organizer's own organisation. Returns `None` if the slug is taken.
+#[base::boxed]
 pub async fn create(
     app: &base::app::App,
     organizer: &str,

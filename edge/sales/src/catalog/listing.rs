@@ -14,7 +14,7 @@ use crate::app::App;
 /// With `NULLS LAST`, the database would walk the index of start times through all past shows.
 const ORDER: &str = "starts_at IS NULL, starts_at, id";
 
-#[derive(Clone, PartialEq, Eq, Hash, Deserialize, IntoParams)]
+#[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(super) struct ShowFilter {
     /// Words that must occur in the title, venue or stops. The first six are used.

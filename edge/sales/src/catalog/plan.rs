@@ -98,6 +98,7 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
 }
 
 /// The first page of a preview.
+#[base::boxed]
 pub async fn preview(
     app: &App,
     trip: &TripId,

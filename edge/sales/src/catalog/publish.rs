@@ -28,6 +28,7 @@ pub struct Origin<'a> {
 }
 
 /// Returns `None` if the trip is on sale already.
+#[base::boxed]
 pub async fn run(
     app: &App,
     trip: &TripId,

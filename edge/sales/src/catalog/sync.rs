@@ -41,6 +41,7 @@ impl Listed {
 }
 
 /// Does nothing if the trip has no show. An `offer` replaces the show's.
+#[base::boxed]
 pub async fn run(app: &App, trip: &TripId, offer: Option<&Offer>) -> Result<()> {
     while let Some(show) = shows::find(&app.store, &shows::id_of(trip.as_str())).await? {
         let history = app.cluster.history();

@@ -18,6 +18,7 @@ use crate::app::App;
 
 /// Ends a booking in any status and refunds it, once however often this is called. The rest of a
 /// confirmed journey stays booked. `reason` is shown to the buyer.
+#[base::boxed]
 pub async fn end_booking(app: &App, booking: HoldId, reason: &str) -> Result<()> {
     let booking = bookings::get(&app.store, booking).await?;
     if booking.has_ended() {

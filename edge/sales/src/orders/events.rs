@@ -86,6 +86,7 @@ impl OrderEvent {
     }
 }
 
+#[base::boxed]
 pub async fn append(tx: &mut Transaction, mut events: Vec<OrderEvent>) -> Result<()> {
     if !events.is_empty() && (tx.is_sqlite() || ProcessMutant::SharesAnOrderLock.is_planted()) {
         let first = counters::draw(tx, COUNTER, events.len()).await?;
@@ -98,6 +99,7 @@ pub async fn append(tx: &mut Transaction, mut events: Vec<OrderEvent>) -> Result
 
 /// Numbers up to `limit` committed events. Those of one order keep their sequence, because they
 /// were inserted under its lock.
+#[base::boxed]
 pub async fn number(store: &Store, limit: u32) -> Result<()> {
     let any = "SELECT arrival FROM order_events WHERE seq IS NULL ORDER BY arrival LIMIT 1";
     if store.is_sqlite || sql!(any).optional::<(i64,)>(&store.reader).await?.is_none() {

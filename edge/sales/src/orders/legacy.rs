@@ -39,6 +39,7 @@ struct CheckIn {
 row!(CheckIn: id, inspector_id, request_id, checked_in_at);
 
 /// Continues where a crash has stopped it.
+#[base::boxed]
 pub async fn migrate(store: &Store, config: &Config) -> Result<()> {
     let select = "SELECT COALESCE(journey_id, id) FROM bookings WHERE ride IS NULL
         ORDER BY id LIMIT $1";

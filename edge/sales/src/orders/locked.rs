@@ -26,15 +26,15 @@ pub struct Locked<'a> {
 impl<'a> Locked<'a> {
     pub async fn begin(app: &'a App, order: OrderId) -> Result<Self> {
         let mut tx = app.store.begin().await?;
-        let stored = Box::pin(rows::lock(&mut tx, order)).await?;
+        let stored = rows::lock(&mut tx, order).await?;
         Ok(Self { app, tx, change: Change::new(stored.clone(), Time::now()), stored })
     }
 
     pub async fn commit(self) -> Result<()> {
         let Self { app, mut tx, change: Change { order, effects, events, .. }, stored } = self;
-        Box::pin(rows::save(&mut tx, &stored, &order)).await?;
+        rows::save(&mut tx, &stored, &order).await?;
         for effect in effects {
-            Box::pin(record(app, &mut tx, &order, effect)).await?;
+            record(app, &mut tx, &order, effect).await?;
         }
         events::append(&mut tx, events).await?;
         app.store.commit_jobs(tx).await
@@ -52,6 +52,7 @@ pub(super) async fn update(
     locked.commit().await
 }
 
+#[base::boxed]
 async fn record(app: &App, tx: &mut Transaction, order: &Order, effect: Effect) -> Result<()> {
     let tenant = &order.first().tenant_id;
     let job = match effect {

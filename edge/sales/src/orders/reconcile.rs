@@ -73,6 +73,7 @@ pub enum Finding {
     Unresolved(&'static str),
 }
 
+#[base::boxed]
 pub async fn run(app: &App) -> Result<Reconciliation> {
     extend(app, Reconciliation::default()).await
 }

@@ -11,6 +11,7 @@ use crate::payments::records as payments;
 /// A reference has 40 bits, so even one collision is rare.
 const REFERENCE_ATTEMPTS: u32 = 8;
 
+#[base::boxed]
 pub async fn get(store: &Store, id: OrderId) -> Result<Order> {
     read(&mut store.reader.acquire().await?, id).await
 }
@@ -51,6 +52,7 @@ async fn read(db: &mut Connection, id: OrderId) -> Result<Order> {
 }
 
 /// Creates the order's own row if necessary. Reserving leaves that out, to stay fast.
+#[base::boxed]
 pub(super) async fn lock(tx: &mut Transaction, id: OrderId) -> Result<Order> {
     // SQLite has no SELECT … FOR UPDATE.
     let lock = "UPDATE orders SET tenant_id = tenant_id WHERE id = $1";
@@ -68,6 +70,7 @@ pub(super) async fn lock(tx: &mut Transaction, id: OrderId) -> Result<Order> {
 }
 
 /// Writes the rows that differ from `stored`.
+#[base::boxed]
 pub(super) async fn save(tx: &mut Transaction, stored: &Order, order: &Order) -> Result<()> {
     for booking in changed(&stored.bookings, &order.bookings) {
         bookings::update(tx, booking).await?;

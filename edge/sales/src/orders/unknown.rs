@@ -46,6 +46,7 @@ pub(super) async fn refund(app: &App, report: &mut Reconciliation) -> Result<Has
 }
 
 /// What a refund of the unknown payments would do. It changes nothing.
+#[base::boxed]
 pub async fn preview(app: &App) -> Result<Reconciliation> {
     let activity = recent(app).await?;
     let checked = activity.intents.len() as u64;

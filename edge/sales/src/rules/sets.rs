@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use base::cache::Cache;
 use base::error::{Code, Error, Result};
 use base::store::columns::to_json;
 use base::store::{Store, Transaction, sql};
 use base::tenant::PLATFORM;
 use base::validate;
-use moka::future::Cache;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::{Semaphore, SemaphorePermit, oneshot};
@@ -39,21 +39,21 @@ pub struct Saved<S> {
 
 pub struct RuleSets<S: RuleSet> {
     store: Store,
-    current: Cache<String, Arc<S::Compiled>>,
+    current: Cache<Arc<S::Compiled>>,
     /// By organisation, with its version. Unchanged rules are not compiled again.
-    compiled: Cache<String, (i64, Arc<S::Compiled>)>,
+    compiled: Cache<(i64, Arc<S::Compiled>)>,
 }
 
 impl<S: RuleSet> RuleSets<S> {
     pub fn new(store: Store) -> Self {
-        let current = Cache::builder().time_to_live(TTL).max_capacity(MAX_CACHED_ORGANISATIONS);
-        Self { store, current: current.build(), compiled: Cache::new(MAX_CACHED_ORGANISATIONS) }
+        let current = Cache::new(MAX_CACHED_ORGANISATIONS, Some(TTL));
+        Self { store, current, compiled: Cache::new(MAX_CACHED_ORGANISATIONS, None) }
     }
 
     /// The rules in force.
     pub async fn get(&self, tenant: &str) -> Result<Arc<S::Compiled>> {
         let load = async { Box::pin(self.load(tenant)).await };
-        Ok(self.current.try_get_with_by_ref(tenant, load).await?)
+        self.current.get_or_load(tenant, load).await
     }
 
     async fn load(&self, tenant: &str) -> Result<Arc<S::Compiled>> {

@@ -65,6 +65,7 @@ impl Content {
     }
 
     /// `None` unless the booking is confirmed.
+    #[base::boxed]
     pub async fn load(app: &App, booking: &Booking) -> Result<Option<Self>> {
         let (store, config) = (&app.store, &app.config);
         let show = app.shows.get(&booking.show_id).await?;

@@ -13,9 +13,9 @@ mod timetable;
 use std::sync::Arc;
 use std::time::Duration;
 
+use base::cache::Cache;
 use base::error::{Error, Result};
 use base::time::Time;
-use moka::future::Cache;
 use parking_lot::RwLock;
 use sales::catalog::changes;
 use tokio::sync::watch;
@@ -44,7 +44,7 @@ pub struct Search {
     /// `None` until the timetable has been loaded.
     suggester: watch::Sender<Option<Arc<Suggester>>>,
     /// The names of organisations, by id.
-    operators: Cache<String, String>,
+    operators: Cache<String>,
 }
 
 impl Search {
@@ -52,10 +52,7 @@ impl Search {
         Self {
             timetable: RwLock::default(),
             suggester: watch::Sender::new(None),
-            operators: Cache::builder()
-                .time_to_live(OPERATOR_TTL)
-                .max_capacity(MAX_OPERATORS)
-                .build(),
+            operators: Cache::new(MAX_OPERATORS, Some(OPERATOR_TTL)),
         }
     }
 

@@ -272,5 +272,5 @@ async fn operator_name(app: &App, id: Option<&str>) -> Result<Option<String>> {
             org => org.map(|org| org.name),
         }
     };
-    Ok(Some(app.search.operators.try_get_with_by_ref(id, load).await?))
+    Ok(Some(app.search.operators.get_or_load(id, load).await?))
 }

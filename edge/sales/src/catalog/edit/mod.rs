@@ -94,6 +94,7 @@ pub async fn live_trip(app: &App, show: &Show) -> Result<pb::GetTripResponse> {
     Ok(trip)
 }
 
+#[base::boxed]
 pub async fn preview(app: &App, show: &Show, edit: &ShowEdit) -> Result<ChangePlan> {
     let trip = live_trip(app, show).await?;
     let mut change = edit.to_update(show.event_id.is_some(), &trip)?;
@@ -226,6 +227,7 @@ pub async fn send_cancellation(app: &App, request: CancelTrip) -> Result<()> {
 }
 
 /// Records the vehicle of a trip that has its layout already. `before` is the show before the swap.
+#[base::boxed]
 pub async fn assign_vehicle(app: &App, before: &Show, bus: &str) -> Result<()> {
     let show = shows::get(&app.store, &before.id).await?;
     let update = "UPDATE shows SET bus_id = $2 WHERE id = $1 AND (bus_id IS NULL OR bus_id <> $2)";

@@ -33,6 +33,7 @@ pub(super) struct Decision {
 }
 
 /// `id` names an issue or a dead refund job.
+#[base::boxed]
 pub async fn as_operator(
     app: &App,
     id: &str,

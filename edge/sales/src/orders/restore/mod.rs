@@ -53,6 +53,7 @@ async fn run_if_blocked(app: App) -> Result<()> {
 
 /// Reconciles on an operator's request, whatever the cluster's history. With `refund_unknown`,
 /// captured payments that the database lacks are refunded.
+#[base::boxed]
 pub async fn run(app: &App, refund_unknown: bool) -> Result<Reconciliation> {
     let mut report = Reconciliation::default();
     let mut refunded = HashSet::new();
