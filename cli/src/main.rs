@@ -17,7 +17,7 @@ mod health;
 mod load;
 mod memory;
 mod output;
-#[cfg(test)]
+#[cfg(all(test, feature = "bench", feature = "edge"))]
 mod reference;
 mod telemetry;
 mod top;

@@ -1,23 +1,11 @@
-//! Tests of the etcd driver, skipped if etcd is not installed.
+//! Tests of the etcd driver.
 
 use std::time::Duration;
 
 use seatgrid_benches::lane::{Answer, Lane as _};
 use seatgrid_benches::load_driver::LoadDriver;
-use seatgrid_benches::systems::Missing;
 use seatgrid_benches::systems::etcd::{Etcd, Leases};
 use seatgrid_benches::workload::{RequestGenerator, SeatRequest, Step, Workload};
-
-/// Starts a cluster, or prints a notice if etcd is not installed.
-async fn started() -> Option<Etcd> {
-    match Etcd::start().await {
-        Err(missing @ Missing::NotInstalled { .. }) => {
-            eprintln!("skipped: {missing}");
-            None
-        }
-        started => Some(started.unwrap()),
-    }
-}
 
 fn driver(workload: Workload) -> LoadDriver {
     LoadDriver {
@@ -27,8 +15,9 @@ fn driver(workload: Workload) -> LoadDriver {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd; .ci/integration runs it"]
 async fn etcd_holds_every_seat_once() {
-    let Some(mut etcd) = started().await else { return };
+    let mut etcd = Etcd::start().await.unwrap();
     assert_eq!(etcd.processes().len(), 3);
     for (leases, kind) in [
         (Leases::Shared, Workload::spread(2)),
@@ -48,8 +37,9 @@ async fn etcd_holds_every_seat_once() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd; .ci/integration runs it"]
 async fn etcd_frees_only_released_seats() {
-    let Some(etcd) = started().await else { return };
+    let etcd = Etcd::start().await.unwrap();
     let workload = Workload { trips: 4, ..Workload::life(1) };
     let next =
         RequestGenerator::new(workload, (0, 1), 1).filter_map(|ask| workload.follow_up(&ask));
@@ -63,8 +53,9 @@ async fn etcd_frees_only_released_seats() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd; .ci/integration runs it"]
 async fn a_hold_that_meets_a_taken_seat_takes_none() {
-    let Some(etcd) = started().await else { return };
+    let etcd = Etcd::start().await.unwrap();
     let ask =
         |first, count| SeatRequest { first, count, buyer: 1, ttl_s: 60, ..SeatRequest::default() };
     for (first, leases) in [(0, Leases::Shared), (100, Leases::PerHold)] {

@@ -1,11 +1,10 @@
-//! Tests of the Redis and PostgreSQL drivers, skipped with a notice if not installed.
+//! Tests of the Redis and PostgreSQL drivers.
 
 use std::process::Command;
 use std::time::Duration;
 
 use seatgrid_benches::lane::{Answer, Lane as _};
 use seatgrid_benches::load_driver::{Arrivals, LoadDriver};
-use seatgrid_benches::systems::Missing;
 use seatgrid_benches::systems::postgres::{Postgres, SqlStrategy};
 use seatgrid_benches::systems::redis::{Persistence, Redis, RedisStrategy};
 use seatgrid_benches::workload::{RequestGenerator, SeatRequest, Step, TTL_S, Workload};
@@ -31,16 +30,14 @@ fn freed(workload: Workload) -> u64 {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis; .ci/integration runs it"]
 async fn redis_holds_every_seat_once() {
     for (persistence, replica, asking) in [
         (Persistence::None, false, RedisStrategy::Lua),
         (Persistence::Always, true, RedisStrategy::Lua),
         (Persistence::None, false, RedisStrategy::SetNx),
     ] {
-        let redis = match Redis::start(persistence, replica).await {
-            Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
-            started => started.unwrap(),
-        };
+        let redis = Redis::start(persistence, replica).await.unwrap();
         let kinds = [Workload::spread(2), Workload::legs(2)];
         for workload in kinds.map(|kind| Workload { trips: 20, ..kind }) {
             redis.empty().await.unwrap();
@@ -60,11 +57,9 @@ async fn redis_holds_every_seat_once() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis; .ci/integration runs it"]
 async fn a_stalled_replica_delays_replies_without_failures() {
-    let redis = match Redis::start(Persistence::None, true).await {
-        Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
-        started => started.unwrap(),
-    };
+    let redis = Redis::start(Persistence::None, true).await.unwrap();
     let signal = |name: &str| {
         let replica = redis.processes()[1].to_string();
         assert!(Command::new("kill").args([name, replica.as_str()]).status().unwrap().success());
@@ -81,11 +76,9 @@ async fn a_stalled_replica_delays_replies_without_failures() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis; .ci/integration runs it"]
 async fn redis_frees_only_released_seats() {
-    let redis = match Redis::start(Persistence::None, false).await {
-        Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
-        started => started.unwrap(),
-    };
+    let redis = Redis::start(Persistence::None, false).await.unwrap();
     let workload = life(20, 2);
     let all = workload.capacity();
     for expected in [all, freed(workload)] {
@@ -101,11 +94,9 @@ async fn redis_frees_only_released_seats() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis; .ci/integration runs it"]
 async fn set_nx_rolls_back_a_partial_hold() {
-    let redis = match Redis::start(Persistence::None, false).await {
-        Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
-        started => started.unwrap(),
-    };
+    let redis = Redis::start(Persistence::None, false).await.unwrap();
     let mut lane = redis.lane(RedisStrategy::SetNx, false).await.unwrap();
     let ask =
         |first, count| SeatRequest { first, count, buyer: 1, ttl_s: 60, ..SeatRequest::default() };
@@ -123,11 +114,9 @@ async fn set_nx_rolls_back_a_partial_hold() {
 }
 
 #[tokio::test]
+#[ignore = "needs Redis; .ci/integration runs it"]
 async fn an_open_loop_keeps_its_arrival_rate() {
-    let redis = match Redis::start(Persistence::None, false).await {
-        Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
-        started => started.unwrap(),
-    };
+    let redis = Redis::start(Persistence::None, false).await.unwrap();
     let duration = Duration::from_secs(1);
     let driver =
         LoadDriver { arrivals: Arrivals::Open(2_000.0), duration, ..driver(Workload::spread(1)) };
@@ -138,11 +127,9 @@ async fn an_open_loop_keeps_its_arrival_rate() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL; .ci/integration runs it"]
 async fn postgres_holds_every_seat_once() {
-    let postgres = match Postgres::start(true).await {
-        Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
-        started => started.unwrap(),
-    };
+    let postgres = Postgres::start(true).await.unwrap();
     for (way, depth, kind) in [
         (SqlStrategy::OneStatement, 16, Workload::spread(1)),
         (SqlStrategy::OneStatement, 16, Workload::spread(2)),
@@ -165,11 +152,9 @@ async fn postgres_holds_every_seat_once() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL; .ci/integration runs it"]
 async fn postgres_frees_only_released_seats() {
-    let postgres = match Postgres::start(true).await {
-        Err(missing @ Missing::NotInstalled { .. }) => return eprintln!("skipped: {missing}"),
-        started => started.unwrap(),
-    };
+    let postgres = Postgres::start(true).await.unwrap();
     let workload = life(10, 1);
     let all = workload.capacity();
     postgres.fill(&workload).await.unwrap();

@@ -57,10 +57,10 @@ async fn the_readme_examples_work_and_leave_seats_for_sale() {
     let readme = include_str!("../../../README.md");
     let mut blocks = readme.split("```sh\n").skip(1).map(|rest| rest.split_once("```").unwrap().0);
     // The test's own binary takes the place of the first block's release build.
-    assert!(blocks.next().unwrap().starts_with("cargo run --release -p seatgrid-cli -- dev  "));
+    assert!(blocks.next().unwrap().starts_with("cargo run -- dev  "));
     let (dir, ports) = (tempfile::tempdir().unwrap(), DevPorts::claim());
-    fs::create_dir_all(dir.path().join("target/release")).unwrap();
-    symlink(BINARY, dir.path().join("target/release/seatgrid")).unwrap();
+    fs::create_dir_all(dir.path().join("target/debug")).unwrap();
+    symlink(BINARY, dir.path().join("target/debug/seatgrid")).unwrap();
     symlink(concat!(env!("CARGO_MANIFEST_DIR"), "/../samples"), dir.path().join("samples"))
         .unwrap();
     let dev = Dev::start(dir.path(), &ports);

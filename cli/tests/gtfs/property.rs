@@ -18,11 +18,9 @@ const FEED: &str = "../../shared/data/small-db-longdistance-2019/gtfs.zip";
 const DAYS: &str = "--from 2019-04-03 --days 2 --shift-to 2090-06-01";
 
 #[test]
-fn bookings_keep_their_stations_and_times_or_are_listed() {
+#[ignore = "needs third-party feeds; see CONTRIBUTING.md"]
+fn real_feed_bookings_keep_their_stations_and_times_or_are_listed() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(FEED);
-    if !path.exists() {
-        return println!("skipped: {} is not there", path.display());
-    }
     let (tables, cluster) = (Tables::read(&path), Cluster::start());
     let seeds =
         std::env::var("SEATGRID_GTFS_SEEDS").map_or(Mutation::ALL.len(), |it| it.parse().unwrap());

@@ -8,15 +8,11 @@ use crate::gtfs::report::Reason;
 use crate::gtfs::{Feed, Shift, TripInstance};
 use crate::gtfs_support::read;
 
-/// Loads a third-party feed, or prints a notice and returns `None` if it is unavailable.
-fn real(name: &str) -> Option<Feed> {
+/// Loads a third-party feed.
+fn real(name: &str) -> Feed {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data");
     let path = root.join(name).join("gtfs.zip");
-    if !path.exists() {
-        println!("skipped: {} is not there", path.display());
-        return None;
-    }
-    Some(read(&path).unwrap_or_else(|error| panic!("{error}")))
+    read(&path).unwrap_or_else(|error| panic!("{error}"))
 }
 
 fn sample() -> Feed {
@@ -44,8 +40,9 @@ fn check(trips: &[TripInstance]) {
 }
 
 #[test]
-fn two_weeks_of_long_distance_trains() {
-    let Some(feed) = real("small-db-longdistance-2019") else { return };
+#[ignore = "needs third-party feeds; see CONTRIBUTING.md"]
+fn real_feed_of_two_weeks_of_long_distance_trains() {
+    let feed = real("small-db-longdistance-2019");
     nothing_changed(&feed);
     assert_eq!(feed.time_zone(), "Europe/Berlin");
     assert_eq!(feed.service_span(), Some((date(2019, 3, 25), date(2019, 4, 7))));
@@ -78,8 +75,9 @@ fn two_weeks_of_long_distance_trains() {
 }
 
 #[test]
-fn a_year_of_long_distance_trains() {
-    let Some(feed) = real("medium-db-fv-fullyear-2019") else { return };
+#[ignore = "needs third-party feeds; see CONTRIBUTING.md"]
+fn real_feed_of_a_year_of_long_distance_trains() {
+    let feed = real("medium-db-fv-fullyear-2019");
     let report = feed.report();
     assert_eq!((report.trips, report.instances), (6_063, 268_033));
     assert_eq!(report.skipped.total(), 0, "{report}");
@@ -111,8 +109,9 @@ fn a_year_of_long_distance_trains() {
 }
 
 #[test]
-fn a_night_ferry() {
-    let Some(feed) = real("small-miyako-muroran-ferry-2018") else { return };
+#[ignore = "needs third-party feeds; see CONTRIBUTING.md"]
+fn real_feed_of_a_night_ferry() {
+    let feed = real("small-miyako-muroran-ferry-2018");
     nothing_changed(&feed);
     assert_eq!(feed.report().instances, 748);
     let trips: Vec<TripInstance> = feed.instances(date(2018, 7, 1), 30, Shift::default()).collect();
@@ -126,27 +125,26 @@ fn a_night_ferry() {
 }
 
 #[test]
-fn city_buses_by_frequency() {
-    if let Some(feed) = real("quirk-matera-frequencies") {
-        let report = feed.report();
-        assert_eq!(report.skipped.totals[&Reason::NoStopTimes], 36, "{report}");
-        assert_eq!(report.skipped.totals[&Reason::OneStop], 6, "{report}");
-        assert_eq!(report.skipped.totals[&Reason::TripLeftOut], 48, "{report}");
-        assert_eq!(report.skipped.total(), 90, "{report}");
-        assert_eq!(report.trips, 99 - 36 - 6);
-        check(&feed.instances(date(2014, 12, 11), 2, Shift::default()).collect::<Vec<_>>());
-    }
-    if let Some(feed) = real("quirk-chaco-frequencies") {
-        let report = feed.report();
-        assert_eq!((report.trips, report.skipped.total()), (4, 0), "{report}");
-        assert_eq!((report.notes.totals[&Reason::Interpolated], report.notes.total()), (32, 32));
-        // Every half hour from 06:00 to before 23:00, and the three trips that run once.
-        let trips: Vec<TripInstance> =
-            feed.instances(date(2009, 5, 18), 1, Shift::default()).collect();
-        assert_eq!(trips.len(), 34 + 3);
-        assert_eq!(feed.count(date(2019, 1, 1), 1), 0, "taken out by calendar_dates.txt");
-        check(&trips);
-    }
+#[ignore = "needs third-party feeds; see CONTRIBUTING.md"]
+fn real_feed_of_city_buses_by_frequency() {
+    let feed = real("quirk-matera-frequencies");
+    let report = feed.report();
+    assert_eq!(report.skipped.totals[&Reason::NoStopTimes], 36, "{report}");
+    assert_eq!(report.skipped.totals[&Reason::OneStop], 6, "{report}");
+    assert_eq!(report.skipped.totals[&Reason::TripLeftOut], 48, "{report}");
+    assert_eq!(report.skipped.total(), 90, "{report}");
+    assert_eq!(report.trips, 99 - 36 - 6);
+    check(&feed.instances(date(2014, 12, 11), 2, Shift::default()).collect::<Vec<_>>());
+
+    let feed = real("quirk-chaco-frequencies");
+    let report = feed.report();
+    assert_eq!((report.trips, report.skipped.total()), (4, 0), "{report}");
+    assert_eq!((report.notes.totals[&Reason::Interpolated], report.notes.total()), (32, 32));
+    // Every half hour from 06:00 to before 23:00, and the three trips that run once.
+    let trips: Vec<TripInstance> = feed.instances(date(2009, 5, 18), 1, Shift::default()).collect();
+    assert_eq!(trips.len(), 34 + 3);
+    assert_eq!(feed.count(date(2019, 1, 1), 1), 0, "taken out by calendar_dates.txt");
+    check(&trips);
 }
 
 #[test]
