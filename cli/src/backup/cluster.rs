@@ -27,7 +27,10 @@ impl Cluster {
         let (client, started) = (context.client().await?, Instant::now());
         loop {
             match Self::pin(&client).await {
-                Err(error) if error.is_history_changed() && started.elapsed() < context.timeout => {
+                Err(error)
+                    if (error.is_retryable() || error.is_history_changed())
+                        && started.elapsed() < context.timeout =>
+                {
                     sleep(RETRY_DELAY).await;
                 }
                 pinned => return pinned.map_err(|error| BackupError::from(error).into()),
