@@ -14,6 +14,7 @@ mod escape;
 mod failure;
 mod features;
 mod health;
+mod history;
 mod load;
 mod memory;
 mod output;

@@ -27,10 +27,7 @@ impl Cluster {
         let (client, started) = (context.client().await?, Instant::now());
         loop {
             match Self::pin(&client).await {
-                Err(error)
-                    if (error.is_retryable() || error.is_history_changed())
-                        && started.elapsed() < context.timeout =>
-                {
+                Err(error) if error.is_history_changed() && started.elapsed() < context.timeout => {
                     sleep(RETRY_DELAY).await;
                 }
                 pinned => return pinned.map_err(|error| BackupError::from(error).into()),
@@ -39,7 +36,7 @@ impl Cluster {
     }
 
     async fn pin(client: &Client) -> Result<Self, Error> {
-        let history = client.history().await?;
+        let history = crate::history::read(client).await?;
         let client = client.in_history(history);
         // A restored node reports an earlier id until it serves, so an empty read confirms it.
         client.read_log(ShardId::new(0), u64::MAX).await?;

@@ -95,7 +95,7 @@ impl Tail {
 
     /// A restore takes the group's offsets back, so no cursor shows that it has read lost changes.
     async fn warn_after_restore(&self, group: &str) -> Result<(), Failure> {
-        let history = self.client.history().await?;
+        let history = crate::history::read(&self.client).await?;
         if history == 0 {
             return Ok(());
         }
