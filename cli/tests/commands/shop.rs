@@ -56,7 +56,7 @@ async fn wait_for_mail(dir: &Path, subject: &str) {
 async fn the_readme_examples_work_and_leave_seats_for_sale() {
     let readme = include_str!("../../../README.md");
     let mut blocks = readme.split("```sh\n").skip(1).map(|rest| rest.split_once("```").unwrap().0);
-    // The test's own binary takes the place of the first block's release build.
+    // The test's own binary takes the place of the first block's build.
     assert!(blocks.next().unwrap().starts_with("cargo run -- dev  "));
     let (dir, ports) = (tempfile::tempdir().unwrap(), DevPorts::claim());
     fs::create_dir_all(dir.path().join("target/debug")).unwrap();
@@ -79,7 +79,9 @@ async fn the_readme_examples_work_and_leave_seats_for_sale() {
     assert_eq!(coach["totals"]["sold"], 2);
     assert!(coach["totals"]["free"].as_u64() > Some(0), "{coach}");
     assert_eq!(api.get("/trips/coach-101/seats/3A").await["owners"][0]["state"], "held");
-    assert_eq!(api.get("/shows?q=gedser").await[0]["min_price"], 1490);
+    let show = &api.get("/shows?q=gedser").await[0];
+    assert_eq!(show["min_price"], 1490);
+    assert_eq!(show["time_zones"][0], "Europe/Berlin");
 }
 
 #[tokio::test]

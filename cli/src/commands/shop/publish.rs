@@ -32,6 +32,9 @@ pub(crate) struct Args {
     /// Added to every price for each leg travelled.
     #[arg(long, value_name = "AMOUNT", default_value = "0")]
     per_leg: String,
+    /// Time zone of the stops, such as Europe/Berlin. Default: `edge.time_zone`.
+    #[arg(long, value_name = "ZONE")]
+    time_zone: Option<String>,
     /// Make buyers queue before they can reserve.
     #[arg(long)]
     waiting_room: bool,
@@ -54,8 +57,11 @@ impl Args {
             let (zone, amount) = entry.rsplit_once('=').ok_or_else(invalid)?;
             prices.push(price(Some(zone), amount)?);
         }
-        Ok(Offer::new(&self.currency, prices, self.waiting_room)?
-            .close_at_departure(!self.keep_rules))
+        let mut offer = Offer::new(&self.currency, prices, self.waiting_room)?;
+        if let Some(zone) = &self.time_zone {
+            offer = offer.time_zone(zone)?;
+        }
+        Ok(offer.close_at_departure(!self.keep_rules))
     }
 }
 
@@ -109,5 +115,9 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         }
     }
     bar.finish_and_clear();
-    context.print(&result)
+    context.print(&result)?;
+    if result.already_on_sale > 0 {
+        context.output.status("hint: change prices with PUT /api/v1/shows/{id}; see docs/HTTP.md");
+    }
+    Ok(())
 }

@@ -284,6 +284,15 @@ impl Offer {
         Self { close_at_departure, ..self }
     }
 
+    /// Sets the IANA time zone of all stops. The default is the shop's.
+    ///
+    /// # Errors
+    /// If the zone is unknown.
+    pub fn time_zone(self, name: &str) -> Result<Self> {
+        let zone = time_zones::parse("time_zone", name)?;
+        Ok(self.time_zones(TimeZones::all(&time_zones::name(&zone))))
+    }
+
     #[doc(hidden)]
     pub fn time_zones(self, time_zones: impl Into<Arc<TimeZones>>) -> Self {
         Self { time_zones: time_zones.into(), ..self }
