@@ -155,6 +155,7 @@ pub(crate) enum Command {
     /// Audit replica consistency, seat totals and, with a ledger, acknowledged commands.
     Check(check::Args),
     /// Start a local cluster and shop with sample trips.
+    #[cfg_attr(not(feature = "edge"), command(about = "Start a local cluster with sample trips"))]
     Dev(dev::Args),
     /// Run one node of a cluster.
     Node(node::Args),

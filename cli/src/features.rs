@@ -1,6 +1,6 @@
 //! Errors for what this build leaves out.
 
-use clap::error::ContextKind;
+use clap::error::{ContextKind, ErrorKind};
 
 use crate::failure::Failure;
 
@@ -18,6 +18,7 @@ pub(crate) fn missing_command(error: &clap::Error) -> Option<Failure> {
 }
 
 pub(crate) fn missing(word: &str, feature: &str) -> Failure {
-    Failure::usage(format!("this build of seatgrid does not include `{word}`"))
+    let message = format!("this build of seatgrid does not include `{word}`");
+    Failure::from(clap::Error::raw(ErrorKind::UnknownArgument, message))
         .hint(format!("build it with `--features {feature}`"))
 }

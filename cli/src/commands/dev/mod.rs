@@ -49,7 +49,7 @@ pub(crate) struct Args {
     #[arg(long, default_value_t = 7001)]
     port: u16,
     /// Port of the shop and the HTTP API. Default: 8080, or a free port if that is taken.
-    #[arg(long)]
+    #[arg(long, hide = cfg!(not(feature = "edge")))]
     http_port: Option<u16>,
     /// Run the nodes without the shop and the HTTP API.
     #[arg(long, env = "SEATGRID_DEV_NO_EDGE", conflicts_with = "http_port")]
