@@ -18,7 +18,8 @@ mod history;
 mod load;
 mod memory;
 mod output;
-#[cfg(all(test, feature = "bench", feature = "edge"))]
+#[cfg(test)]
+#[cfg(all(feature = "bench", feature = "edge"))]
 mod reference;
 mod telemetry;
 mod top;
