@@ -145,7 +145,7 @@ impl Shared {
         Ok(*response.downcast().expect("every attempt returns a T"))
     }
 
-    /// Boxed and not generic, so that the retry loop is compiled once, not per RPC and calling crate.
+    /// Boxed and not generic, so that the retry loop is compiled once, not per RPC and crate.
     fn retry_unary<'a>(
         &'a self,
         timeout: Duration,

@@ -238,12 +238,12 @@ impl Rebooking<'_> {
         crash::point("booking_restored");
         if let Some(hold) = trip.hold(id).await? {
             // A repeated reserve releases a hold whose fence it does not know. Other seats are no
-            // new claim on the booked ones, which a repair after a crash would take from their owner.
+            // new claim on the booked ones, which a repair after a crash would take back.
             let update = match booking.matches(&hold) {
                 true => "UPDATE bookings SET fence = $2, followed_fence = NULL WHERE id = $1",
                 false => {
-                    "UPDATE bookings SET fence = $2, followed_fence = COALESCE(followed_fence, fence)
-                    WHERE id = $1"
+                    "UPDATE bookings SET fence = $2,
+                    followed_fence = COALESCE(followed_fence, fence) WHERE id = $1"
                 }
             };
             sql!(update, id, hold.fence.cast_signed()).execute(&trip.app.store.writer).await?;
