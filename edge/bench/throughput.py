@@ -91,6 +91,7 @@ async def run(edge: Deployment, connections: int, seconds: int) -> None:
     reserve = await load.measure_holds("reserve", reservation)
     for name, ratio, target in (
         ("inventory / healthz", inventory.rate / health.rate, 0.3),
+        ("reserve / healthz", reserve.rate / health.rate, 0.25),
         ("reserve / inventory", reserve.rate / inventory.rate, 0.5),
     ):
         print(f"{name}: {ratio:.2f} (at least {target}: {verdict(ratio >= target)})")

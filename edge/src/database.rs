@@ -29,6 +29,7 @@ const MIGRATIONS: &[Migration] = &[
     ("cluster history", include_str!("../migrations/0018_cluster_history.sql")),
     ("delivery", include_str!("../migrations/0019_delivery.sql")),
     ("breaking: process counters", include_str!("../migrations/0020_process_counters.sql")),
+    ("waiting room control", include_str!("../migrations/0021_waiting_room_control.sql")),
 ];
 
 #[base::boxed]

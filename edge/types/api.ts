@@ -88,6 +88,8 @@ export interface RequestOptions<B> {
   headers?: Record<string, string>;
   /** The Idempotency-Key. */
   key?: string;
+  /** The request is safe to repeat without a key, which saves the edge two writes. */
+  idempotent?: boolean;
   /** Returns the response's body as a `Blob` in `data`. */
   file?: boolean;
 }

@@ -7,6 +7,7 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use futures::future::BoxFuture;
 
 use crate::boxed;
@@ -27,7 +28,11 @@ impl<V: Clone + Send + Sync + 'static> Cache<V> {
     }
 
     pub async fn get(&self, key: &str) -> Option<V> {
-        self.0.get(key).await.as_ref().map(typed).cloned()
+        let value = match self.0.try_get(key) {
+            Some(value) => value,
+            None => self.0.get(key).await,
+        };
+        value.as_ref().map(typed).cloned()
     }
 
     /// Errors are shared with concurrent callers, and not cached.
@@ -83,6 +88,11 @@ impl Untyped {
 
     fn contains_key(&self, key: &str) -> bool {
         self.0.contains_key(key)
+    }
+
+    /// A lookup that allocates nothing. `None` in the rare case that it would have to wait.
+    fn try_get(&self, key: &str) -> Option<Option<Value>> {
+        self.0.get(key).now_or_never()
     }
 
     #[boxed]

@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use base::error::{Error, Result};
 
 use crate::admission::limits::OverLimit;
+use crate::admission::load::Load;
 use crate::admission::queue::ReserveQueue;
 use crate::admission::writer::BookingWriter;
 use crate::catalog::cache::ShowCache;
@@ -34,6 +35,7 @@ pub struct Services {
     pub booking_writer: BookingWriter,
     pub reserve_queue: ReserveQueue,
     pub over_limit: OverLimit,
+    pub load: Load,
     pub pricing: Pricing,
     pub provider: Option<Provider>,
     /// Weak, because the layer above owns this one.
@@ -53,6 +55,7 @@ impl Services {
             booking_writer: BookingWriter::spawn(store.clone()),
             reserve_queue: ReserveQueue::spawn(config, store.clone()),
             over_limit: OverLimit::default(),
+            load: Load::default(),
             pricing: Pricing::new(store),
             provider: Provider::new(config, store)?,
             hooks: OnceLock::new(),

@@ -50,6 +50,7 @@ fn describe() {
     describe_gauge!("edge_ready", "1 if /readyz succeeds");
     describe_gauge!("edge_check_ok", "1 if this readiness check passes");
     describe_gauge!("waiting_room_depth", "Users in the waiting rooms of all shows");
+    describe_counter!("waiting_room_activations_total", "Waiting rooms switched on by load");
     describe_gauge!("active_reservations", "Unpaid reservations that have not expired");
     describe_gauge!("reserve_queue_depth", "Reservations accepted with 202 and not processed");
     describe_counter!("risk_checks_total", "Paid orders screened, by first result");
@@ -72,6 +73,7 @@ fn describe() {
     counter!("booking_reservations_total").increment(0);
     counter!("booking_reservation_failures", "code" => "SEAT_TAKEN").increment(0);
     counter!("circuit_breaker_rejections_total").increment(0);
+    counter!("waiting_room_activations_total").increment(0);
     counter!("db_pool_timeouts_total").increment(0);
     counter!("db_unknown_commits_total").increment(0);
     counter!("http_untrusted_forwarded_total").increment(0);

@@ -157,3 +157,53 @@ def test_bypass(shop):
     line_up(shop, show, 2)
     granted = ok(shop.organizer.post("queue/bypass", show_id=show["id"], user_id=guest.id))
     ok(guest.header("Queue-Token", granted["queue_token"]).reserve(show, "1A"), 201)
+
+
+def configure(shop, show, **settings):
+    return shop.admin.put(f"shows/{show['id']}/waiting-room", **settings)
+
+
+def test_all_processes_share_the_rate_of_a_sale(shop):
+    show = shop.show(waiting_room=True)
+    invalid(configure(shop, show, admit_per_minute=0))
+    ok(configure(shop, show, admit_per_minute=1))
+    users = line_up(shop, show, 3)
+    await_statuses(users, show, "admitted", "waiting", "waiting")
+    assert [place(user, show)["poll_after_ms"] for user in users[1:]] == [2000, 60_000]
+    assert ok(configure(shop, show, admit_per_minute=60))["waiting"] == 2
+    await_statuses(users, show, *["admitted"] * 3)
+    select = "SELECT admitted_at FROM queue_entries WHERE show_id = ? ORDER BY ticket"
+    first, _, third = (row["admitted_at"] for row in shop.db.query(select, show["id"]))
+    assert third > first
+
+
+def test_the_load_of_all_processes_switches_the_room_on(new_shop, backend):
+    # Three requests in ten seconds are within the threshold.
+    settings = {"auto_per_minute": 18, "auto_cooldown_s": 1}
+    shop = new_shop(backend, edges=2 if backend == "postgres" else 1, waiting_room=settings)
+    user, late = shop.user(), shop.user()
+    show, idle, quiet, exempt = (shop.show(layout=ONE_SEAT) for _ in range(4))
+    ok(configure(shop, exempt, auto_per_minute=0))
+
+    def active(show):
+        views = [ok(edge.public.get(f"shows/{show['id']}")) for edge in shop.edges]
+        return {view["waiting_room_active"] for view in views}
+
+    def load(show, requests):
+        for n in range(requests):
+            user.at(shop.edges[n % len(shop.edges)]).reserve(show, "1A")
+
+    load(quiet, 3)
+    load(exempt, 4)
+    load(show, 4)
+    until(lambda: late.post("queue/join", show_id=show["id"]).is_success)
+    until_equal(lambda: active(show), {True})
+    assert active(quiet) == active(exempt) == {False}
+    queue_required(user.at(shop.other_edge).reserve(show, "1A"))
+    assert sum(edge.metric("waiting_room_activations_total") for edge in shop.edges) >= 1
+    # A room in which nobody waits switches itself off again, and the earlier one stays on.
+    load(idle, 4)
+    until(lambda: True in active(idle))
+    until_equal(lambda: active(idle), {False})
+    assert active(show) == {True}
+    assert not ok(configure(shop, show, auto_per_minute=0))["active"]

@@ -182,6 +182,8 @@ section!(Notifications {
 section!(WaitingRoom {
     pass_ttl_s: NonZeroU32 = positive::<300>(),
     max_active: NonZeroU32 = positive::<1000>(),
+    auto_per_minute: u32 = 0,
+    auto_cooldown_s: NonZeroU32 = positive::<120>(),
 });
 
 section!(Encryption {

@@ -67,6 +67,10 @@ impl Tagged {
         Self { etag: format!("\"{:016x}\"", xxhash_rust::xxh3::xxh3_64(&body)), body: body.into() }
     }
 
+    pub fn size(&self) -> usize {
+        self.body.len()
+    }
+
     /// Answers 304 if the client has this body already.
     pub fn respond(&self, request: &HeaderMap, content_type: &str) -> Response {
         let headers = [(ETAG, self.etag.as_str()), (CACHE_CONTROL, "private, no-cache")];

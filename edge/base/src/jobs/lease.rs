@@ -25,24 +25,29 @@ impl sqlx::FromRow<'_, AnyRow> for Lease {
 }
 
 impl Lease {
-    /// Leases the tenant's job of this kind that has been due for longest.
+    /// Leases up to `limit` of the tenant's jobs of this kind that have been due for longest.
     pub(super) async fn take(
         store: &Store,
         kind: JobKind,
         tenant: &str,
+        limit: usize,
         lease_ms: u64,
-    ) -> Result<Option<Self>> {
-        let locking = if store.is_sqlite { "" } else { "FOR UPDATE SKIP LOCKED" };
+    ) -> Result<Vec<Self>> {
+        let due = "SELECT id FROM jobs
+            WHERE kind = $1 AND state = 'pending' AND tenant_id = $2 AND run_at <= $3
+            ORDER BY run_at LIMIT $6";
+        // With `IN`, PostgreSQL may run the subquery several times and exceed the limit.
+        let is_due = match store.is_sqlite {
+            true => format!("id IN ({due})"),
+            false => format!("id = ANY (ARRAY({due} FOR UPDATE SKIP LOCKED))"),
+        };
         let update = format!(
             "UPDATE jobs SET attempts = attempts + 1, run_at = $4, lease = $5, rerun_at = NULL
-            WHERE id = (SELECT id FROM jobs
-                WHERE kind = $1 AND state = 'pending' AND tenant_id = $2 AND run_at <= $3
-                ORDER BY run_at LIMIT 1 {locking})
-            RETURNING *"
+            WHERE {is_due} RETURNING *"
         );
         let (now, token) = (Time::now(), ids::new());
         let update = sql!(AssertSqlSafe(update), kind, tenant, now, now.plus_ms(lease_ms), token);
-        update.optional(&store.writer).await
+        update.bind(&(limit as i64)).all(&store.batched).await
     }
 
     pub(super) fn payload<P: DeserializeOwned>(&self) -> Result<P> {
@@ -62,7 +67,7 @@ impl Lease {
 
     pub(super) async fn complete(&self, store: &Store) -> Result<()> {
         let delete = "DELETE FROM jobs WHERE id = $1 AND lease = $2 AND rerun_at IS NULL";
-        if sql!(delete, self.job.id, self.token).execute(&store.writer).await? == 0 {
+        if sql!(delete, self.job.id, self.token).execute(&store.batched).await? == 0 {
             self.reschedule(store, JobState::Pending, Time(i64::MAX), None).await?;
         }
         Ok(())

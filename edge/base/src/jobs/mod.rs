@@ -145,6 +145,13 @@ pub async fn discard(store: &Store, id: &str) -> Result<()> {
     sql!("DELETE FROM jobs WHERE id = $1", id).execute(&store.writer).await.map(drop)
 }
 
+/// The number of jobs that are due, running or waiting for a retry.
+pub async fn count_backlog(store: &Store) -> Result<i64> {
+    let select =
+        "SELECT COUNT(*) FROM jobs WHERE state = 'pending' AND (run_at <= $1 OR attempts > 0)";
+    sql!(select, Time::now()).count(&store.reader).await
+}
+
 /// The number of jobs in this state whose time has come.
 pub async fn count_due(store: &Store, state: JobState) -> Result<i64> {
     let select = "SELECT COUNT(*) FROM jobs WHERE state = $1 AND run_at <= $2";

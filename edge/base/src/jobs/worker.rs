@@ -1,6 +1,7 @@
 //! Runs the jobs that are due, with retries.
 
 use std::collections::HashMap;
+use std::iter;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,6 +24,8 @@ use crate::time::Time;
 
 /// How soon retries and other processes' jobs are noticed.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// Under load every commit announces jobs, and one poll serves many of them.
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// A lease outlasts the step timeout, so that a live worker can record its result.
 const LEASE_MARGIN_MS: u64 = 1000;
 /// How soon another process takes over a long job after a crash.
@@ -61,11 +64,12 @@ pub(super) async fn dispatch(app: App, workers: Vec<Arc<Worker>>) {
             }
             Err(error) => tracing::warn!(%error, "cannot poll for jobs"),
         }
+        sleep(MIN_POLL_INTERVAL).await;
         drop(timeout(POLL_INTERVAL, new_jobs.changed()).await);
     }
 }
 
-/// Each round starts one job of every tenant that has one due.
+/// Each round starts a job of every tenant that has one due, and divides spare slots among them.
 pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
     let (kind, policy) = (worker.kind, worker.policy);
     let slots = Arc::new(Semaphore::new(policy.in_flight as usize));
@@ -75,35 +79,48 @@ pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
     let failed = |error: &Error| tracing::warn!(%kind, %error, "cannot lease jobs");
     while app.shutdown.run_until_cancelled(worker.due.notified()).await.is_some() {
         let tenants = lease::due_tenants(&app.store, kind).await.inspect_err(failed);
-        for (tenant,) in tenants.unwrap_or_default() {
+        let tenants = tenants.unwrap_or_default();
+        let spare = if limiter.is_some() { 0 } else { slots.available_permits() };
+        let per_tenant = (spare / tenants.len().max(1)).max(1);
+        for (tenant,) in tenants {
             let share = shares.entry(tenant.clone());
             let share = share.or_insert_with(|| Semaphore::new(policy.in_flight_per_tenant).into());
-            let Ok(share) = share.clone().try_acquire_owned() else { continue };
-            let slot = slots.clone().acquire_owned().await;
+            let Ok(own) = share.clone().try_acquire_owned() else { continue };
+            let Ok(slot) = slots.clone().acquire_owned().await else { break };
             if let Some(limiter) = &limiter {
                 limiter.until_ready().await;
             }
             if app.shutdown.is_cancelled() {
                 break;
             }
-            let taken = Lease::take(&app.store, kind, &tenant, lease_ms(&app, policy.long)).await;
-            let Ok(Some(lease)) = taken.inspect_err(failed) else { continue };
-            worker.due.notify_one();
-            let (app, worker) = (app.clone(), worker.clone());
-            tokio::spawn(async move {
-                let job = &lease.job;
-                let span = find_trace(&app, job).await.map_or_else(Span::none, |parent| {
-                    spans::job(&parent, &kind.to_string(), &job.id, job.attempts)
-                });
-                if let Err(error) = attempt(&app, &worker, &lease).instrument(span).await {
-                    tracing::warn!(job = job.id, %error, "cannot record the job's result");
-                }
-                drop((slot, share));
+            let free = |limit: &Arc<Semaphore>| limit.clone().try_acquire_owned().ok();
+            let more = iter::from_fn(|| free(&slots).zip(free(share)));
+            let permits = Vec::from_iter(iter::once((slot, own)).chain(more).take(per_tenant));
+            let lease_ms = lease_ms(&app, policy.long);
+            let taken = Lease::take(&app.store, kind, &tenant, permits.len(), lease_ms).await;
+            for (lease, permit) in iter::zip(taken.inspect_err(failed).unwrap_or_default(), permits)
+            {
                 worker.due.notify_one();
-            });
+                let (app, worker) = (app.clone(), worker.clone());
+                tokio::spawn(async move {
+                    run(&app, &worker, &lease, find_trace).await;
+                    drop(permit);
+                    worker.due.notify_one();
+                });
+            }
         }
     }
     let _drained = slots.acquire_many(policy.in_flight).await;
+}
+
+async fn run(app: &App, worker: &Worker, lease: &Lease, find_trace: FindTrace) {
+    let job = &lease.job;
+    let span = find_trace(app, job).await.map_or_else(Span::none, |parent| {
+        spans::job(&parent, &job.kind.to_string(), &job.id, job.attempts)
+    });
+    if let Err(error) = attempt(app, worker, lease).instrument(span).await {
+        tracing::warn!(job = job.id, %error, "cannot record the job's result");
+    }
 }
 
 fn lease_ms(app: &App, is_renewed: bool) -> u64 {

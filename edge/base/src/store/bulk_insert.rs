@@ -32,22 +32,45 @@ impl BulkInsert {
         Self { sqlite: texts(|_| "?".to_owned()), postgres: texts(|number| format!("${number}")) }
     }
 
+    /// Returns the number of rows written.
     pub async fn run<T: Sync>(
         &self,
         tx: &mut Transaction,
         mut rows: &[T],
         bind: fn(Statement, &T) -> Statement,
+    ) -> Result<usize> {
+        let mut written = 0;
+        while let Some(insert) = self.next(tx, &mut rows, bind) {
+            written += insert.execute(&mut **tx).await? as usize;
+        }
+        Ok(written)
+    }
+
+    /// For a suffix that returns a column.
+    pub async fn returning<T: Sync>(
+        &self,
+        tx: &mut Transaction,
+        mut rows: &[T],
+        bind: fn(Statement, &T) -> Statement,
     ) -> Result<Vec<String>> {
-        let texts = if tx.is_sqlite() { &self.sqlite } else { &self.postgres };
         let mut returned = Vec::new();
-        while let Some(exponent) = rows.len().min(MAX_STATEMENT_ROWS).checked_ilog2() {
-            let (chunk, rest) = rows.split_at(1 << exponent);
-            let insert = Statement::new(AssertSqlSafe(texts[exponent as usize].clone()));
-            let insert = chunk.iter().fold(insert, bind);
+        while let Some(insert) = self.next(tx, &mut rows, bind) {
             let values: Vec<(String,)> = insert.all(&mut **tx).await?;
             returned.extend(values.into_iter().map(|(value,)| value));
-            rows = rest;
         }
         Ok(returned)
+    }
+
+    /// Takes the rows of one statement from the front of `rows`.
+    fn next<T>(
+        &self,
+        tx: &Transaction,
+        rows: &mut &[T],
+        bind: fn(Statement, &T) -> Statement,
+    ) -> Option<Statement> {
+        let texts = if tx.is_sqlite() { &self.sqlite } else { &self.postgres };
+        let exponent = rows.len().min(MAX_STATEMENT_ROWS).checked_ilog2()?;
+        let insert = Statement::new(AssertSqlSafe(texts[exponent as usize].clone()));
+        Some(rows.split_off(..1 << exponent)?.iter().fold(insert, bind))
     }
 }

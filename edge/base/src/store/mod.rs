@@ -1,10 +1,12 @@
 //! The SQL database: connection pools, migrations and transactions.
 
+mod batched;
 pub mod bulk_insert;
 pub mod columns;
 pub mod counters;
 pub mod created;
 mod fault;
+pub mod group_commit;
 pub mod keys;
 mod migrations;
 mod pool;
@@ -32,6 +34,7 @@ use crate::config::database::Timeouts;
 use crate::error::{Error, Result};
 use crate::progress::Progress;
 
+pub use self::batched::Batched;
 pub use self::columns::{row, text_enum};
 pub use self::fault::Fault;
 pub use self::migrations::Migration;
@@ -50,6 +53,8 @@ pub struct Store {
     /// One connection on SQLite, so that writers queue here instead of polling the file lock. On
     /// PostgreSQL three quarters of them, so that writers that wait for a lock leave some free.
     pub writer: Pool,
+    /// Writes the single statements that every order needs.
+    pub batched: Batched,
     /// May use every connection that can write.
     priority_writer: Pool,
     pub is_sqlite: bool,
@@ -88,7 +93,8 @@ impl Store {
         Box::pin(migrations::run(&writer, migrations)).await?;
         let vault = Arc::new(Vault::load(config, &writer).await?);
         let (job_polls, new_jobs) = (Arc::default(), watch::Sender::new(()));
-        Ok(Self { reader, writer, priority_writer, is_sqlite, vault, job_polls, new_jobs })
+        let batched = Batched::new(writer.clone());
+        Ok(Self { reader, writer, batched, priority_writer, is_sqlite, vault, job_polls, new_jobs })
     }
 
     pub fn timeouts(&self) -> &Timeouts {

@@ -81,6 +81,8 @@ impl Pool {
     }
 
     async fn take(&self) -> Result<(Session, Permits)> {
+        let mut limits = self.write_slots.iter().chain([&self.shared.slots]);
+        let is_busy = limits.any(|slots| slots.available_permits() == 0);
         let write_slot = match self.write_slots.clone() {
             Some(slots) => Some(slots.acquire_owned().await.map_err(Error::internal)?),
             None => None,
@@ -91,7 +93,11 @@ impl Pool {
             && !session.is_expired()
             && !(session.is_read_only && write_slot.is_some())
         {
-            if session.is_usable(&self.settings().timeouts).await {
+            // A busy pool hands over a session that has just answered, and checking it each time
+            // would double the round trips.
+            if is_busy && session.was_just_checked()
+                || session.is_usable(&self.settings().timeouts).await
+            {
                 return Ok((session, (write_slot, slot)));
             }
             self.discard_all();

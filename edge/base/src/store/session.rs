@@ -16,6 +16,7 @@ const SQLITE_SETUP: &str = "PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL
     PRAGMA cache_size = -65536; PRAGMA wal_autocheckpoint = 16384; PRAGMA temp_store = MEMORY;
     PRAGMA secure_delete = ON;";
 const MAX_AGE: Duration = Duration::from_secs(1800);
+const RECENT_CHECK: Duration = Duration::from_millis(50);
 /// Part of PostgreSQL's `application_name`. The number of known migrations follows it.
 pub(super) const APPLICATION: &str = "seatgrid-edge/";
 
@@ -30,6 +31,7 @@ pub(super) struct Settings {
 pub(super) struct Session {
     pub(super) raw: AnyConnection,
     pub(super) opened_at: Instant,
+    checked_at: Instant,
     pub(super) is_read_only: bool,
     /// SQLite's counter of schema changes at the start.
     schema_version: Option<i64>,
@@ -39,7 +41,13 @@ impl Session {
     /// The caller sets the deadline.
     pub(super) async fn open(settings: &Settings) -> Result<Self> {
         let (raw, opened_at) = (settings.options.connect().await?, Instant::now());
-        let mut session = Self { raw, opened_at, is_read_only: false, schema_version: None };
+        let mut session = Self {
+            raw,
+            opened_at,
+            checked_at: opened_at,
+            is_read_only: false,
+            schema_version: None,
+        };
         if settings.is_sqlite {
             let lock_ms = settings.timeouts.lock.as_millis();
             let setup = format!("PRAGMA busy_timeout = {lock_ms}; {SQLITE_SETUP}");
@@ -56,7 +64,12 @@ impl Session {
         self.opened_at.elapsed() > MAX_AGE
     }
 
+    pub(super) fn was_just_checked(&self) -> bool {
+        self.checked_at.elapsed() < RECENT_CHECK
+    }
+
     pub(super) async fn is_usable(&mut self, timeouts: &Timeouts) -> bool {
+        self.checked_at = Instant::now();
         match self.schema_version {
             // sqlx panics if a statement returns more columns than when it was prepared.
             Some(version) => self.read_schema_version().await.is_ok_and(|now| now == version),

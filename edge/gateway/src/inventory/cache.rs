@@ -8,7 +8,7 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use base::cache::Cache;
 use base::cluster::Cluster;
-use base::error::Result;
+use base::error::{Error, Result};
 use base::http::{Data, Tagged};
 use base::store::columns::to_json;
 use client_sdk::ids::{Legs, TripId};
@@ -18,6 +18,7 @@ use tokio::time::Instant;
 use unicode_normalization::UnicodeNormalization as _;
 use utoipa::IntoParams;
 
+use super::seat_map::{self, SeatAvailability};
 use super::{general_sale, holds, views};
 
 const TTL: Duration = Duration::from_millis(250);
@@ -26,6 +27,8 @@ const MIN_RELOAD_INTERVAL: Duration = Duration::from_millis(50);
 /// Bounds the cache at roughly 250 MB. An entry counts as its seats plus `ENTRY_WEIGHT`.
 const MAX_SEATS: u64 = 1_000_000;
 const ENTRY_WEIGHT: u32 = 16;
+const MAX_LAYOUT_BYTES: u64 = 64 << 20;
+const LAYOUT_TTL: Duration = Duration::from_secs(600);
 const WRITE_COUNTERS: usize = 1024;
 
 #[derive(Clone, Copy, Default, Deserialize, IntoParams)]
@@ -71,12 +74,24 @@ pub struct CachedTrip {
     pub trip: pb::GetTripResponse,
     started: Instant,
     json: OnceLock<Tagged>,
+    availability: OnceLock<Tagged>,
+    layout_id: OnceLock<String>,
 }
 
 impl CachedTrip {
     pub fn respond(&self, request: &HeaderMap) -> Response {
         let encode = || Tagged::new(to_json(&Data::from(views::Trip::from(&self.trip))).into());
         self.json.get_or_init(encode).respond(request, "application/json")
+    }
+
+    pub fn respond_with_availability(&self, request: &HeaderMap) -> Response {
+        let view = || Data::from(SeatAvailability::new(&self.trip, self.layout_id()));
+        let body = self.availability.get_or_init(|| Tagged::new(to_json(&view()).into()));
+        body.respond(request, "application/json")
+    }
+
+    fn layout_id(&self) -> &str {
+        self.layout_id.get_or_init(|| seat_map::layout_id(&self.trip))
     }
 }
 
@@ -98,6 +113,8 @@ pub struct TripCache {
     writes: Box<[AtomicU64]>,
     /// General-admission zones by trip.
     standing_zones: Cache<Arc<[String]>>,
+    /// Encoded layouts, by their id and trip.
+    layouts: Cache<Arc<Tagged>>,
 }
 
 impl TripCache {
@@ -107,6 +124,9 @@ impl TripCache {
             cluster,
             reads: Cache::weighted(MAX_SEATS, Some(TTL), weight),
             writes: (0..WRITE_COUNTERS).map(|_| AtomicU64::new(0)).collect(),
+            layouts: Cache::weighted(MAX_LAYOUT_BYTES, Some(LAYOUT_TTL), |it: &Arc<Tagged>| {
+                it.size() as u32
+            }),
             standing_zones: Cache::new(MAX_SEATS / u64::from(ENTRY_WEIGHT), Some(TTL)),
         }
     }
@@ -143,7 +163,23 @@ impl TripCache {
             Some(_) => self.cluster.call(&key.trip, |client| client.trip(&key.trip, view)).await?,
             None => general_sale::read(&self.cluster, &key.trip, view).await?,
         };
-        Ok(Arc::new(CachedTrip { trip, started, json: OnceLock::new() }))
+        let (json, availability, layout_id) = Default::default();
+        Ok(Arc::new(CachedTrip { trip, started, json, availability, layout_id }))
+    }
+
+    /// The trip's layout with this id, as a response body.
+    #[base::boxed]
+    pub async fn layout(&self, trip: &TripId, id: &str) -> Result<Arc<Tagged>> {
+        let load = async {
+            // The id may come from another process's newer read.
+            let current = ReadQuery::at_least(Some(u64::MAX));
+            let read = self.get(trip, current, Detail::Seats, Audience::Public).await?;
+            if read.layout_id() != id {
+                return Err(Error::not_found("layout"));
+            }
+            Ok(Arc::new(Tagged::new(to_json(&Data::from(seat_map::layout(&read.trip))).into())))
+        };
+        self.layouts.get_or_load(&format!("{id:?} {trip}"), load).await
     }
 
     pub(super) async fn is_general_admission(&self, trip: &TripId, zone: &str) -> Result<bool> {

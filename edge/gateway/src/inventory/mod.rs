@@ -17,6 +17,7 @@ mod owner_routes;
 mod plan;
 mod read_routes;
 mod receipt;
+pub mod seat_map;
 mod update_routes;
 pub mod views;
 pub mod watch;

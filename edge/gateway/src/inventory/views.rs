@@ -42,6 +42,12 @@ pub struct Trip {
 
 impl From<&pb::GetTripResponse> for Trip {
     fn from(trip: &pb::GetTripResponse) -> Self {
+        Self { seats: trip.seats.iter().map(Seat::from).collect(), ..Self::without_seats(trip) }
+    }
+}
+
+impl Trip {
+    pub(super) fn without_seats(trip: &pb::GetTripResponse) -> Self {
         let zone = |zone: &pb::ZoneTotals| ZoneTotals {
             name: zone.zone.clone(),
             general_admission: zone.general_admission,
@@ -61,7 +67,7 @@ impl From<&pb::GetTripResponse> for Trip {
             rules: trip.rules.unwrap_or_default().into(),
             totals: trip.totals.into(),
             zones: trip.zones.iter().map(zone).collect(),
-            seats: trip.seats.iter().map(Seat::from).collect(),
+            seats: Vec::new(),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use base::error::{Code, Error, Result};
 use base::http::{Page, Paging};
+use base::store::bulk_insert::BulkInsert;
 use base::store::{Executor, Sealed, Store, Transaction, row, sql, text_enum};
 use base::time::Time;
 use base::{ids, validate};
@@ -154,6 +155,22 @@ async fn insert(
         sql!(insert, ids::new(), index, email, hash, name, phone, role, Time::now(), verified_at);
     let user = insert.optional::<Record>(&store.writer).await?;
     user.ok_or_else(email_taken)?.decrypt(store)
+}
+
+/// Creates accounts that cannot log in and get no messages, and returns their ids.
+pub(crate) async fn insert_for_rehearsal(
+    store: &Store,
+    tx: &mut Transaction,
+    count: usize,
+) -> Result<Vec<String>> {
+    let rows =
+        Vec::from_iter((0..count).map(|_| (ids::new(), store.vault.seal("Rehearsal buyer"))));
+    BulkInsert::new("users", "id, login, full_name, role, created_at", "")
+        .run(tx, &rows, |row, (id, name)| {
+            row.bind(id).bind(id).bind(name).bind(&Role::User).bind(&Time::now())
+        })
+        .await?;
+    Ok(rows.into_iter().map(|(id, _)| id).collect())
 }
 
 fn email_taken() -> Error {

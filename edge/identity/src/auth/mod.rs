@@ -15,7 +15,7 @@ pub mod verification;
 mod verification_routes;
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
@@ -31,11 +31,14 @@ use self::oidc::Oidc;
 use crate::app::{App, Routes, Service, Tasks};
 
 pub use self::access::{Admin, Booker, Caller, Manager, Organizer, Principal, Reader, SignedIn};
+pub use self::sessions::create_rehearsal_buyers;
 
 /// Verifying a signature costs more than the rest of a request, so results are cached. Expiry and
 /// revocation are still checked on every request.
-const VERIFIED_TOKENS: u64 = 100_000;
-const VERIFIED_TTL: Duration = Duration::from_secs(60);
+const VERIFIED_TOKENS: u64 = 200_000;
+const VERIFIED_TTL: Duration = Duration::from_secs(900);
+/// How soon the removal of an issuer's key takes effect.
+const EXTERNAL_TTL: Duration = Duration::from_secs(60);
 
 pub const SERVICE: Service = Service {
     direct_routes: routes,
@@ -122,7 +125,17 @@ fn invalid_token() -> Error {
 pub struct Authenticator {
     pub credentials: Credentials,
     oidc: Option<Oidc>,
-    verified: Cache<Arc<Principal>>,
+    verified: Cache<(Arc<Principal>, Signer)>,
+}
+
+/// Decides how long a verified signature is trusted.
+#[derive(Clone)]
+enum Signer {
+    /// As long as the edge has the key with this id.
+    Own(Arc<str>),
+    External {
+        verified_at: Instant,
+    },
 }
 
 impl Authenticator {
@@ -157,8 +170,13 @@ impl Authenticator {
 
     async fn user(&self, token: &str) -> Result<Caller> {
         let user = match self.verified.get(token).await {
-            Some(user) => user,
-            None => Box::pin(self.verify(token)).await?,
+            Some((user, Signer::Own(kid))) if self.credentials.has_key(&kid) => user,
+            Some((user, Signer::External { verified_at }))
+                if verified_at.elapsed() < EXTERNAL_TTL =>
+            {
+                user
+            }
+            _ => Box::pin(self.verify(token)).await?,
         };
         if user.expires_at.has_passed()
             || self.credentials.current().revoked.contains(&user.session)
@@ -173,11 +191,15 @@ impl Authenticator {
             Some(oidc) => oidc.verify(token).await?,
             None => None,
         };
-        let user = Arc::new(match external {
-            Some(user) => user,
-            None => sessions::verify(&self.credentials, token).await?,
-        });
-        self.verified.insert(token.to_owned(), user.clone()).await;
+        let (user, signer) = match external {
+            Some(user) => (user, Signer::External { verified_at: Instant::now() }),
+            None => {
+                let user = sessions::verify(&self.credentials, token).await?;
+                (user, Signer::Own(signing::key_id(token)?.into()))
+            }
+        };
+        let user = Arc::new(user);
+        self.verified.insert(token.to_owned(), (user.clone(), signer)).await;
         Ok(user)
     }
 }

@@ -2,6 +2,7 @@
 
 use base::error::{Code, Error, Result};
 use base::ids;
+use base::store::bulk_insert::BulkInsert;
 use base::store::{Statement, Transaction, sql};
 use base::time::Time;
 use serde::{Deserialize, Serialize};
@@ -99,6 +100,30 @@ async fn issue(app: &App, mut tx: Transaction, user: Record, sid: String) -> Res
     let claims = Access { sid, role: user.role };
     let access_token = app.auth.credentials.sign(&user.id, now..access_until, claims)?;
     Ok(Session { access_token, token_type: "Bearer", expires_in, refresh_token, user })
+}
+
+/// Creates new buyers, and returns the id and an access token of each. No route calls this.
+#[base::boxed]
+pub async fn create_rehearsal_buyers(
+    app: &App,
+    count: usize,
+    until: Time,
+) -> Result<Vec<(String, String)>> {
+    let mut tx = app.store.begin().await?;
+    let users = users::insert_for_rehearsal(&app.store, &mut tx, count).await?;
+    let rows = Vec::from_iter(users.into_iter().map(|user| (ids::new(), user, until)));
+    let insert = BulkInsert::new("sessions", "id, user_id, access_expires_at, expires_at", "");
+    insert
+        .run(&mut tx, &rows, |row, (id, user, until)| {
+            row.bind(id).bind(user).bind(until).bind(until)
+        })
+        .await?;
+    tx.commit().await?;
+    let signed = rows.into_iter().map(|(sid, user, _)| {
+        let claims = Access { sid, role: Role::User };
+        app.auth.credentials.sign(&user, Time::now()..until, claims).map(|token| (user, token))
+    });
+    signed.collect()
 }
 
 /// Creates or prolongs a session. A revoked session stays revoked.

@@ -67,9 +67,12 @@ impl Credentials {
         jsonwebtoken::encode(&header, &claims, &key.private).map_err(Error::internal)
     }
 
+    pub(super) fn has_key(&self, kid: &str) -> bool {
+        self.current().signing_keys.iter().any(|key| key.kid == kid)
+    }
+
     pub async fn verify<T: TokenKind>(&self, token: &str) -> Result<Claims<T>> {
-        let kid = jsonwebtoken::decode_header(token).ok().and_then(|header| header.kid);
-        let kid = kid.ok_or_else(invalid_token)?;
+        let kid = key_id(token)?;
         let key = self.find(|known| known.signing_keys.iter().find(|key| key.kid == kid).cloned());
         let key = key.await?.ok_or_else(invalid_token)?;
         let rules = validation(Algorithm::EdDSA, ISSUER, T::AUDIENCE);
@@ -78,6 +81,10 @@ impl Credentials {
             _ => Err(invalid_token()),
         }
     }
+}
+
+pub(super) fn key_id(token: &str) -> Result<String> {
+    jsonwebtoken::decode_header(token).ok().and_then(|header| header.kid).ok_or_else(invalid_token)
 }
 
 pub(super) fn validation(algorithm: Algorithm, issuer: &str, audience: &str) -> Validation {

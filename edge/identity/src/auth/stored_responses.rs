@@ -46,7 +46,7 @@ impl Key<'_> {
             WHERE idempotency_keys.expires_at < $5";
         let upsert =
             sql!(upsert, self.id, self.fingerprint, self.lease_end(), self.user, Time::now());
-        Ok(upsert.execute(&self.store.writer).await? == 1)
+        Ok(upsert.execute(&self.store.batched).await? == 1)
     }
 
     pub async fn renew(&self) -> Result<()> {
@@ -72,8 +72,12 @@ impl Key<'_> {
         let update = "UPDATE idempotency_keys
             SET status = $2, body = $3, rights = $4, expires_at = $5 WHERE id = $1";
         let (body, until) = (self.store.vault.seal(body), Time::now().plus_s(RETENTION_S));
+        let update = sql!(update, self.id, status, body, rights, until);
+        if subjects.is_empty() {
+            return update.execute(&self.store.batched).await.map(drop);
+        }
         let mut tx = self.store.begin().await?;
-        if sql!(update, self.id, status, body, rights, until).execute(&mut *tx).await? == 1 {
+        if update.execute(&mut *tx).await? == 1 {
             let insert = "INSERT INTO idempotency_subjects (key_id, subject) VALUES ($1, $2)
                 ON CONFLICT DO NOTHING";
             for subject in subjects {

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use base::error::{Error, Result};
+use base::store::group_commit::Slot;
 
-use super::group_commit::Slot;
 use super::items::Item;
 use super::limits::{self, Demand};
 use super::pass::QueueHeaders;
@@ -36,11 +36,13 @@ pub async fn admit<'a>(
     items: &'a [Item],
     access: Access<'_>,
 ) -> Result<Admitted<'a>> {
-    for item in items {
-        if let Access::Pass(headers) = access
-            && item.show.terms.waiting_room
-        {
-            Box::pin(headers.check_pass(app, user, &item.show)).await?;
+    if let Access::Pass(headers) = access {
+        for Item { show, .. } in items {
+            if show.needs_pass() {
+                Box::pin(headers.check_pass(app, user, show)).await?;
+            } else {
+                app.load.count(&app.config, show);
+            }
         }
     }
     Ok(Admitted { user, items, demands: limits::demands(app, items).await? })

@@ -7,11 +7,11 @@
 pub mod adopt;
 mod fingerprint;
 pub mod gate;
-mod group_commit;
 pub mod incarnation;
 pub mod items;
 pub mod late_payment;
 pub mod limits;
+pub mod load;
 pub mod pass;
 pub mod queue;
 mod reserve;

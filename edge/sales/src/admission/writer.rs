@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use base::error::{Error, Result};
+use base::store::group_commit::{BatchWrite, GroupCommit, Slot};
 use base::store::{Fault, Store, Transaction, sql};
 use identity::accounts::users;
 
-use super::group_commit::{BatchWrite, GroupCommit, Slot};
 use crate::admission::limits::Demand;
 use crate::orders::Order;
 use crate::orders::bookings::{self, Booking};
-use crate::orders::events::{self, EventKind, OrderEvent};
+use crate::orders::events;
 
 pub struct BookingWriter(GroupCommit<Orders>);
 
@@ -86,7 +86,7 @@ async fn commit(mut tx: Transaction, batch: &[NewOrder]) -> Result<Vec<Written>>
     for (index, outcome) in plain.into_iter().zip(insert(&mut tx, &orders).await?) {
         outcomes[index] = outcome;
     }
-    events::append(&mut tx, reserved_events(batch, &outcomes)).await?;
+    events::append_reserved(&mut tx, &new_bookings(batch, &outcomes)).await?;
     tx.commit().await?;
     Ok(outcomes)
 }
@@ -109,10 +109,10 @@ async fn insert_limited(tx: &mut Transaction, new: &NewOrder) -> Result<Written>
 /// An order's other bookings follow only if its first is new, so a reused key cannot extend it.
 async fn insert(tx: &mut Transaction, orders: &[&Order]) -> Result<Vec<Written>> {
     let firsts = Vec::from_iter(orders.iter().map(|order| order.first()));
-    let mut inserted = HashSet::<String>::from_iter(bookings::insert(tx, &firsts).await?);
+    let mut inserted = HashSet::<_>::from_iter(bookings::insert(tx, &firsts).await?);
     let (mut outcomes, mut others) = (Vec::with_capacity(orders.len()), Vec::<&Booking>::new());
     for order in orders {
-        if inserted.remove(&order.id().to_string()) {
+        if inserted.remove(&order.first().id) {
             others.extend(&order.bookings[1..]);
             outcomes.push(Written::New);
         } else {
@@ -123,10 +123,7 @@ async fn insert(tx: &mut Transaction, orders: &[&Order]) -> Result<Vec<Written>>
     Ok(outcomes)
 }
 
-fn reserved_events(batch: &[NewOrder], outcomes: &[Written]) -> Vec<OrderEvent> {
+fn new_bookings<'a>(batch: &'a [NewOrder], outcomes: &[Written]) -> Vec<&'a Booking> {
     let written = batch.iter().zip(outcomes).filter(|(_, outcome)| matches!(outcome, Written::New));
-    let bookings = written.flat_map(|(new, _)| &new.order.bookings);
-    bookings
-        .map(|booking| OrderEvent::new(EventKind::Reserved, booking, booking.created_at))
-        .collect()
+    written.flat_map(|(new, _)| &new.order.bookings).collect()
 }

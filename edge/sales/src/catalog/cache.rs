@@ -89,6 +89,11 @@ impl ShowCache {
         self.seat_zones.invalidate_all();
     }
 
+    /// Makes the next lookup of one show read the database.
+    pub async fn invalidate_show(&self, id: &str) {
+        self.shows.invalidate(id).await;
+    }
+
     pub fn invalidate(&self) {
         self.shows.invalidate_all();
         self.lists.invalidate_all();

@@ -20,6 +20,7 @@ mod staff_event_routes;
 mod suspension_routes;
 pub mod sync;
 pub mod time_zones;
+pub mod waiting_room;
 
 use base::store::Table;
 

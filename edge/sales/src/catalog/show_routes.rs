@@ -2,11 +2,13 @@
 
 use axum::extract::State;
 use axum::http::HeaderMap;
-use axum::response::Response;
+use axum::http::header::CACHE_CONTROL;
+use axum::response::{IntoResponse as _, Response};
 use base::config::ProviderName;
 use base::error::{Code, Result};
 use base::http::{Created, Data, Json, Page, Paging, Path, Query};
 use gateway::inventory::cache::{Audience, Detail, ReadQuery};
+use gateway::inventory::seat_map::{LayoutSeat, SeatAvailability};
 use gateway::inventory::views::Trip;
 use gateway::inventory::watch::{self, Cursor};
 use identity::accounts::users::Role;
@@ -32,6 +34,8 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(get_show, update_show))
         .routes(routes!(cancel_show))
         .routes(routes!(get_show_seats))
+        .routes(routes!(get_show_availability))
+        .routes(routes!(get_show_layout))
         .routes(routes!(watch_show))
 }
 
@@ -159,6 +163,34 @@ async fn get_show_seats(
     let show = app.shows.published(&id).await?;
     let read = app.trips.get(&show.trip_id, query, Detail::Seats, Audience::Public).await?;
     Ok(read.respond(&headers))
+}
+
+/// Read the state of a show's seats, without their layout
+#[utoipa::path(get, path = "/api/v1/shows/{id}/availability", params(ReadQuery),
+    responses((status = 200, body = Data<SeatAvailability>), (status = 304)))]
+async fn get_show_availability(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    Query(query): Query<ReadQuery>,
+    headers: HeaderMap,
+) -> Result<Response> {
+    let show = app.shows.published(&id).await?;
+    let read = app.trips.get(&show.trip_id, query, Detail::Seats, Audience::Public).await?;
+    Ok(read.respond_with_availability(&headers))
+}
+
+/// Read a show's seats, without their state
+#[utoipa::path(get, path = "/api/v1/shows/{id}/layouts/{layout_id}",
+    responses((status = 200, body = Data<Vec<LayoutSeat>>), (status = 304)))]
+async fn get_show_layout(
+    State(app): State<App>,
+    Path((id, layout_id)): Path<(String, String)>,
+    headers: HeaderMap,
+) -> Result<Response> {
+    let show = app.shows.published(&id).await?;
+    let layout = app.trips.layout(&show.trip_id, &layout_id).await?;
+    let caching = [(CACHE_CONTROL, "public, max-age=86400, immutable")];
+    Ok((caching, layout.respond(&headers, "application/json")).into_response())
 }
 
 /// Stream a show's seat changes

@@ -43,9 +43,16 @@ pub struct Show {
     swaps: i64,
     /// 1 while its organisation is suspended.
     suspended: i64,
+    /// A limit on the buyers that the waiting room admits.
+    pub admit_per_minute: Option<u32>,
+    /// The load above which the waiting room switches itself on. `None` is the shop's default.
+    pub auto_per_minute: Option<u32>,
+    /// Until when the waiting room has switched itself on.
+    pub auto_until: Option<Time>,
 }
 row!(Show: id, tenant_id, trip_id, event_id, title, venue, status, terms, trip_state, revision,
-    bus_id, schedule_id, schedule_revision, cancel_reason, swaps, suspended);
+    bus_id, schedule_id, schedule_revision, cancel_reason, swaps, suspended, admit_per_minute,
+    auto_per_minute, auto_until);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -194,6 +201,17 @@ impl Show {
         layout_hash(trip).wrapping_add_signed(self.swaps)
     }
 
+    /// Whether reserving needs a pass at present.
+    pub fn needs_pass(&self) -> bool {
+        self.terms.waiting_room || self.auto_until.is_some_and(|until| !until.has_passed())
+    }
+
+    /// The requests per minute above which the waiting room switches itself on, if it does.
+    pub fn auto_threshold(&self, config: &Config) -> Option<u32> {
+        let threshold = self.auto_per_minute.unwrap_or(config.waiting_room.auto_per_minute);
+        (threshold > 0 && !self.terms.waiting_room).then_some(threshold)
+    }
+
     pub fn has_departed(&self, stop: u16) -> bool {
         self.terms.boarding_ends(stop).is_some_and(Time::has_passed)
     }
@@ -226,6 +244,8 @@ pub struct ShowView {
     /// The cheapest ticket for the whole trip.
     min_price: i64,
     waiting_room: bool,
+    /// Whether buyers must queue now, because of `waiting_room` or the load.
+    waiting_room_active: bool,
 }
 
 impl ShowView {
@@ -246,6 +266,7 @@ impl ShowView {
             currency: terms.currency.clone(),
             min_price: prices.min().unwrap_or(0),
             waiting_room: terms.waiting_room,
+            waiting_room_active: show.needs_pass(),
         }
     }
 }

@@ -99,7 +99,10 @@ async fn confirm_booking(
         }
     }
     saga::confirm_order(&app, booking.order_id()).await?;
-    deadlines::current_order(&app, bookings::get(&app.store, booking.id).await?).await?;
+    let booking = bookings::get(&app.store, booking.id).await?;
+    if booking.is_unpaid() {
+        deadlines::current_order(&app, booking.clone()).await?;
+    }
     let booking = sync::ensure_places(&app, booking.id).await?;
     let status = match booking.status {
         BookingStatus::Confirmed => StatusCode::OK,

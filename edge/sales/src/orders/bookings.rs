@@ -156,16 +156,28 @@ pub async fn exists(store: &Store, id: HoldId) -> Result<bool> {
     Ok(sql!("SELECT COUNT(*) FROM bookings WHERE id = $1", id).count(&store.reader).await? > 0)
 }
 
-static INSERT: LazyLock<BulkInsert> = LazyLock::new(|| {
-    let columns = "id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone, \
-        quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at, traceparent, \
-        ride";
-    BulkInsert::new("bookings", columns, "ON CONFLICT DO NOTHING RETURNING id")
+const INSERTED_COLUMNS: &str = "id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, \
+    seats, zone, quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at, \
+    traceparent, ride";
+static INSERT: LazyLock<BulkInsert> =
+    LazyLock::new(|| BulkInsert::new("bookings", INSERTED_COLUMNS, "ON CONFLICT DO NOTHING"));
+static INSERT_RETURNING: LazyLock<BulkInsert> = LazyLock::new(|| {
+    BulkInsert::new("bookings", INSERTED_COLUMNS, "ON CONFLICT DO NOTHING RETURNING id")
 });
 
 /// Returns the ids of those that are new.
-pub async fn insert(tx: &mut Transaction, bookings: &[&Booking]) -> Result<Vec<String>> {
-    INSERT.run(tx, bookings, bind).await
+pub async fn insert(tx: &mut Transaction, bookings: &[&Booking]) -> Result<Vec<HoldId>> {
+    if !tx.is_sqlite() {
+        let ids = INSERT_RETURNING.returning(tx, bookings, bind).await?;
+        return ids.iter().map(|id| Ok(id.parse()?)).collect();
+    }
+    // SQLite passes each returned row between threads. It has one writer, so the new rows are last.
+    let count = INSERT.run(tx, bookings, bind).await?;
+    if count == bookings.len() {
+        return Ok(bookings.iter().map(|booking| booking.id).collect());
+    }
+    let select = sql!("SELECT id FROM bookings ORDER BY rowid DESC LIMIT $1", count as i64);
+    select.all::<(String,)>(&mut **tx).await?.iter().map(|(id,)| Ok(id.parse()?)).collect()
 }
 
 fn bind(insert: Statement, row: &&Booking) -> Statement {

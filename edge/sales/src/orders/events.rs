@@ -97,6 +97,23 @@ pub async fn append(tx: &mut Transaction, mut events: Vec<OrderEvent>) -> Result
     INSERT.run(tx, &events, bind).await.map(drop)
 }
 
+/// Appends the first event of each booking. They must be all that this transaction has inserted.
+pub(crate) async fn append_reserved(tx: &mut Transaction, bookings: &[&Booking]) -> Result<()> {
+    if !tx.is_sqlite() || bookings.is_empty() {
+        let event = |it: &&Booking| OrderEvent::new(EventKind::Reserved, it, it.created_at);
+        return append(tx, bookings.iter().map(event).collect()).await;
+    }
+    // They are the last rows, and copying those is cheaper than binding their values again.
+    let copy = "INSERT INTO order_events (seq, tenant_id, kind, order_id, booking_id, show_id,
+            from_stop, to_stop, zone, quantity, amount, currency, reserved_at, at)
+        SELECT $1 + $2 - 1 + rowid - (SELECT MAX(rowid) FROM bookings), tenant_id, 'reserved',
+            COALESCE(journey_id, id), id, show_id, from_stop, to_stop, zone, quantity, amount,
+            currency, created_at, created_at
+        FROM bookings WHERE rowid > (SELECT MAX(rowid) FROM bookings) - $2";
+    let first = counters::draw(tx, COUNTER, bookings.len()).await?;
+    sql!(copy, first, bookings.len() as i64).execute(&mut **tx).await.map(drop)
+}
+
 /// Numbers up to `limit` committed events. Those of one order keep their sequence, because they
 /// were inserted under its lock.
 #[base::boxed]

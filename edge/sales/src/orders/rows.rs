@@ -37,17 +37,30 @@ async fn read(db: &mut Connection, id: OrderId) -> Result<Order> {
         return Err(Error::not_found("order"));
     }
     order.bookings.sort_by_cached_key(|booking| id.bookings().position(|id| id == booking.id));
-    let select = sql!("SELECT reference FROM orders WHERE id = $1", id);
-    let Some((reference,)) = select.optional(&mut *db).await? else { return Ok(order) };
+    // Most of an order's lists are empty, and counting them here saves a round trip for each.
+    let select = "SELECT reference, (SELECT COUNT(*) FROM tickets WHERE order_id = $1),
+            (SELECT COUNT(*) FROM payments WHERE booking_id = $1),
+            (SELECT COUNT(*) FROM refunds WHERE order_id = $1)
+                + (SELECT COUNT(*) FROM payment_issues WHERE order_id = $1)
+        FROM orders WHERE id = $1";
+    let row: Option<(String, i64, i64, i64)> = sql!(select, id).optional(&mut *db).await?;
+    let Some((reference, tickets, payments, others)) = row else { return Ok(order) };
     order.reference = Some(reference);
-    order.tickets = sql!("SELECT * FROM tickets WHERE order_id = $1", id).all(&mut *db).await?;
-    order.tickets.sort_by_key(|ticket| ticket.id);
-    let select = sql!("SELECT * FROM payments WHERE booking_id = $1 ORDER BY attempt", id);
-    order.payments = select.all(&mut *db).await?;
-    let select = sql!("SELECT * FROM refunds WHERE order_id = $1 ORDER BY created_at, id", id);
-    order.refunds = select.all(&mut *db).await?;
-    let select = sql!("SELECT * FROM payment_issues WHERE order_id = $1 ORDER BY id", id);
-    order.issues = select.all(db).await?;
+    if tickets > 0 {
+        order.tickets = sql!("SELECT * FROM tickets WHERE order_id = $1", id).all(&mut *db).await?;
+        order.tickets.sort_by_key(|ticket| ticket.id);
+    }
+    if payments > 0 {
+        let select = sql!("SELECT * FROM payments WHERE booking_id = $1 ORDER BY attempt", id);
+        order.payments = select.all(&mut *db).await?;
+    }
+    // Without the lock, a refund may have become due since they were counted.
+    if others > 0 || order.payments.iter().any(|payment| payment.refund_due > 0) {
+        let select = sql!("SELECT * FROM refunds WHERE order_id = $1 ORDER BY created_at, id", id);
+        order.refunds = select.all(&mut *db).await?;
+        let select = sql!("SELECT * FROM payment_issues WHERE order_id = $1 ORDER BY id", id);
+        order.issues = select.all(db).await?;
+    }
     Ok(order)
 }
 

@@ -125,7 +125,7 @@ pub(crate) async fn attach(store: &Store, id: PaymentId, intent: &Intent) -> Res
     let update = "UPDATE payments
         SET transaction_id = $2, client_secret = $3, status = 'pending', failed_reason = NULL
         WHERE id = $1 AND transaction_id IS NULL";
-    sql!(update, id, intent.id, intent.client_secret).execute(&store.writer).await?;
+    sql!(update, id, intent.id, intent.client_secret).execute(&store.batched).await?;
     get(&store.reader, id).await
 }
 

@@ -73,7 +73,7 @@ impl Sandbox {
             (id, payment_id, amount, currency, status, created_at)
             VALUES ($1, $2, $3, $4, 'open', $5) ON CONFLICT DO NOTHING";
         let insert = sql!(insert, id, payment.id, payment.amount, payment.currency, Time::now());
-        insert.execute(&self.0.writer).await?;
+        insert.execute(&self.0.batched).await?;
         Ok(self.statement(&id).await?.intent)
     }
 

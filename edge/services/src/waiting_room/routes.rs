@@ -2,14 +2,16 @@
 
 use axum::extract::State;
 use base::error::{Code, Result};
-use base::http::{Data, Empty, Json, Query};
+use base::http::{Data, Empty, Json, Path, Query};
 use base::time::Time;
 use base::validate;
 use identity::accounts::users::{self, Role};
 use identity::audit::{self, Actor};
-use identity::auth::SignedIn;
+use identity::auth::{Principal, SignedIn};
 use identity::orgs::{self, Permission};
 use sales::admission::pass;
+use sales::catalog::shows::{self, Show};
+use sales::catalog::waiting_room::{self, Settings};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
@@ -24,6 +26,7 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(get_queue_status))
         .routes(routes!(leave_queue))
         .routes(routes!(bypass_queue))
+        .routes(routes!(get_waiting_room, configure_waiting_room))
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -44,12 +47,17 @@ async fn join_queue(
     Json(body): Json<JoinRequest>,
 ) -> Result<Data<QueuePlace>> {
     let quantity = validate::number("quantity", body.quantity.unwrap_or(1), 1..=10)?;
-    let show = app.shows.published(&body.show_id).await?;
-    if !show.terms.waiting_room {
-        return Err(Code::CONFLICT.error("this show has no waiting room; reserve directly"));
+    let mut show = app.shows.published(&body.show_id).await?;
+    if !show.needs_pass() {
+        // Another process may just have switched the room on, and sent the user here.
+        show = shows::get(&app.store, &show.id).await?.into();
+        if !show.needs_pass() {
+            return Err(Code::CONFLICT.error("this show has no waiting room; reserve directly"));
+        }
+        app.shows.invalidate_show(&show.id).await;
     }
-    queue::join(&app.store, &show, &user.id, quantity).await?;
-    Ok(queue::place(&app, &show.id, &user.id).await?.into())
+    app.load.count(&app.config, &show);
+    Ok(queue::join(&app, &show, &user.id, quantity).await?.into())
 }
 
 #[derive(Deserialize, ToSchema, IntoParams)]
@@ -103,14 +111,67 @@ async fn bypass_queue(
     Json(body): Json<BypassRequest>,
 ) -> Result<Data<QueuePass>> {
     let show = app.shows.published(&body.show_id).await?;
-    let org = show.tenant_id.as_str();
-    let role = orgs::role_of(&app.store.reader, org, &caller.id).await?;
+    require_manager(&app, &caller, &show).await?;
+    let (user, valid) = (users::get(&app.store, &body.user_id).await?, pass::validity(&app));
+    let expires_at = valid.end;
+    let (actor, details) = (Actor::user(&show.tenant_id, &caller.id), json!({"user_id": user.id}));
+    audit::submit(&app.store, actor, "queue.bypass", &show.id, details).await?;
+    Ok(QueuePass { queue_token: pass::issue(&app, &user.id, &show, valid)?, expires_at }.into())
+}
+
+async fn require_manager(app: &App, caller: &Principal, show: &Show) -> Result<()> {
+    let role = orgs::role_of(&app.store.reader, &show.tenant_id, &caller.id).await?;
     if caller.role != Role::Admin && !role.is_some_and(|role| role.may(Permission::Catalog)) {
         return Err(Code::FORBIDDEN.error("the show belongs to another organizer"));
     }
-    let (user, valid) = (users::get(&app.store, &body.user_id).await?, pass::validity(&app));
-    let expires_at = valid.end;
-    let (actor, details) = (Actor::user(org, &caller.id), json!({"user_id": user.id}));
-    audit::submit(&app.store, actor, "queue.bypass", &show.id, details).await?;
-    Ok(QueuePass { queue_token: pass::issue(&app, &user.id, &show, valid)?, expires_at }.into())
+    Ok(())
+}
+
+#[derive(Serialize, ToSchema)]
+struct WaitingRoom {
+    /// Whether buyers must queue now.
+    active: bool,
+    /// Users who left are counted until their turn has passed.
+    waiting: i64,
+    settings: Settings,
+}
+
+async fn describe(app: &App, show: &Show) -> Result<Data<WaitingRoom>> {
+    let &Show { admit_per_minute, auto_per_minute, .. } = show;
+    Ok(Data::from(WaitingRoom {
+        active: show.needs_pass(),
+        waiting: queue::length(&app.store, &show.id).await?,
+        settings: Settings { admit_per_minute, auto_per_minute },
+    }))
+}
+
+/// Read the state and the settings of a show's waiting room
+#[utoipa::path(get, path = "/api/v1/shows/{id}/waiting-room", security(("token" = [])),
+    responses((status = 200, body = Data<WaitingRoom>)))]
+async fn get_waiting_room(
+    State(app): State<App>,
+    SignedIn(caller): SignedIn,
+    Path(id): Path<String>,
+) -> Result<Data<WaitingRoom>> {
+    let show = shows::get(&app.store, &id).await?;
+    require_manager(&app, &caller, &show).await?;
+    describe(&app, &show).await
+}
+
+/// Set a show's admission rate, and the load at which its waiting room switches itself on
+#[utoipa::path(put, path = "/api/v1/shows/{id}/waiting-room", security(("token" = [])),
+    responses((status = 200, body = Data<WaitingRoom>)))]
+async fn configure_waiting_room(
+    State(app): State<App>,
+    SignedIn(caller): SignedIn,
+    Path(id): Path<String>,
+    Json(body): Json<Settings>,
+) -> Result<Data<WaitingRoom>> {
+    let show = shows::get(&app.store, &id).await?;
+    require_manager(&app, &caller, &show).await?;
+    if caller.role != Role::Admin {
+        app.auth.credentials.ensure_active(&show.tenant_id)?;
+    }
+    waiting_room::configure(&app, Actor::user(&show.tenant_id, &caller.id), &show, body).await?;
+    describe(&app, &shows::get(&app.store, &id).await?).await
 }

@@ -158,7 +158,7 @@ async fn admit(
     };
     let items = [Item::new(show.clone(), request)?];
     let needs_pass =
-        show.terms.waiting_room && free_places(app, show, legs, &new.party).await? >= new.quantity;
+        show.needs_pass() && free_places(app, show, legs, &new.party).await? >= new.quantity;
     let access = if needs_pass { Access::Pass(queue) } else { Access::Waitlist };
     let admitted = gate::admit(app, &new.user_id, &items, access).await?;
     admitted.refusal(app).await?.map_or(Ok(()), Err)

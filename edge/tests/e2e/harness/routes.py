@@ -101,6 +101,10 @@ class Resources:
     def show(self, **fields):
         return self.shop.organizer.show(self.shop.organizer.event(), **fields)["id"]
 
+    def layout_id(self):
+        """All of these shows have the same layout."""
+        return ok(self.shop.public.get(f"shows/{self.show()}/availability"))["layout_id"]
+
     def queue(self):
         return self.show(waiting_room=True)
 
@@ -259,6 +263,10 @@ RULES = [
     Rule("GET shows/{show}", PUBLIC),
     Rule("GET shows/{show}/zones", PUBLIC),
     Rule("GET shows/{show}/seats", PUBLIC),
+    Rule("GET shows/{show}/availability", PUBLIC),
+    Rule("GET shows/{show}/layouts/{layout_id}", PUBLIC),
+    Rule("GET shows/{show}/waiting-room", HOST),
+    Rule("PUT shows/{show}/waiting-room", HOST, {"admit_per_minute": 60}),
     Rule("GET shows/{show}/changes", PUBLIC),
     Rule("POST bookings/reserve", USERS, SEATS | {"show_id": "{show}"}),
     Rule("POST /v1/inventory/lock", USERS, SEATS | {"show_id": "{show}"}),

@@ -50,7 +50,7 @@ export function newIdempotencyKey() {
 
 /** @type {Requester} */
 export async function request(method, path, options = {}) {
-  const repeatable = method === "GET" || options.key !== undefined;
+  const repeatable = method === "GET" || options.key !== undefined || options.idempotent;
   for (let attempt = 1; ; attempt++) {
     const result = await send(method, path, options);
     // The route gives the reply its type. It is not validated at run time.

@@ -18,6 +18,7 @@ import { PriceFields, crewFields, priceOf, readCrew } from "./fields.js";
 import { delayButton, rescheduleButton } from "./retime.js";
 import { swapButton } from "./swap.js";
 import { aspectNames, stateBadge, ticketCount } from "./trips.js";
+import { waitingRoomPanel } from "./waiting-room.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
 /** @import { StaffMember, Trip } from "./api.js" */
@@ -55,6 +56,7 @@ export async function tripPage({ id, org }) {
     ]),
     !trip.event_id && panel("Stops", stopTable(trip)),
     panel("Prices", mayEdit ? priceForm(trip) : priceTable(trip)),
+    mayEdit && (await waitingRoomPanel(trip.id)),
     !trip.event_id && panel("Crew", mayAssign ? crewForm(trip, staff) : crewTable(trip, staff)),
   );
 }

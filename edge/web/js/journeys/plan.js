@@ -116,7 +116,7 @@ export class Plan extends Observable {
     const body = JSON.stringify(trips);
     const key = this.#attempt?.body === body ? this.#attempt.key : newIdempotencyKey();
     this.#attempt = { body, key };
-    const queued = this.parts.find(({ show }) => show.waiting_room);
+    const queued = this.parts.find(({ show }) => show.waiting_room_active);
     const pass = queued && (await queuePlace(queued.show.id))?.queue_token;
     const headers = pass ? { "Queue-Token": pass } : undefined;
     try {

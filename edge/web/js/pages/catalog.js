@@ -93,7 +93,7 @@ function listing(show) {
       "p",
       "muted",
       show.event_id ? "Event " : `${count(show.stops.length, "stop")} `,
-      show.waiting_room && h("span", "badge warning", "Waiting room"),
+      show.waiting_room_active && h("span", "badge warning", "Waiting room"),
     ),
   );
   const price = h(

@@ -2,7 +2,7 @@
 
 import { request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
-import { userCommand } from "../api/session.js";
+import { userCommand, userRequest } from "../api/session.js";
 import { countdown } from "../ui/countdown.js";
 import { h, setText } from "../ui/dom.js";
 import { confirmButton, field, form, linkButton, submitButton } from "../ui/form.js";
@@ -16,7 +16,7 @@ import { polledView } from "../ui/polled-view.js";
 /** @param {import("../router.js").PageContext} context */
 export async function queuePage({ id, query, signal }) {
   const show = (await request("GET", `/shows/${id}`)).data;
-  if (!show.waiting_room && !signal.aborted) location.replace(`#/shows/${id}`);
+  if (!show.waiting_room_active && !signal.aborted) location.replace(`#/shows/${id}`);
   const number = h("strong");
   const position = h("p", { class: "queue-position", role: "status" }, "Your position ", number);
   const next = `#${query.get("next") ?? `/shows/${id}`}`;
@@ -30,6 +30,7 @@ export async function queuePage({ id, query, signal }) {
       },
       key: (place) => place?.status ?? "",
       isSettled: (place) => !place || ["expired", "closed"].includes(place.status),
+      pauseMs: (place) => place?.poll_after_ms ?? 0,
       render: (place, context) => placeCard(place, room, context),
     },
     signal,
@@ -97,7 +98,10 @@ function placeCard(place, { show_id, position, quantity, next }, { reload, signa
 function joinForm(show_id, value, reload) {
   return form(
     ({ quantity }) =>
-      userCommand("/queue/join", { show_id, quantity: Number(quantity) }).then(reload),
+      userRequest("POST", "/queue/join", {
+        body: { show_id, quantity: Number(quantity) },
+        idempotent: true,
+      }).then(reload),
     field("How many tickets do you need?", {
       name: "quantity",
       type: "number",

@@ -22,7 +22,7 @@ export async function showPage({ id, query, signal }) {
   const show = (await request("GET", `/shows/${id}`)).data;
   const [availability, place, pending] = await Promise.all([
     Availability.load(show, initialLegs(show, query)),
-    show.waiting_room && currentUser() ? queuePlace(id) : null,
+    show.waiting_room_active && currentUser() ? queuePlace(id) : null,
     currentUser() && pendingNotice(id),
   ]);
   const selection = new Selection(availability, passengersOf(query));

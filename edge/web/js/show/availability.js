@@ -10,6 +10,14 @@ import { Observable } from "./observable.js";
 
 /** The number of `.zone-N` rules in seat-map.css. */
 const ZONE_COLORS = 6;
+/** @type {Record<string, string>} */
+const STATES = { f: "free", h: "held", p: "paying", s: "sold", b: "blocked" };
+
+/**
+ * The layout that was read last.
+ * @type {{id: string, seats: import("#api").Schema<"LayoutSeat">[]} | undefined}
+ */
+let layout;
 
 export class Availability extends Observable {
   #requestedLegs;
@@ -113,9 +121,13 @@ function legsQuery({ from_stop, to_stop }) {
 /** @param {Show} show @param {Legs} legs @param {number} version @returns {Promise<SeatMap>} */
 async function fetchMap(show, legs, version) {
   const path = /** @type {const} */ (
-    `/shows/${show.id}/seats?${legsQuery(legs)}&min_version=${version}`
+    `/shows/${show.id}/availability?${legsQuery(legs)}&min_version=${version}`
   );
-  return (await request("GET", path)).data;
+  const { trip, layout_id: id, states } = (await request("GET", path)).data;
+  if (layout?.id !== id) {
+    layout = { id, seats: (await request("GET", `/shows/${show.id}/layouts/${id}`)).data };
+  }
+  return { ...trip, seats: layout.seats.map((seat, n) => ({ ...seat, state: STATES[states[n]] })) };
 }
 
 /** @param {Show} show @param {Legs} legs @returns {Promise<ZoneFares[]>} */

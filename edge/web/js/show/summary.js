@@ -15,7 +15,7 @@ import { count, joined, money } from "../ui/format.js";
 export function selectionSummary(selection, pass, signal) {
   const { availability } = selection;
   const { show } = availability;
-  const mustQueue = show.waiting_room && !pass;
+  const mustQueue = show.waiting_room_active && !pass;
   const notice = h("p", { class: "notice warning", role: "status" });
   const [items, size, total] = [h("ul", "line-items"), h("span"), h("strong")];
   const submit = submitButton(mustQueue ? "Join the waiting room" : "Reserve");

@@ -22,14 +22,16 @@ const BACKGROUND_INTERVAL_MS = 10_000;
  * @param {() => Promise<T>} view.load
  * @param {(value: T) => string} view.key The view is rebuilt only when this changes.
  * @param {(value: T) => boolean} view.isSettled True if only a user action changes the value.
+ * @param {(value: T) => number} [view.pauseMs] The least time until the next read.
  * @param {(value: T, context: ViewContext) => HTMLElement} view.render
  * @param {AbortSignal} signal
  */
-export async function polledView({ load, key, isSettled, render }, signal) {
+export async function polledView({ load, key, isSettled, pauseMs, render }, signal) {
   const [content, alert] = [h("div"), alertBox()];
   /** @type {{key: string, controller: AbortController} | undefined} */
   let shown;
   let settled = false;
+  let pause = 0;
   let [started, applied] = [0, 0];
 
   async function reload() {
@@ -38,6 +40,7 @@ export async function polledView({ load, key, isSettled, render }, signal) {
     if (signal.aborted || sequence < applied) return;
     applied = sequence;
     settled = isSettled(value);
+    pause = pauseMs?.(value) ?? 0;
     setText(alert, "");
     if (shown?.key === key(value)) return;
     shown?.controller.abort();
@@ -48,7 +51,7 @@ export async function polledView({ load, key, isSettled, render }, signal) {
 
   async function poll() {
     while (!signal.aborted) {
-      await sleep(document.hidden ? BACKGROUND_INTERVAL_MS : INTERVAL_MS);
+      await sleep(Math.max(pause, document.hidden ? BACKGROUND_INTERVAL_MS : INTERVAL_MS));
       if (settled || signal.aborted) continue;
       await reload().catch(async (error) => {
         setText(alert, describeError(error));

@@ -110,7 +110,7 @@ function zoneField(availability, linked) {
 
 /** @param {Availability} availability @param {Omit<Input<"WaitlistRequest">, "show_id">} party */
 async function join({ show, legs }, party) {
-  const pass = show.waiting_room && (await queuePlace(show.id))?.queue_token;
+  const pass = show.waiting_room_active && (await queuePlace(show.id))?.queue_token;
   const body = { show_id: show.id, ...legs, ...party };
   /** @type {Record<string, string>} */
   const headers = pass ? { "Queue-Token": pass } : {};

@@ -11,6 +11,7 @@ use base::error::{Code, Error, Result};
 use base::http::mark_replayed;
 use base::jobs::Payload as _;
 use base::store::columns::to_json;
+use base::store::group_commit::BatchWrite;
 use base::store::{Store, counters, sql};
 use base::time::Time;
 use client_sdk::ids::HoldId;
@@ -18,7 +19,6 @@ use client_sdk::pb;
 
 use super::{Incarnations, PlaceReservations, Request, Status, routes};
 use crate::admission::gate::Admitted;
-use crate::admission::group_commit::BatchWrite;
 use crate::admission::incarnation;
 use crate::app::App;
 

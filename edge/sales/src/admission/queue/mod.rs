@@ -12,6 +12,7 @@ use std::collections::HashMap;
 use base::config::Config;
 use base::error::{Error, Result};
 use base::store::columns::{from_json, stored_as, to_json};
+use base::store::group_commit::GroupCommit;
 use base::store::{Executor, Store, row, sql, text_enum};
 use base::time::Time;
 use client_sdk::ids::HoldId;
@@ -20,7 +21,6 @@ use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
 use self::intake::Intake;
-use super::group_commit::GroupCommit;
 
 pub use self::intake::accept;
 pub use self::routes::RequestView;

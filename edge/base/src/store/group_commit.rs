@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use base::error::{Error, Result};
-use base::progress::Progress;
 use tokio::sync::{mpsc, oneshot};
+
+use crate::error::{Error, Result};
+use crate::progress::Progress;
 
 const MAX_QUEUED: usize = 16_384;
 const MAX_BATCH: usize = 1024;
@@ -34,10 +35,10 @@ pub trait BatchWrite: Send + Sync + 'static {
 type Reply<W> = Result<<W as BatchWrite>::Outcome, (<W as BatchWrite>::Item, Error)>;
 type Queued<W> = (<W as BatchWrite>::Item, oneshot::Sender<Reply<W>>);
 
-pub(super) struct GroupCommit<W: BatchWrite> {
+pub struct GroupCommit<W: BatchWrite> {
     queue: mpsc::Sender<Queued<W>>,
     writer: Arc<W>,
-    pub(super) progress: Arc<Progress>,
+    pub progress: Arc<Progress>,
 }
 
 /// Room for one item.
@@ -47,14 +48,14 @@ pub struct Slot<'a, W: BatchWrite> {
 }
 
 impl<W: BatchWrite> GroupCommit<W> {
-    pub(super) fn spawn(writer: W) -> Self {
+    pub fn spawn(writer: W) -> Self {
         let (queue, receiver) = mpsc::channel(MAX_QUEUED);
         let (writer, progress) = (Arc::new(writer), Arc::new(Progress::default()));
         tokio::spawn(write_batches(writer.clone(), progress.clone(), receiver));
         Self { queue, writer, progress }
     }
 
-    pub(super) fn slot(&self) -> Result<Slot<'_, W>> {
+    pub fn slot(&self) -> Result<Slot<'_, W>> {
         let permit = self.queue.try_reserve().map_err(|_| Error::overloaded())?;
         Ok(Slot { permit, group: self })
     }

@@ -1,0 +1,75 @@
+//! A seat map in two parts: a layout that any cache may keep, and one letter of state per seat.
+
+use client_sdk::{attribute_names, pb};
+use serde::Serialize;
+use utoipa::ToSchema;
+use xxhash_rust::xxh3::Xxh3;
+
+use super::views::Trip;
+
+#[derive(Serialize, ToSchema)]
+pub struct SeatAvailability {
+    /// Without its seats.
+    trip: Trip,
+    /// Names the layout that `states` refers to.
+    layout_id: String,
+    /// One letter per seat of the layout: `f`ree, `h`eld, `p`aying, `s`old or `b`locked.
+    #[schema(example = "ffhs")]
+    states: String,
+}
+
+impl SeatAvailability {
+    pub(super) fn new(trip: &pb::GetTripResponse, layout_id: &str) -> Self {
+        let states = trip.seats.iter().map(|seat| match seat.state() {
+            pb::SeatState::Free => 'f',
+            pb::SeatState::Held => 'h',
+            pb::SeatState::Paying => 'p',
+            pb::SeatState::Sold => 's',
+            _ => 'b',
+        });
+        Self {
+            trip: Trip::without_seats(trip),
+            layout_id: layout_id.into(),
+            states: states.collect(),
+        }
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+pub struct LayoutSeat {
+    name: String,
+    zone: String,
+    deck: u32,
+    row: Option<u32>,
+    /// Position in the row, counting aisles.
+    place: u32,
+    /// Lower ranks are chosen first.
+    rank: Option<u32>,
+    attributes: Vec<&'static str>,
+}
+
+pub(super) fn layout(trip: &pb::GetTripResponse) -> Vec<LayoutSeat> {
+    Vec::from_iter(trip.seats.iter().map(|seat| LayoutSeat {
+        name: seat.name.clone(),
+        zone: seat.zone.clone(),
+        deck: seat.deck,
+        row: seat.row,
+        place: seat.place,
+        rank: (seat.rank > 0).then_some(seat.rank),
+        attributes: attribute_names(seat.attributes),
+    }))
+}
+
+/// A hash of everything in [`layout`], which all processes compute alike.
+pub(super) fn layout_id(trip: &pb::GetTripResponse) -> String {
+    let mut hasher = Xxh3::new();
+    for seat in &trip.seats {
+        let (name, zone) = (seat.name.len() as u32, seat.zone.len() as u32);
+        let row = seat.row.unwrap_or(u32::MAX);
+        let numbers = [name, zone, seat.deck, row, seat.place, seat.rank, seat.attributes];
+        hasher.update(numbers.map(u32::to_le_bytes).as_flattened());
+        hasher.update(seat.name.as_bytes());
+        hasher.update(seat.zone.as_bytes());
+    }
+    format!("{:016x}", hasher.digest())
+}
