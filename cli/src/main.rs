@@ -107,7 +107,7 @@ fn start(cli: Cli) -> Result<(), Failure> {
             Command::Dev(args) => commands::dev::run(&context, args).await,
             Command::Node(args) => commands::node::run(&context, args).await,
             #[cfg(feature = "edge")]
-            Command::Shop(command @ commands::shop::ShopCommand::Edge(_)) => {
+            Command::Shop(command) if command.handles_signals() => {
                 commands::shop::run(&context, command).await
             }
             Command::Load(args) => load::run(&context, args).await,

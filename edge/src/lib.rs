@@ -12,6 +12,8 @@ pub mod fuzzing;
 mod http;
 mod layers;
 mod operator;
+#[doc(hidden)]
+pub mod rehearsal;
 mod server;
 
 pub use base::error::Error;

@@ -1,6 +1,6 @@
 //! `seatgrid check`: audits a running cluster.
 
-mod audit;
+pub(crate) mod audit;
 mod ledger;
 mod verify;
 

@@ -123,8 +123,8 @@ fn every_command_prints_json() {
     let scratch = Scratch::new();
     // `capacity` is slow, and its test in `bench.rs` already reads its JSON.
     let covered = Vec::from_iter(SCRIPT.lines().chain(STREAMS).chain(["node", "dev", "capacity"]));
-    // `saga resolve` needs a failed refund, and the edge's tests read its JSON.
-    let covered = [covered, vec![CHECK_IN, "saga resolve"]].concat();
+    // `saga resolve` needs a failed refund and `rush` is slow. The edge's tests read their JSON.
+    let covered = [covered, vec![CHECK_IN, "saga resolve", "rush"]].concat();
     // These need a secure cluster.
     let covered = [covered, crate::secure::SCRIPT.lines().collect()].concat();
     for command in commands(&scratch, "") {

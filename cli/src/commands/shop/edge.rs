@@ -129,7 +129,7 @@ fn advertised_endpoints(path: &Path) -> Option<Vec<String>> {
 }
 
 /// Options on the command line take precedence over the edge's configuration.
-async fn connect(context: &Context, config: &Config) -> Result<Client, Failure> {
+pub(super) async fn connect(context: &Context, config: &Config) -> Result<Client, Failure> {
     let mut context = context.clone();
     if !context.endpoints_given && !config.endpoints.is_empty() {
         context.endpoints.clone_from(&config.endpoints);

@@ -4,6 +4,7 @@ mod api_key;
 mod check_in;
 pub(crate) mod edge;
 pub(crate) mod publish;
+mod rush;
 mod saga;
 pub(crate) mod user;
 
@@ -19,6 +20,11 @@ pub(crate) enum ShopCommand {
     ///
     /// Prints one line per code. Exits with 0 if all were admitted, and with 4 if any was refused.
     CheckIn(check_in::Args),
+    /// Rehearse an on-sale rush, from the waiting room to the ticket, and audit the result.
+    ///
+    /// Starts its own cluster and shop unless --url is given. Takes no money and sends no messages.
+    /// Exits with 1 if the audit fails, a buyer fails or the time runs out.
+    Rush(rush::Args),
     /// Inspect, retry and reconcile checkout jobs.
     Saga(saga::Args),
     /// Manage accounts of the shop.
@@ -29,10 +35,18 @@ pub(crate) enum ShopCommand {
     ApiKey(api_key::ApiKeyCommand),
 }
 
+impl ShopCommand {
+    /// Whether the command has work to do after a shutdown signal.
+    pub(crate) fn handles_signals(&self) -> bool {
+        matches!(self, Self::Edge(_) | Self::Rush(_))
+    }
+}
+
 pub(crate) async fn run(context: &Context, command: ShopCommand) -> Result<(), Failure> {
     match command {
         ShopCommand::Edge(args) => edge::run(context, args).await,
         ShopCommand::CheckIn(args) => check_in::run(context, args).await,
+        ShopCommand::Rush(args) => Box::pin(rush::run(context, args)).await,
         ShopCommand::Saga(args) => saga::run(context, args).await,
         ShopCommand::User(args) => user::run(context, args).await,
         ShopCommand::ApiKey(args) => api_key::run(context, args).await,

@@ -1,0 +1,161 @@
+//! Runs all buyers, and counts what became of them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tokio::sync::{Semaphore, SemaphorePermit, watch};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::Args;
+use super::buyer::{Buyer, Purchase};
+use super::http::{Problem, Shop};
+use super::stats::StepReport;
+use crate::failure::Failure;
+use crate::output::progress;
+
+/// A shop that fails this many buyers despite their retries is down, and the run ends.
+const MAX_FAILED: usize = 100;
+
+/// What all buyers share.
+pub(super) struct Sale {
+    pub(super) shop: Shop,
+    pub(super) show: String,
+    pub(super) layout_id: String,
+    pub(super) seats: Vec<Seat>,
+    /// The layout's path, if each buyer downloads it.
+    pub(super) uncached_layout: Option<String>,
+    /// Each stage has its own limit, so that arrivals cannot hold up admitted buyers here.
+    arrivals: Arc<Semaphore>,
+    polls: Semaphore,
+    pub(super) checkouts: Semaphore,
+    sold_out: watch::Sender<bool>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Seat {
+    pub(super) name: String,
+    pub(super) zone: String,
+}
+
+#[derive(Deserialize)]
+pub(super) struct Availability {
+    pub(super) layout_id: String,
+    pub(super) states: String,
+}
+
+/// Times count from the first arrival.
+#[derive(Default, Serialize)]
+pub(super) struct Outcome {
+    pub(super) seats: usize,
+    pub(super) seats_bought: usize,
+    pub(super) buyers: usize,
+    pub(super) bought: usize,
+    pub(super) turned_away: usize,
+    pub(super) failed: usize,
+    pub(super) unfinished: usize,
+    /// The failed buyers, by their last error.
+    pub(super) failures: BTreeMap<String, usize>,
+    pub(super) all_arrived_s: Option<f64>,
+    pub(super) sold_out_s: Option<f64>,
+    pub(super) elapsed_s: f64,
+    pub(super) steps: Vec<StepReport>,
+}
+
+impl Sale {
+    pub(super) async fn open(shop: Shop, show: &str, args: &Args) -> Result<Arc<Self>, Failure> {
+        let Availability { layout_id, .. } =
+            shop.read(0, &format!("shows/{show}/availability")).await?;
+        let path = format!("shows/{show}/layouts/{layout_id}");
+        let limit = || Semaphore::new(args.concurrency as usize);
+        Ok(Arc::new(Self {
+            seats: shop.read(0, &path).await?,
+            shop,
+            show: show.to_owned(),
+            layout_id,
+            uncached_layout: args.no_cdn.then_some(path),
+            arrivals: Arc::new(limit()),
+            polls: limit(),
+            checkouts: limit(),
+            sold_out: watch::Sender::new(false),
+        }))
+    }
+
+    /// Waits for a buyer's next poll. `None` as soon as every seat is sold.
+    pub(super) async fn next_poll(&self, pause: Duration) -> Option<SemaphorePermit<'_>> {
+        let mut sold_out = self.sold_out.subscribe();
+        let turn = async {
+            sleep(pause).await;
+            self.polls.acquire().await.ok()
+        };
+        tokio::select! {
+            slot = turn => slot,
+            _ = sold_out.wait_for(|&sold_out| sold_out) => None,
+        }
+    }
+
+    pub(super) async fn run(
+        self: Arc<Self>,
+        buyers: Vec<Buyer>,
+        limit: Duration,
+    ) -> (Outcome, Vec<Purchase>) {
+        let mut outcome =
+            Outcome { seats: self.seats.len(), buyers: buyers.len(), ..Outcome::default() };
+        let bar = progress(outcome.seats as u64, "{pos}/{len} seats sold  {wide_bar} {elapsed}");
+        let (mut pending, mut visits, mut purchases) =
+            (buyers.into_iter(), JoinSet::new(), Vec::new());
+        let started = Instant::now();
+        let elapsed_s = || started.elapsed().as_secs_f64();
+        let sell = async {
+            while outcome.failed < MAX_FAILED {
+                let is_arriving = outcome.all_arrived_s.is_none();
+                tokio::select! {
+                    Ok(slot) = self.arrivals.clone().acquire_owned(), if is_arriving => {
+                        let Some(buyer) = pending.next() else {
+                            outcome.all_arrived_s = Some(elapsed_s());
+                            continue;
+                        };
+                        let sale = self.clone();
+                        visits.spawn(async move { buyer.visit(&sale, slot).await });
+                    }
+                    Some(visit) = visits.join_next() => {
+                        purchases.extend(outcome.count(visit.expect("buyers do not panic")));
+                        bar.set_position(outcome.seats_bought as u64);
+                        if outcome.seats_bought >= outcome.seats && outcome.sold_out_s.is_none() {
+                            outcome.sold_out_s = Some(elapsed_s());
+                            self.sold_out.send_replace(true);
+                        }
+                    }
+                    else => break,
+                }
+            }
+        };
+        // Buyers that are cut off count as unfinished.
+        let _ = timeout(limit, sell).await;
+        outcome.elapsed_s = elapsed_s();
+        visits.shutdown().await;
+        bar.finish_and_clear();
+        outcome.unfinished = outcome.buyers - outcome.bought - outcome.turned_away - outcome.failed;
+        outcome.steps = self.shop.stats.report();
+        (outcome, purchases)
+    }
+}
+
+impl Outcome {
+    fn count(&mut self, visit: Result<Option<Purchase>, Problem>) -> Option<Purchase> {
+        match &visit {
+            Ok(Some(purchase)) => {
+                self.bought += 1;
+                self.seats_bought += purchase.seats.len();
+            }
+            Ok(None) => self.turned_away += 1,
+            Err(problem) => {
+                self.failed += 1;
+                *self.failures.entry(problem.to_string()).or_default() += 1;
+            }
+        }
+        visit.ok().flatten()
+    }
+}
