@@ -6,7 +6,7 @@ use std::ops::Deref;
 use smallvec::SmallVec;
 
 /// A list that stores up to `N` items inline. Keeps `smallvec` out of the public API.
-#[derive(Clone, Default, PartialEq, Eq)]
+#[derive(Default, PartialEq, Eq)]
 pub struct InlineVec<T, const N: usize>(SmallVec<[T; N]>);
 
 impl<T, const N: usize> InlineVec<T, N> {
@@ -16,13 +16,28 @@ impl<T, const N: usize> InlineVec<T, N> {
     }
 
     /// A list of one item.
+    #[inline]
     pub fn one(item: T) -> Self {
-        Self::from_iter([item])
+        let mut list = Self::new();
+        list.push(item);
+        list
     }
 
     /// Appends an item.
+    #[inline]
     pub fn push(&mut self, item: T) {
         self.0.push(item);
+    }
+}
+
+impl<T: Clone, const N: usize> Clone for InlineVec<T, N> {
+    /// `SmallVec` clones through an iterator, which is slow for the usual single seat.
+    #[inline]
+    fn clone(&self) -> Self {
+        match &self.0[..] {
+            [only] => Self::one(only.clone()),
+            _ => Self(self.0.clone()),
+        }
     }
 }
 

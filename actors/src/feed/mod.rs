@@ -20,6 +20,8 @@ pub use record::FeedChange;
 pub(crate) use record::decode_page;
 pub(crate) use writer::{Feed, KEY_PREFIX};
 
+use prost::Message as _;
+
 use crate::ids::TripId;
 use crate::seat_map::{Change, Journal, SeatMap};
 
@@ -49,9 +51,10 @@ pub fn record_feed<T>(
     let mut earlier = record::replaced_layout(&changes);
     let layouts = [old_layout, map.trip().layout.clone()];
     let find = |digest| layouts.iter().find(|layout| layout.digest() == digest).cloned();
-    let deliver = |(change, detail)| {
-        let mut stored = record::StoredChange::default();
-        stored.set(trip.as_str(), &change, detail, map, &mut earlier);
+    let deliver = |change| {
+        let mut page = Vec::new();
+        record::StoredChange::append(&mut page, trip.as_str(), &change, map, &mut earlier);
+        let stored = record::StoredChange::decode_length_delimited(&page[..]).ok()?;
         let mut delivered = stored.load(0)?;
         delivered.load_definition(&find).map(|()| delivered)
     };

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use prost::Message as _;
+use proto::pipeline::fields::{self, Writer};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::definition::{Definition, StoredDefinition};
@@ -156,15 +157,22 @@ struct StoredOwner {
 }
 
 impl StoredOwner {
-    fn of(owner: OwnerState, change: &Change) -> Self {
+    #[inline]
+    fn write(out: &mut Writer<'_>, owner: &OwnerState, change: &Change) {
         let OwnerState { class, fence, expires_at, previous_buyer, note } = owner;
-        let from_now = |at: Timestamp| at.as_unix_ms().wrapping_sub(change.at.as_unix_ms());
-        Self {
-            class: class.map(|class| class as u32),
-            fence_age: change.pos.packed().wrapping_sub(fence.get()),
-            expires_in_ms: expires_at.map(|at| from_now(at).cast_signed()),
-            previous_buyer: previous_buyer.map(|buyer| buyer.as_str().to_owned()),
-            note: note.map(|note| note.as_str().to_owned()),
+        if let Some(class) = class {
+            out.head(varint(1), *class as u64);
+        }
+        out.number(varint(2), change.pos.packed().wrapping_sub(fence.get()));
+        if let Some(at) = expires_at {
+            let ms = at.as_unix_ms().wrapping_sub(change.at.as_unix_ms()).cast_signed();
+            out.head(varint(3), (ms << 1 ^ ms >> 63).cast_unsigned());
+        }
+        if let Some(buyer) = previous_buyer {
+            out.element(delimited(4), buyer.as_str().as_bytes());
+        }
+        if let Some(note) = note {
+            out.element(delimited(5), note.as_str().as_bytes());
         }
     }
 
@@ -185,55 +193,78 @@ pub(super) fn replaced_layout(changes: &[(Change, ChangeDetail)]) -> Option<Arc<
     changes.iter().find_map(|(_, detail)| Some(Arc::clone(&detail.replaced.as_ref()?.open.layout)))
 }
 
+/// The key of a varint field.
+const fn varint(tag: u64) -> u64 {
+    tag << 3
+}
+
+/// The key of a length-delimited field.
+const fn delimited(tag: u64) -> u64 {
+    tag << 3 | 2
+}
+
 impl StoredChange {
-    /// Overwrites every field and reuses the buffers. `map` is the trip after the command. `earlier`
-    /// starts as its [`replaced_layout`], and is cleared at the update.
-    pub(super) fn set(
-        &mut self,
+    /// Appends a change with its length, without building the message. `map` is the trip after the
+    /// command. `earlier` starts as its [`replaced_layout`], and is cleared at the update.
+    pub(super) fn append(
+        page: &mut Vec<u8>,
         trip: &str,
-        change: &Change,
-        detail: ChangeDetail,
+        (change, detail): &(Change, ChangeDetail),
         map: &SeatMap,
         earlier: &mut Option<Arc<Layout>>,
     ) {
         earlier.take_if(|_| detail.replaced.is_some());
         let layout = earlier.as_deref().unwrap_or(map.layout());
         let Change { version, pos, at, kind, hold, buyer, legs, places } = change;
-        trip.clone_into(&mut self.trip);
-        (self.version, self.position, self.at_ms, self.kind) =
-            (*version, pos.packed(), at.as_unix_ms(), *kind as u32);
-        hold.as_ref().map_or(&[][..], |hold| hold.as_bytes()).clone_into(&mut self.hold);
-        buyer.as_str().clone_into(&mut self.buyer);
-        (self.from, self.to) = legs.map_or((0, 0), |legs| (legs.from().into(), legs.to().into()));
-        self.numbers.clear();
-        self.quantity = match places {
-            Places::Seats(seats) => {
-                self.numbers.extend(seats.iter().map(|seat| seat.get()));
-                0
+        let has_definition =
+            matches!(kind, ChangeKind::Opened | ChangeKind::Updated) && map.is_v4();
+        let rare = (has_definition || detail.options.is_some() || detail.replaced.is_some())
+            .then(|| Self::rare_fields(detail, has_definition.then_some(map)));
+        fields::append(page, |out| {
+            let message = out.begin_delimited();
+            out.bytes(delimited(1), trip.as_bytes());
+            out.number(varint(2), *version);
+            out.number(varint(3), pos.packed());
+            out.number(varint(4), at.as_unix_ms());
+            out.number(varint(5), *kind as u64);
+            if let Some(hold) = hold {
+                out.element(delimited(6), hold.as_bytes());
             }
-            Places::Quantity { zone, count } => {
-                self.numbers.push(zone.get().into());
-                *count
+            out.bytes(delimited(7), buyer.as_str().as_bytes());
+            if let Some(legs) = legs {
+                out.number(varint(8), legs.from().into());
+                out.number(varint(9), legs.to().into());
             }
-        };
-        self.names.resize_with(self.numbers.len(), String::new);
-        for (name, &number) in self.names.iter_mut().zip(&self.numbers) {
-            let text: &str = if self.quantity == 0 {
-                &layout.seats()[number as usize].name
-            } else {
-                &layout.zones()[number as usize].name
-            };
-            text.clone_into(name);
+            for seat in places.seats() {
+                out.head(varint(10), seat.get().into());
+                out.element(delimited(11), layout.seats()[seat.index()].name.as_bytes());
+            }
+            if let Places::Quantity { zone, count } = places {
+                out.head(varint(10), zone.get().into());
+                out.element(delimited(11), layout.zones()[zone.index()].name.as_bytes());
+                out.number(varint(12), (*count).into());
+            }
+            out.number(varint(13), detail.before.unwrap_or_default() as u64);
+            if let Some(owner) = &detail.owner {
+                let nested = out.begin(delimited(16));
+                StoredOwner::write(out, owner, change);
+                out.end(nested);
+            }
+            if let Some(rare) = &rare {
+                out.encoded(rare);
+            }
+            out.end(message);
+        });
+    }
+
+    fn rare_fields(detail: &ChangeDetail, defined: Option<&SeatMap>) -> Vec<u8> {
+        let definition =
+            defined.map(|map| Box::new(StoredDefinition::of(map, detail.channels.to_vec())));
+        let mut rare = Self { options: detail.options.clone(), definition, ..Self::default() };
+        if let Some(replaced) = &detail.replaced {
+            codec::put_replaced(&mut rare.replaced, replaced);
         }
-        self.before = detail.before.unwrap_or_default() as u32;
-        self.options = detail.options;
-        self.owner = detail.owner.map(|owner| StoredOwner::of(owner, change));
-        self.definition = (matches!(kind, ChangeKind::Opened | ChangeKind::Updated) && map.is_v4())
-            .then(|| Box::new(StoredDefinition::of(map, detail.channels.into())));
-        self.replaced.clear();
-        if let Some(replaced) = detail.replaced {
-            codec::put_replaced(&mut self.replaced, &replaced);
-        }
+        rare.encode_to_vec()
     }
 
     pub(super) fn load(self, offset: u64) -> Option<FeedChange> {

@@ -25,7 +25,6 @@ pub(crate) struct Feed {
     /// The page being filled.
     header: PageHeader,
     open: Vec<u8>,
-    scratch: StoredChange,
     /// Every change after this time is retained.
     pub(crate) complete_after: Timestamp,
     pub(crate) gaps: Gaps,
@@ -37,7 +36,6 @@ impl Default for Feed {
             pages: PageLog::new([KEY_PREFIX, 0]),
             header: PageHeader::new(0),
             open: Vec::new(),
-            scratch: StoredChange::default(),
             complete_after: Timestamp::default(),
             gaps: Gaps::default(),
         }
@@ -58,16 +56,10 @@ impl Feed {
     }
 
     /// Takes the changes of one command. `map` is the trip after it.
-    pub(crate) fn append(
-        &mut self,
-        trip: &str,
-        changes: &mut Vec<(Change, ChangeDetail)>,
-        map: &SeatMap,
-    ) {
+    pub(crate) fn append(&mut self, trip: &str, changes: &[(Change, ChangeDetail)], map: &SeatMap) {
         let mut earlier = replaced_layout(changes);
-        for (change, detail) in changes.drain(..) {
-            self.scratch.set(trip, &change, detail, map, &mut earlier);
-            self.scratch.encode_length_delimited(&mut self.open).expect("a Vec grows as needed");
+        for detailed @ (change, _) in changes {
+            StoredChange::append(&mut self.open, trip, detailed, map, &mut earlier);
             self.header.add_trip(trip);
             self.header.end_offset += 1;
             self.header.last_at_ms = change.at.as_unix_ms();

@@ -1,6 +1,6 @@
 //! Decodes an entry's commands ahead of apply and prefetches their state.
 //!
-//! A command follows a pointer chain from trip to tables to record. Every second step, each
+//! A command follows a pointer chain from id to trip to tables to record. Every second step, each
 //! buffered command prefetches one more link. This overlaps cache misses with computation and
 //! bounds the outstanding requests: software-pipelined prefetching (Chen et al., "Improving Hash
 //! Join Performance through Prefetching", ICDE 2004).
@@ -16,7 +16,7 @@ use crate::trips::trip::guarded;
 const STEPS_PER_LINK: usize = 2;
 
 /// Pipeline depth from decode to apply, in links.
-const LINKS: usize = 5;
+const LINKS: usize = 7;
 
 /// Pipeline depth in steps.
 const LEAD_STEPS: usize = LINKS * STEPS_PER_LINK;
@@ -41,6 +41,8 @@ pub(super) struct Upcoming<'a> {
     pub(super) trip: &'a str,
     /// The trip's index. If `None`, a preceding command may still open the trip.
     pub(super) number: Option<u32>,
+    /// The hash of the trip id.
+    hash: u32,
     /// Whether there is more to prefetch than the trip's tables.
     has_links: bool,
     pub(super) command: Command,
@@ -62,6 +64,7 @@ impl<'a> Lookahead<'a> {
             // A panic here would stop the whole shard. Leave it to apply, which fences only the
             // trip.
             let _ = guarded(|| self.fetch_state(directory));
+            self.find_trips(directory);
             self.read(directory)?;
             if self.steps > LEAD_STEPS {
                 return Ok(self.ring[self.place(LINKS)].as_ref());
@@ -75,29 +78,40 @@ impl<'a> Lookahead<'a> {
         self.steps.wrapping_sub(age * STEPS_PER_LINK) % RING_SLOTS
     }
 
-    /// Decodes one more command and prefetches its trip.
+    /// Decodes one more command and prefetches its place in the directory.
     #[inline]
     fn read(&mut self, directory: &Directory) -> Result<(), String> {
         let place = &mut self.ring[self.place(0)];
         *place = None;
         let Some((trip, bytes)) = self.reader.next().map_err(|bad| bad.0)? else { return Ok(()) };
-        let number = directory.find(trip);
-        if let Some(trip) = number.and_then(|number| directory.active_trip(number)) {
-            trip.prefetch();
-        }
+        let hash = directory.prefetch(trip);
         let command = codec::decode_command(bytes, &|digest| directory.layouts.get(digest));
         let command = command.map_err(|bad| bad.to_string())?;
-        *place = Some(Upcoming { trip, number, has_links: false, command });
+        *place = Some(Upcoming { trip, number: None, hash, has_links: false, command });
         Ok(())
+    }
+
+    /// Looks up the trips of the newest commands in two steps, and prefetches them.
+    #[inline]
+    fn find_trips(&mut self, directory: &Directory) {
+        if let Some(one) = &mut self.ring[self.place(2)] {
+            one.number = one.number.and_then(|candidate| directory.find_at(candidate, one.trip));
+            if let Some(trip) = one.number.and_then(|number| directory.active_trip(number)) {
+                trip.prefetch();
+            }
+        }
+        if let Some(one) = &mut self.ring[self.place(1)] {
+            one.number = directory.candidate(one.hash);
+        }
     }
 
     /// Prefetches the state that buffered commands access, including holds that expire first.
     #[inline]
     fn fetch_state(&mut self, directory: &Directory) {
-        self.follow(4, Link::End, directory);
-        self.follow(3, Link::Record, directory);
-        self.follow(2, Link::Slot, directory);
-        if let Some(one) = &mut self.ring[self.place(1)]
+        self.follow(6, Link::End, directory);
+        self.follow(5, Link::Record, directory);
+        self.follow(4, Link::Slot, directory);
+        if let Some(one) = &mut self.ring[self.place(3)]
             && let Some(map) = one.map(directory)
         {
             one.has_links = map.prefetch_tables(&one.command, self.at);

@@ -194,7 +194,7 @@ async fn send(
             Err(SubmitError::TooLarge { bytes }) => return Err(too_large(bytes).into()),
             Err(SubmitError::Throttled) => return Err(throttled().into()),
             Err(SubmitError::Full) => {
-                let room = tokio::time::timeout_at(until, pipe.room());
+                let room = Box::pin(tokio::time::timeout_at(until, pipe.room()));
                 room.await.map_err(|_| Failure::Lost(Lost::NotSent))?;
             }
         }

@@ -43,7 +43,7 @@ impl Client {
         command: &Command,
     ) -> Result<Outcome<Reply>, Error> {
         if let Some(field) = newer_field(command) {
-            self.require_support(trip, field).await?;
+            Box::pin(self.require_support(trip, field)).await?;
         }
         let (reply, resent) = self.shared.execute(self.shard_of(trip), command).await?;
         let mut status = status(command, &reply);

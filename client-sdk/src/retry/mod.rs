@@ -127,11 +127,13 @@ impl<N: Member> Shared<N> {
                 continue;
             }
             let wait = after + backoff.next((self.random)());
-            let mut outcome = self.back_off(&route, wait, deadline).await;
+            // Boxed, because the timers would make the future of every call several times larger.
+            let back_off = |wait| Box::pin(self.back_off(&route, wait, deadline));
+            let mut outcome = back_off(wait).await;
             // If the retry budget is empty, wait for a token or a new leader.
             while allowed && outcome == WaitOutcome::Elapsed && !self.budget.withdraw(self.now_ms())
             {
-                outcome = self.back_off(&route, backoff.next((self.random)()), deadline).await;
+                outcome = back_off(backoff.next((self.random)())).await;
             }
             if outcome == WaitOutcome::Deadline {
                 return Err(attempts.give_up("no time left to retry"));

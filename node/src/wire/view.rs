@@ -91,15 +91,19 @@ fn add(sum: pb::Totals, other: pb::Totals) -> pb::Totals {
 fn zone_totals(map: &SeatMap, legs: Legs) -> Vec<pb::ZoneTotals> {
     let (layout, view) = (map.layout(), map.view());
     let zones = (0..).map(ZoneNo::new).zip(layout.zones());
+    // On one leg the counters are exact, so the seats need no scan.
+    let scanned = if legs.to() - legs.from() > 1 { layout.seats() } else { &[] };
     let counts = zones.map(|(number, zone)| match zone.kind {
-        ZoneKind::Numbered => Counts { capacity: layout.capacity(number), ..Counts::default() },
-        ZoneKind::GeneralAdmission { .. } => {
+        ZoneKind::Numbered if !scanned.is_empty() => {
+            Counts { capacity: layout.capacity(number), ..Counts::default() }
+        }
+        _ => {
             let on_legs = (legs.from()..legs.to()).map(|leg| view.zone(number, leg));
             on_legs.min_by_key(Counts::free).unwrap_or_default()
         }
     });
     let mut counts: Vec<_> = counts.collect();
-    for (seat, class) in layout.seats().iter().zip(view.seats(legs)) {
+    for (seat, class) in scanned.iter().zip(view.seats(legs)) {
         let counts = &mut counts[seat.zone.index()];
         match class {
             None => {}

@@ -2,13 +2,14 @@
 //! computed over the canonical form.
 
 use proto::ids::{Legs, LogPosition, SeatNo, ZoneNo};
+use smallvec::SmallVec;
 
 use super::ride;
 use crate::seat_map::model::bounds::{check_seat_count, unknown_seat, unknown_zone};
 use crate::seat_map::model::limits::MAX_SEATS_PER_COMMAND;
 use crate::seat_map::model::{
-    Command, CommandBody, HoldBest, Layout, Open, Part, Refusal, Rules, SeatList, Seats, Span,
-    Stock, ZoneRef,
+    Command, CommandBody, Hold, HoldBest, Layout, Open, Part, Refusal, Rules, SeatList, Seats,
+    Span, Stock, ZoneRef,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::terms::Terms;
@@ -23,6 +24,13 @@ impl SeatMap {
     pub fn canonical(&self, command: &mut Command) -> Result<(), Refusal> {
         ride::resolve_body(self.route(), &mut command.body)?;
         self.canonical_under(&self.terms, &self.open, &mut command.body)
+    }
+
+    /// Like [`SeatMap::canonical`], without copying the seat names first.
+    #[inline]
+    pub(super) fn canonical_hold(&self, hold: &Hold) -> Result<Hold, Refusal> {
+        let (terms, rules) = (&self.terms, &self.open.rules);
+        Resolver { terms, rules, normalizes: self.is_v3() }.canonical_hold(hold)
     }
 
     /// Like [`SeatMap::canonical`], for the request of a waitlist entry.
@@ -71,11 +79,7 @@ impl Resolver<'_> {
     fn canonical_body(&self, body: &mut CommandBody) -> Result<(), Refusal> {
         let Self { terms, rules, .. } = self;
         match body {
-            CommandBody::Hold(hold) => {
-                self.number_seats(&mut hold.seats)?;
-                self.resolve(&mut hold.legs);
-                default_to(&mut hold.ttl_ms, terms.ttl_default_ms);
-            }
+            CommandBody::Hold(hold) => *hold = self.canonical_hold(hold)?,
             CommandBody::HoldBest(best) => self.canonical_best(best)?,
             CommandBody::HoldQuantity(hold) => {
                 self.number_zone(&mut hold.zone)?;
@@ -136,6 +140,15 @@ impl Resolver<'_> {
         Ok(())
     }
 
+    #[inline]
+    fn canonical_hold(&self, hold: &Hold) -> Result<Hold, Refusal> {
+        let (mut legs, mut ttl_ms) = (hold.legs, hold.ttl_ms);
+        self.resolve(&mut legs);
+        default_to(&mut ttl_ms, self.terms.ttl_default_ms);
+        let seats = Seats::Numbers(self.numbers(&hold.seats)?);
+        Ok(Hold { buyer: hold.buyer.clone(), seats, legs, ttl_ms })
+    }
+
     fn canonical_part(&self, part: &mut Part) -> Result<(), Refusal> {
         let Part::Seats(seats) = part else { return Ok(()) };
         self.number_seats(seats)?;
@@ -146,24 +159,29 @@ impl Resolver<'_> {
     }
 
     fn number_seats(&self, seats: &mut Seats) -> Result<(), Refusal> {
+        *seats = Seats::Numbers(self.numbers(seats)?);
+        Ok(())
+    }
+
+    #[inline]
+    fn numbers(&self, seats: &Seats) -> Result<SeatList, Refusal> {
         check_seat_count(seats)?;
-        let mut numbers: Vec<SeatNo> = match seats {
-            Seats::Numbers(numbers) if is_ascending(numbers) => return Ok(()),
-            Seats::Numbers(numbers) => numbers.to_vec(),
+        let mut numbers = SmallVec::<[SeatNo; 8]>::new();
+        match seats {
+            Seats::Numbers(given) if is_ascending(given) => return Ok(given.clone()),
+            Seats::Numbers(given) => numbers.extend_from_slice(given),
             Seats::Names(names) => {
-                let number = |name: &str| {
-                    let find = if self.normalizes { Layout::find_seat } else { Layout::seat_named };
-                    find(&self.terms.layout, name).ok_or_else(|| unknown_seat(name))
-                };
-                names.iter().map(|name| number(name)).collect::<Result<_, _>>()?
+                let find = if self.normalizes { Layout::find_seat } else { Layout::seat_named };
+                for name in names {
+                    numbers.push(find(&self.terms.layout, name).ok_or_else(|| unknown_seat(name))?);
+                }
             }
-        };
+        }
         numbers.sort_unstable();
         if let Some(twice) = numbers.windows(2).find(|pair| pair[0] == pair[1]) {
             return Err(Refusal::DuplicateSeat { seat: twice[0] });
         }
-        *seats = Seats::Numbers(numbers.into());
-        Ok(())
+        Ok(numbers[..].into())
     }
 
     fn number_zone(&self, zone: &mut ZoneRef) -> Result<(), Refusal> {

@@ -121,6 +121,10 @@ impl SeatMap {
         &self,
         command: &'a Command,
     ) -> Result<Cow<'a, Command>, Refusal> {
+        if let CommandBody::Hold(hold) = &command.body {
+            let body = CommandBody::Hold(self.canonical_hold(hold)?);
+            return Ok(Cow::Owned(Command { id: command.id, body }));
+        }
         let mut command = Cow::Borrowed(command);
         if !canonical::is_canonical(&command.body) {
             self.canonical(command.to_mut())?;

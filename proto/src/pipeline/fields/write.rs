@@ -102,7 +102,7 @@ impl Writer<'_> {
 
     /// Writes a bytes field unless it is empty.
     #[inline]
-    pub(crate) fn bytes(&mut self, key: u64, bytes: &[u8]) {
+    pub fn bytes(&mut self, key: u64, bytes: &[u8]) {
         if !bytes.is_empty() {
             self.element(key, bytes);
         }
@@ -110,7 +110,7 @@ impl Writer<'_> {
 
     /// Writes one element of a repeated field, even if it is empty.
     #[inline]
-    pub(crate) fn element(&mut self, key: u64, bytes: &[u8]) {
+    pub fn element(&mut self, key: u64, bytes: &[u8]) {
         self.head(key, bytes.len() as u64);
         self.encoded(bytes);
     }
@@ -140,6 +140,13 @@ impl Writer<'_> {
         Nested { start: self.at }
     }
 
+    /// Like [`Writer::begin`], for a message that has a length but no key.
+    #[inline]
+    pub fn begin_delimited(&mut self) -> Nested {
+        self.encoded(&[0]);
+        Nested { start: self.at }
+    }
+
     /// Closes a nested message. Inner messages must be closed first.
     #[inline]
     pub fn end(&mut self, Nested { start }: Nested) {
@@ -153,7 +160,7 @@ impl Writer<'_> {
 
     /// Writes a key followed by a value or length.
     #[inline]
-    fn head(&mut self, key: u64, number: u64) {
+    pub fn head(&mut self, key: u64, number: u64) {
         if key < 0x80 && number < 0x80 {
             return self.encoded(&[key as u8, number as u8]);
         }
