@@ -173,7 +173,7 @@ impl System {
                 };
                 return vec![
                     "seatgrid dev: three processes, every hold flushed by two of them".to_owned(),
-                    "memory.reserve_mib = 256 and trips.passivate_after_s = 60 unless set on the \
+                    "memory.reserve_mib = 1 and trips.passivate_after_s = 60 unless set on the \
                      command line"
                         .to_owned(),
                     client,

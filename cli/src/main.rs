@@ -15,6 +15,7 @@ mod failure;
 mod features;
 mod health;
 mod history;
+mod huge_pages;
 mod load;
 mod memory;
 mod output;
@@ -41,13 +42,15 @@ use crate::output::Output;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
+    // First, because parsing the arguments already touches much of the heap.
+    let small_pages = huge_pages::Suspended::begin();
     let words: Vec<OsString> = std::env::args_os().collect();
     let cli = match Cli::try_parse_from(&words) {
         Ok(cli) => cli,
         Err(error) => return report_parse_error(&words, error),
     };
     let output = cli.global.output;
-    match start(cli) {
+    match start(cli, small_pages) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             failure.report(output);
@@ -82,7 +85,8 @@ fn asks_for_json(words: &[OsString]) -> bool {
         || words.windows(2).any(|pair| is(&pair[0], &["-o", "--output"]) && is(&pair[1], &["json"]))
 }
 
-fn start(cli: Cli) -> Result<(), Failure> {
+fn start(cli: Cli, small_pages: Option<huge_pages::Suspended>) -> Result<(), Failure> {
+    let small_pages = small_pages.filter(|_| matches!(cli.command, Command::Node(_)));
     #[cfg(feature = "bench")]
     if let Command::BenchNullServer { port, grpc } = cli.command {
         use benches::systems::{null, null_call};
@@ -105,7 +109,7 @@ fn start(cli: Cli) -> Result<(), Failure> {
         match cli.command {
             // These commands handle shutdown signals themselves.
             Command::Dev(args) => commands::dev::run(&context, args).await,
-            Command::Node(args) => commands::node::run(&context, args).await,
+            Command::Node(args) => commands::node::run(&context, args, small_pages).await,
             #[cfg(feature = "edge")]
             Command::Shop(command) if command.handles_signals() => {
                 commands::shop::run(&context, command).await

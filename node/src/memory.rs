@@ -8,10 +8,15 @@ use toml::Spanned;
 use crate::Config;
 
 /// Resident memory of the process in bytes, or 0 if unavailable.
-pub(crate) fn resident_bytes() -> u64 {
-    let statm = fs::read_to_string("/proc/self/statm").unwrap_or_default();
-    let pages = statm.split(' ').nth(1).and_then(|pages| pages.parse::<u64>().ok());
-    pages.unwrap_or(0) * rustix::param::page_size() as u64
+#[must_use]
+pub fn resident_bytes() -> u64 {
+    kib_field(&fs::read_to_string("/proc/self/status").unwrap_or_default(), "VmRSS:").unwrap_or(0)
+}
+
+/// A field of a file in `/proc`, in bytes.
+fn kib_field(text: &str, name: &str) -> Option<u64> {
+    let kib = text.lines().find_map(|line| line.strip_prefix(name))?.trim().strip_suffix(" kB")?;
+    kib.parse::<u64>().ok()?.checked_mul(1024)
 }
 
 /// The smallest of the machine's memory and the limits of this process's cgroups, in bytes.
@@ -22,10 +27,7 @@ pub fn limit_bytes() -> Option<u64> {
 
 fn limit_below(root: &Path) -> Option<u64> {
     let read = |path: &str| fs::read_to_string(root.join(path)).unwrap_or_default();
-    let machine = read("proc/meminfo").lines().find_map(|line| {
-        let kib = line.strip_prefix("MemTotal:")?.trim().strip_suffix(" kB")?;
-        kib.parse::<u64>().ok()?.checked_mul(1024)
-    });
+    let machine = kib_field(&read("proc/meminfo"), "MemTotal:");
     let mount = root.join("sys/fs/cgroup");
     let groups = read("proc/self/cgroup");
     groups.lines().filter_map(|line| cgroup_limit(&mount, line)).chain(machine).min()
@@ -55,11 +57,9 @@ fn cgroup_limit(mount: &Path, line: &str) -> Option<u64> {
 /// is left for seat maps, snapshots and connections.
 pub fn fit_defaults(config: &mut Config, limit_bytes: u64) {
     let limit_mib = u32::try_from(limit_bytes >> 20).unwrap_or(u32::MAX);
-    for (setting, divisor) in [
-        (&mut config.memory.reserve_mib, 8),
-        (&mut config.memory.remember_mib, 4),
-        (&mut config.storage.log_cache_mib, 16),
-    ] {
+    for (setting, divisor) in
+        [(&mut config.memory.remember_mib, 4), (&mut config.storage.log_cache_mib, 16)]
+    {
         if setting.span().is_empty() {
             *setting = Spanned::new(0..0, (limit_mib / divisor).max(1).min(*setting.get_ref()));
         }
@@ -108,8 +108,8 @@ mod tests {
             [config.memory.reserve_mib, config.memory.remember_mib, config.storage.log_cache_mib]
                 .map(Spanned::into_inner)
         };
-        assert_eq!(fitted("", 65_536), [256, 1024, 64]);
-        assert_eq!(fitted("", 512), [64, 128, 32]);
-        assert_eq!(fitted("memory.remember_mib = 1024", 512), [64, 1024, 32]);
+        assert_eq!(fitted("", 65_536), [1, 1024, 64]);
+        assert_eq!(fitted("", 512), [1, 128, 32]);
+        assert_eq!(fitted("memory.remember_mib = 1024", 512), [1, 1024, 32]);
     }
 }

@@ -110,7 +110,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Man(args) => man::run(context, args),
         Command::Top(args) => crate::top::run(context, args).await,
         Command::Dev(args) => dev::run(context, args).await,
-        Command::Node(args) => node::run(context, args).await,
+        Command::Node(args) => node::run(context, args, None).await,
         #[cfg(feature = "edge")]
         Command::Shop(command) => shop::run(context, command).await,
         Command::Load(args) => crate::load::run(context, args).await,

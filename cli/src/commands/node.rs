@@ -11,6 +11,7 @@ use super::join::JoinArgs;
 use crate::context::Context;
 use crate::cpu_idle::disable_idle_states;
 use crate::failure::{Exit, Failure};
+use crate::huge_pages::Suspended;
 use crate::memory;
 use crate::telemetry::{self, Service};
 
@@ -57,14 +58,22 @@ pub(super) fn raise_open_file_limit() {
     let _ = setrlimit(files, Rlimit { current: limit.maximum, ..limit });
 }
 
-pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
+pub(crate) async fn run(
+    context: &Context,
+    args: Args,
+    small_pages: Option<Suspended>,
+) -> Result<(), Failure> {
     let configured = args.joining.configure(context, &args.config, args.id, &args.data_dir).await;
     let (mut config, mut options) = configured?;
     raise_open_file_limit();
     crate::connection::create_private_files();
     let _flush =
         telemetry::start(Service::Node(args.id), &config.telemetry, None, &options.tracing);
-    memory::reserve(memory::fit(&mut config, args.reserve_mib)).map_err(|error| {
+    let reserve_mib = memory::fit(&mut config, args.reserve_mib);
+    if let Some(small_pages) = small_pages.filter(|_| reserve_mib <= 1) {
+        tokio::spawn(small_pages.until_large());
+    }
+    memory::reserve(reserve_mib).map_err(|error| {
         let failure = Failure::with_exit(
             Exit::Failed,
             format!("memory.reserve_mib: cannot spawn a thread: {error}"),

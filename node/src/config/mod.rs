@@ -243,7 +243,7 @@ impl Default for Storage {
 
 impl Default for Memory {
     fn default() -> Self {
-        Self { reserve_mib: plain(256), remember_mib: plain(1_024) }
+        Self { reserve_mib: plain(1), remember_mib: plain(1_024) }
     }
 }
 

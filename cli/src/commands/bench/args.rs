@@ -68,7 +68,7 @@ pub(crate) struct Args {
     #[arg(long, value_delimiter = ',', default_values_t = [8])]
     shards: Vec<u32>,
     /// Memory each Seatgrid node reserves at startup, in MiB. Use 0 to measure actual usage.
-    #[arg(long, default_value_t = 256)]
+    #[arg(long, default_value_t = 1)]
     reserve_mib: u32,
     /// Idle seconds after which Seatgrid evicts a trip from memory.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=86_400))]

@@ -179,7 +179,7 @@ fn row(args: &Args, case: &Case<'_>, (load, arrivals): (Load, Arrivals)) -> Row 
         },
         load,
         awake: args.awake,
-        reserved: matches!(system, System::Seatgrid { reserve_mib: 1.., .. }),
+        reserved: matches!(system, System::Seatgrid { reserve_mib: 2.., .. }),
         turns: Vec::new(),
     }
 }

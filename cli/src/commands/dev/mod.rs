@@ -64,7 +64,7 @@ pub(crate) struct Args {
     #[arg(long)]
     secure: bool,
     /// Memory each node reserves at startup, in MiB. More avoids page faults under load.
-    #[arg(long, default_value_t = 64)]
+    #[arg(long, default_value_t = 1)]
     reserve_mib: u32,
     /// Idle seconds after which a trip is evicted from memory. Default: 60.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=86_400))]
