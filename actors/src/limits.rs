@@ -15,11 +15,11 @@ pub const MAX_COMMAND_BYTES: usize = 16 << 20;
 /// Maximum in-flight entries per shard. Pipelining overlaps apply with network and disk I/O.
 pub const MAX_ENTRIES_IN_FLIGHT: usize = 4;
 
-/// Maximum committed batches queued for apply before the log blocks. More would delay client
-/// commands and the next entry.
-pub(crate) const MAX_BATCHES_TO_APPLY: usize = 1;
+/// Maximum committed batches queued for apply before the log blocks. A leader never has more, so a
+/// slow shard does not block the others in its group.
+pub(crate) const MAX_BATCHES_TO_APPLY: usize = MAX_ENTRIES_IN_FLIGHT;
 
-/// Minimum commands per shard for a round that overlaps the last one. Below this, the fixed cost
+/// Minimum commands per group for a round that overlaps the last one. Below this, the fixed cost
 /// of an entry outweighs the wait.
 pub const MIN_FOLLOWING_COMMANDS: usize = 64;
 
@@ -35,6 +35,9 @@ pub const PACE_MICROS: u64 = 500;
 
 /// How long after the start of a round its slow or stalled shards may delay the others.
 pub(crate) const MAX_ROUND_WAIT_MS: u64 = 10;
+
+/// How long sealed entries wait for the other shards of their round, to share a log entry.
+pub(crate) const MAX_SEAL_WAIT_MS: u64 = 1;
 
 /// Has no effect.
 #[deprecated(note = "every hold is checked before it is proposed")]

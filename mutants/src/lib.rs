@@ -4,8 +4,10 @@
 //! [`planted`] is always `false` and the bugs are compiled out.
 
 mod process;
+mod split;
 
 pub use process::{MUTANT_VARIABLE, ProcessMutant};
+pub use split::SplitMutant;
 
 #[cfg(feature = "mutants")]
 thread_local! {

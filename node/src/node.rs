@@ -281,7 +281,7 @@ impl Node {
         stop_when_the_log_fails(self.raft.wal(), failed.clone());
         let exchange = Exchange::start(Arc::clone(&self.state.control), self.raft.clone()).await;
         self.tasks.spawn(exchange.map_err(StartError::Membership)?.run(failed.clone()));
-        let (state, stored) = (self.state.clone(), self.raft.stored_groups());
+        let state = self.state.clone();
         if let Some(group) = self.metadata.clone() {
             stop_when_the_log_fails(group.raft.wal(), failed.clone());
             group.resume().await?;
@@ -291,7 +291,7 @@ impl Node {
             self.tasks.spawn(adoption::run(metadata, shards, factor, data_dir.to_owned()));
         }
         let (control, group) = (Arc::clone(&state.control), self.metadata.clone());
-        let discovery = Discovery::start(control, group, options, stored.len()).await;
+        let discovery = Discovery::start(control, group, options, &self.raft).await;
         let (mut host, handle) = Host::new(Resources {
             node: state.clone(),
             raft: self.raft.clone(),

@@ -2,11 +2,13 @@
 
 use std::path::Path;
 
+use actors::seat_map::ClusterVersion;
 use actors::shard::Retention;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
 use crate::config::{self, ConfigError, NodeTables};
+use crate::placement::groups;
 
 /// Further settings of a node.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -48,6 +50,21 @@ impl StartOptions {
     /// Whether the maximum cluster version has a metadata group.
     pub(crate) fn allows_metadata(&self) -> bool {
         self.max_cluster_version.is_none_or(|max| max >= crate::metadata::group::VERSION.get())
+    }
+
+    /// The number of Raft groups in a new cluster of `nodes`.
+    pub(crate) fn initial_groups(&self, config: &crate::Config, nodes: usize) -> u32 {
+        let count = match self.membership.groups {
+            _ if !self.allows_groups() => u32::MAX,
+            0 => groups::automatic_count(nodes, self.membership.replication_factor),
+            count => count,
+        };
+        count.min(*config.cluster.shards.get_ref())
+    }
+
+    /// Whether the maximum cluster version lets shards share a log.
+    pub(crate) fn allows_groups(&self) -> bool {
+        self.max_cluster_version.is_none_or(|max| max >= ClusterVersion::V4.get())
     }
 
     /// Reads the options from a configuration file.

@@ -1,7 +1,10 @@
 //! Multi-Raft for Seatgrid: the groups of a node share one write-ahead log and one snapshot store.
 //!
-//! Payloads are opaque bytes. Each shard replicates a [`Machine`]; a [`Replica`] is its local
-//! member and implements [`ShardLog`]. openraft provides consensus. This crate adds log storage
+//! Payloads are opaque bytes. Each shard replicates a [`Machine`], and consecutive shards may share
+//! the log of one group. A [`Replica`] is a shard's handle to the local member of its group, and
+//! implements [`ShardLog`].
+//!
+//! openraft provides consensus. This crate adds log storage
 //! ([`wal`]), snapshots ([`snapshot`]) and the peer transport ([`network`]). Disk and network are
 //! traits, so that a simulator can replace them.
 
@@ -31,6 +34,7 @@ pub use group::membership::{
     FollowerProgress, MembershipError, MembershipStatus, MembershipStep, MembershipTarget,
 };
 pub use group::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};
+pub use group::split::SplitError;
 pub use group::{Replica, ReplicaStatus};
 pub use machine::{Committed, Machine, MachineFailed};
 pub use node::{OpenError, RaftNode, ReplicaOrigin};

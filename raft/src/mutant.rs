@@ -1,3 +1,3 @@
 //! Planted bugs, re-exported from the `mutants` crate.
 
-pub use mutants::{Mutant, honest, plant, planted};
+pub use mutants::{Mutant, SplitMutant, honest, plant, planted};

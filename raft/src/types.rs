@@ -56,12 +56,14 @@ pub struct Payload {
     entry: Bytes,
     /// Offset of the payload in `entry`; 0 for a new proposal.
     begins: usize,
+    /// Whether it is a [`crate::log::shared::SharedEntry`], or else for the group's first shard.
+    pub(crate) is_shared: bool,
 }
 
 impl Payload {
     /// The payload that follows `header` bytes in an encoded entry.
-    pub(crate) fn of_entry(entry: Bytes, header: usize) -> Self {
-        Self { entry, begins: header }
+    pub(crate) fn of_entry(entry: Bytes, header: usize, is_shared: bool) -> Self {
+        Self { entry, begins: header, is_shared }
     }
 
     /// The encoded entry, if the payload was decoded with this exact header.
@@ -81,13 +83,13 @@ impl Payload {
 
 impl From<Bytes> for Payload {
     fn from(payload: Bytes) -> Self {
-        Self { entry: payload, begins: 0 }
+        Self { entry: payload, begins: 0, is_shared: false }
     }
 }
 
 impl PartialEq for Payload {
     fn eq(&self, other: &Self) -> bool {
-        self.as_bytes() == other.as_bytes()
+        self.as_bytes() == other.as_bytes() && self.is_shared == other.is_shared
     }
 }
 

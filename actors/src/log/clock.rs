@@ -61,6 +61,11 @@ impl LogClock {
         }
     }
 
+    /// Forgets every timestamp, for a planted bug.
+    pub(crate) fn reset(&mut self) {
+        *self = Self::new(Arc::clone(&self.clock));
+    }
+
     /// Records an entry's timestamp. `live` means that it came from the current, remote leader.
     pub(crate) fn observe(&mut self, stamp: Timestamp, live: bool) {
         self.newest = self.newest.max(stamp);

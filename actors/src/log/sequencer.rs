@@ -227,6 +227,7 @@ impl Sequencer {
         Backlog {
             waiting: if can_propose { self.waiting.max(1) } else { 0 },
             in_flight: in_flight.sum(),
+            shares_log: false,
         }
     }
 
@@ -277,10 +278,14 @@ impl Sequencer {
 
     /// Drops all unproposed commands after a loss of leadership and returns their waiters.
     pub(crate) fn drain_pending(&mut self) -> Vec<Waiters> {
-        self.marks.clear();
         self.waiting = 0;
         self.waiting_bytes = 0;
         self.pending.drain(..).map(|pending| pending.waiters).collect()
+    }
+
+    /// Drops the unproposed audit marks and returns their proposal ids.
+    pub(crate) fn drain_marks(&mut self) -> VecDeque<u64> {
+        std::mem::take(&mut self.marks)
     }
 
     /// Forgets all proposed entries and returns their waiters.

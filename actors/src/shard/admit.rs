@@ -1,6 +1,8 @@
 //! Admission: each client command is answered immediately or proposed.
 
-use mutants::{Mutant, planted};
+use std::sync::Arc;
+
+use mutants::{Mutant, SplitMutant, planted};
 
 use super::Shard;
 use super::eviction::Shedding;
@@ -250,10 +252,17 @@ impl Shard {
         self.audits.answer(proposal, Err(failure));
         // Redirect unproposed commands to the new leader.
         if let Failure::NotLeader { leader } = failure {
-            for waiters in self.sequencer.drain_pending() {
-                self.fail_waiters(waiters, Failure::NotLeader { leader });
-            }
+            self.redirect_pending(leader);
         }
+    }
+
+    /// Entries in flight are still applied or failed by the log that they were proposed to.
+    pub(super) fn attach(&mut self, log: Arc<dyn raft::ShardLog>) {
+        if self.log.replace(log).is_some() && SplitMutant::ForgetsLogTime.is_planted() {
+            (self.applied.at, self.applied.outage_ms) = (self.now(), 0);
+            self.clock.reset();
+        }
+        self.clock_synced_term = 0;
     }
 
     /// Answers every waiting command once the replica has stopped. Later ones are redirected.
@@ -263,8 +272,15 @@ impl Shard {
         for waiters in self.sequencer.drain_in_flight() {
             self.fail_waiters(waiters, Failure::Unknown);
         }
+        self.redirect_pending(None);
+    }
+
+    fn redirect_pending(&mut self, leader: Option<u64>) {
         for waiters in self.sequencer.drain_pending() {
-            self.fail_waiters(waiters, Failure::NotLeader { leader: None });
+            self.fail_waiters(waiters, Failure::NotLeader { leader });
+        }
+        for mark in self.sequencer.drain_marks() {
+            self.audits.answer(mark, Err(Failure::NotLeader { leader }));
         }
     }
 

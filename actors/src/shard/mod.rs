@@ -79,7 +79,7 @@ use crate::trips::expiry::Expiry;
 
 /// Messages to the shard actor.
 pub(crate) enum ShardMessage {
-    /// Provides the log once the replica is running.
+    /// Provides the log once the replica is running, and the new one after a split.
     Attach(Arc<dyn ShardLog>),
     /// Takes the log away after the replica has stopped.
     Detach,
@@ -358,7 +358,7 @@ impl Shard {
     /// Fails, stopping the actor, if a committed entry cannot be applied.
     fn dispatch(&mut self, message: ShardMessage) -> Result<(), MachineFailed> {
         match message {
-            ShardMessage::Attach(log) => self.log = Some(log),
+            ShardMessage::Attach(log) => self.attach(log),
             ShardMessage::Detach => self.detach(),
             ShardMessage::Admit(requests, since_ms) => self.receive(requests, since_ms),
             ShardMessage::Apply(entries, _permit) => self.apply(&entries)?,
@@ -413,7 +413,9 @@ impl Shard {
     fn backlog(&self) -> Backlog {
         let backlog = self.sequencer.backlog();
         let may_propose = !self.lease_backoff.paused && self.log.is_some();
-        Backlog { waiting: if may_propose { backlog.waiting } else { 0 }, ..backlog }
+        let group = self.log.as_ref().and_then(|log| log.group_id());
+        let shares_log = group.is_some_and(|group| group != self.id.get());
+        Backlog { waiting: if may_propose { backlog.waiting } else { 0 }, shares_log, ..backlog }
     }
 
     /// Contributes the next entry to a round.

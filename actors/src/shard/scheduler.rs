@@ -106,7 +106,9 @@ impl Member {
         state.rounds.report(self.id, backlog, has_answered, Instant::now());
         state.sealed.extend(proposal);
         let is_earlier = |due: Instant| state.alarm.is_none_or(|alarm| due < alarm);
-        if !state.sealed.is_empty() || state.rounds.due().is_some_and(is_earlier) {
+        let is_sendable =
+            !state.sealed.is_empty() && state.rounds.sealing_until().is_none_or(is_earlier);
+        if is_sendable || state.rounds.due().is_some_and(is_earlier) {
             shared.changed.notify_one();
         }
     }
@@ -126,8 +128,9 @@ impl Shared {
             // Commands that have arrived join the round, and all its shards seal their entries.
             run_other_tasks().await;
             let (sealed, alarm) = self.step(Instant::now());
-            for proposal in sealed {
-                proposal.send().await;
+            // All are queued before any is sent, so that shards of one group share an entry.
+            for sent in Vec::from_iter(sealed.iter().map(Proposal::send)) {
+                sent.await;
             }
             if let Some(alarm) = alarm.filter(|&alarm| alarm != timer.deadline()) {
                 timer.as_mut().reset(alarm);
@@ -143,7 +146,14 @@ impl Shared {
     /// Begins a round if one is due. Returns the sealed entries and when the next round is due.
     fn step(&self, now: Instant) -> (Vec<Proposal>, Option<Instant>) {
         let state = &mut *self.state.lock();
-        if state.rounds.due().is_some_and(|due| due <= now) {
+        let is_due = state.rounds.due().is_some_and(|due| due <= now);
+        if let Some(until) = state.rounds.sealing_until().filter(|&until| now < until)
+            && !state.sealed.is_empty()
+        {
+            state.alarm = Some(until);
+            return (Vec::new(), state.alarm);
+        }
+        if is_due {
             for actor in state.rounds.begin(now).iter().filter_map(|id| state.actors.get(id)) {
                 // A stopped actor leaves the round when its member is dropped.
                 let _ = actor.cast(ShardMessage::Propose);
@@ -167,14 +177,17 @@ impl Shared {
 }
 
 impl Proposal {
-    async fn send(self) {
-        let Self { log, term, id, payload, actor } = self;
+    fn send(&self) -> impl Future<Output = ()> {
+        let (id, actor) = (self.id, self.actor.clone());
         let failed = move |error| {
             // The actor may have stopped.
             let _ = actor.cast(ShardMessage::ProposalFailed { proposal: id, error });
         };
-        if log.propose(term, payload, Box::new(failed.clone())).await.is_err() {
-            failed(ProposeError::Unknown);
+        let sent = self.log.propose(self.term, self.payload.clone(), Box::new(failed.clone()));
+        async move {
+            if sent.await.is_err() {
+                failed(ProposeError::Unknown);
+            }
         }
     }
 }

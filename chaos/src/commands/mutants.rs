@@ -4,20 +4,21 @@ use std::fmt;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use raft::mutant::Mutant;
+use raft::mutant::{Mutant, SplitMutant};
+use seatgrid_chaos::sim::run::simulate_split_mutant;
 use seatgrid_chaos::sim::{Plan, RunMode, simulate};
 
 use super::exit;
 use super::known::seed_of;
-use crate::args::{self, Output, SEEDS_END};
+use crate::args::{Output, SEEDS_END};
 use crate::progress;
 
 /// Arguments of `mutants`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Mutants to test; all by default.
-    #[arg(value_parser = args::mutant)]
-    mutants: Vec<Mutant>,
+    #[arg(value_parser = Bug::parse)]
+    mutants: Vec<Bug>,
     /// The first seed.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(..SEEDS_END))]
     seed: u64,
@@ -33,6 +34,37 @@ pub(crate) struct Args {
     /// Output format.
     #[arg(long, value_enum, default_value_t = Output::Text)]
     output: Output,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Bug {
+    Seeded(Mutant),
+    /// Tested with one scripted scenario instead of seeds.
+    Split(SplitMutant),
+}
+
+impl Bug {
+    fn all() -> impl Iterator<Item = Self> {
+        Mutant::ALL
+            .iter()
+            .copied()
+            .map(Self::Seeded)
+            .chain(SplitMutant::ALL.iter().copied().map(Self::Split))
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Seeded(it) => it.name(),
+            Self::Split(it) => it.name(),
+        }
+    }
+
+    fn parse(name: &str) -> Result<Self, String> {
+        let names = || Vec::from_iter(Self::all().map(Self::name)).join(", ");
+        Self::all()
+            .find(|bug| bug.name() == name)
+            .ok_or_else(|| format!("expected one of {}", names()))
+    }
 }
 
 /// Result for one mutant.
@@ -63,7 +95,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
         eprintln!("hint: cargo run --release -p seatgrid-chaos --features mutants -- mutants");
         return ExitCode::from(exit::USAGE);
     }
-    let mutants = if args.mutants.is_empty() { Mutant::ALL } else { &args.mutants };
+    let mutants = if args.mutants.is_empty() { Bug::all().collect() } else { args.mutants.clone() };
     let (next, bar) = (AtomicUsize::new(0), progress::bar(mutants.len() as u64, "mutants"));
     let work = || {
         let mut done = Vec::new();
@@ -80,8 +112,7 @@ pub(crate) fn run(args: &Args) -> ExitCode {
         joined.flat_map(|done| done.expect("simulation panics are caught and reported")).collect()
     });
     bar.finish_and_clear();
-    hunts
-        .sort_by_key(|result| Mutant::ALL.iter().position(|mutant| mutant.name() == result.mutant));
+    hunts.sort_by_key(|result| Bug::all().position(|mutant| mutant.name() == result.mutant));
     let lost = hunts.iter().filter(|result| result.seed.is_none()).map(|result| result.mutant);
     let summary = Summary { not_found: lost.collect(), hunts };
     match args.output {
@@ -94,7 +125,16 @@ pub(crate) fn run(args: &Args) -> ExitCode {
     if summary.not_found.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(exit::VIOLATED) }
 }
 
-fn test_mutant(mutant: Mutant, args: &Args) -> MutantResult {
+fn test_mutant(bug: Bug, args: &Args) -> MutantResult {
+    let mutant = match bug {
+        Bug::Seeded(mutant) => mutant,
+        Bug::Split(mutant) => {
+            let report = simulate_split_mutant(mutant);
+            let found_by = Vec::from_iter(report.violations_by_invariant.into_keys());
+            let seed = (!found_by.is_empty()).then_some(report.seed);
+            return MutantResult::of(bug, found_by, seed, 1, report.simulated_ms);
+        }
+    };
     let known = seed_of(mutant).filter(|_| args.known);
     let mut simulated_ms = 0;
     for (seeds, seed) in (1..).zip(known.into_iter().chain((args.seed..).take(args.seeds as usize)))
@@ -104,15 +144,15 @@ fn test_mutant(mutant: Mutant, args: &Args) -> MutantResult {
         simulated_ms += report.simulated_ms;
         let found_by: Vec<_> = report.violations_by_invariant.into_keys().collect();
         if !found_by.is_empty() {
-            return MutantResult::of(mutant, found_by, Some(seed), seeds, simulated_ms);
+            return MutantResult::of(bug, found_by, Some(seed), seeds, simulated_ms);
         }
     }
-    MutantResult::of(mutant, Vec::new(), None, args.seeds, simulated_ms)
+    MutantResult::of(bug, Vec::new(), None, args.seeds, simulated_ms)
 }
 
 impl MutantResult {
     fn of(
-        mutant: Mutant,
+        mutant: Bug,
         found_by: Vec<&'static str>,
         seed: Option<u64>,
         seeds: u64,

@@ -34,13 +34,7 @@ pub(super) struct Launcher {
 }
 
 impl Launcher {
-    /// Starts a shard's actor and replica. The invariants know the replica as `life_number`.
-    pub(super) async fn start(
-        &self,
-        shard: u32,
-        life_number: u64,
-        first_proposal: u64,
-    ) -> Result<(ShardHandle, Replica<Witness>), OpenError> {
+    pub(super) async fn spawn_actor(&self, shard: u32, first_proposal: u64) -> ShardHandle {
         let Self { world, raft, number, .. } = self;
         let settings = ShardSettings {
             shard: ShardId::new(shard),
@@ -53,23 +47,40 @@ impl Launcher {
         let retention = world.variant.retention(*number);
         let (scheduler, supervisor) = (self.scheduler.clone(), self.supervisor.clone());
         let handle = ShardHandle::spawn_in(scheduler, settings, retention, supervisor).await;
-        let handle = handle.expect("the supervisor runs as long as the process");
-        let machine = Arc::new(Witness {
-            machine: handle.machine().with_snapshot_pause(world.variant.snapshot_pause(*number)),
-            world: world.clone(),
-            spindle: Arc::clone(&self.spindle),
-            node: self.node,
-            shard: ShardId::new(shard),
-            life: self.life.clone(),
-            life_number,
-        });
-        // A real node knows from its metadata when a shard exists. Here Raft alone must keep the
-        // initial voters from creating it again.
-        let origin = ReplicaOrigin::Initial(world.initial_voters().into_keys().collect());
+        handle.expect("the supervisor runs as long as the process")
+    }
+
+    /// Starts the replica of a group with the actors of its shards.
+    pub(super) async fn start(
+        &self,
+        handles: &[ShardHandle],
+        is_forked: bool,
+    ) -> Result<Replica<Witness>, OpenError> {
+        let Self { world, raft, number, .. } = self;
+        let machine = |handle: &ShardHandle| {
+            Arc::new(Witness {
+                machine: handle
+                    .machine()
+                    .with_snapshot_pause(world.variant.snapshot_pause(*number)),
+                world: world.clone(),
+                spindle: Arc::clone(&self.spindle),
+                node: self.node,
+                shard: handle.shard(),
+                life: self.life.clone(),
+                life_number: world.placement.replica_life(*number, handle.shard().get())
+                    + (1 << u32::BITS),
+            })
+        };
+        let (group, machines) = (handles[0].shard().get(), handles.iter().map(machine).collect());
+        let origin = match group {
+            _ if is_forked => ReplicaOrigin::Forked,
+            1.. if world.variant.has_shared_log => ReplicaOrigin::Joining,
+            // A real node knows from its metadata when a shard exists. Here Raft alone must keep
+            // the initial voters from creating it again.
+            _ => ReplicaOrigin::Initial(world.initial_voters().into_keys().collect()),
+        };
         // Tasks that openraft spawns during startup inherit the gate, as do their children.
-        let replica = self.gate.guard(raft.start_replica(shard, machine, origin)).await?;
-        handle.attach(Arc::new(replica.clone()));
-        Ok((handle, replica))
+        self.gate.guard(raft.start_group(group, machines, origin)).await
     }
 
     /// Spawns the tasks that report a replica's failure and trace its leadership.
@@ -79,13 +90,15 @@ impl Launcher {
             exits.tell(&format!("shard {shard} stopped: {}", watched.failed().await));
         });
         let process = (self.node, self.number);
-        tasks.spawn(trace_leadership(self.world.clone(), process, replica.clone()));
+        for shard in replica.shards() {
+            tasks.spawn(trace_leadership(self.world.clone(), process, replica.for_shard(shard)));
+        }
     }
 }
 
 /// Traces a replica's view of leadership.
 async fn trace_leadership(world: World, (node, life): (u64, u64), replica: Replica<Witness>) {
-    let shard = replica.group();
+    let shard = replica.shard();
     let mut before = Leadership::default();
     loop {
         let changes = replica.changes();
@@ -98,7 +111,7 @@ async fn trace_leadership(world: World, (node, life): (u64, u64), replica: Repli
             world.oracle.believes(node, shard, now.leads);
             before = now;
         }
-        if !changes.await {
+        if !changes.await || !replica.shards().contains(&shard) {
             return;
         }
     }

@@ -4,11 +4,13 @@
 //! (a paused tokio clock), randomness ([`rng`]), the [`network`] and [`transport`], each
 //! [`disk`] and each [`clock`] are simulated. A seed determines the whole run.
 
+mod audits;
 pub mod clock;
 pub mod cluster;
 pub mod disk;
 pub mod fault;
 mod final_state;
+mod host;
 mod launcher;
 pub mod nemesis;
 pub mod network;

@@ -18,11 +18,11 @@ use tokio::task::JoinSet;
 
 use super::clock::NodeClock;
 use super::disk::DiskLatency;
+use super::host::Host;
 use super::launcher::Launcher;
 use super::network::{Arrival, CLIENTS, Incarnation, KEEP_ALIVE};
 use super::placement::{MIN_VOTERS, Placement};
 use super::plan::{Plan, Storage};
-use super::rebalancer::Rebalancer;
 use super::rng::SeededRng;
 use super::supervisor::Supervisor;
 use super::timing::Timing;
@@ -94,7 +94,10 @@ impl World {
         let (exits, told) = mpsc::channel(EXITS_QUEUED);
         let Plan { nodes, shards, storage, .. } = *plan;
         let (timing, variant) = (Timing::of(plan), Variant::of(plan));
-        let placement = Placement::new(variant.has_moves);
+        let placement = Placement::new(
+            variant.has_moves,
+            (1..shards).filter(|_| variant.has_shared_log).collect(),
+        );
         (
             Self {
                 network,
@@ -344,7 +347,7 @@ impl Process {
 
     /// Picks up the replicas that the process has replaced.
     pub(super) fn refresh(&mut self, world: &World, node: u64) {
-        if world.variant.has_moves
+        if world.variant.replaces_replicas()
             && let Some((_, endpoint)) = world.network.at(node)
         {
             let (handles, replicas) = (endpoint.shards.iter(), endpoint.replicas.iter());
@@ -354,7 +357,7 @@ impl Process {
 
     /// Makes every replica write a snapshot, in the background.
     pub fn write_snapshots(&self) {
-        for (_, replica) in &self.shards {
+        for (_, replica) in self.shards.iter().filter(|(_, it)| it.group() == it.shard()) {
             let replica = replica.clone();
             tokio::spawn(self.gate.guard(async move {
                 // A snapshot that times out is written later.
@@ -369,31 +372,25 @@ async fn start_shards(
     rng: &mut SeededRng,
     tasks: &mut JoinSet<()>,
 ) -> Result<Vec<(ShardHandle, Replica<Witness>)>, OpenError> {
-    let (world, wal, mut shards) = (&launcher.world, launcher.raft.wal(), Vec::new());
-    for shard in 0..world.shards {
-        // A joining replica waits for a write. The nemesis waits for the start, so it could not
-        // heal a hung disk meanwhile.
-        let flush = async {
-            loop {
-                wal.queued().await;
-                while wal.step() {}
-            }
-        };
-        let (handle, replica) = tokio::select! {
-            biased;
-            started = launcher.start(shard, launcher.number, rng.draw()) => started?,
-            never = flush, if world.variant.has_moves => never,
-        };
-        shards.push((handle.clone(), replica.clone()));
-        if world.variant.has_moves {
-            let (launcher, mut monitors) = (launcher.clone(), JoinSet::new());
-            launcher.monitor(&replica, &mut monitors);
-            let (gate, rng) = (launcher.gate.clone(), rng.fork("rebalancer"));
-            tasks.spawn(gate.guard(Rebalancer { launcher, handle, replica, monitors, rng }.run()));
-        } else {
-            launcher.monitor(&replica, tasks);
+    let (wal, mut host) = (launcher.raft.wal(), Host::new(launcher.clone(), rng.fork("host")));
+    // A replica that joins or forks waits for the disk. The nemesis waits for the start, so it could
+    // not heal a hung disk meanwhile.
+    let flush = async {
+        loop {
+            wal.queued().await;
+            while wal.step() {}
         }
+    };
+    if launcher.world.variant.has_shared_log {
+        launcher.spindle.recover();
     }
+    tokio::select! {
+        biased;
+        started = host.follow_placement() => started?,
+        never = flush, if launcher.world.variant.replaces_replicas() => never,
+    }
+    let shards = host.shards.values().cloned().collect();
+    tasks.spawn(launcher.gate.guard(host.run()));
     Ok(shards)
 }
 
@@ -422,7 +419,9 @@ fn found_preferred(
 ) {
     let voters = world.initial_voters();
     for (handle, replica) in shards {
-        if u64::from(handle.shard().get()) % voters.len() as u64 + 1 != node {
+        if u64::from(handle.shard().get()) % voters.len() as u64 + 1 != node
+            || replica.group() != replica.shard()
+        {
             continue;
         }
         let (replica, peers) = (replica.clone(), voters.clone());
@@ -448,10 +447,11 @@ async fn keep_writing(world: World, node: u64, wal: Wal, after_bytes: u64) {
         }
         for shard in 0..world.shards as usize {
             let Some((_, endpoint)) = world.network.at(node) else { return };
+            let replica = &endpoint.replicas[shard];
+            let is_due = is_due && replica.group() == replica.shard();
             if !is_due && !endpoint.shards[shard].wants_snapshot() {
                 continue;
             }
-            let replica = &endpoint.replicas[shard];
             // A snapshot that times out is written later.
             let _ = replica.write_snapshot(SNAPSHOT_TIMEOUT).await;
         }

@@ -1,9 +1,10 @@
-//! The voters that each shard should have, in seeds with membership changes.
+//! The groups and the voters that they should have, in seeds with splits or membership changes.
 //!
 //! This stands in for the metadata group, and is always consistent and available. The changes
 //! themselves are production code; see [`super::rebalancer`].
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -37,7 +38,13 @@ pub(crate) struct Placement(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 pub(super) struct State {
-    /// The latest move of each shard.
+    /// The shards that are in the group of the previous one.
+    sharing: BTreeSet<u32>,
+    /// Those of them at which the group is to be split.
+    pub(super) splitting: BTreeSet<u32>,
+    /// A node that starts no further replicas for now.
+    pub(super) stalled: Option<u64>,
+    /// The latest move of each group.
     pub(super) moves: BTreeMap<u32, Move>,
     /// Whether some nodes may not be voters of every shard.
     pub(super) is_partial: bool,
@@ -48,8 +55,8 @@ pub(super) struct State {
 }
 
 impl Placement {
-    pub(super) fn new(is_partial: bool) -> Self {
-        Self(Arc::new(Mutex::new(State { is_partial, ..State::default() })))
+    pub(super) fn new(is_partial: bool, sharing: BTreeSet<u32>) -> Self {
+        Self(Arc::new(Mutex::new(State { is_partial, sharing, ..State::default() })))
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, State> {
@@ -61,7 +68,26 @@ impl Placement {
     }
 
     pub(super) fn is_done(&self) -> bool {
-        self.lock().moves.values().all(|it| it.is_done)
+        let state = self.lock();
+        state.splitting.is_empty() && state.moves.values().all(|it| it.is_done)
+    }
+
+    /// The shards that share a group with `shard`.
+    pub(super) fn range_of(&self, shard: u32) -> Range<u32> {
+        let state = self.lock();
+        let is_first = |shard: &u32| !state.sharing.contains(shard);
+        (0..=shard).rfind(is_first).unwrap_or(0)..(shard + 1..u32::MAX).find(is_first).unwrap_or(0)
+    }
+
+    /// Records that a group has a leader. Returns whether that completes a split.
+    pub(super) fn note_led(&self, group: u32) -> bool {
+        let parent = self.range_of(group).start;
+        let mut state = self.lock();
+        if let Some(inherited) = state.moves.get(&parent).cloned() {
+            state.moves.insert(group, inherited);
+        }
+        state.splitting.remove(&group);
+        state.sharing.remove(&group)
     }
 
     /// Identifies a replica to the invariants. A replaced replica begins a new life, as it does in
@@ -89,10 +115,31 @@ impl Placement {
 }
 
 impl World {
-    /// Starts a move, which replaces any unfinished one of that shard.
+    /// Starts moving a shard's group, unless it is splitting. This replaces any unfinished move.
     pub(super) fn begin_move(&self, shard: u32, next: Move) {
-        self.trace.line(format_args!("MOVE shard {shard} to {:?}", next.voters));
-        self.placement.lock().moves.insert(shard, next);
+        let (shards, mut state) = (self.placement.range_of(shard), self.placement.lock());
+        if state.splitting.range(shards.clone()).next().is_none() {
+            self.trace.line(format_args!("MOVE shard {} to {:?}", shards.start, next.voters));
+            state.moves.insert(shards.start, next);
+        }
+    }
+
+    /// Starts splitting a group before `shard`, unless it is moving.
+    pub(super) fn begin_split(&self, shard: u32) {
+        let (group, mut state) = (self.placement.range_of(shard).start, self.placement.lock());
+        if group != shard && state.moves.get(&group).is_none_or(|it| it.is_done) {
+            self.trace.line(format_args!("SPLIT at shard {shard}"));
+            state.splitting.insert(shard);
+        }
+    }
+}
+
+/// Splits at random shards, about once per shard within `faults_ms`.
+pub(super) async fn keep_splitting(world: World, faults_ms: u64, mut rng: SeededRng) {
+    loop {
+        let pause = rng.between(1, 1 + faults_ms / u64::from(world.shards));
+        tokio::time::sleep(Duration::from_millis(pause)).await;
+        world.begin_split(rng.below(world.shards.into()) as u32);
     }
 }
 

@@ -13,8 +13,8 @@ use serde::{Deserialize, Serialize, de};
 
 use super::fault::{ALL_FAULTS, Fault};
 use super::rng::SeededRng;
-use super::scenario::Scenario;
-use super::variant::{MOVING_NODES, has_moves};
+use super::scenario::{Scenario, splits};
+use super::variant::{MOVING_NODES, has_moves, has_shared_log};
 use crate::workload::{PERSONAS, Persona};
 
 /// The plan of one simulation.
@@ -178,7 +178,10 @@ impl Plan {
             seed,
             faults_ms,
             nodes: if rng.per_mille(150) || has_moves(seed) { MOVING_NODES } else { 3 },
-            shards: rng.between(1, 3) as u32,
+            shards: match rng.between(1, 3) as u32 {
+                _ if Scenario::of(seed) == Some(Scenario::Splits) => splits::SHARDS,
+                shards => shards + u32::from(has_shared_log(seed)),
+            },
             trips: rng.between(1, 6),
             buyers,
             pause_ms: rng.between(100, 2_000),

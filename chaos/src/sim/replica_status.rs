@@ -11,12 +11,15 @@ use crate::oracle::Witness;
 impl World {
     /// Reports one replica's status, given its node and process incarnation.
     pub fn look_at(&self, (node, life): (u64, u64), replica: &Replica<Witness>) {
+        if !replica.shards().contains(&replica.shard()) {
+            return;
+        }
         let status = replica.status();
         let Leadership { leader, term, leads, .. } = status.leadership;
         self.oracle.stands(&ReplicaStatus {
             node,
-            life: self.placement.replica_life(life, replica.group()),
-            shard: ShardId::new(replica.group()),
+            life: self.placement.replica_life(life, replica.shard()),
+            shard: ShardId::new(replica.shard()),
             term,
             leader,
             leads,

@@ -8,18 +8,20 @@ use actors::ids::ShardId;
 use actors::seat_map::{ClusterVersion, CommandBody, HoldQuantity, Span, ZoneRef};
 use parking_lot::Mutex;
 use proto::ids::{BuyerId, ZoneNo};
+use raft::mutant::SplitMutant;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
+use super::audits::{audit, keep_auditing};
 use super::cluster::Cluster;
 use super::nemesis::Nemesis;
 use super::node::{End, World};
-use super::placement::keep_moving;
+use super::placement::{keep_moving, keep_splitting};
 use super::plan::{AMPLE_MEMORY_BYTES, Plan};
 use super::recording::Recording;
 use super::report::{Report, invalid};
 use super::rng::SeededRng;
-use super::scenario::{Scenario, membership};
+use super::scenario::{Scenario, membership, splits};
 use super::trace::Trace;
 use super::transport::Network;
 use super::{final_state, network};
@@ -45,12 +47,6 @@ const SERVICES: usize = 2;
 
 /// Polling interval during recovery.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-
-/// Interval between audits.
-const AUDIT_EVERY: Duration = Duration::from_secs(3);
-
-/// Timeout for starting an audit.
-const AUDIT_WITHIN: Duration = Duration::from_secs(2);
 
 /// How to simulate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -80,7 +76,7 @@ pub fn simulate(plan: &Plan, mode: RunMode) -> Report {
 #[must_use]
 pub fn simulate_recorded(plan: &Plan, mode: RunMode) -> (Report, Recording) {
     let has_faults = !plan.events.is_empty();
-    simulate_with(plan, mode, Scenario::of(plan.seed).filter(|_| has_faults))
+    simulate_with(plan, mode, Scenario::of(plan.seed).filter(|_| has_faults), None)
 }
 
 /// Like [`simulate`], with `scenario` instead of the one that the seed selects.
@@ -89,14 +85,30 @@ pub fn simulate_recorded(plan: &Plan, mode: RunMode) -> (Report, Recording) {
 /// If the thread cannot be spawned.
 #[must_use]
 pub fn simulate_scenario(plan: &Plan, scenario: Scenario) -> Report {
-    simulate_with(plan, RunMode::Whole, Some(scenario)).0
+    simulate_with(plan, RunMode::Whole, Some(scenario), None).0
 }
 
-fn simulate_with(plan: &Plan, mode: RunMode, scenario: Option<Scenario>) -> (Report, Recording) {
+/// Runs [`Scenario::Splits`] with a planted bug, until the first violation.
+///
+/// # Panics
+/// If the thread cannot be spawned.
+#[must_use]
+pub fn simulate_split_mutant(mutant: SplitMutant) -> Report {
+    let plan = Plan::lasting(splits::SEED, 0);
+    simulate_with(&plan, RunMode::UntilViolated, Some(Scenario::Splits), Some(mutant)).0
+}
+
+fn simulate_with(
+    plan: &Plan,
+    mode: RunMode,
+    scenario: Option<Scenario>,
+    mutant: Option<SplitMutant>,
+) -> (Report, Recording) {
     let (seed, plan) = (plan.seed, plan.clone());
     let work = move || {
         raft::runtime::simulate(seed);
         raft::mutant::plant(plan.mutant);
+        mutant.into_iter().for_each(SplitMutant::plant);
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_time()
             .start_paused(true)
@@ -214,8 +226,14 @@ impl Simulation {
             let rng = SeededRng::new(self.plan.seed).fork("moves");
             tokio::spawn(keep_moving(self.world.clone(), rng))
         });
+        let mut splitting = JoinSet::new();
+        if self.world.variant.has_shared_log && self.scenario != Some(Scenario::Splits) {
+            let rng = SeededRng::new(self.plan.seed).fork("splits");
+            splitting.spawn(keep_splitting(self.world.clone(), self.plan.faults_ms, rng));
+        }
         self.nemesis.work_until(end).await;
         auditing.abort();
+        drop(splitting);
         if let Some(moving) = moving {
             moving.abort();
             if let Err(why) = membership::run(&mut self.nemesis).await {
@@ -249,7 +267,9 @@ impl Simulation {
     }
 
     fn leads(&mut self) -> bool {
-        (0..self.plan.shards as usize).all(|shard| self.nemesis.cluster.leader(shard).is_some())
+        self.world.placement.lock().splitting.is_empty()
+            && (0..self.plan.shards as usize)
+                .all(|shard| self.nemesis.cluster.leader(shard).is_some())
     }
 
     async fn open_trips(&mut self) -> bool {
@@ -428,40 +448,6 @@ async fn check_availability(mut client: Client, world: World, trips: u64) {
         };
         if !matches!(called, Called::Decided(_)) {
             world.oracle.stuck(&format!("request failed after recovery: {called:?}"));
-        }
-    }
-}
-
-/// Audits all shards periodically.
-async fn keep_auditing(world: World, audits: Arc<Mutex<u64>>) {
-    loop {
-        tokio::time::sleep(AUDIT_EVERY).await;
-        audit(&world, &audits).await;
-    }
-}
-
-/// Appends an audit entry to every shard with a leader and collects the replicas' results.
-async fn audit(world: &World, audits: &Mutex<u64>) {
-    for shard in 0..world.shards {
-        let at = |node| {
-            world.network.at(node).map(|(_, endpoint)| endpoint.shards[shard as usize].clone())
-        };
-        let mut mark = None;
-        for handle in (1..=world.nodes).filter_map(at) {
-            let marked = tokio::time::timeout(AUDIT_WITHIN, handle.start_audit()).await;
-            mark = marked.ok().and_then(Result::ok).or(mark);
-            if mark.is_some() {
-                break;
-            }
-        }
-        let Some(mark) = mark else { continue };
-        tokio::time::sleep(POLL_INTERVAL).await;
-        for node in 1..=world.nodes {
-            let Some(handle) = at(node) else { continue };
-            if let Some(audit) = handle.audit(mark).await {
-                *audits.lock() += 1;
-                world.oracle.audited(node, ShardId::new(shard), &audit);
-            }
         }
     }
 }

@@ -22,6 +22,11 @@ pub(super) fn has_moves(seed: u64) -> bool {
     matches!(seed % 12, 0 | 10)
 }
 
+/// Whether all shards of a seed begin in one group.
+pub(super) fn has_shared_log(seed: u64) -> bool {
+    seed % 24 >= 12 && !seed.is_multiple_of(5)
+}
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Variant {
     seed: u64,
@@ -29,6 +34,8 @@ pub(crate) struct Variant {
     pub(super) upgrade_at_ms: Option<u64>,
     /// Whether shards begin on three of the nodes and move between all of them.
     pub(super) has_moves: bool,
+    /// Whether the shards begin in one group, which splits.
+    pub(super) has_shared_log: bool,
     pub(super) has_manager: bool,
     pub(super) has_consumers: bool,
     /// Whether changes leave the feed during the run.
@@ -48,6 +55,7 @@ impl Variant {
             has_moves: has_moves(plan.seed)
                 && plan.nodes >= MOVING_NODES
                 && !plan.events.is_empty(),
+            has_shared_log: has_shared_log(plan.seed) && plan.shards > 1,
             // Some seeds have neither, so that shards also fall idle.
             has_manager: rng.per_mille(700),
             has_consumers: rng.per_mille(500),
@@ -58,6 +66,11 @@ impl Variant {
                 (0, plan.storage.snapshot_step_ms)
             },
         }
+    }
+
+    /// Whether processes start and stop replicas while they run.
+    pub(super) fn replaces_replicas(self) -> bool {
+        self.has_moves || self.has_shared_log
     }
 
     /// The highest cluster version of a process that starts now.

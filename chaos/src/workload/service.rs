@@ -77,7 +77,7 @@ impl SimNode {
         let seen = shown.replicas.iter().map(|replica| {
             let status = replica.status();
             ShardInfo {
-                shard: replica.group(),
+                shard: replica.shard(),
                 leader: status.leadership.leader.unwrap_or(0),
                 term: status.leadership.term,
                 voters: status.voters.into_keys().collect(),

@@ -91,6 +91,15 @@ fn membership_changes_lose_nothing() {
 }
 
 #[test]
+fn splits_lose_nothing() {
+    let plan = Plan::lasting(23, 0);
+    let plan = Plan { buyers: plan.buyers[..2].to_vec(), ..plan };
+    let report = simulate_scenario(&plan, Scenario::Splits);
+    assert!(report.violations.is_empty(), "{:#?}", report.violations);
+    assert!(report.coverage.snapshots_installed >= 2, "no follower skipped a split");
+}
+
+#[test]
 fn regression_plans_pass() {
     let with = |faults: &[Fault]| Plan::with(1, LONG_MS, faults);
     let parse = |text: &str| toml::from_str::<Plan>(text).unwrap();

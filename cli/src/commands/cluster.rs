@@ -14,7 +14,7 @@ use super::cluster_health;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::health::Health;
-use crate::output::{Show, progress, table, table_text};
+use crate::output::{Show, optional, progress, table, table_text};
 
 /// Polling interval for snapshot progress.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -31,9 +31,9 @@ pub(crate) enum ClusterCommand {
     /// full disk, and with 1 after a failed audit. Lag, low disk space, expiring certificates, old
     /// backups and paused repairs are among the warnings.
     Health(cluster_health::Args),
-    /// Show each shard's leader and replication progress.
+    /// Show each shard's group, leader and replication progress.
     Shards,
-    /// Transfer leadership of a shard.
+    /// Transfer leadership of a shard, together with the others in its group.
     TransferLeader {
         /// Shard number.
         shard: u32,
@@ -45,6 +45,11 @@ pub(crate) enum ClusterCommand {
     ///
     /// Replicas move by themselves after each change of the members, unless that is paused.
     Rebalance(super::rebalance::Args),
+    /// Split Raft groups while they serve, so that their shards can have different leaders and nodes.
+    ///
+    /// This cannot be undone, except through a backup and restore. By default, groups also split by
+    /// themselves once there are more nodes than replicas.
+    Split(super::rebalance::SplitArgs),
     /// Write snapshots on every node now.
     Snapshot,
     /// Bring back shards that have lost a majority of their replicas for good. May lose bookings.
@@ -82,10 +87,11 @@ pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<()
         }
         ClusterCommand::TransferLeader { shard, to } => {
             client.transfer_leader(ShardId::new(shard), to.map(NodeId::new)).await?;
-            let message = format!("transferred leadership of shard {shard}");
+            let message = format!("transferred leadership of shard {shard} and its group");
             context.output.done(&message, &json!({ "shard": shard, "to": to }))
         }
         ClusterCommand::Rebalance(args) => super::rebalance::run(context, &client, args).await,
+        ClusterCommand::Split(args) => super::rebalance::split(context, &client, args).await,
         ClusterCommand::Snapshot => {
             let replicas = snapshot(&client).await?;
             let message = format!("snapshots of {replicas} replicas are up to date");
@@ -296,6 +302,8 @@ struct Shards {
 #[derive(Debug, Serialize)]
 struct Shard {
     shard: u32,
+    /// The first of the shards that share its log; unknown if no replica answered.
+    group: Option<u32>,
     leader: u64,
     term: u64,
     voters: Vec<u64>,
@@ -333,10 +341,21 @@ impl Shards {
 impl Shard {
     fn new(info: pb::ShardInfo) -> Self {
         let pb::ShardInfo { shard, leader, term, voters } = info;
-        Self { shard, leader, term, voters, trips: 0, live_holds: 0, replicas: Vec::new() }
+        Self {
+            shard,
+            group: None,
+            leader,
+            term,
+            voters,
+            trips: 0,
+            live_holds: 0,
+            replicas: Vec::new(),
+        }
     }
 
     fn add(&mut self, node: u64, replica: pb::ReplicaStatus) {
+        // A lagging replica may not know of a split yet.
+        self.group = self.group.max(Some(replica.group.unwrap_or(self.shard)));
         if replica.role == "leader" {
             (self.trips, self.live_holds) = (replica.trips, replica.live_holds);
         }
@@ -358,6 +377,7 @@ impl Show for Shards {
             "SHARD",
             "LEADER",
             "TERM",
+            "GROUP",
             "TRIPS",
             "HOLDS",
             "VOTERS",
@@ -380,6 +400,7 @@ impl Show for Shards {
                 shard.shard.to_string(),
                 leader,
                 shard.term.to_string(),
+                optional(shard.group),
                 shard.trips.to_string(),
                 shard.live_holds.to_string(),
                 voters.join(","),

@@ -23,7 +23,7 @@ const BLOCKED_TIMEOUT: Duration = Duration::from_secs(15);
 pub(crate) struct Args {
     #[command(subcommand)]
     action: Option<Action>,
-    /// Only show the moves and leadership transfers.
+    /// Only show the splits, moves and leadership transfers.
     #[arg(long)]
     dry_run: bool,
     /// Change the number of replicas per shard.
@@ -46,6 +46,31 @@ pub(crate) struct Wait {
     /// Return at once instead of following the moves, which continue either way.
     #[arg(long)]
     no_wait: bool,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct SplitArgs {
+    /// A new group begins with each of these shards. `split 4` divides shards 0-7 into 0-3 and 4-7.
+    #[arg(required = true, value_name = "SHARD", value_delimiter = ',')]
+    shards: Vec<u32>,
+    #[command(flatten)]
+    wait: Wait,
+}
+
+pub(crate) async fn split(
+    context: &Context,
+    client: &Client,
+    args: SplitArgs,
+) -> Result<(), Failure> {
+    let revision = client.split_groups(pb::SplitGroupsRequest { shards: args.shards }).await?;
+    follow(context, client, revision, &args.wait).await?;
+    let pb::GetRebalanceResponse { groups, splits, .. } =
+        client.rebalance_status(pb::GetRebalanceRequest::default()).await?;
+    let message = match args.wait.no_wait {
+        true => "the split is recorded; `seatgrid cluster rebalance` follows it".to_owned(),
+        false => format!("groups now begin at shards {}", ids(&groups)),
+    };
+    context.output.done(&message, &json!({ "groups": groups, "splits": splits }))
 }
 
 pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Result<(), Failure> {
@@ -137,6 +162,7 @@ fn activity(status: &pb::GetRebalanceResponse) -> String {
     match (running, status.blockers.first()) {
         (Some(planned), _) => format!("shard {}: {}", planned.shard, planned.detail),
         (None, Some(blocker)) => blocker.clone(),
+        _ if !status.splits.is_empty() => format!("splitting at shards {}", ids(&status.splits)),
         _ if !status.moves.is_empty() => String::new(),
         _ if !status.leaving.is_empty() => format!("removing node {}", ids(&status.leaving)),
         _ => "spreading leaders".to_owned(),
@@ -151,6 +177,9 @@ pub(super) fn ids(ids: &[impl ToString]) -> String {
 struct Plan {
     replication_factor: u32,
     paused: bool,
+    /// The first shard of each group.
+    groups: Vec<u32>,
+    splits: Vec<u32>,
     moves: Vec<Move>,
     leader_transfers: Vec<Transfer>,
     blockers: Vec<String>,
@@ -187,6 +216,8 @@ impl From<pb::GetRebalanceResponse> for Plan {
         Self {
             replication_factor: status.replication_factor,
             paused: status.paused,
+            groups: status.groups,
+            splits: status.splits,
             moves: status.moves.into_iter().map(planned).collect(),
             leader_transfers: status.leader_transfers.into_iter().map(transfer).collect(),
             blockers: status.blockers,
@@ -198,6 +229,9 @@ impl From<pb::GetRebalanceResponse> for Plan {
 impl Show for Plan {
     fn text(&self) -> String {
         let mut table = table(["SHARD", "MOVES", "FROM", "TO", "STATE", "DETAIL"]);
+        for shard in &self.splits {
+            table.add_row([&shard.to_string(), "split", "", "", "waiting", "begins a new group"]);
+        }
         for Move { shard, from, to, state, detail } in &self.moves {
             table.add_row([
                 shard.to_string(),

@@ -244,3 +244,25 @@ fn placement_follows_a_recovery_from_a_lost_quorum() {
     assert_eq!(cluster.counts("replicas"), [2, 2, 2]);
     assert_intact(&cluster, &hold);
 }
+
+#[test]
+fn a_split_survives_a_node_that_missed_it_and_a_lost_disk() {
+    let (mut cluster, all) = (Processes::start(3, 4, ""), [1, 2, 3]);
+    open_trips(&cluster, 4, 1);
+    let hold = book(&cluster);
+    assert_eq!(cluster.json("cluster rebalance")["groups"], json!([0]));
+    assert!(cluster.text("cluster split 4", 2).contains("there is no shard 4"));
+
+    cluster.kill(3);
+    assert_eq!(cluster.json("cluster split 1,2")["groups"], json!([0, 1, 2]));
+    cluster.start_node(3, &all, "");
+    cluster.wait_until_up(3);
+    // Its configuration still implies one group.
+    cluster.wipe(1);
+    cluster.start_node(1, &all, "");
+    wait_until("node 1 has its trips", || cluster.counts("trips") == [5, 5, 5]);
+    cluster.wait_until_up(3);
+    assert_eq!(cluster.json("cluster split 2")["groups"], json!([0, 1, 2]));
+    assert_eq!(cluster.json("cluster shards")["shards"][3]["group"], 2);
+    assert_intact(&cluster, &hold);
+}

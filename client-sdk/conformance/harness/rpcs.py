@@ -29,7 +29,7 @@ EXEMPT = {
     "It carries the requests of other RPCs, whose cases run over it.": _names(Inventory="Pipeline"),
     "Administration in the Rust SDK only. It has no id and sets a target state.": _names(
         Backup="RecordBackup",
-        Membership="AddMember UpdateMember RemoveMember Rebalance",
+        Membership="AddMember UpdateMember RemoveMember Rebalance SplitGroups",
         Security="RevokeToken RevokeCertificate CreateTenant UpdateTenant DeleteTenant",
     ),
     "Administration in the Rust SDK only. It has no id, so a retry executes again.": _names(

@@ -53,4 +53,9 @@ impl Client {
     pub async fn rebalance(&self, request: pb::RebalanceRequest) -> Result<u64, Error> {
         Ok(call!(self, rebalance, request).await?.revision)
     }
+
+    /// Starts splitting Raft groups, so that one begins with each of the shards.
+    pub async fn split_groups(&self, request: pb::SplitGroupsRequest) -> Result<u64, Error> {
+        Ok(call!(self, split_groups, request).await?.revision)
+    }
 }

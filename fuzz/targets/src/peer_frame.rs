@@ -57,8 +57,14 @@ pub fn seeds() -> Vec<Seed> {
     let asked =
         pb::VoteRequest { envelope: envelope.clone(), vote, last: id(8), ..Default::default() };
     let membership = samples.last().cloned().unwrap_or_else(Bytes::new);
-    let header =
-        pb::SnapshotHeader { envelope, vote, last: id(8), membership, membership_at: id(1) };
+    let header = pb::SnapshotHeader {
+        envelope,
+        vote,
+        last: id(8),
+        membership,
+        membership_at: id(1),
+        range: None,
+    };
     let record = |key, value, part| pb::SnapshotRecord {
         key: Bytes::from_static(key),
         value: Bytes::from_static(value),

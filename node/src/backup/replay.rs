@@ -211,8 +211,7 @@ impl Replay<'_> {
     /// When the disk fails.
     pub async fn finish(mut self, backup_id: &str) -> Result<(), RestoreError> {
         self.write_snapshot().await?;
-        let seed = self.restore.seed(self.shard, backup_id, &self.last);
-        Ok(self.restore.raft.seed(self.shard, &seed).await?)
+        self.restore.finish_shard(self.shard, backup_id, self.last.clone()).await
     }
 
     /// No node starts from these generations, so their manifests are empty.

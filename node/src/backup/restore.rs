@@ -9,6 +9,7 @@ use actors::machine::ShardMachine;
 use actors::shard::Retention;
 use aws_lc_rs::digest::{Context, SHA256};
 use bytes::Bytes;
+use parking_lot::Mutex;
 use prost::Message as _;
 use proto::pb;
 use raft::backup::Seed;
@@ -19,8 +20,11 @@ use thiserror::Error;
 
 use super::RecordLoader;
 use super::directory::ClaimedDirectory;
+use crate::control::directory::new_cluster_map;
+use crate::control::map_file;
 use crate::history::record;
 use crate::lifecycle::identity::{self, Identity};
+use crate::placement::groups;
 use crate::{Config, StartOptions};
 
 /// Log indexes that a restore skips, so that the new log does not look like a continuation of the
@@ -86,6 +90,9 @@ pub struct Restore {
     pub(super) remember_bytes: usize,
     /// The voters and their peer addresses, for each shard that is placed on this node.
     shards: BTreeMap<u32, BTreeMap<u64, String>>,
+    map: pb::ClusterMap,
+    /// The last entry of each shard that has been replayed.
+    finished: Mutex<BTreeMap<u32, pb::BackupEntry>>,
     identity: Identity,
     directory: ClaimedDirectory,
     /// The greatest history id in the replayed entries.
@@ -110,7 +117,8 @@ impl Restore {
         if !nodes.contains_key(&id) {
             return Err(RestoreError::Config(format!("the configuration has no node {id}")));
         }
-        let placement = crate::initial_voters(config, options).map_err(RestoreError::Config)?;
+        let map = new_cluster_map(config, options).map_err(RestoreError::Config)?;
+        let placement = map.placements.iter().map(|it| it.voters.clone());
         let mut shards = BTreeMap::new();
         for (shard, voters) in (0..).zip(placement).filter(|(_, voters)| voters.contains(&id)) {
             let addresses = voters.into_iter().map(|voter| (voter, nodes[&voter].peer.url()));
@@ -144,6 +152,8 @@ impl Restore {
             retention,
             remember_bytes,
             shards,
+            map,
+            finished: Mutex::default(),
             identity,
             directory,
             history: AtomicU64::new(0),
@@ -181,7 +191,9 @@ impl Restore {
     /// When a shard is missing, the metadata is malformed, or the disk fails.
     pub fn finish(self, metadata: &[u8]) -> Result<(), RestoreError> {
         let Self { raft, shards, identity, directory, .. } = self;
-        let is_missing = |shard: &u32| raft.wal().next_index(*shard).is_none();
+        let is_missing = |shard: &u32| {
+            raft.wal().next_index(groups::range_of(&self.map, *shard).start).is_none()
+        };
         if let Some(shard) = shards.into_keys().find(is_missing) {
             return Err(RestoreError::Shard { shard, why: "it was not finished".to_owned() });
         }
@@ -191,22 +203,48 @@ impl Restore {
             record::restored(self.history.into_inner(), identity.node_id, self.first_node);
         let history = pb::History { after_fence: self.after_fence, ..history };
         crate::seed_metadata(path, metadata)
+            .and_then(|()| map_file::save(path, &self.map))
             .and_then(|()| record::save(path, &history))
             .and_then(|()| identity.claim(path).map_err(std::io::Error::other))
             .map_err(|source| RestoreError::Directory { path: path.clone(), source })?;
         directory.release()
     }
 
-    /// The start of a shard's new group, after the entry `last` of a backup or its archive.
-    pub(super) fn seed(&self, shard: u32, backup_id: &str, last: &pb::BackupEntry) -> Seed {
+    /// Records a shard's last entry, and creates its group once all its shards are there.
+    pub(super) async fn finish_shard(
+        &self,
+        shard: u32,
+        backup_id: &str,
+        last: pb::BackupEntry,
+    ) -> Result<(), RestoreError> {
+        let shards = groups::range_of(&self.map, shard);
+        let lasts = {
+            let mut finished = self.finished.lock();
+            finished.insert(shard, last);
+            Vec::from_iter(finished.range(shards.clone()).map(|(_, last)| last.clone()))
+        };
+        if lasts.len() == shards.len() {
+            self.raft.seed(shards.start, &self.seed(shard, backup_id, &lasts)).await?;
+        }
+        Ok(())
+    }
+
+    /// The start of a new group, after the last entries of its shards, whose logs may have differed.
+    fn seed(&self, shard: u32, backup_id: &str, lasts: &[pb::BackupEntry]) -> Seed {
         let voters = self.shards[&shard].clone();
         let mut id = Context::new(&SHA256);
         id.update(backup_id.as_bytes());
-        id.update(&last.encode_length_delimited_to_vec());
+        let (mut term, mut index) = (0, 0);
+        for last in lasts {
+            id.update(&last.encode_length_delimited_to_vec());
+            (term, index) = (last.term.max(term), last.index.max(index));
+        }
         for (node, address) in &voters {
             id.update(format!("{node} {address}\n").as_bytes());
         }
         let id = Bytes::copy_from_slice(id.finish().as_ref());
-        Seed::new(id, last.term + SKIPPED_TERMS, last.index + SKIPPED_INDEXES, voters)
+        let mut seed = Seed::new(id, term + SKIPPED_TERMS, index + SKIPPED_INDEXES, voters);
+        seed.shards = lasts.len() as u32;
+        seed
     }
 }

@@ -31,15 +31,31 @@ impl ArchiveRetention {
 }
 
 impl NodeState {
-    /// Writes a snapshot, and purges the log that neither it nor an archiver needs. Returns its
-    /// index, or `None` if the replica has stopped or the time is up.
+    /// Snapshots a shard's group, and purges the log that neither it nor an archiver needs. Returns
+    /// the index, or `None` if the replica has stopped or `timeout` per shard is up.
     pub(crate) async fn write_snapshot(&self, shard: &Shard, timeout: Duration) -> Option<u64> {
+        let timeout = timeout * shard.replica.shards().len() as u32;
         shard.replica.write_snapshot_keeping(timeout, || self.first_kept(shard)).await.ok()
     }
 
-    fn first_kept(&self, shard: &Shard) -> Option<u64> {
-        let (shard, now_ms) = (shard.handle.shard().get(), self.clock.wall_ms());
-        let needed = Records::read(&self.metadata.state()).first_needed(shard, now_ms)?;
+    /// Whether a live archiver has yet to reach the split that created a shard's group.
+    pub(crate) fn archive_predates_split(&self, Shard { replica, .. }: &Shard) -> bool {
+        let needed = || {
+            Records::read(&self.metadata.state())
+                .first_needed(replica.shard(), self.clock.wall_ms())
+        };
+        replica.split_index() > 0 && needed().is_some_and(|index| index <= replica.split_index())
+    }
+
+    /// The log also has the earlier entries of shards that were split off.
+    fn first_kept(&self, Shard { replica, .. }: &Shard) -> Option<u64> {
+        let (records, now_ms) = (Records::read(&self.metadata.state()), self.clock.wall_ms());
+        let needed_for = |shard| {
+            let last_index = replica.last_index_for(shard)?;
+            records.first_needed(shard, now_ms).filter(|&index| index <= last_index)
+        };
+        let (shard, needed) =
+            (replica.group(), (0..self.shards.count()).filter_map(needed_for).min()?);
         if self.wal.stats().segments as u64 > self.archive_retention.max_segments {
             warn!(shard, "the log is not kept for the archiver: it exceeds retention.archive_mib");
             return None;

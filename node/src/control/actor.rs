@@ -11,6 +11,7 @@ use tracing::info;
 
 use super::Control;
 use super::message::{Body, Order, Packet};
+use crate::placement::groups;
 use crate::replication::host::HostHandle;
 use crate::state::table::{LocalShard, ShardTable};
 
@@ -21,6 +22,8 @@ const STEP_INTERVAL: Duration = Duration::from_millis(75);
 /// shard would refuse commands while it catches up.
 const MAX_HANDOVER_LAG_ENTRIES: u64 = 256;
 const MAX_HANDOVER_SILENCE: Duration = Duration::from_secs(1);
+/// How long a split waits for the snapshot that precedes it.
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) struct NodeActor {
     pub(super) control: Arc<Control>,
@@ -55,7 +58,8 @@ impl Actor for NodeActor {
             Some(Body::Report(report)) => {
                 self.control.reports.lock().insert(report.node, (Instant::now(), Arc::new(report)));
             }
-            Some(Body::Move(order)) => self.start_move(order, moves),
+            Some(Body::Move(order)) => self.start(order, moves, run_move),
+            Some(Body::Split(order)) => self.start(order, moves, run_splits),
             Some(Body::Delete(order)) => self.host.delete(order.shard, order.revision),
             Some(Body::HandOver(order)) => self.hand_over(order).await,
             None => {}
@@ -65,13 +69,19 @@ impl Actor for NodeActor {
 }
 
 impl NodeActor {
-    fn start_move(&self, order: Order, moves: &mut JoinSet<()>) {
+    /// Runs a move or the splits of a group, unless it is busy with either.
+    fn start<F: Future<Output = ()> + Send + 'static>(
+        &self,
+        order: Order,
+        moves: &mut JoinSet<()>,
+        run: fn(Arc<Control>, Arc<LocalShard>, Order) -> F,
+    ) {
         let Some(shard) = self.shards.get(order.shard) else { return };
         if let Entry::Vacant(step) = self.control.steps.lock().entry(order.shard) {
             step.insert("starting".to_owned());
             let control = Arc::clone(&self.control);
             moves.spawn(async move {
-                run_move(&control, &shard, order).await;
+                run(Arc::clone(&control), shard, order).await;
                 control.steps.lock().remove(&order.shard);
             });
         }
@@ -105,9 +115,9 @@ fn leads(shard: &LocalShard, order: Order) -> bool {
 }
 
 /// Steps the shard towards its target, for as long as the order stands.
-async fn run_move(control: &Control, shard: &LocalShard, order: Order) {
+async fn run_move(control: Arc<Control>, shard: Arc<LocalShard>, order: Order) {
     let Some((_, metrics)) = shard.handle.measure().await else { return };
-    while leads(shard, order) {
+    while leads(&shard, order) {
         let map = control.directory.map();
         let Some(placement) = map.placements.get(order.shard as usize) else { return };
         let is_ordered = (placement.target_revision..=map.revision).contains(&order.revision);
@@ -122,6 +132,25 @@ async fn run_move(control: &Control, shard: &LocalShard, order: Order) {
             Err(error) => error.to_string(),
         };
         control.steps.lock().insert(order.shard, step);
+        tokio::time::sleep(STEP_INTERVAL).await;
+    }
+}
+
+/// Waits until the splits of a group are applied, and proposes them whenever this node leads.
+async fn run_splits(control: Arc<Control>, shard: Arc<LocalShard>, order: Order) {
+    let replica = &shard.replica;
+    // From the last one down, so that each shard is forked once.
+    let next = || {
+        let splits = groups::running_splits(&control.directory.map(), order.shard);
+        splits.into_iter().rfind(|&at| replica.shards().contains(&at) && !shard.is_removed())
+    };
+    if next().is_some() {
+        // The group pauses for as long as the fork's own snapshot takes, which this one shortens.
+        let _ = replica.write_snapshot_keeping(SNAPSHOT_TIMEOUT, || Some(0)).await;
+    }
+    while let Some(at) = next() {
+        // If this fails, another node leads or the next attempt succeeds.
+        let _ = replica.split(at).await;
         tokio::time::sleep(STEP_INTERVAL).await;
     }
 }

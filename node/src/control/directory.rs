@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -24,6 +25,7 @@ use crate::StartOptions;
 use crate::config::{Config, NodeSpec};
 use crate::history::Histories;
 use crate::net::dial_overrides::DialOverrides;
+use crate::placement::groups;
 use crate::placement::map;
 use crate::state::table::Routing;
 
@@ -38,6 +40,9 @@ pub(crate) struct Directory {
     pub(crate) cluster_id: String,
     pub(crate) history: Arc<Histories>,
     pub(crate) shard_count: u32,
+    pub(super) supports_groups: bool,
+    /// The number of Raft groups until the cluster has a map.
+    initial_groups: AtomicU32,
     pub(crate) configured: BTreeMap<u64, NodeSpec>,
     data_dir: PathBuf,
     transport: GrpcTransport,
@@ -57,23 +62,31 @@ impl Directory {
     /// Starts with the data directory's copy of the map. `configured` must contain `id`.
     pub(crate) fn open(
         config: &Config,
+        options: &StartOptions,
         id: u64,
         configured: BTreeMap<u64, NodeSpec>,
         data_dir: &Path,
         transport: GrpcTransport,
     ) -> io::Result<Arc<Self>> {
+        let stored = map_file::load(data_dir);
+        let stored_groups = stored.as_ref().map(|map| groups::heads(map).count() as u32);
+        let initial_groups = stored_groups
+            .filter(|&count| count > 0)
+            .unwrap_or_else(|| options.initial_groups(config, configured.len()));
         let directory = Self {
             id,
             cluster_id: config.cluster.id.clone(),
             history: Arc::new(Histories::open(data_dir)?),
             shard_count: *config.cluster.shards.get_ref(),
+            supports_groups: options.allows_groups(),
+            initial_groups: AtomicU32::new(initial_groups),
             configured,
             data_dir: data_dir.to_owned(),
             transport,
             map: watch::Sender::default(),
             announcements: Mutex::default(),
         };
-        match map_file::load(data_dir) {
+        match stored {
             Some(stored) if map::is_adopted(&stored) => {
                 directory.map.send_replace(Arc::new(stored));
             }
@@ -128,7 +141,11 @@ impl Directory {
 
     /// Until the cluster has a map, spreads the shards over the configured nodes.
     pub(super) fn place_initially(&self, replication_factor: u32) {
-        let initial = initial_map(&self.configured, self.shard_count, replication_factor);
+        let initial = initial_map(
+            &self.configured,
+            (self.shard_count, self.initial_groups()),
+            replication_factor,
+        );
         self.map.send_if_modified(|known| {
             let is_first = known.placements.is_empty();
             if is_first {
@@ -138,7 +155,29 @@ impl Directory {
         });
     }
 
-    /// The same with every shard on every node, as in releases without a metadata group.
+    pub(super) fn initial_groups(&self) -> u32 {
+        self.initial_groups.load(Ordering::Relaxed)
+    }
+
+    /// Until the cluster has a map, the node that wants the most groups decides. An earlier release
+    /// reports 0, and needs one per shard.
+    pub(crate) fn require_groups(&self, count: u32) {
+        let count = if count == 0 { self.shard_count } else { count.min(self.shard_count) };
+        let is_more = self.initial_groups.fetch_max(count, Ordering::Relaxed) < count;
+        self.map.send_if_modified(|known| {
+            let changes = is_more && !known.placements.is_empty() && !map::is_adopted(known);
+            if changes {
+                *known = Arc::new(initial_map(
+                    &self.configured,
+                    (self.shard_count, count),
+                    known.replication_factor,
+                ));
+            }
+            changes
+        });
+    }
+
+    /// Places every shard on every node, as in releases without a metadata group.
     pub(super) fn place_everywhere(&self) {
         self.place_initially(self.configured.len() as u32);
     }
@@ -274,8 +313,8 @@ fn member_of(node: &NodeSpec) -> Member {
     }
 }
 
-fn initial_map(nodes: &BTreeMap<u64, NodeSpec>, shards: u32, factor: u32) -> ClusterMap {
-    map::initial(nodes.values().map(member_of).collect(), shards, factor)
+fn initial_map(nodes: &BTreeMap<u64, NodeSpec>, counts: (u32, u32), factor: u32) -> ClusterMap {
+    map::initial(nodes.values().map(member_of).collect(), counts, factor)
 }
 
 /// The voters of each shard in a new cluster with this configuration.
@@ -286,8 +325,15 @@ pub fn initial_voters(
     config: &Config,
     options: &StartOptions,
 ) -> Result<Vec<BTreeSet<u64>>, String> {
-    let (shards, factor) =
-        (*config.cluster.shards.get_ref(), options.membership.replication_factor);
-    let placements = initial_map(&options.nodes(config)?, shards, factor).placements;
+    let placements = new_cluster_map(config, options)?.placements;
     Ok(placements.into_iter().map(|placement| placement.voters.into_iter().collect()).collect())
+}
+
+pub(crate) fn new_cluster_map(
+    config: &Config,
+    options: &StartOptions,
+) -> Result<ClusterMap, String> {
+    let nodes = options.nodes(config)?;
+    let counts = (*config.cluster.shards.get_ref(), options.initial_groups(config, nodes.len()));
+    Ok(initial_map(&nodes, counts, options.membership.replication_factor))
 }

@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use actors::machine::ShardMachine;
 use futures::future::join_all;
 use proto::pb::control_client::ControlClient;
 use proto::pb::{self, MemberState, NodeAddress, Problem};
+use raft::RaftNode;
 use tonic::transport::Channel;
 use tracing::{error, info, warn};
 
@@ -92,8 +94,13 @@ impl Discovery {
         control: Arc<Control>,
         group: Option<MetadataGroup>,
         options: &StartOptions,
-        stored: usize,
+        raft: &RaftNode<ShardMachine>,
     ) -> Self {
+        let stored = raft.stored_groups().len();
+        // Data without a copy of the map, as the first release left it.
+        if stored > 0 && control.directory.map().placements.is_empty() {
+            control.directory.require_groups(raft.local_groups().len() as u32);
+        }
         let (started, logged) = (Instant::now(), BTreeSet::new());
         let seeds = options.join.clone();
         let may_join = options.auto_join || !seeds.is_empty();
@@ -158,11 +165,14 @@ impl Discovery {
                 // The answer belongs to the history that this node has left meanwhile.
                 _ if request.cluster_id != directory.peer_cluster_id() => {}
                 Answer::Described(response) => self.learn(response, peer, &mut round),
-                Answer::Unimplemented => round.has_older_release |= *id != 0,
+                Answer::Unimplemented if *id != 0 => {
+                    round.has_older_release = true;
+                    directory.require_groups(0);
+                }
                 Answer::Failed(problem) if problem.code() == pb::Code::MembershipRefused => {
                     self.warn_once(format!("ignoring {peer}: {}", problem.message));
                 }
-                Answer::Failed(_) => {}
+                Answer::Unimplemented | Answer::Failed(_) => {}
             }
         }
         round
@@ -184,6 +194,7 @@ impl Discovery {
                 directory.note_announcement(address, id == responder);
             }
         }
+        directory.require_groups(response.groups);
         round.described.push((responder, response));
     }
 

@@ -164,7 +164,12 @@ pub(super) async fn register(
 ) -> Result<(), Problem> {
     let (cluster_id, member) = (directory.peer_cluster_id(), Some(directory.own_member()));
     let mut client = client.map_err(|why| unavailable(&why))?;
-    let call = client.register_node(pb::RegisterNodeRequest { cluster_id, member, join });
+    let call = client.register_node(pb::RegisterNodeRequest {
+        cluster_id,
+        member,
+        join,
+        supports_groups: directory.supports_groups,
+    });
     let response = tokio::time::timeout(REGISTER_TIMEOUT, call).await;
     let response = response.map_err(|_| unavailable("the request timed out"))?;
     let response = response.map_err(|status| match Problem::from_status(&status) {

@@ -21,7 +21,7 @@ pub(crate) fn load(data_dir: &Path) -> Option<ClusterMap> {
     })
 }
 
-pub(super) fn save(data_dir: &Path, map: &ClusterMap) -> io::Result<()> {
+pub(crate) fn save(data_dir: &Path, map: &ClusterMap) -> io::Result<()> {
     durable_file::write_message(&data_dir.join(FILE), map)
 }
 

@@ -8,7 +8,7 @@ use crate::placement::survey::Report;
 /// A message that ractor_cluster can carry. One that cannot be decoded arrives empty.
 #[derive(Clone, PartialEq, prost::Message)]
 pub(super) struct Packet {
-    #[prost(oneof = "Body", tags = "1, 2, 3, 4")]
+    #[prost(oneof = "Body", tags = "1, 2, 3, 4, 5")]
     pub(super) body: Option<Body>,
 }
 
@@ -25,6 +25,9 @@ pub(super) enum Body {
     /// Asks the leader to transfer leadership, to drain its node or to spread the leaders.
     #[prost(message, tag = "4")]
     HandOver(Order),
+    /// Asks a voter to prepare for the splits in the map, and the leader to propose them.
+    #[prost(message, tag = "5")]
+    Split(Order),
 }
 
 /// The conditions under which an order was given. A node ignores an order that is out of date.

@@ -28,6 +28,7 @@ use self::directory::Directory;
 use self::links::Links;
 use self::options::MembershipOptions;
 use crate::metadata::Metadata;
+use crate::placement::plan::Plan;
 use crate::placement::survey::{Report, Survey};
 use crate::placement::{map, members};
 use crate::replication::host::HostHandle;
@@ -97,6 +98,10 @@ impl Control {
         targets
     }
 
+    pub(crate) fn plan(&self, map: &ClusterMap, targets: &[Vec<u64>], survey: &Survey) -> Plan {
+        Plan::new(map, targets, survey, self.options.groups == 0)
+    }
+
     /// Activates a node or records its addresses; see [`members::register`].
     async fn register(&self, node: &Member, join: bool) -> Result<Arc<ClusterMap>, Problem> {
         self.metadata.change_map(|map| members::register(map, node, join, &self.survey())).await
@@ -106,7 +111,10 @@ impl Control {
     fn interval(&self) -> Duration {
         let known = self.directory.map();
         let is_busy = known.spread_leaders && !known.paused
-            || known.placements.iter().any(|it| !it.target.is_empty() || it.observed.is_none());
+            || known
+                .placements
+                .iter()
+                .any(|it| !it.target.is_empty() || it.observed.is_none() || it.splitting);
         if is_busy && map::is_adopted(&known) { BUSY_INTERVAL } else { IDLE_INTERVAL }
     }
 }

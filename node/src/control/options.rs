@@ -13,11 +13,14 @@ pub struct MembershipOptions {
     /// Replicas per shard of a new cluster.
     #[serde(deserialize_with = "within::<_, 1, MAX_REPLICATION_FACTOR>")]
     pub replication_factor: u32,
+    /// Raft groups of a new cluster. With 0 their number follows the nodes, also when more join.
+    #[serde(deserialize_with = "within::<_, 0, 4_096>")]
+    pub groups: u32,
     /// Time after which the replicas of an unreachable node are rebuilt elsewhere. 0 means never.
     pub rebuild_after_s: u32,
     /// Time without a leader change after which uneven leaders are spread. 0 means never.
     pub spread_leaders_after_s: u32,
-    /// Shards that move at the same time.
+    /// Groups that move at the same time.
     #[serde(deserialize_with = "within::<_, 1, 64>")]
     pub max_moves: u32,
     /// Rate at which a node sends snapshots. 0 means unlimited.
@@ -30,6 +33,7 @@ impl Default for MembershipOptions {
     fn default() -> Self {
         Self {
             replication_factor: 3,
+            groups: 0,
             rebuild_after_s: 600,
             spread_leaders_after_s: 300,
             max_moves: 2,

@@ -14,6 +14,7 @@ use tracing::{debug, info, warn};
 use super::message::{Body, Order};
 use super::{Control, PEER_TIMEOUT};
 use crate::metadata::ProposeError;
+use crate::placement::groups;
 use crate::placement::plan::Plan;
 use crate::placement::survey::Survey;
 use crate::placement::{map, progress};
@@ -69,11 +70,12 @@ impl<'a> Rebalancer<'a> {
         if self.record_facts(known, &survey).await? {
             return Ok(());
         }
-        let plan = Plan::new(known, &targets, &survey);
+        let plan = self.control.plan(known, &targets, &survey);
         self.order_moves(known, &plan, &survey);
         let mut next = ClusterMap::clone(known);
         if !known.paused {
             next.spread_leaders = self.spread_leaders(known, &plan, &survey);
+            progress::start_splits(&mut next, &plan);
         }
         let max_moves = self.control.options.max_moves as usize;
         let started = progress::start_moves(&mut next, &targets, &plan, max_moves);
@@ -133,7 +135,7 @@ impl<'a> Rebalancer<'a> {
         changed
     }
 
-    /// Orders the running moves and the deletion of leftover replicas.
+    /// Orders the running moves and splits, and the deletion of leftover replicas.
     fn order_moves(&self, known: &ClusterMap, plan: &Plan, survey: &Survey) {
         let (links, leaders) = (&self.control.links, survey.leaders());
         let order = |shard, term| Order { shard, revision: known.revision, term, to: 0 };
@@ -146,6 +148,13 @@ impl<'a> Rebalancer<'a> {
             {
                 links.send(leader.node, Body::Move(order(planned.shard, led.term)));
             }
+        }
+        for head in
+            groups::heads(known).filter(|it| !groups::running_splits(known, it.shard).is_empty())
+        {
+            head.voters
+                .iter()
+                .for_each(|&node| links.send(node, Body::Split(order(head.shard, 0))));
         }
         for &(node, shard) in &plan.leftovers {
             links.send(node, Body::Delete(order(shard, 0)));

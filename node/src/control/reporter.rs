@@ -67,6 +67,8 @@ fn led(node: &NodeState, shard: &LocalShard) -> Option<LedShard> {
     let is_final = leadership.may_answer && membership.committed && !membership.is_joint();
     Some(LedShard {
         shard: number,
+        shares_log: shard.replica.group() != number,
+        awaits_archiver: node.archive_predates_split(shard),
         term: leadership.term,
         voters: membership.voters().into_iter().filter(|_| is_final).collect(),
         transitional: membership.is_joint() || !membership.learners.is_empty(),

@@ -88,6 +88,7 @@ impl control_server::Control for ControlService {
             supports_metadata: self.supports_metadata,
             has_metadata_group: self.control.metadata.state().is_adopted(),
             history: Some(directory.history.own()),
+            groups: directory.initial_groups(),
         }))
     }
 
@@ -99,6 +100,11 @@ impl control_server::Control for ControlService {
         self.check_cluster(&request.cluster_id)?;
         let member = request.member.unwrap_or_default();
         caller.check(member.node_id)?;
+        let has_groups = self.control.directory.map().placements.iter().any(|it| it.shares_log);
+        if has_groups && !request.supports_groups {
+            let why = "the shards share Raft logs, so the node must support cluster version 4";
+            return Err(refused(why.to_owned()));
+        }
         let map =
             self.control.register(&member, request.join).await.map_err(Problem::into_status)?;
         Ok(Response::new(pb::RegisterNodeResponse { map: Some(ClusterMap::clone(&map)) }))

@@ -17,7 +17,7 @@ const TRANSFER_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// Transfers every shard that this node leads. On timeout, a shard falls back to an election.
 pub(crate) async fn transfer_leadership(shards: &ShardTable) {
-    let local = shards.local();
+    let local = shards.groups();
     let all = join_all(local.iter().map(|shard| hand_over(shard)));
     let _ = tokio::time::timeout(DRAIN_TIMEOUT, all).await;
 }

@@ -52,7 +52,7 @@ pub(crate) async fn prepare(
     let faults = Arc::new(faults(config)?);
     let ports = bind(own).await?;
     let tls = NodeTls::open(options.tls.as_ref(), id)?;
-    let directory = Directory::open(config, id, nodes, data_dir, tls.transport())
+    let directory = Directory::open(config, options, id, nodes, data_dir, tls.transport())
         .map_err(|error| StartError::Identity(error.to_string()))?;
     if must_join {
         join(&directory, &tls.transport(), &options.join).await?;

@@ -160,7 +160,8 @@ impl UnsafeRecovery {
             record::save(&self.data_dir, &self.history).map_err(RecoveryError::History)?;
         }
         for store in self.metadata.iter().chain([&self.shards]) {
-            store.plans.iter().try_for_each(|plan| store.raft.apply_unsafe_recovery(plan))?;
+            let mut groups = store.plans.iter().filter(|plan| plan.group == plan.shards.start);
+            groups.try_for_each(|plan| store.raft.apply_unsafe_recovery(plan))?;
         }
         Ok(())
     }
@@ -178,6 +179,14 @@ impl Store {
             opened => opened?.0,
         };
         let mode = |group| modes.get(&group).copied().unwrap_or_default();
+        for shards in raft.local_groups() {
+            if shards.clone().any(|shard| mode(shard) != mode(shards.start)) {
+                let (first, last) = (shards.start, shards.end - 1);
+                return Err(RecoveryError::Invalid(format!(
+                    "shards {first} to {last} share a Raft log; list all of them or none"
+                )));
+            }
+        }
         let plans = groups.map(|group| raft.plan_unsafe_recovery(group, lost, mode(group)));
         let plans = plans.collect::<Result<_, _>>()?;
         Ok(Self { raft, plans })

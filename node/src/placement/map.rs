@@ -6,6 +6,7 @@ use proto::ids::{NodeId, ShardId};
 use proto::pb::{ClusterMap, Member, MemberState, Placement};
 use proto::ring;
 
+use super::groups;
 use super::leaders::{self, Led};
 use super::replicas::{self, Candidate, Role};
 
@@ -90,8 +91,11 @@ pub(crate) fn targets(map: &ClusterMap) -> Vec<Vec<u64>> {
         let replacements = ids.iter().filter_map(|id| replacements.get(id));
         ids.iter().chain(replacements).copied().collect()
     };
-    let current: Vec<Vec<u64>> = map.placements.iter().map(current).collect();
-    replicas::place(&candidates(map), map.replication_factor as usize, &current)
+    let current: Vec<Vec<u64>> = groups::heads(map).map(current).collect();
+    groups::per_shard(
+        map,
+        replicas::place(&candidates(map), map.replication_factor as usize, &current),
+    )
 }
 
 /// The voters that the metadata group should have.
@@ -107,8 +111,18 @@ pub(crate) fn metadata_voters(map: &ClusterMap, current: Vec<u64>) -> Vec<u64> {
 }
 
 /// The map that a cluster uses until it has a metadata group.
-pub(crate) fn initial(members: Vec<Member>, shards: u32, replication_factor: u32) -> ClusterMap {
-    let placements = (0..shards).map(|shard| Placement { shard, ..Placement::default() }).collect();
+pub(crate) fn initial(
+    members: Vec<Member>,
+    (shards, group_count): (u32, u32),
+    replication_factor: u32,
+) -> ClusterMap {
+    let placements = (0..shards)
+        .map(|shard| Placement {
+            shard,
+            shares_log: groups::shares_log_initially(shard, shards, group_count),
+            ..Placement::default()
+        })
+        .collect();
     let mut map = ClusterMap { members, placements, replication_factor, ..ClusterMap::default() };
     let targets = targets(&map);
     for (placement, voters) in map.placements.iter_mut().zip(targets) {
@@ -117,7 +131,7 @@ pub(crate) fn initial(members: Vec<Member>, shards: u32, replication_factor: u32
     map
 }
 
-/// The node that bootstraps each shard, and so leads it first. 0 for a shard without voters.
+/// By group id, the node that bootstraps it, and so leads it first. 0 if it has no voters.
 pub(crate) fn first_leaders(map: &ClusterMap) -> Vec<u64> {
     let led = |placement: &Placement| {
         let voters: Vec<NodeId> = placement.voters.iter().copied().map(NodeId::new).collect();
@@ -125,8 +139,8 @@ pub(crate) fn first_leaders(map: &ClusterMap) -> Vec<u64> {
         let leader = preferred.first().map_or(0, |node| node.get());
         Led { shard: placement.shard, leader, candidates: placement.voters.clone() }
     };
-    let shards: Vec<Led> = map.placements.iter().map(led).collect();
-    let mut leaders: Vec<u64> = shards.iter().map(|led| led.leader).collect();
+    let shards: Vec<Led> = groups::heads(map).map(led).collect();
+    let mut leaders = groups::per_shard(map, shards.iter().map(|led| led.leader).collect());
     // With every shard on every node, older releases may take part, and they do not spread.
     if shards.iter().any(|led| led.candidates.len() < map.members.len()) {
         for transfer in leaders::spread(&shards) {
@@ -148,7 +162,7 @@ pub(crate) mod tests {
 
     /// An adopted map of eight shards with a replication factor of 3.
     pub(crate) fn cluster(nodes: u64) -> ClusterMap {
-        let mut map = initial((1..=nodes).map(active).collect(), 8, 3);
+        let mut map = initial((1..=nodes).map(active).collect(), (8, 8), 3);
         map.placements.iter_mut().for_each(|shard| shard.observed = Some(Default::default()));
         ClusterMap { revision: 1, ..map }
     }

@@ -2,6 +2,7 @@
 //! cluster map and the nodes' reports, and `control` carries out the results.
 
 mod assignment;
+pub(crate) mod groups;
 pub(crate) mod leaders;
 pub(crate) mod map;
 pub(crate) mod members;

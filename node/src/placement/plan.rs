@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use proto::pb::{ClusterMap, LeaderTransfer, MemberState, Placement, ShardMove};
 
+use super::groups;
 use super::leaders::{self, Led};
 use super::map::{self, name_nodes};
 use super::survey::{LedShard, Survey};
@@ -14,6 +15,8 @@ pub(crate) struct Plan {
     /// Running and waiting moves. Those that restore a missing replica come first.
     pub(crate) moves: Vec<ShardMove>,
     pub(crate) transfers: Vec<LeaderTransfer>,
+    /// The shards at which a group is being split or should be, ascending.
+    pub(crate) splits: Vec<u32>,
     /// Whether a node runs a replica that the map does not assign to it.
     pub(crate) has_surplus: bool,
     /// Those of these replicas whose removal is committed, as node and shard.
@@ -23,13 +26,27 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    /// `targets` is the result of [`map::targets`].
-    pub(crate) fn new(map: &ClusterMap, targets: &[Vec<u64>], survey: &Survey) -> Self {
+    /// `targets` is the result of [`map::targets`]. `may_split` allows splits without a request.
+    pub(crate) fn new(
+        map: &ClusterMap,
+        targets: &[Vec<u64>],
+        survey: &Survey,
+        may_split: bool,
+    ) -> Self {
         let (leaders, mut plan, mut led) = (survey.leaders(), Self::default(), Vec::new());
-        for (placement, target) in map.placements.iter().zip(targets) {
-            let shard = placement.shard;
-            let leader = leaders.get(&shard);
-            plan.moves.extend(shard_move(placement, target, leader.map(|found| found.1), survey));
+        plan.splits.extend(map.placements.iter().filter(|it| it.splitting).map(|it| it.shard));
+        if may_split {
+            plan.splits.extend(groups::wanted_splits(map, survey));
+            plan.splits.sort_unstable();
+        }
+        let awaits_archiver = leaders.values().any(|(_, led)| led.awaits_archiver);
+        for placement in groups::heads(map) {
+            let (shard, shards) = (placement.shard, groups::range_of(map, placement.shard));
+            let (leader, target) = (leaders.get(&shard), &targets[shard as usize]);
+            let will_split = plan.splits.iter().any(|at| shards.contains(at));
+            let planned =
+                shard_move(placement, target, leader.map(|found| found.1), survey, awaits_archiver);
+            plan.moves.extend(planned.filter(|planned| planned.running || !will_split));
             let Some((report, view)) = leader else {
                 plan.leaderless.push(shard);
                 continue;
@@ -53,9 +70,9 @@ impl Plan {
         plan
     }
 
-    /// Whether a move is running or could start.
+    /// Whether a split or a move is running or could start.
     pub(crate) fn is_moving(&self) -> bool {
-        self.moves.iter().any(|planned| !planned.blocked)
+        !self.splits.is_empty() || self.moves.iter().any(|planned| !planned.blocked)
     }
 
     /// The conditions that only an operator or a returning node can end.
@@ -70,7 +87,7 @@ impl Plan {
             let holds = map.placements.iter().any(|placement| placement.voters.contains(&id));
             if map::state_of(map, replacement) == MemberState::Joining {
                 blockers.insert(format!("waiting for node {replacement} to connect"));
-            } else if holds && self.moves.is_empty() {
+            } else if holds && self.moves.is_empty() && self.splits.is_empty() {
                 blockers.insert(format!("no other node can take the replicas of node {id}"));
             }
         }
@@ -86,6 +103,7 @@ fn shard_move(
     target: &[u64],
     leader: Option<&LedShard>,
     survey: &Survey,
+    awaits_archiver: bool,
 ) -> Option<ShardMove> {
     let (from, running) = (&placement.voters, !placement.target.is_empty());
     let to = if running { &placement.target[..] } else { target };
@@ -102,6 +120,10 @@ fn shard_move(
     let (blocked, detail) = match leader.filter(|_| placement.observed.is_some()) {
         _ if !down.is_empty() => (true, format!("waiting for {} to come up", name_nodes(&down))),
         None => (true, NO_LEADER.to_owned()),
+        _ if awaits_archiver && !running && !is_repair => (
+            true,
+            "waiting for `seatgrid backup archive` to store the log up to a split".to_owned(),
+        ),
         Some(led) => (false, led.step.clone()),
     };
     let (shard, from, to) = (placement.shard, from.clone(), to.to_vec());
@@ -115,7 +137,7 @@ mod tests {
     use crate::placement::survey::tests::survey;
 
     fn plan(map: &ClusterMap, up: &[u64]) -> Plan {
-        Plan::new(map, &map::targets(map), &survey(map, up))
+        Plan::new(map, &map::targets(map), &survey(map, up), true)
     }
 
     #[test]
@@ -136,8 +158,8 @@ mod tests {
         let mut map = cluster(3);
         let mut reports = survey(&map, &[1, 2, 3]);
         map.placements[0].voters = vec![1, 2];
-        assert_eq!(Plan::new(&map, &map::targets(&map), &reports).leftovers, []);
+        assert_eq!(Plan::new(&map, &map::targets(&map), &reports, true).leftovers, []);
         reports.reports.extend(survey(&map, &[1]).reports);
-        assert_eq!(Plan::new(&map, &map::targets(&map), &reports).leftovers, [(3, 0)]);
+        assert_eq!(Plan::new(&map, &map::targets(&map), &reports, true).leftovers, [(3, 0)]);
     }
 }

@@ -4,10 +4,10 @@ use proto::pb::{ClusterMap, MemberState, MembershipEntry};
 
 use super::plan::Plan;
 use super::survey::Survey;
-use super::{map, members};
+use super::{groups, map, members};
 
-/// Copies the committed Raft memberships into the map, and ends the moves that have reached their
-/// target. Returns the shards of those moves.
+/// Copies the committed Raft memberships and splits into the map, and ends the moves that have
+/// reached their target. Returns the groups of those moves.
 pub(crate) fn follow_leaders(map: &mut ClusterMap, survey: &Survey) -> Vec<u32> {
     let order = |entry: MembershipEntry| (entry.recovery_epoch, entry.log_index);
     let mut finished = Vec::new();
@@ -21,9 +21,12 @@ pub(crate) fn follow_leaders(map: &mut ClusterMap, survey: &Survey) -> Vec<u32> 
             led.has_settled_on(&placement.target) && report.revision >= placement.target_revision;
         if is_finished {
             placement.target.clear();
-            finished.push(shard);
+            finished.extend(Some(shard).filter(|_| !led.shares_log));
         }
-        if is_finished || placement.observed.is_none() || placement.voters != led.voters {
+        let has_changed = placement.voters != led.voters || placement.shares_log != led.shares_log;
+        if is_finished || placement.observed.is_none() || has_changed {
+            placement.shares_log = led.shares_log;
+            placement.splitting &= led.shares_log;
             placement.voters.clone_from(&led.voters);
             placement.observed = Some(led.entry);
         }
@@ -45,6 +48,13 @@ pub(crate) fn complete_removals(map: &mut ClusterMap, metadata_voters: &[u64]) -
         }
     }
     removed
+}
+
+/// Starts the planned splits. Those of a group that is moving are left for a later round.
+pub(crate) fn start_splits(map: &mut ClusterMap, plan: &Plan) {
+    for &shard in &plan.splits {
+        let _ = groups::start_split(map, shard);
+    }
 }
 
 /// Redirects the moves whose target has lost a node, and starts waiting moves until `max_moves`
@@ -75,7 +85,7 @@ pub(crate) fn start_moves(
             (all, active) = (all + 1, active + 1);
         }
     }
-    for &shard in &shards {
+    for shard in Vec::from_iter(shards.iter().flat_map(|&group| groups::range_of(map, group))) {
         let placement = &mut map.placements[shard as usize];
         placement.target.clone_from(&targets[shard as usize]);
         placement.target_revision = map.revision + 1;
@@ -92,7 +102,7 @@ mod tests {
 
     fn start(map: &mut ClusterMap, up: &[u64]) -> Vec<u32> {
         let targets = map::targets(map);
-        let plan = Plan::new(map, &targets, &survey(map, up));
+        let plan = Plan::new(map, &targets, &survey(map, up), true);
         start_moves(map, &targets, &plan, 2)
     }
 
@@ -108,7 +118,7 @@ mod tests {
         let (targets, mut leaderless) = (map::targets(&map), survey(&map, &[1, 2, 3, 4]));
         let leader = std::sync::Arc::make_mut(leaderless.reports.get_mut(&1).unwrap());
         leader.led.retain(|led| !started.contains(&led.shard));
-        let plan = Plan::new(&map, &targets, &leaderless);
+        let plan = Plan::new(&map, &targets, &leaderless, true);
         assert_eq!(start_moves(&mut map, &targets, &plan, 2), [0; 0], "elections free no slot");
 
         map.members[3].dead = true;

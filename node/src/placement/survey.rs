@@ -57,6 +57,12 @@ pub(crate) struct LedShard {
     /// The latest step of the running move.
     #[prost(string, tag = "6")]
     pub(crate) step: String,
+    /// The shard is not the first of its group.
+    #[prost(bool, tag = "7")]
+    pub(crate) shares_log: bool,
+    /// An archiver needs entries from before the group's split, which only its present nodes have.
+    #[prost(bool, tag = "8")]
+    pub(crate) awaits_archiver: bool,
 }
 
 impl LedShard {

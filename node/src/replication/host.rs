@@ -4,6 +4,7 @@
 //! the local map may be out of date.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use proto::pb::{ClusterMap, MemberState};
 use ractor::ActorCell;
 use raft::{Machine, RaftNode, Replica, ReplicaOrigin};
 use tokio::runtime::Handle;
+use tokio::sync::Notify;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tracing::{info, warn};
@@ -21,6 +23,7 @@ use tracing::{info, warn};
 use super::threads;
 use crate::StartError;
 use crate::metadata::group::{self, MetadataGroup};
+use crate::placement::groups;
 use crate::placement::{map, members};
 use crate::shards::Shard;
 use crate::state::{NodeState, closed};
@@ -72,8 +75,10 @@ pub(crate) struct Host {
     scheduler: ShardScheduler,
     /// The tasks of each running replica. Dropping them aborts them.
     running: BTreeMap<u32, JoinSet<()>>,
-    /// The replicas on disk that have not been started yet.
+    /// The shards that were on disk at startup and have not been deleted since.
     stored: Vec<u32>,
+    /// Notified when a running replica has split.
+    splits: Arc<Notify>,
     /// The map that was last followed.
     map: Arc<ClusterMap>,
     /// The number of parts into which the node's budgets are divided.
@@ -88,8 +93,17 @@ impl Host {
             (watch::channel(0), mpsc::channel(DELETIONS_QUEUED));
         let (running, map) = (BTreeMap::new(), Arc::default());
         let (scheduler, stored) = (ShardScheduler::start(), resources.raft.stored_groups());
-        let host =
-            Self { resources, scheduler, running, stored, map, shares: 0, revision, deletions };
+        let host = Self {
+            resources,
+            scheduler,
+            running,
+            stored,
+            splits: Arc::default(),
+            map,
+            shares: 0,
+            revision,
+            deletions,
+        };
         (host, HostHandle { revision: seen, deletions: orders })
     }
 
@@ -106,6 +120,7 @@ impl Host {
                 () = closed(closing.subscribe()) => return,
                 Ok(()) = maps.changed() => {}
                 Ok(()) = histories.changed() => {}
+                () = self.splits.notified() => {}
                 Some((shard, revision)) = self.deletions.recv() => {
                     if let Err(error) = self.delete(shard, revision).await {
                         break error;
@@ -143,15 +158,25 @@ impl Host {
         }
         self.follow_history();
 
-        let assigned = known.placements.iter().filter(|it| map::is_assigned(it, node.id));
-        let mut missing: BTreeSet<u32> =
-            assigned.map(|it| it.shard).chain(self.stored.drain(..)).collect();
-        missing.retain(|shard| !self.running.contains_key(shard));
-        self.divide_budgets(self.running.len() + missing.len());
+        for shard in node.shards.groups() {
+            let (replica, group) = (&shard.replica, shard.replica.group());
+            if replica.is_provisional() && replica.shards() != groups::range_of(&known, group) {
+                self.stop(group).await;
+            }
+        }
+        let assigned = groups::heads(&known).filter(|it| map::is_assigned(it, node.id));
+        let wanted = assigned.map(|it| it.shard).chain(self.stored.iter().copied());
+        let wanted = wanted.filter(|&shard| node.shards.get(shard).is_none());
+        let mut missing =
+            self.resources.raft.groups_to_start(wanted.map(|it| groups::range_of(&known, it)));
+        missing.retain(|shards| !self.running.contains_key(&shards.start));
+        let added = missing.iter().cloned().flatten().filter(|&it| node.shards.get(it).is_none());
+        self.divide_budgets(node.shards.local().len() + added.count());
         let first_leaders =
             if missing.is_empty() { Vec::new() } else { map::first_leaders(&known) };
-        for shard in missing {
-            self.start(shard, first_leaders.get(shard as usize) == Some(&node.id)).await?;
+        for shards in missing {
+            let is_first_leader = first_leaders.get(shards.start as usize) == Some(&node.id);
+            self.start(shards, is_first_leader).await?;
         }
         self.revision
             .send_if_modified(|it| std::mem::replace(it, known.revision) != known.revision);
@@ -195,8 +220,8 @@ impl Host {
         Some(placement.voters.iter().copied().collect())
     }
 
-    async fn start(&mut self, shard: u32, is_first_leader: bool) -> Result<(), StartError> {
-        let Resources { node, raft, supervisor, replication, failed, .. } = &self.resources;
+    async fn spawn_actor(&self, shard: u32) -> Result<ShardHandle, StartError> {
+        let Resources { node, raft, supervisor, .. } = &self.resources;
         let (remember_bytes, retention) = self.share();
         let settings = ShardSettings {
             shard: ShardId::new(shard),
@@ -210,33 +235,72 @@ impl Host {
         let handle =
             ShardHandle::spawn_in(scheduler, settings, retention, supervisor.clone()).await?;
         self.set_history(&handle);
-        let initial = self.initial_voters(shard).filter(|_| self.resources.create_shards);
-        let origin = initial.clone().map_or(ReplicaOrigin::Joining, ReplicaOrigin::Initial);
-        let start = raft.start_replica(shard, Arc::new(handle.machine()), origin);
-        let replica = threads::within(replication, start).await?;
-        handle.attach(Arc::new(replica.clone()));
+        Ok(handle)
+    }
+
+    async fn start(&mut self, shards: Range<u32>, is_first_leader: bool) -> Result<(), StartError> {
+        let Resources { node, raft, replication, failed, .. } = &self.resources;
+        let group = shards.start;
+        let is_forked = node.shards.get(group).is_some_and(|it| it.replica.has_forked(&shards));
+        let mut handles = Vec::new();
+        for shard in shards.clone() {
+            handles.push(match node.shards.get(shard).filter(|_| is_forked) {
+                Some(local) => local.handle.clone(),
+                None => {
+                    node.shards.remove(shard).await;
+                    self.spawn_actor(shard).await?
+                }
+            });
+        }
+        let initial = self.initial_voters(group).filter(|_| self.resources.create_shards);
+        let origin = match initial.clone() {
+            _ if is_forked => ReplicaOrigin::Forked,
+            Some(voters) => ReplicaOrigin::Initial(voters),
+            None => ReplicaOrigin::Joining,
+        };
+        let machines = handles.iter().map(|handle| Arc::new(handle.machine())).collect();
+        let replica =
+            threads::within(replication, raft.start_group(group, machines, origin)).await?;
+
         let mut tasks = JoinSet::new();
         // This task wakes several times per entry, so it runs on the runtime that wakes it.
         tasks.spawn_on(watch_replica(replica.clone(), failed.clone()), replication);
         if let Some(voters) = initial.filter(|_| is_first_leader) {
             tasks.spawn(bootstrap(replica.clone(), node.control.directory.addresses_of(&voters)));
         }
-        node.shards.insert(Shard { handle, replica });
-        self.running.insert(shard, tasks);
+        tasks.spawn(report_splits(replica.clone(), shards.clone(), Arc::clone(&self.splits)));
+        for (shard, handle) in shards.zip(handles) {
+            let replica = replica.for_shard(shard);
+            handle.attach(Arc::new(replica.clone()));
+            node.shards.insert(Shard { handle, replica });
+        }
+        self.running.insert(group, tasks);
         Ok(())
     }
 
+    /// Stops a group's replica and actors. Returns whether it was running.
+    async fn stop(&mut self, group: u32) -> bool {
+        let Some(mut tasks) = self.running.remove(&group) else { return false };
+        tasks.shutdown().await;
+        let table = &self.resources.node.shards;
+        for shard in table.local().iter().filter(|it| it.replica.group() == group) {
+            table.remove(shard.replica.shard()).await;
+        }
+        true
+    }
+
     async fn delete(&mut self, shard: u32, revision: u64) -> Result<(), StartError> {
-        let Resources { node, raft, .. } = &self.resources;
+        let node = self.resources.node.clone();
         let known = node.control.directory.map();
         let placement = known.placements.get(shard as usize);
         if known.revision < revision || placement.is_none_or(|it| map::is_assigned(it, node.id)) {
             return Ok(());
         }
-        let Some(mut tasks) = self.running.remove(&shard) else { return Ok(()) };
-        tasks.shutdown().await;
-        node.shards.remove(shard).await;
-        raft.remove_replica(shard).await?;
+        if !self.stop(shard).await {
+            return Ok(());
+        }
+        self.resources.raft.remove_replica(shard).await?;
+        self.stored.retain(|&other| node.shards.get(other).is_some());
         info!(shard, "deleted a replica that has moved to another node");
         Ok(())
     }
@@ -256,4 +320,11 @@ async fn watch_replica(replica: Replica<ShardMachine>, failed: mpsc::Sender<Stri
     let why = replica.failed().await;
     // The send fails only if the node is already stopping.
     let _ = failed.send(format!("the replica of shard {} stopped: {why}", replica.group())).await;
+}
+
+async fn report_splits(replica: Replica<ShardMachine>, shards: Range<u32>, splits: Arc<Notify>) {
+    for shard in shards.skip(1).rev() {
+        replica.loses(shard).await;
+        splits.notify_one();
+    }
 }

@@ -42,7 +42,8 @@ pub(crate) async fn run(node: NodeState, after_bytes: u64, schedule: Schedule) {
         let position = wal.stats().position;
         let is_due = position >= next;
         next = schedule.next(after_bytes, position);
-        for shard in shards.local().iter().filter(|it| is_due || it.handle.wants_snapshot()) {
+        let asks = |shard| shards.get(shard).is_some_and(|it| it.handle.wants_snapshot());
+        for shard in shards.groups().iter().filter(|it| is_due || it.replica.shards().any(asks)) {
             let number = shard.handle.shard();
             match node.write_snapshot(shard, TIMEOUT).await {
                 Some(index) => info!(shard = %number, index, "wrote a snapshot"),

@@ -211,6 +211,9 @@ fn membership(method: &str) -> Option<Rule> {
                 [("replacement", replacement)],
             )
         }),
+        "SplitGroups" => audited!(OPERATE, Cluster, |r: SplitGroupsRequest| {
+            format!("at shards {:?}", r.shards)
+        }),
         "Rebalance" => audited!(OPERATE, Cluster, |r: RebalanceRequest| {
             let factor =
                 ("replication factor", text(Some(r.replication_factor).filter(|&n| n > 0)));

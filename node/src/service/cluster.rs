@@ -96,7 +96,7 @@ impl Cluster for ClusterService {
         &self,
         _request: Request<pb::SnapshotNowRequest>,
     ) -> Result<Response<pb::SnapshotNowResponse>, Status> {
-        for shard in self.node.shards.local() {
+        for shard in self.node.shards.groups() {
             let written = self.node.write_snapshot(&shard, SNAPSHOT_TIMEOUT).await;
             if written.is_none() && !shard.is_removed() {
                 let why = format!("the snapshot of shard {} timed out", shard.handle.shard());

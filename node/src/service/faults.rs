@@ -133,8 +133,9 @@ impl Service for FaultsService {
 async fn change_leaders(node: NodeState, fault: u64) {
     let mut rotation = 0;
     while let Some(order) = node.faults.leaders_to_change(fault) {
-        let (shards, count) = (node.shards.local(), node.shards.count());
-        for shard in shards.iter().filter(|it| targets_shard(&order, it.handle.shard(), count)) {
+        let (shards, count) = (node.shards.groups(), node.shards.count());
+        let is_target = |shard| targets_shard(&order, proto::ids::ShardId::new(shard), count);
+        for shard in shards.iter().filter(|it| it.replica.shards().any(is_target)) {
             let leads = shard.replica.leadership().leads;
             if let Some(to) = shard.replica.successor(rotation).filter(|_| leads) {
                 // This fails only if the replica has stopped.

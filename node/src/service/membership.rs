@@ -9,7 +9,7 @@ use tonic::{Request, Response, Status};
 
 use crate::control::Control;
 use crate::metadata;
-use crate::placement::plan::Plan;
+use crate::placement::groups;
 use crate::placement::{map, members};
 use crate::state::NodeState;
 
@@ -122,24 +122,50 @@ impl Membership for MembershipService {
                 .map_err(Problem::into_status)?;
         }
         let targets = self.control.targets(&known).await;
-        let plan = Plan::new(&known, &targets, &self.control.survey());
+        let survey = self.control.survey();
+        let mut plan = self.control.plan(&known, &targets, &survey);
+        if !plan.splits.is_empty() && plan.moves.iter().all(|planned| !planned.running) {
+            // Show the moves that will follow the splits.
+            let after = Arc::new(groups::after_splits(&known, &plan.splits));
+            plan.moves =
+                self.control.plan(&after, &self.control.targets(&after).await, &survey).moves;
+        }
         let mut blockers = plan.blockers(&known);
         if self.control.metadata.live_leader().is_none() {
             blockers.push("waiting for the metadata group to elect a leader".to_owned());
         }
         let leaving = known.members.iter().filter(|it| it.state() == MemberState::Leaving);
         let leaving: Vec<u64> = leaving.map(|member| member.node_id).collect();
-        let is_placed = plan.moves.is_empty() && !plan.has_surplus && leaving.is_empty();
+        let is_placed = plan.moves.is_empty()
+            && plan.splits.is_empty()
+            && !plan.has_surplus
+            && leaving.is_empty();
         Ok(Response::new(pb::GetRebalanceResponse {
             revision: known.revision,
             replication_factor: known.replication_factor,
             paused: known.paused,
             settled: is_placed && plan.leaderless.is_empty() && !known.spread_leaders,
             moves: plan.moves,
+            groups: groups::heads(&known).map(|it| it.shard).collect(),
+            splits: plan.splits,
             leader_transfers: plan.transfers,
             leaving,
             blockers,
         }))
+    }
+
+    async fn split_groups(
+        &self,
+        request: Request<pb::SplitGroupsRequest>,
+    ) -> Result<Response<pb::SplitGroupsResponse>, Status> {
+        if self.map()?.paused {
+            let why = "rebalancing is paused; run `seatgrid cluster rebalance resume` first";
+            return Err(Problem::new(pb::Code::MembershipRefused, why).into_status());
+        }
+        let shards = request.into_inner().shards;
+        let edit =
+            |map: &mut ClusterMap| shards.iter().try_for_each(|&at| groups::start_split(map, at));
+        Ok(Response::new(pb::SplitGroupsResponse { revision: self.change(edit).await? }))
     }
 
     async fn rebalance(

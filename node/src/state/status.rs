@@ -59,6 +59,7 @@ impl NodeState {
             let status = shard.replica.status();
             replicas.push(pb::ReplicaStatus {
                 shard: shard.handle.shard().get(),
+                group: Some(shard.replica.group()),
                 role: status.role.to_owned(),
                 leader: status.leadership.leader.unwrap_or(0),
                 term: status.leadership.term,

@@ -163,8 +163,15 @@ impl ShardTable {
             removed: watch::Sender::new(false),
             full_disks: Mutex::default(),
         };
-        let previous = slot.swap(Some(Arc::new(local)));
-        debug_assert!(previous.is_none(), "a node has one replica of a shard");
+        // After a split, streams on the earlier entry end and are opened again.
+        if let Some(previous) = slot.swap(Some(Arc::new(local))) {
+            self.0.removed_totals.lock().add(
+                &Default::default(),
+                &Default::default(),
+                previous.replica.status().snapshots_written,
+            );
+            previous.removed.send_replace(true);
+        }
     }
 
     /// Stops a shard's replica and actor. Every call in flight ends with a retryable error.
@@ -182,7 +189,9 @@ impl ShardTable {
         }
         self.0.cache.request_refresh();
         local.removed.send_replace(true);
-        local.replica.stop().await;
+        if local.replica.shards().contains(&shard) {
+            local.replica.stop().await;
+        }
         local.handle.stop().await;
         Some(local.shard.clone())
     }
@@ -223,6 +232,13 @@ impl ShardTable {
     /// The shards that this node hosts.
     pub(crate) fn local(&self) -> Vec<Arc<LocalShard>> {
         self.0.local.iter().filter_map(ArcSwapOption::load_full).collect()
+    }
+
+    /// The first shard of each group that this node hosts.
+    pub(crate) fn groups(&self) -> Vec<Arc<LocalShard>> {
+        let mut local = self.local();
+        local.retain(|it| it.replica.group() == it.replica.shard());
+        local
     }
 
     /// The shard, if its local replica [is serving](LocalShard::is_serving).

@@ -31,5 +31,6 @@ mod outage;
 mod periodic_audit;
 mod rolling_restart;
 mod security;
+mod shared_log;
 mod trip_changes;
 mod upgrade;

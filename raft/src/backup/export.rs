@@ -7,10 +7,13 @@ use proto::pb;
 use thiserror::Error;
 
 use crate::group::Replica;
+use crate::log::shared::payload_for;
 use crate::log::store::LogStore;
+use crate::log::{codec, range};
 use crate::machine::Machine;
 use crate::snapshot::{Item, SnapshotError, SnapshotPin, ViewIter};
-use crate::types::{Entry, EntryPayload};
+use crate::types::Entry;
+use crate::wal::{GroupId, Wal};
 
 /// Target size of a chunk.
 const CHUNK_BYTES: usize = 1 << 20;
@@ -33,9 +36,9 @@ pub enum ExportError {
     Snapshot(#[from] SnapshotError),
 }
 
-/// A copy of a group in the making. The snapshot and the log after it are kept while it is read.
+/// A copy of a shard in the making. The snapshot and the log after it are kept while it is read.
 pub struct Export {
-    log: LogStore,
+    log: ShardEntries,
     /// `None` if the replica has no snapshot, in which case its log is complete.
     pin: Option<SnapshotPin>,
     records: Option<ViewIter>,
@@ -51,7 +54,7 @@ impl<M: Machine> Replica<M> {
         let last = pin.as_ref().and_then(|pin| pin.view().manifest().last);
         let snapshot_index = last.map_or(0, |id| id.index);
         let records = pin.as_ref().map(|pin| pin.view().records());
-        let log = self.log().clone();
+        let log = self.entries();
         Export { log, pin, records, snapshot_index, next_index: snapshot_index + 1 }
     }
 
@@ -61,11 +64,14 @@ impl<M: Machine> Replica<M> {
     /// # Errors
     /// When the log cannot be read.
     pub fn read_applied(&self, from: u64) -> Result<pb::ReadLogResponse, ExportError> {
-        let applied_index = self.status().applied_index;
+        let (log, applied_index) = (self.entries(), self.status().applied_index);
+        let applied_index = applied_index.min(self.last_index_for(self.shard()).unwrap_or(0));
         // Entry 0 is the initial membership.
-        let from = from.max(self.log().first_index().unwrap_or(0)).max(1);
-        let entries = read(self.log(), from, applied_index)?;
-        Ok(pb::ReadLogResponse { entries, applied_index })
+        Ok(pb::ReadLogResponse { entries: log.read(from.max(1), applied_index)?, applied_index })
+    }
+
+    fn entries(&self) -> ShardEntries {
+        ShardEntries { wal: self.group_shards().wal.clone(), shard: self.shard() }
     }
 }
 
@@ -92,7 +98,7 @@ impl Export {
         self.renew();
         let mut chunk = pb::BackupChunk::default();
         if self.next_index <= last_index {
-            chunk.entries = read(&self.log, self.next_index, last_index)?;
+            chunk.entries = self.log.read(self.next_index, last_index)?;
             if chunk.entries.first().is_none_or(|entry| entry.index != self.next_index) {
                 return Err(ExportError::Purged(self.next_index));
             }
@@ -116,19 +122,44 @@ impl Export {
     }
 }
 
-fn read(log: &LogStore, first: u64, last: u64) -> Result<Vec<pb::BackupEntry>, ExportError> {
-    if first > last {
-        return Ok(Vec::new());
-    }
-    let end = (last + 1).min(first + CHUNK_ITEMS as u64);
-    Ok(log.read(first, end, CHUNK_BYTES)?.into_iter().map(to_wire).collect())
+/// The entries of one shard, in the local logs of its present and former groups.
+struct ShardEntries {
+    wal: Wal,
+    shard: u32,
 }
 
-/// Memberships are left out, because a restored group has its own.
-fn to_wire(Entry { log_id, payload }: Entry) -> pb::BackupEntry {
-    let payload = match payload {
-        EntryPayload::Normal(payload) => payload.into_bytes(),
-        EntryPayload::Blank | EntryPayload::Membership(_) => Default::default(),
-    };
-    pb::BackupEntry { index: log_id.index, term: log_id.leader_id.term, payload, time_ms: 0 }
+impl ShardEntries {
+    /// Reads a chunk of committed entries from `first` on, or from the next that is retained.
+    fn read(&self, first: u64, last: u64) -> Result<Vec<pb::BackupEntry>, ExportError> {
+        // A former group has a lower id and earlier entries.
+        for group in 0..=self.shard {
+            let Some((oldest, newest)) = self.wal.first_last(group) else { continue };
+            let log = LogStore::new(self.wal.clone(), group);
+            let Some(left_at) = self.last_index_in(group, &log)? else { continue };
+            let (first, last) = (first.max(oldest), last.min(newest).min(left_at));
+            if first <= last {
+                let end = (last + 1).min(first + CHUNK_ITEMS as u64);
+                let entries = log.read(first, end, CHUNK_BYTES)?;
+                return entries.into_iter().map(|entry| self.to_wire(group, entry)).collect();
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    /// A former group's log counts only if it has the split, which proves that it is committed.
+    fn last_index_in(&self, group: GroupId, log: &LogStore) -> std::io::Result<Option<u64>> {
+        let range = range::read(&self.wal, group);
+        let Some(split) = range::split_of(&range, self.shard).map(codec::log_id_from_wire) else {
+            return Ok(range::last_index_for(&range, self.shard));
+        };
+        let logged = log.read(split.index, split.index + 1, usize::MAX)?;
+        Ok(logged.iter().any(|entry| entry.log_id == split).then_some(split.index))
+    }
+
+    /// Other shards and memberships are left out, because a restored group has its own.
+    fn to_wire(&self, group: GroupId, entry: Entry) -> Result<pb::BackupEntry, ExportError> {
+        let (index, term) = (entry.log_id.index, entry.log_id.leader_id.term);
+        let payload = payload_for(group, self.shard, entry)?.unwrap_or_default();
+        Ok(pb::BackupEntry { index, term, payload, time_ms: 0 })
+    }
 }

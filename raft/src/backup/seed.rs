@@ -13,12 +13,11 @@ use proto::pb::RecallResponse;
 use tracing::error;
 
 use crate::group::Replica;
-use crate::log::codec;
-use crate::log::store::slot;
-use crate::machine::Machine;
+use crate::log::range;
+use crate::log::store::{begin_after, slot};
+use crate::machine::{Machine, manifest_at};
 use crate::node::{OpenError, RaftNode};
-use crate::snapshot::Manifest;
-use crate::types::{Membership, Vote, log_id};
+use crate::types::{Membership, log_id};
 use crate::wal::{GroupId, Op, Wal};
 
 /// The start of a restored group. It must be the same on all voters.
@@ -33,13 +32,15 @@ pub struct Seed {
     pub index: u64,
     /// The voters with their peer addresses.
     pub voters: BTreeMap<u64, String>,
+    /// The number of shards that share the log; 1 by default.
+    pub shards: u32,
 }
 
 impl Seed {
     /// See the fields.
     #[must_use]
     pub fn new(id: Bytes, term: u64, index: u64, voters: BTreeMap<u64, String>) -> Self {
-        Self { id, term, index, voters }
+        Self { id, term, index, voters, shards: 1 }
     }
 }
 
@@ -54,25 +55,15 @@ impl<M: Machine> RaftNode<M> {
         let last = log_id(seed.term, 0, seed.index);
         let nodes = seed.voters.iter().map(|(&id, addr)| (id, BasicNode::new(addr)));
         let membership = Membership::from(nodes.collect::<BTreeMap<_, _>>());
-        let manifest = Manifest {
-            last: Some(codec::log_id_to_wire(last)),
-            membership_at: Some(codec::log_id_to_wire(last)),
-            membership: codec::encode_membership(&membership),
-        };
+        let shards = group..group + seed.shards;
         // Twice, so that the generation to fall back on is usable too.
-        for _ in 0..2 {
-            self.snapshots(group).begin().await?.commit(manifest.clone()).await?;
+        for shard in shards.clone().chain(shards.clone()) {
+            self.snapshots(shard).begin().await?.commit(manifest_at(last, &membership)).await?;
         }
-        let meta = |slot, data| Op::Meta { slot, data };
-        let mut ops = vec![
-            meta(slot::VOTE, codec::encode_vote(&Vote::new(seed.term, 0))),
-            meta(slot::PURGED, codec::encode_log_id(last)),
-            Op::PurgeTo { index: seed.index },
-            meta(slot::SEED, [&seed.index.to_le_bytes()[..], &seed.id].concat().into()),
-        ];
-        if seed.voters.len() == 1 {
-            ops.push(meta(slot::SOLE_VOTER, Bytes::from_static(&[1])));
-        }
+        let mut ops = begin_after(last, seed.term, &membership);
+        let data = [&seed.index.to_le_bytes()[..], &seed.id].concat().into();
+        ops.push(Op::Meta { slot: slot::SEED, data });
+        ops.extend(range::write(self.wal(), &range::of(shards)));
         let (done, durable) = tokio::sync::oneshot::channel();
         self.wal().submit(group, ops, Box::new(move |result| drop(done.send(result))));
         Ok(durable.await.unwrap_or(Err(crate::wal::FlushFailed::Closed))?)

@@ -5,6 +5,8 @@ pub(crate) mod membership;
 mod proposals;
 pub(crate) mod recovery;
 pub(crate) mod shard_log;
+pub(crate) mod shards;
+pub(crate) mod split;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -17,7 +19,6 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::type_config::TypeConfigExt as _;
 use openraft::{BasicNode, Raft, RaftMetrics, ServerState};
 use parking_lot::Mutex;
-use tokio::sync::watch;
 
 use crate::config::RaftConfig;
 use crate::election::granted_lease::GrantedLease;
@@ -29,6 +30,7 @@ use crate::group::epoch::{EpochFence, SUPERSEDED};
 use crate::group::membership::MemberLinks;
 use crate::group::recovery::RecoveryState;
 use crate::group::shard_log::{Leadership, ShardLog, Stopped};
+use crate::group::shards::GroupShards;
 use crate::log::store::LogStore;
 use crate::machine::{Machine, StateMachine};
 use crate::network::client::{GroupNetwork, Links};
@@ -65,9 +67,10 @@ pub struct ReplicaStatus {
     pub voters: BTreeMap<u64, String>,
 }
 
-/// One replica of one shard.
+/// One shard's handle to the local replica of its group.
 pub struct Replica<M: Machine> {
     inner: Arc<Inner>,
+    shard: u32,
     machine: PhantomData<fn() -> M>,
 }
 
@@ -76,7 +79,10 @@ struct Inner {
     node_id: u64,
     raft: Group,
     log: LogStore,
-    snapshots: ShardSnapshots,
+    shards: Arc<GroupShards>,
+    /// Proposals that have yet to be combined into entries.
+    outbox: Mutex<Vec<proposals::Proposal>>,
+    splitting: Mutex<Option<split::Proposed>>,
     snapshots_written: AtomicU64,
     lease: Duration,
     grants: Arc<LeaseGrants>,
@@ -89,8 +95,6 @@ struct Inner {
     /// Empty unless this node is one of them.
     initial_voters: BTreeSet<u64>,
     member_links: Mutex<MemberLinks>,
-    /// Set by [`Replica::stop`].
-    stopping: watch::Sender<bool>,
     heartbeats: HeartbeatState,
     startup_lease: StartupLease,
     /// Weak, because the failover task holds the replica until the links are dropped.
@@ -104,8 +108,7 @@ pub(crate) struct ReplicaParts {
     pub(crate) group: GroupId,
     pub(crate) network: GroupNetwork,
     pub(crate) member_links: MemberLinks,
-    pub(crate) stopping: watch::Sender<bool>,
-    pub(crate) snapshots: ShardSnapshots,
+    pub(crate) shards: Arc<GroupShards>,
     pub(crate) initial_voters: BTreeSet<u64>,
     pub(crate) may_vote: bool,
     pub(crate) startup_lease: StartupLease,
@@ -114,7 +117,7 @@ pub(crate) struct ReplicaParts {
 
 impl<M: Machine> Clone for Replica<M> {
     fn clone(&self) -> Self {
-        Self { inner: Arc::clone(&self.inner), machine: PhantomData }
+        self.for_shard(self.shard)
     }
 }
 
@@ -131,7 +134,9 @@ impl<M: Machine> Replica<M> {
             node_id: config.node_id,
             raft,
             log: parts.network.log,
-            snapshots: parts.snapshots,
+            shards: parts.shards,
+            outbox: Mutex::default(),
+            splitting: Mutex::default(),
             snapshots_written: AtomicU64::new(0),
             lease: config.lease(),
             grants: parts.network.grants,
@@ -142,16 +147,15 @@ impl<M: Machine> Replica<M> {
             recovery: RecoveryState::new(parts.may_vote),
             initial_voters: parts.initial_voters,
             member_links: Mutex::new(parts.member_links),
-            stopping: parts.stopping,
             heartbeats: HeartbeatState::new(),
             startup_lease: parts.startup_lease,
             links: Arc::downgrade(&parts.network.links),
             supported_version: parts.supported_version,
         };
-        Self { inner: Arc::new(inner), machine: PhantomData }
+        Self { inner: Arc::new(inner), shard: parts.group, machine: PhantomData }
     }
 
-    /// The shard's number.
+    /// The group's id, which is the number of its first shard.
     #[must_use]
     pub fn group(&self) -> GroupId {
         self.inner.group
@@ -188,10 +192,14 @@ impl<M: Machine> Replica<M> {
         is_renewed
     }
 
-    /// The replica's snapshots.
+    /// The shard's snapshots.
     #[must_use]
     pub fn snapshots(&self) -> &ShardSnapshots {
-        &self.inner.snapshots
+        &self.inner.shards.slot(self.shard).snapshots
+    }
+
+    pub(crate) fn group_shards(&self) -> &GroupShards {
+        &self.inner.shards
     }
 
     pub(crate) fn initial_voters(&self) -> &BTreeSet<u64> {
@@ -224,13 +232,13 @@ impl<M: Machine> Replica<M> {
     /// Completes once [`Replica::stop`] has been called.
     pub(crate) async fn stopping(&self) {
         // Cannot fail, because the replica holds the sender.
-        let _ = self.inner.stopping.subscribe().wait_for(|&stopping| stopping).await;
+        let _ = self.inner.shards.stopping.subscribe().wait_for(|&stopping| stopping).await;
     }
 
     /// Runs `work` unless [`Replica::stop`] has been called, and delays that call meanwhile. Keeps
     /// background tasks from writing to the log of a removed replica.
     pub(crate) fn unless_stopping(&self, work: impl FnOnce()) {
-        let stopping = self.inner.stopping.borrow();
+        let stopping = self.inner.shards.stopping.borrow();
         if !*stopping {
             work();
         }
@@ -347,8 +355,8 @@ impl<M: Machine> Replica<M> {
         self.inner.raft.trigger().transfer_leader(to).await.map_err(|_| Stopped)
     }
 
-    /// Writes a snapshot and returns its index. The log is purged only up to the previous snapshot,
-    /// which therefore remains usable as a fallback. The log after a pinned snapshot is kept too.
+    /// Snapshots all shards of the group and returns the index. The log is purged only up to the
+    /// previous snapshot, which remains a fallback. The log after a pinned snapshot is kept too.
     ///
     /// # Errors
     /// When the replica has stopped or `timeout` expires.
@@ -381,8 +389,8 @@ impl<M: Machine> Replica<M> {
         let metrics = metrics.map_err(|_| Stopped)?;
         self.inner.snapshots_written.fetch_add(1, Ordering::Relaxed);
         if let Some(before) = before {
-            let upto =
-                self.inner.snapshots.pinned_index().map_or(before, |index| index.min(before));
+            let pinned = self.inner.shards.stores().filter_map(ShardSnapshots::pinned_index);
+            let upto = pinned.fold(before, u64::min);
             let upto = first_kept().map_or(upto, |first| first.saturating_sub(1).min(upto));
             raft.trigger().purge_log(upto).await.map_err(|_| Stopped)?;
         }
@@ -394,7 +402,7 @@ impl<M: Machine> Replica<M> {
         tokio::select! {
             biased;
             why = self.core_failed() => if self.is_superseded() { SUPERSEDED.to_owned() } else { why },
-            why = self.inner.snapshots.stopped() => why,
+            why = self.snapshots().stopped() => why,
         }
     }
 
@@ -419,7 +427,7 @@ impl<M: Machine> Replica<M> {
 
     /// Stops the replica.
     pub async fn stop(&self) {
-        self.inner.stopping.send_replace(true);
+        self.inner.shards.stopping.send_replace(true);
         *self.inner.member_links.lock() = MemberLinks::default();
         // The tasks end regardless, and a panic in one has already been logged.
         let _ = self.inner.raft.shutdown().await;

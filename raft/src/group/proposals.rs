@@ -1,5 +1,6 @@
 //! A replica as the log of its shard: proposals and leadership.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
@@ -9,10 +10,74 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::{ClientWriteError, ForwardReason};
 
 use super::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};
-use super::{Replica, is_confirmed};
+use super::{Inner, Replica, is_confirmed};
+use crate::log::range;
+use crate::log::shared::{Part, SharedEntry};
 use crate::machine::Machine;
-use crate::mutant::{Mutant, planted};
+use crate::mutant::{Mutant, SplitMutant, planted};
 use crate::types::{LeaderId, OnComplete, WriteResult};
+
+/// Size beyond which proposals go into separate entries.
+const MAX_SHARED_BYTES: usize = 1 << 20;
+/// More than the framing of a part and the header of an entry take.
+const PART_OVERHEAD_BYTES: usize = 40;
+
+pub(super) struct Proposal {
+    term: u64,
+    part: Part,
+    failed: OnFailure,
+}
+
+impl Inner {
+    /// Takes the oldest proposals that fit into one entry.
+    fn next_proposals(&self) -> Option<(u64, Vec<Part>, Vec<OnFailure>)> {
+        let mut outbox = self.outbox.lock();
+        let term = outbox.first()?.term;
+        let (limit, mut bytes) = (self.shards.wal.record_limit().min(MAX_SHARED_BYTES), 0);
+        let fitting = outbox.iter().enumerate().take_while(|&(at, next)| {
+            bytes += next.part.payload.len() + PART_OVERHEAD_BYTES;
+            // The positions of a shard's commands must differ, so it has one part per entry.
+            let is_first = outbox[..at].iter().all(|other| other.part.shard != next.part.shard);
+            next.term == term && bytes <= limit && is_first
+        });
+        let count = fitting.count().max(1);
+        let (parts, callbacks) = outbox.drain(..count).map(|it| (it.part, it.failed)).unzip();
+        Some((term, parts, callbacks))
+    }
+
+    async fn send_proposals(&self) -> Result<(), Stopped> {
+        let mut sent = Ok(());
+        while let Some((term, parts, callbacks)) = self.next_proposals() {
+            let (entry, shards) = (SharedEntry { parts, split_at: None }, Arc::clone(&self.shards));
+            let write = self.raft.write(entry.to_payload(self.group));
+            let done = OnComplete(Box::new(move |result: WriteResult| {
+                for (part, failed) in entry.parts.into_iter().zip(callbacks) {
+                    let last_index = range::last_index_for(&shards.range.borrow(), part.shard);
+                    if let Some(error) = failure(&result, last_index, part.payload) {
+                        failed(error);
+                    }
+                }
+            }));
+            let leader = LeaderId { term, node_id: self.node_id };
+            sent = sent.and(write.with_leader(leader).responder(done).await.map_err(|_| Stopped));
+        }
+        sent
+    }
+}
+
+/// Why a payload is not applied. Its shard is in the group up to `last_index`.
+fn failure(result: &WriteResult, last_index: Option<u64>, payload: Bytes) -> Option<ProposeError> {
+    Some(match result {
+        Ok(written) if Some(written.log_id.index) <= last_index => return None,
+        Ok(_) if SplitMutant::DropsLateCommands.is_planted() => return None,
+        Ok(_) => ProposeError::NotLeader(None),
+        Err(ClientWriteError::ForwardToLeader(to)) if to.reason == ForwardReason::LeaseExpired => {
+            ProposeError::Lapsed(payload)
+        }
+        Err(ClientWriteError::ForwardToLeader(to)) => ProposeError::NotLeader(to.leader_id),
+        Err(_) => ProposeError::Unknown,
+    })
+}
 
 impl<M: Machine> ShardLog for Replica<M> {
     fn propose(
@@ -21,32 +86,30 @@ impl<M: Machine> ShardLog for Replica<M> {
         payload: Bytes,
         failed: OnFailure,
     ) -> BoxFuture<'_, Result<(), Stopped>> {
-        let kept = payload.clone();
-        let done = OnComplete(Box::new(move |result: WriteResult| match result {
-            Ok(_) => {}
-            Err(ClientWriteError::ForwardToLeader(to))
-                if to.reason == ForwardReason::LeaseExpired =>
-            {
-                failed(ProposeError::Lapsed(kept));
-            }
-            Err(ClientWriteError::ForwardToLeader(to)) => {
-                failed(ProposeError::NotLeader(to.leader_id));
-            }
-            Err(_) => failed(ProposeError::Unknown),
-        }));
-        let leader = LeaderId { term, node_id: self.inner.node_id };
-        let write = self.inner.raft.write(payload.into()).with_leader(leader).responder(done);
-        Box::pin(async move { write.await.map_err(|_| Stopped) })
+        let part = Part { shard: self.shard, payload };
+        self.inner.outbox.lock().push(Proposal { term, part, failed });
+        Box::pin(self.inner.send_proposals())
+    }
+
+    fn group_id(&self) -> Option<u32> {
+        Some(self.inner.group)
     }
 
     fn newest_payload(&self) -> Result<Option<Bytes>, Stopped> {
-        self.inner.log.newest_payload().map_err(|_| Stopped)
+        let applied = self.inner.raft.metrics().borrow_watched().last_applied;
+        let newest = self.inner.shards.newest_payload(self.shard, applied.map_or(0, |id| id.index));
+        newest.map_err(|_| Stopped)
     }
 
     fn leadership(&self) -> Leadership {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
         let term = metrics.vote.leader_id.term;
+        // In this order, because a split is cleared only after its shards have left.
+        let is_splitting = self.is_splitting(term);
+        if !self.shards().contains(&self.shard) {
+            return Leadership::default();
+        }
         let leads = metrics.state == ServerState::Leader
             && metrics.vote.committed
             && metrics.vote.leader_id.node_id == self.inner.node_id
@@ -54,7 +117,8 @@ impl<M: Machine> ShardLog for Replica<M> {
         let confirmed = is_confirmed(&metrics, self.inner.lease);
         let caught_up =
             metrics.last_applied.is_some_and(|id| id.leader_id == metrics.vote.leader_id);
-        let handing_over = leads && self.inner.handing_over.load(Ordering::Acquire) == term;
+        let handing_over =
+            leads && (is_splitting || self.inner.handing_over.load(Ordering::Acquire) == term);
         let membership = metrics.membership_config.membership();
         let is_acked = confirmed || planted(Mutant::LeasesFromNewVotersOnly);
         let has_lease = leads && is_acked && self.grants().has_quorum(metrics.vote, membership);

@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 /// Why a proposal was not applied by this leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProposeError {
-    /// Not appended: this replica is not the leader. Holds the leader's id, if known.
+    /// Without effect: this replica is not the leader. Holds the leader's id, if known.
     NotLeader(Option<u64>),
     /// Not appended: the leader's lease has expired. Returns the payload for a retry.
     Lapsed(Bytes),
@@ -45,7 +45,7 @@ pub struct Leadership {
     /// The replica may serve local reads: it leads, holds the lease, and has applied all entries
     /// committed in earlier terms.
     pub may_answer: bool,
-    /// A leadership transfer is in progress, so proposals are rejected.
+    /// A leadership transfer or a split is in progress, so proposals are rejected.
     pub handing_over: bool,
 }
 
@@ -62,12 +62,19 @@ pub trait ShardLog: Send + Sync + 'static {
     /// Proposes a payload if this replica leads in `term`. Success is observed when the machine
     /// applies it, and failure through `failed`. After [`ProposeError::Unknown`] the payload may
     /// still be applied.
+    ///
+    /// Shards of one group share an entry if all call this before any awaits the result.
     fn propose(
         &self,
         term: u64,
         payload: Bytes,
         failed: OnFailure,
     ) -> BoxFuture<'_, Result<(), Stopped>>;
+
+    /// The group's id, which is the same for shards that share a log.
+    fn group_id(&self) -> Option<u32> {
+        None
+    }
 
     /// The newest payload in the local log, committed or not. `None` means that the machine already
     /// has all of them.

@@ -15,6 +15,8 @@ use crate::types::{Entry, EntryPayload, LogId, Membership, Payload, Vote, log_id
 const BLANK: u8 = 0;
 const NORMAL: u8 = 1;
 const MEMBERSHIP: u8 = 2;
+/// Written only by groups of several shards, which need cluster version 4.
+const SHARED: u8 = 3;
 
 /// Bytes before the payload of an entry.
 const ENTRY_HEADER_BYTES: usize = 17;
@@ -51,10 +53,13 @@ pub(crate) fn encode_entry(entry: &Entry) -> Bytes {
         EntryPayload::Membership(membership) => {
             [&header(MEMBERSHIP)[..], &encode_membership(membership)].concat().into()
         }
-        EntryPayload::Normal(payload) => match payload.entry_with(&header(NORMAL)) {
-            Some(entry) => entry.clone(),
-            None => [&header(NORMAL), payload.as_bytes()].concat().into(),
-        },
+        EntryPayload::Normal(payload) => {
+            let header = header(if payload.is_shared { SHARED } else { NORMAL });
+            match payload.entry_with(&header) {
+                Some(entry) => entry.clone(),
+                None => [&header, payload.as_bytes()].concat().into(),
+            }
+        }
     }
 }
 
@@ -64,7 +69,11 @@ pub(crate) fn decode_entry(index: u64, bytes: &Bytes) -> Result<Entry, CodecErro
     let payload = match bytes[0] {
         BLANK if payload.is_empty() => EntryPayload::Blank,
         BLANK => return Err(damaged("log entry", "no-op entry has a payload")),
-        NORMAL => EntryPayload::Normal(Payload::of_entry(bytes.clone(), ENTRY_HEADER_BYTES)),
+        kind @ (NORMAL | SHARED) => EntryPayload::Normal(Payload::of_entry(
+            bytes.clone(),
+            ENTRY_HEADER_BYTES,
+            kind == SHARED,
+        )),
         MEMBERSHIP => EntryPayload::Membership(decode_membership(payload)?),
         kind => return Err(damaged("log entry", format!("unknown kind {kind}"))),
     };

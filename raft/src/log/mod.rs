@@ -1,6 +1,8 @@
 //! The Raft log of one group: its record encodings and its storage on the shared WAL.
 
 pub(crate) mod codec;
+pub(crate) mod range;
+pub(crate) mod shared;
 pub(crate) mod store;
 #[cfg(test)]
 mod tests;

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 use std::io;
-use std::ops::{Bound, RangeBounds};
+use std::ops::{Bound, RangeBounds, RangeInclusive};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,6 +16,7 @@ use crate::config::millis;
 use crate::election::backoff::ElectionBackoff;
 use crate::group::recovery::RecoveryMarker;
 use crate::log::codec;
+use crate::log::shared::payload_for;
 use crate::mutant::{Mutant, planted};
 use crate::types::{Entry, EntryPayload, LogId, Membership, TypeConfig, Vote};
 use crate::wal::{FlushFailed, GroupId, Op, Wal};
@@ -36,6 +37,8 @@ pub(crate) mod slot {
     /// 1 while this node is the only voter, 0 afterwards; absent if it never was. It tells whether
     /// there is a peer to rebuild from when the membership itself is unreadable.
     pub(crate) const SOLE_VOTER: u8 = 5;
+    /// The shards that share the log; see [`crate::log::range`].
+    pub(crate) const RANGE: u8 = 6;
     /// The index of a restored state, as a little-endian `u64`, and its id. See
     /// [`crate::backup::Seed`].
     pub(crate) const SEED: u8 = 16;
@@ -79,11 +82,6 @@ impl LogStore {
             Some((_, last)) => Ok(self.read(last, last + 1, usize::MAX)?.first().map(|e| e.log_id)),
             None => self.log_id_slot(slot::PURGED),
         }
-    }
-
-    /// The index of the oldest entry that is retained.
-    pub(crate) fn first_index(&self) -> Option<u64> {
-        self.wal.first_last(self.group).map(|(first, _)| first)
     }
 
     /// What the replica was restored from.
@@ -164,13 +162,18 @@ impl LogStore {
         older.map(|entry| entry.log_id)
     }
 
-    /// The newest payload that has not been purged.
-    pub(crate) fn newest_payload(&self) -> io::Result<Option<Bytes>> {
+    /// The newest payload for `shard` among those of `indexes` that have not been purged.
+    pub(crate) fn newest_payload(
+        &self,
+        shard: u32,
+        indexes: RangeInclusive<u64>,
+    ) -> io::Result<Option<Bytes>> {
         let Some((first, last)) = self.wal.first_last(self.group) else { return Ok(None) };
-        for index in (first..=last).rev() {
-            let entry = self.read(index, index + 1, usize::MAX)?.pop();
-            if let Some(Entry { payload: EntryPayload::Normal(payload), .. }) = entry {
-                return Ok(Some(payload.into_bytes()));
+        for index in (first.max(*indexes.start())..=last.min(*indexes.end())).rev() {
+            if let Some(entry) = self.read(index, index + 1, usize::MAX)?.pop()
+                && let Some(payload) = payload_for(self.group, shard, entry)?
+            {
+                return Ok(Some(payload));
             }
         }
         Ok(None)
@@ -194,7 +197,7 @@ impl LogStore {
     }
 
     /// Submits `ops` and waits until they are durable.
-    async fn durable(&self, ops: Vec<Op>) -> io::Result<()> {
+    pub(crate) async fn durable(&self, ops: Vec<Op>) -> io::Result<()> {
         let (done, flushed) = oneshot::channel();
         self.wal.submit(self.group, ops, Box::new(move |result| drop(done.send(result))));
         match flushed.await {
@@ -204,7 +207,7 @@ impl LogStore {
     }
 
     /// Submits without waiting. The WAL preserves order, and a failure stops the node.
-    fn queue(&self, ops: Vec<Op>) {
+    pub(crate) fn queue(&self, ops: Vec<Op>) {
         self.wal.submit(self.group, ops, Box::new(|_| {}));
     }
 
@@ -214,6 +217,20 @@ impl LogStore {
         let decode = |(index, bytes)| codec::decode_entry(index, &bytes);
         entries.into_iter().map(decode).collect::<Result<_, _>>().map_err(io::Error::other)
     }
+}
+
+/// The writes that create a log which continues after the snapshot at `last`, in a term after `term`.
+pub(crate) fn begin_after(last: LogId, term: u64, membership: &Membership) -> Vec<Op> {
+    let meta = |slot, data| Op::Meta { slot, data };
+    let mut ops = vec![
+        meta(slot::VOTE, codec::encode_vote(&Vote::new(term, 0))),
+        meta(slot::PURGED, codec::encode_log_id(last)),
+        Op::PurgeTo { index: last.index },
+    ];
+    if membership.voter_ids().count() == 1 {
+        ops.push(meta(slot::SOLE_VOTER, Bytes::from_static(&[1])));
+    }
+    ops
 }
 
 pub(crate) fn granted_timeout_op(timeout: Duration) -> Op {

@@ -12,6 +12,7 @@ use tempfile::TempDir;
 use crate::disk::RealDisk;
 use crate::log::codec;
 use crate::log::store::LogStore;
+use crate::machine::tests::single;
 use crate::machine::{Committed, Machine, MachineFailed, StateMachine};
 use crate::snapshot::{Manifest, ShardSnapshots, SnapshotStore, SnapshotView, SnapshotWriter};
 use crate::types::{Entry, TypeConfig, log_id};
@@ -53,7 +54,7 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for Builder {
 
 fn open(dir: &Path) -> (LogStore, StateMachine) {
     let (log, snapshots) = open_stores(dir);
-    (log, StateMachine::new(Arc::new(Nothing), snapshots))
+    (log, single(Arc::new(Nothing), snapshots))
 }
 
 fn open_stores(dir: &Path) -> (LogStore, ShardSnapshots) {
@@ -90,7 +91,7 @@ async fn a_stored_snapshot_outweighs_entries_that_it_contradicts() {
         .commit(manifest)
         .await
         .expect("a snapshot is stored");
-    let mut machine = StateMachine::new(Arc::new(Nothing), snapshots);
+    let mut machine = single(Arc::new(Nothing), snapshots);
     let refused = StorageHelper::new(&mut log, &mut machine).with_id(1).get_initial_state().await;
     assert!(refused.is_err(), "openraft starts from both: nothing needs to be dropped any more");
     log.reconcile_with_snapshot(last).await.expect("the log can be written");

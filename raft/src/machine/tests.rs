@@ -1,14 +1,22 @@
 //! Tests of applied state reporting, and of races between local and received snapshots.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::FutureExt as _;
 use openraft::Membership;
 use openraft::entry::RaftEntry as _;
+use openraft::storage::{RaftSnapshotBuilder as _, RaftStateMachine as _};
+use parking_lot::Mutex;
 
+use super::adapter::AppliedState;
 use super::*;
-use crate::snapshot::{Item, SnapshotStore};
-use crate::types::{Entry, Payload, log_id};
+use crate::disk::MemDisk;
+use crate::group::shards::GroupShards;
+use crate::log::{codec, range};
+use crate::snapshot::{Item, Manifest, ShardSnapshots, SnapshotStore};
+use crate::types::{Entry, EntryPayload, Payload, log_id};
+use crate::wal::{Drive, Options, Wal};
 
 /// A machine whose state is one number.
 #[derive(Debug, Default)]
@@ -41,6 +49,14 @@ impl Machine for Number {
     }
 }
 
+/// The state machine of a group with one shard.
+pub(crate) fn single<M: Machine>(machine: Arc<M>, snapshots: ShardSnapshots) -> StateMachine {
+    let options = Options { segment_bytes: 4_096, drive: Drive::ByHand, ..Options::default() };
+    let (wal, _) = Wal::open(Arc::new(MemDisk::new()), "/wal".as_ref(), options).expect("it opens");
+    let shards = GroupShards::new(wal, range::of(0..1), vec![snapshots]);
+    StateMachine::new(vec![machine], Arc::new(shards))
+}
+
 fn snapshots(dir: &tempfile::TempDir) -> ShardSnapshots {
     let (store, _) = SnapshotStore::open(dir.path()).expect("a new store opens");
     store.shard(0, |_| true).expect("a new shard opens")
@@ -67,7 +83,7 @@ fn stored(snapshots: &ShardSnapshots) -> (Option<u64>, u64) {
 async fn an_own_snapshot_waits_until_a_peers_is_installed() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
     let snapshots = snapshots(&dir);
-    let mut machine = StateMachine::new(Arc::new(Number::default()), snapshots.clone());
+    let mut machine = single(Arc::new(Number::default()), snapshots.clone());
     let mut builder = machine.get_snapshot_builder().await;
 
     let mut writer = snapshots.begin().await.expect("the write lock is free");
@@ -76,13 +92,14 @@ async fn an_own_snapshot_waits_until_a_peers_is_installed() {
     let manifest = write_peers(&mut writer);
     let view = writer.stage(manifest).await.expect("it is staged");
     assert!(own.as_mut().now_or_never().is_none(), "what is staged is not installed");
-    let peers = open_view(view).expect("a snapshot");
+    let peers =
+        GroupSnapshot { range: range::of(0..1), views: vec![view] }.open().expect("a snapshot");
     machine.install_snapshot(&peers.meta, peers.snapshot).await.expect("it is installed");
     assert_eq!(stored(&snapshots), (Some(47), 47));
 
     let own = own.await.expect("it is written");
     assert_eq!(own.meta.last_log_id, Some(log_id(1, 1, 47)));
-    assert_eq!((own.snapshot.generation(), stored(&snapshots)), (2, (Some(47), 47)));
+    assert_eq!((own.snapshot.views[0].generation(), stored(&snapshots)), (2, (Some(47), 47)));
 }
 
 /// openraft ignores a snapshot older than the local state. Its records must be discarded, because
@@ -93,7 +110,7 @@ async fn a_peers_snapshot_that_is_not_installed_leaves_nothing_behind() {
     let snapshots = snapshots(&dir);
     let number = Arc::new(Number::default());
     number.0.store(48, Ordering::Relaxed);
-    let mut machine = StateMachine::new(number, snapshots.clone());
+    let mut machine = single(number, snapshots.clone());
     let mut builder = machine.get_snapshot_builder().await;
     builder.build_snapshot().await.expect("it is written");
 
@@ -103,7 +120,7 @@ async fn a_peers_snapshot_that_is_not_installed_leaves_nothing_behind() {
 
     assert_eq!(stored(&snapshots), (None, 48));
     let own = builder.build_snapshot().await.expect("it is written");
-    assert_eq!((own.snapshot.generation(), stored(&snapshots)), (2, (None, 48)));
+    assert_eq!((own.snapshot.views[0].generation(), stored(&snapshots)), (2, (None, 48)));
 }
 
 /// A machine whose `settle` blocks until notified.
@@ -136,14 +153,14 @@ impl Machine for Slow {
 async fn a_leaders_first_entry_is_applied_when_all_before_it_is() {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
     let slow = Arc::new(Slow::default());
-    let mut machine = StateMachine::new(Arc::clone(&slow), snapshots(&dir));
+    let mut machine = single(Arc::clone(&slow), snapshots(&dir));
     let entry = |index, payload| {
         futures::stream::iter([Ok((Entry::new(log_id(1, 1, index), payload), None))])
     };
     let command = entry(1, EntryPayload::Normal(Payload::default()));
     machine.apply(command).now_or_never().expect("apply does not block").expect("it is taken over");
     let applied = |state: &Mutex<AppliedState>| state.lock().applied.map(|id| id.index);
-    let state = Arc::clone(&machine.state);
+    let state = Arc::clone(&machine.machines.state);
     assert_eq!(applied(&state), Some(1));
 
     let mut first = Box::pin(machine.apply(entry(2, EntryPayload::Blank)));

@@ -321,8 +321,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         // Held until the response, because the peer then needs the log that follows the snapshot.
-        let pin = (*snapshot.snapshot).pin();
-        let parts = send_snapshot(self.envelope(), vote, pin.clone(), Arc::clone(&self.throttle));
+        let (parts, _pins) =
+            send_snapshot(self.envelope(), vote, *snapshot.snapshot, Arc::clone(&self.throttle));
         let send = self.transport.install_snapshot(&self.link.addr(), parts);
         let answer = tokio::select! {
             biased;

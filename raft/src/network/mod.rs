@@ -21,6 +21,7 @@ pub mod peer;
 mod peer_tests;
 mod round_trip;
 pub(crate) mod settings;
+mod snapshot_receiver;
 mod snapshot_sender;
 pub(crate) mod thrifty_replication;
 mod throttle;

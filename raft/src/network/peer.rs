@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -20,13 +21,12 @@ use tracing::error;
 
 use super::settings::{PeerSettings, check_nodes};
 use super::version::{self, BASE_VERSION, PROTOCOL};
-use super::{Inbound, LINK_QUEUE_FRAMES, LinkError, heartbeat_ack};
+use super::{Inbound, LINK_QUEUE_FRAMES, LinkError, heartbeat_ack, snapshot_receiver};
 use crate::group::Replica;
 use crate::group::shard_log::Stopped;
 use crate::log::codec;
-use crate::machine::{Machine, open_view};
+use crate::machine::Machine;
 use crate::mutant::{Mutant, planted};
-use crate::snapshot::{Manifest, SnapshotError, SnapshotView, SnapshotWriter};
 use crate::types::{AppendRequest, AppendResult, TypeConfig, Vote};
 use crate::wal::GroupId;
 
@@ -90,6 +90,11 @@ impl<M: Machine> PeerHandler<M> {
 
     pub(crate) fn replica(&self, group: GroupId) -> Option<Replica<M>> {
         self.groups.read().get(&group).cloned()
+    }
+
+    /// The shards of the replicas that are running.
+    pub(crate) fn running(&self) -> Vec<Range<u32>> {
+        self.groups.read().values().filter(|it| !it.has_stopped()).map(Replica::shards).collect()
     }
 
     pub(crate) fn remove(&self, group: GroupId) {
@@ -323,12 +328,12 @@ impl<M: Machine> PeerHandler<M> {
         let vote = codec::vote_from_wire(vote);
         replica.admit_leader(vote)?;
         // A stopped replica must release the write lock, so that its data can be deleted.
-        let view = tokio::select! {
+        let staged = tokio::select! {
             biased;
             () = replica.stopping() => return Err(LinkError(Stopped.to_string())),
-            view = staged_view(&replica, header, parts) => view?,
+            staged = snapshot_receiver::stage(&replica, vote, header, parts) => staged?,
         };
-        let snapshot = open_view(view).map_err(|e| LinkError(e.to_string()))?;
+        let snapshot = staged.open().map_err(|e| LinkError(e.to_string()))?;
         let answer = replica.raft().install_full_snapshot(vote, snapshot);
         let answer = answer.await.map_err(|e| LinkError(e.to_string()))?;
         Ok(pb::InstallSnapshotResponse { vote: Some(codec::vote_to_wire(&answer.vote)) })
@@ -339,60 +344,6 @@ impl<M: Machine> PeerHandler<M> {
 struct InboundSession<M: Machine> {
     replica: Replica<M>,
     requests: mpsc::UnboundedSender<AppendRequest>,
-}
-
-/// Stages a peer's snapshot, or returns the local one if that is at least as new.
-async fn staged_view<M: Machine>(
-    replica: &Replica<M>,
-    header: pb::SnapshotHeader,
-    mut parts: Inbound<pb::InstallSnapshotRequest>,
-) -> Result<SnapshotView, LinkError> {
-    let snapshots = replica.snapshots();
-    let failed = |error: SnapshotError| {
-        // Stop the store: the peer would retry, and a second fsync can succeed without saving data.
-        if !error.is_invalid_input() {
-            snapshots.stop(&error);
-        }
-        LinkError(error.to_string())
-    };
-    let mut writer = snapshots.begin().await.map_err(failed)?;
-    let as_new = |view: &SnapshotView| {
-        view.manifest().last.map(|id| id.index) >= header.last.map(|id| id.index)
-    };
-    if let Some(view) = snapshots.current().filter(as_new) {
-        return Ok(view);
-    }
-    receive_records(&mut parts, &mut writer, failed).await?;
-    writer.remove_others().map_err(failed)?;
-    let manifest = Manifest {
-        last: header.last,
-        membership_at: header.membership_at,
-        membership: header.membership,
-    };
-    writer.stage(manifest).await.map_err(failed)
-}
-
-async fn receive_records(
-    parts: &mut Inbound<pb::InstallSnapshotRequest>,
-    writer: &mut SnapshotWriter,
-    failed: impl Fn(SnapshotError) -> LinkError,
-) -> Result<(), LinkError> {
-    while let Some(part) = parts.next().await.transpose()? {
-        let Some(pb::install_snapshot_request::Part::Records(records)) = part.part else {
-            return Err(LinkError("expected snapshot records".into()));
-        };
-        for record in &records.records {
-            let put = match record.part {
-                Some(number) => writer.put_parts(&[(number, &record.value)]),
-                None => writer.put(&record.key, &record.value),
-            };
-            put.map_err(&failed)?;
-        }
-        if records.complete {
-            return Ok(());
-        }
-    }
-    Err(LinkError("the snapshot stream ended early".into()))
 }
 
 async fn refuse(answers: &mpsc::Sender<pb::ReplicateResponse>, session: u64, error: LinkError) {

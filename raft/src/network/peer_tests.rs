@@ -68,6 +68,7 @@ async fn send_with(node: &RaftNode<Number>, index: u64, parts: Vec<u64>) -> Resu
         last: Some(codec::log_id_to_wire(log_id(1, 1, index))),
         membership: codec::encode_membership(&Membership::default()),
         membership_at: None,
+        range: None,
     };
     let number = 47_u64.to_be_bytes().to_vec();
     let key = b"number".to_vec().into();

@@ -11,6 +11,7 @@ use tokio::sync::mpsc;
 
 use super::throttle::Throttle;
 use crate::log::codec;
+use crate::machine::GroupSnapshot;
 use crate::mutant::{Mutant, planted};
 use crate::runtime;
 use crate::snapshot::{Item, SnapshotPin, SnapshotView, ViewIter};
@@ -34,16 +35,18 @@ const SNAPSHOT_PARTS_QUEUED: usize = 4;
 const THROTTLE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Sends the header, then chunks of about [`SNAPSHOT_PART_BYTES`]. After a read error the stream
-/// ends without the `complete` flag, so the peer rejects it.
+/// ends without the `complete` flag, so the peer rejects it. Also returns the shards' pins.
 pub(super) fn send_snapshot(
     envelope: pb::Envelope,
     vote: Vote,
-    pin: SnapshotPin,
+    snapshot: GroupSnapshot,
     throttle: Arc<Throttle>,
-) -> mpsc::Receiver<pb::InstallSnapshotRequest> {
+) -> (mpsc::Receiver<pb::InstallSnapshotRequest>, Vec<SnapshotPin>) {
     let (parts, queue) = mpsc::channel(SNAPSHOT_PARTS_QUEUED);
-    let header = Part::Header(header(envelope, vote, pin.view()));
-    let mut all = std::iter::once(header).chain(Parts { records: Some(pin.view().records()) });
+    let header = Part::Header(header(envelope, vote, &snapshot));
+    let pins = Vec::from_iter(snapshot.views.into_iter().map(SnapshotView::pin));
+    let shards = pins.iter().rev().map(|pin| pin.view().records()).collect();
+    let (mut all, renewed) = (std::iter::once(header).chain(Parts { shards }), pins.clone());
     tokio::spawn(async move {
         while let Ok((Some(part), rest)) = runtime::blocking(move || (all.next(), all)).await {
             all = rest;
@@ -52,29 +55,30 @@ pub(super) fn send_snapshot(
             while !delay.is_zero() && !parts.is_closed() {
                 let pause = delay.min(THROTTLE_POLL_INTERVAL);
                 tokio::time::sleep(pause).await;
-                pin.renew();
+                renewed.iter().for_each(SnapshotPin::renew);
                 delay -= pause;
             }
             // Sending fails once the peer closes the stream; its response gives the reason.
             if parts.send(part).await.is_err() {
                 return;
             }
-            pin.renew();
+            renewed.iter().for_each(SnapshotPin::renew);
         }
     });
-    queue
+    (queue, pins)
 }
 
-/// Splits a snapshot into chunks. `records` is `None` after the end or a read error.
+/// Splits a snapshot into chunks.
 struct Parts {
-    records: Option<ViewIter>,
+    /// The shards that remain, in reverse order.
+    shards: Vec<ViewIter>,
 }
 
 impl Iterator for Parts {
     type Item = Part;
 
     fn next(&mut self) -> Option<Part> {
-        let records = self.records.as_mut()?;
+        let records = self.shards.last_mut()?;
         let (mut part, mut bytes) = (pb::SnapshotRecords::default(), 0);
         while bytes < SNAPSHOT_PART_BYTES {
             match records.next() {
@@ -85,7 +89,7 @@ impl Iterator for Parts {
                 }
                 Some(Err(error)) => {
                     tracing::error!(%error, "cannot send a snapshot");
-                    self.records = None;
+                    self.shards.clear();
                     return None;
                 }
                 None => {
@@ -93,7 +97,7 @@ impl Iterator for Parts {
                         part.records.pop();
                     }
                     part.complete = true;
-                    self.records = None;
+                    self.shards.pop();
                     break;
                 }
             }
@@ -113,13 +117,14 @@ fn to_wire(item: Item) -> pb::SnapshotRecord {
     }
 }
 
-fn header(envelope: pb::Envelope, vote: Vote, view: &SnapshotView) -> pb::SnapshotHeader {
-    let manifest = view.manifest().clone();
+fn header(envelope: pb::Envelope, vote: Vote, snapshot: &GroupSnapshot) -> pb::SnapshotHeader {
+    let manifest = snapshot.manifest().clone();
     pb::SnapshotHeader {
         envelope: Some(envelope),
         vote: Some(codec::vote_to_wire(&vote)),
         last: manifest.last,
         membership_at: manifest.membership_at,
         membership: manifest.membership,
+        range: Some(snapshot.range.clone()),
     }
 }

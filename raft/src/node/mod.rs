@@ -4,6 +4,7 @@ mod replicas;
 mod unsafe_recovery;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -17,8 +18,8 @@ use crate::config::RaftConfig;
 use crate::disk::Disk;
 use crate::election::heartbeat_ticker::HeartbeatTicker;
 use crate::group::recovery::RecoveryMarker;
-use crate::log::codec;
 use crate::log::store::{LogStore, slot};
+use crate::log::{codec, range};
 use crate::machine::Machine;
 use crate::network::Transport;
 use crate::network::client::Links;
@@ -199,12 +200,14 @@ impl<M: Machine> RaftNode<M> {
         }
         // Must come first: whether a snapshot is usable depends on where the log begins.
         (0..config.shards).try_for_each(|n| LogStore::new(wal.clone(), n).complete_purge())?;
+        let ranges = range::all(&wal, config.shards);
         let snapshots = snapshots(&|store| {
-            let shards = 0..config.shards;
-            shards.map(|group| store.shard(group, |last| reaches(&wal, group, last))).collect()
+            let shards = ranges.iter().flat_map(|it| (it.first..it.end).map(|n| (it.first, n)));
+            shards.map(|(group, n)| store.shard(n, |last| reaches(&wal, group, last))).collect()
         })?;
-        for (group, snapshots) in (0..).zip(&snapshots) {
-            RecoveryMarker::of(&wal, group).complete_removal(snapshots)?;
+        for range in ranges {
+            let stores = &snapshots[range.first as usize..range.end as usize];
+            RecoveryMarker::of(&wal, range.first).complete_removal(stores)?;
         }
         let slot = |snapshots| GroupSlot { snapshots, lifecycle: tokio::sync::Mutex::default() };
         let groups = snapshots.into_iter().map(slot).collect();
@@ -270,6 +273,10 @@ impl<M: Machine> RaftNode<M> {
     #[cfg(test)]
     pub(crate) fn linked(&self) -> Vec<u64> {
         self.links.linked()
+    }
+
+    fn stores(&self, shards: Range<u32>) -> Result<Vec<ShardSnapshots>, OpenError> {
+        shards.map(|shard| Ok(self.slot(shard)?.snapshots.clone())).collect()
     }
 
     fn slot(&self, group: GroupId) -> Result<&GroupSlot, OpenError> {

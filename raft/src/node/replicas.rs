@@ -1,9 +1,11 @@
 //! Starts and removes the replicas of a node.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use proto::pb::GroupRange;
 use tracing::{info, warn};
 
 use super::{OpenError, RaftNode};
@@ -14,11 +16,12 @@ use crate::election::startup_lease::{self, StartupLease};
 use crate::group::epoch::EpochFence;
 use crate::group::membership::MemberLinks;
 use crate::group::recovery::RecoveryMarker;
+use crate::group::shards::GroupShards;
 use crate::group::{Group, Replica, ReplicaParts};
-use crate::log::codec;
-use crate::log::store::LogStore;
+use crate::log::range;
+use crate::log::store::{LogStore, slot};
 use crate::machine::{Machine, StateMachine};
-use crate::mutant::{Mutant, planted};
+use crate::mutant::{Mutant, SplitMutant, planted};
 use crate::network::client::GroupNetwork;
 use crate::network::thrifty_replication::ThriftyQuorum;
 use crate::snapshot::{REBUILDING, ShardSnapshots};
@@ -34,6 +37,8 @@ pub enum ReplicaOrigin {
     /// The group exists elsewhere. The replica never initializes it, even if it is later started
     /// as `Initial`.
     Joining,
+    /// The machines come from the parent, and are not restored; see [`Replica::has_forked`].
+    Forked,
 }
 
 impl<M: Machine> RaftNode<M> {
@@ -49,7 +54,7 @@ impl<M: Machine> RaftNode<M> {
         snapshots: ShardSnapshots,
     ) -> Result<Replica<M>, OpenError> {
         let voters = self.config.peers.keys().copied().chain([self.config.node_id]).collect();
-        self.start_with(group, machine, snapshots, voters).await
+        self.start_with(group, vec![machine], vec![snapshots], ReplicaOrigin::Initial(voters)).await
     }
 
     /// Starts the replica of one shard, with its tasks on the current runtime. Before this returns,
@@ -67,63 +72,117 @@ impl<M: Machine> RaftNode<M> {
         machine: Arc<M>,
         origin: ReplicaOrigin,
     ) -> Result<Replica<M>, OpenError> {
-        let initial_voters = match origin {
-            ReplicaOrigin::Initial(voters) if voters.contains(&self.config.node_id) => voters,
-            _ => BTreeSet::new(),
-        };
-        let snapshots = self.slot(group)?.snapshots.clone();
-        self.start_with(group, machine, snapshots, initial_voters).await
+        self.start_group(group, vec![machine], origin).await
+    }
+
+    /// Like [`RaftNode::start_replica`], for a group with one machine for each of the shards from
+    /// `group` on. Take them from [`RaftNode::groups_to_start`].
+    ///
+    /// # Errors
+    /// Also when the stored group has other shards.
+    pub async fn start_group(
+        &self,
+        group: GroupId,
+        machines: Vec<Arc<M>>,
+        origin: ReplicaOrigin,
+    ) -> Result<Replica<M>, OpenError> {
+        let stores = self.stores(group..group + machines.len() as u32)?;
+        self.start_with(group, machines, stores, origin).await
     }
 
     async fn start_with(
         &self,
         group: GroupId,
-        machine: Arc<M>,
-        snapshots: ShardSnapshots,
-        initial_voters: BTreeSet<u64>,
+        machines: Vec<Arc<M>>,
+        stores: Vec<ShardSnapshots>,
+        origin: ReplicaOrigin,
     ) -> Result<Replica<M>, OpenError> {
         let _exclusive = self.slot(group)?.lifecycle.lock().await;
-        if self.handler.replica(group).is_some_and(|replica| !replica.has_stopped()) {
+        let ids = group..group + stores.len() as u32;
+        if self.is_running(&ids) {
             return Err(OpenError::Group { group, why: "it is already running".to_owned() });
         }
         let marker = RecoveryMarker::of(&self.wal, group);
         let log = LogStore::new(self.wal.clone(), group);
         if marker.is_removing() {
-            marker.remove(&snapshots).await?;
+            marker.remove(&stores).await?;
         }
+        let range = self.claim(ids)?;
+        for store in &stores {
+            // A replica that skipped the split has older snapshots from the parent.
+            let last = store.current().and_then(|view| view.manifest().last);
+            if last.is_some_and(|last| last.index < range.split_index) {
+                store.clear_exclusively().await?;
+            }
+        }
+        let is_loaded = origin == ReplicaOrigin::Forked;
+        let initial_voters = match origin {
+            ReplicaOrigin::Initial(voters)
+                if voters.contains(&self.config.node_id) && range.split_index == 0 =>
+            {
+                voters
+            }
+            _ => BTreeSet::new(),
+        };
         if initial_voters.is_empty() {
             marker.note_joining(self.config.election_timeout_max).await?;
         }
         let is_sole_voter = log.is_sole_voter().unwrap_or(initial_voters.len() == 1);
-        if marker.needs_rebuild(&snapshots) {
+        if marker.needs_rebuild(&stores) {
             if is_sole_voter {
                 return Err(OpenError::Lost { group });
             }
             warn!(shard = group, "{REBUILDING}");
-            snapshots.clear()?;
+            stores.iter().try_for_each(ShardSnapshots::clear)?;
             marker.reset()?;
         }
         let may_vote = marker.is_intact() || planted(Mutant::VotesWithoutMemory);
         let startup_lease = StartupLease::open(&log, &self.config, is_sole_voter, self.started_at)?;
-        let state_machine = StateMachine::new(machine, snapshots.clone());
+        let network = self.network(group, &log, &stores[0], &initial_voters)?;
+        let shards = Arc::new(GroupShards::new(self.wal.clone(), range, stores));
+        let state_machine = StateMachine::new(machines, Arc::clone(&shards));
         let parts = ReplicaParts {
             group,
-            network: self.network(group, &log, &snapshots, &initial_voters)?,
+            network,
             member_links: self.connect(&initial_voters),
-            stopping: state_machine.stopping(),
-            snapshots,
+            shards,
             initial_voters,
             may_vote,
             startup_lease,
             supported_version: self.handler.supported_version(),
         };
         let config = self.config.openraft(group, may_vote && !startup_lease.is_active());
-        let raft = start_openraft(self.config.node_id, config, &parts, state_machine).await;
+        let raft =
+            start_openraft(self.config.node_id, config, &parts, state_machine, is_loaded).await;
         let raft = raft.map_err(|why| OpenError::Group { group, why })?;
         let replica = Replica::new(raft, &self.config, parts);
         self.spawn_tasks(&replica, marker);
         self.handler.add(replica.clone());
         Ok(replica)
+    }
+
+    fn is_running(&self, shards: &Range<u32>) -> bool {
+        self.handler.running().iter().any(|other| conflicts(other, shards))
+    }
+
+    /// The stored range of a group, after replacing a provisional one with `shards`.
+    fn claim(&self, shards: Range<u32>) -> Result<GroupRange, OpenError> {
+        let (group, stored) = (shards.start, range::read(&self.wal, shards.start));
+        if stored.end == shards.end {
+            return Ok(stored);
+        }
+        if !stored.provisional || shards.is_empty() {
+            let why = format!("its log is that of the shards {group} to {}", stored.end - 1);
+            return Err(OpenError::Group { group, why });
+        }
+        // That index came from the snapshots of other shards.
+        if self.wal.meta(group, slot::PURGED).is_some() {
+            RecoveryMarker::of(&self.wal, group).reset()?;
+        }
+        let range = GroupRange { provisional: true, ..range::of(shards) };
+        LogStore::new(self.wal.clone(), group)
+            .queue(Vec::from_iter(range::write(&self.wal, &range)));
+        Ok(range)
     }
 
     fn network(
@@ -168,19 +227,42 @@ impl<M: Machine> RaftNode<M> {
         tokio::spawn(campaign_on_disconnect(replica.clone(), self.links.disconnects(), timing));
     }
 
-    /// The groups that have a log or a snapshot on this node, or in which it may vote.
+    /// The shards that have a log or a snapshot on this node, or for which it may vote.
     #[must_use]
     pub fn stored_groups(&self) -> Vec<GroupId> {
-        let is_stored = |&group: &GroupId| {
-            let marker = RecoveryMarker::of(&self.wal, group);
-            let has_log = self.wal.next_index(group).is_some_and(|next| next > 0);
-            let has_snapshot = self.groups[group as usize].snapshots.current().is_some();
+        let is_stored = |shards: &Range<u32>| {
+            let marker = RecoveryMarker::of(&self.wal, shards.start);
+            let has_log = self.wal.next_index(shards.start).is_some_and(|next| next > 0);
+            let has_snapshot = self.groups[shards.start as usize].snapshots.current().is_some();
             !marker.is_removing() && (marker.is_intact() || has_log || has_snapshot)
         };
-        (0..self.config.shards).filter(is_stored).collect()
+        self.local_groups().into_iter().filter(is_stored).flatten().collect()
     }
 
-    /// Stops the replica of a shard, if it runs, and deletes its log and snapshots. After a crash,
+    /// Divides all shards into their groups on this node. An unknown shard forms one of its own.
+    #[must_use]
+    pub fn local_groups(&self) -> Vec<Range<u32>> {
+        range::all(&self.wal, self.config.shards).iter().map(|it| it.first..it.end).collect()
+    }
+
+    /// The shards of each group that should be started: the stored ones, and those of `wanted` that
+    /// overlap no other. A wanted group inside another must wait for that one to split or be removed.
+    #[must_use]
+    pub fn groups_to_start(&self, wanted: impl IntoIterator<Item = Range<u32>>) -> Vec<Range<u32>> {
+        // Read first, because a replica gives up shards only after it has stored their new group.
+        let mut taken = self.handler.running();
+        let running = taken.len();
+        let stored =
+            range::all(&self.wal, self.config.shards).into_iter().filter(|it| !it.provisional);
+        for shards in stored.map(|it| it.first..it.end).chain(wanted) {
+            if !taken.iter().any(|other| conflicts(other, &shards)) {
+                taken.push(shards);
+            }
+        }
+        taken.split_off(running)
+    }
+
+    /// Stops the replica of a group, if it runs, and deletes its log and snapshots. After a crash,
     /// the next [`RaftNode::open`] completes the removal.
     ///
     /// Call it once a committed membership excludes this node: removing a voter amounts to losing
@@ -195,10 +277,21 @@ impl<M: Machine> RaftNode<M> {
             replica.stop().await;
             self.handler.remove(group);
         }
-        RecoveryMarker::of(&self.wal, group).remove(&slot.snapshots).await?;
+        let local = self.local_groups().into_iter().find(|shards| shards.start == group);
+        let why = || "it shares the log of an earlier shard".to_owned();
+        let stores = self.stores(local.ok_or_else(|| OpenError::Group { group, why: why() })?)?;
+        RecoveryMarker::of(&self.wal, group).remove(&stores).await?;
         info!(shard = group, "removed the replica");
         Ok(())
     }
+}
+
+/// Whether two groups cannot run on one node, because they have a shard in common.
+fn conflicts(a: &Range<u32>, b: &Range<u32>) -> bool {
+    if SplitMutant::StartsChildBlank.is_planted() {
+        return a.start == b.start;
+    }
+    a.start < b.end && b.start < a.end
 }
 
 /// Not generic and boxed, so that openraft's core is compiled here instead of in each caller.
@@ -206,14 +299,14 @@ fn start_openraft(
     node_id: u64,
     config: openraft::Config,
     parts: &ReplicaParts,
-    state_machine: StateMachine,
+    mut state_machine: StateMachine,
+    is_loaded: bool,
 ) -> BoxFuture<'static, Result<Group, String>> {
     let (network, log) = (parts.network.clone(), parts.network.log.clone());
-    let snapshot = parts.snapshots.current().and_then(|view| view.manifest().last);
     Box::pin(async move {
         let config = Arc::new(config.validate().map_err(|e| e.to_string())?);
-        if let Some(last) = snapshot {
-            let agreed = log.reconcile_with_snapshot(codec::log_id_from_wire(last)).await;
+        if let Some(last) = state_machine.open(is_loaded).await.map_err(|e| e.to_string())? {
+            let agreed = log.reconcile_with_snapshot(last).await;
             agreed.map_err(|e| e.to_string())?;
         }
         let raft = Group::new(node_id, config, network, log, state_machine).await;

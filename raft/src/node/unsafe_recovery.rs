@@ -7,16 +7,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::ops::Range;
 
 use bytes::Bytes;
 use openraft::BasicNode;
+use proto::pb::GroupRange;
 
 use super::{OpenError, RaftNode};
 use crate::group::epoch::{epoch_of, first_term_of};
 use crate::group::recovery::RecoveryMarker;
-use crate::log::codec;
 use crate::log::store::{LogStore, slot};
-use crate::machine::Machine;
+use crate::log::{codec, range};
+use crate::machine::{Machine, oldest_manifest};
+use crate::snapshot::ShardSnapshots;
 use crate::types::{Entry, EntryPayload, LogId, Membership, Vote, log_id};
 use crate::wal::{GroupId, Op};
 
@@ -57,8 +60,10 @@ pub enum RecoveryAction {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct RecoveryPlan {
-    /// The group.
+    /// The shard.
     pub group: GroupId,
+    /// The shards that share its log, and are recovered with it.
+    pub shards: Range<u32>,
     /// What happens to it.
     pub action: RecoveryAction,
     /// The voters in this replica's log.
@@ -87,35 +92,46 @@ impl<M: Machine> RaftNode<M> {
         mode: RecoveryMode,
     ) -> Result<RecoveryPlan, OpenError> {
         self.slot(group)?;
+        let (shard, mut groups) = (group, self.local_groups().into_iter());
+        let shards = groups.find(|it| it.contains(&shard)).expect("every shard is in a group");
+        let (group, stores) = (shards.start, self.stores(shards.clone())?);
         let (node, log) = (self.config.node_id, LogStore::new(self.wal.clone(), group));
-        let stored = self.stored_state(group, &log).map_err(|e| unreadable(group, &e))?;
+        let stored = self.stored_state(group, &log, &stores).map_err(|e| unreadable(group, &e))?;
         let membership = stored.as_ref().map(|(_, membership)| membership);
         let (action, new_voters) = decide(node, membership, lost, mode);
         Ok(RecoveryPlan {
-            group,
+            group: shard,
+            shards,
             action,
             voters: membership.into_iter().flat_map(Membership::voter_ids).collect(),
             new_voters,
             last_index: stored.as_ref().map_or(0, |(last, _)| last.index),
-            newest_payload: log.newest_payload().map_err(|e| unreadable(group, &e))?,
+            newest_payload: log
+                .newest_payload(shard, 0..=u64::MAX)
+                .map_err(|e| unreadable(group, &e))?,
             is_incomplete: stored.is_some() && !RecoveryMarker::of(&self.wal, group).is_intact(),
             stored,
         })
     }
 
     /// Carries out a plan of this node and blocks until it is durable. After a crash, plan and
-    /// apply again.
+    /// apply again. Apply the plan of only one of the shards that share a log.
     ///
     /// # Errors
     /// When the group's replica has been started, or a store fails.
     pub fn apply_unsafe_recovery(&self, plan: &RecoveryPlan) -> Result<(), OpenError> {
-        let (group, node) = (plan.group, self.config.node_id);
+        let (group, node) = (plan.shards.start, self.config.node_id);
         let (snapshots, marker) =
-            (&self.slot(group)?.snapshots, RecoveryMarker::of(&self.wal, group));
+            (&self.stores(plan.shards.clone())?, RecoveryMarker::of(&self.wal, group));
         if self.handler.replica(group).is_some() {
             return Err(OpenError::Group { group, why: "it is already running".to_owned() });
         }
         let log = LogStore::new(self.wal.clone(), group);
+        let range = GroupRange {
+            end: plan.shards.end,
+            provisional: false,
+            ..range::read(&self.wal, group)
+        };
         let (epoch, id, mut ops) = match (plan.action, &plan.stored) {
             (RecoveryAction::Force, Some((last, _))) => {
                 let (leader, index) = (last.leader_id, last.index);
@@ -142,6 +158,11 @@ impl<M: Machine> RaftNode<M> {
         };
         let payload = EntryPayload::Membership(plan.new_membership());
         let vote = codec::encode_vote(&Vote::new(first_term_of(epoch), 0));
+        let is_new = plan.action == RecoveryAction::Recreate;
+        ops.extend(range::write(
+            &self.wal,
+            &if is_new { range::of(plan.shards.clone()) } else { range },
+        ));
         // The entry goes last, because a plan that finds it has nothing left to do.
         ops.extend([
             Op::Meta { slot: slot::VOTE, data: vote },
@@ -168,12 +189,13 @@ impl<M: Machine> RaftNode<M> {
         &self,
         group: GroupId,
         log: &LogStore,
+        stores: &[ShardSnapshots],
     ) -> io::Result<Option<(LogId, Membership)>> {
-        let snapshots = self.snapshots(group);
-        if RecoveryMarker::of(&self.wal, group).needs_rebuild(&snapshots) {
+        if RecoveryMarker::of(&self.wal, group).needs_rebuild(stores) {
             return Ok(None);
         }
-        let snapshot = snapshots.current().map(|view| view.manifest().clone());
+        let views: Option<Vec<_>> = stores.iter().map(ShardSnapshots::current).collect();
+        let snapshot = views.map(|views| oldest_manifest(&views).clone());
         let snapshot_last = snapshot.as_ref().and_then(|it| it.last).map(codec::log_id_from_wire);
         let log_last = log.last_log_id()?;
         let in_log = if log_last > snapshot_last {

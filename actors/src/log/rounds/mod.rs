@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::limits::{
-    BUSY_COMMANDS, LARGE_ENTRY_COMMANDS, MAX_ENTRY_COMMANDS, MAX_ROUND_WAIT_MS,
+    BUSY_COMMANDS, LARGE_ENTRY_COMMANDS, MAX_ENTRY_COMMANDS, MAX_ROUND_WAIT_MS, MAX_SEAL_WAIT_MS,
     MIN_FOLLOWING_COMMANDS, PACE_MICROS,
 };
 
@@ -20,6 +20,8 @@ pub(crate) struct Backlog {
     /// Commands that it could propose now.
     pub(crate) waiting: usize,
     pub(crate) in_flight: usize,
+    /// The shard uses an earlier shard's log, so its commands add no entry.
+    pub(crate) shares_log: bool,
 }
 
 /// The rounds of one node.
@@ -54,6 +56,10 @@ struct Totals {
     ready: usize,
     /// Shards of the last round that are not done.
     unfinished: usize,
+    /// Those of them that have yet to seal their entry.
+    sealing: usize,
+    /// Shards with a backlog and a log of their own.
+    logs: usize,
 }
 
 impl Rounds {
@@ -77,7 +83,7 @@ impl Rounds {
         if was_running && self.totals.unfinished == 0 {
             self.changed_at = now;
         }
-        if backlog == Backlog::default() && !new.is_asked {
+        if backlog.waiting + backlog.in_flight == 0 && !new.is_asked {
             self.shards.remove(&shard);
         } else {
             self.shards.insert(shard, new);
@@ -98,6 +104,11 @@ impl Rounds {
             _ => Duration::ZERO,
         };
         Some(self.changed_at + wait)
+    }
+
+    /// Until when sealed entries wait for the rest of their round, if any shard has yet to seal.
+    pub(crate) fn sealing_until(&self) -> Option<Instant> {
+        (self.totals.sealing > 0).then(|| self.changed_at + Duration::from_millis(MAX_SEAL_WAIT_MS))
     }
 
     /// Begins a round and returns the shards that take part.
@@ -121,7 +132,7 @@ impl Rounds {
     /// Whether enough commands wait for a round that overlaps the last one. They must match both
     /// the commands in flight and the last round, so that rounds do not shrink under load.
     fn is_full(&self) -> bool {
-        let least = MIN_FOLLOWING_COMMANDS * self.shards.len().max(1);
+        let least = MIN_FOLLOWING_COMMANDS * self.totals.logs.max(1);
         let last = self.last_commands.min(LARGE_ENTRY_COMMANDS);
         self.totals.waiting >= self.totals.in_flight.max(last).max(least).min(MAX_ENTRY_COMMANDS)
     }
@@ -129,13 +140,15 @@ impl Rounds {
 
 impl Slot {
     fn totals(self) -> Totals {
-        let Backlog { mut waiting, mut in_flight } = self.backlog;
+        let Backlog { mut waiting, mut in_flight, shares_log } = self.backlog;
         if self.is_asked {
             in_flight += std::mem::take(&mut waiting);
         }
         let ready = usize::from(waiting > 0 && in_flight == 0);
         let unfinished = usize::from(self.took_part && (self.is_asked || in_flight > 0));
-        Totals { waiting, in_flight, ready, unfinished }
+        let sealing = usize::from(self.took_part && self.is_asked);
+        let logs = usize::from(waiting + in_flight > 0 && !shares_log);
+        Totals { waiting, in_flight, ready, unfinished, sealing, logs }
     }
 }
 
@@ -145,6 +158,8 @@ impl Totals {
         self.in_flight = self.in_flight + new.in_flight - old.in_flight;
         self.ready = self.ready + new.ready - old.ready;
         self.unfinished = self.unfinished + new.unfinished - old.unfinished;
+        self.sealing = self.sealing + new.sealing - old.sealing;
+        self.logs = self.logs + new.logs - old.logs;
     }
 }
 

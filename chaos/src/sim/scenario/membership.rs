@@ -2,32 +2,20 @@
 //!
 //! All shards move together; the faults are timed by shard 0. The invariants find most violations.
 
-use std::time::Duration;
-
 use actors::ids::ShardId;
 use raft::{Replica, ShardLog as _};
-use tokio::time::Instant;
 
 use super::restart_all;
+use super::steps::{Steps, is};
 use crate::oracle::Witness;
-use crate::sim::cluster::Cluster;
 use crate::sim::nemesis::Nemesis;
 use crate::sim::node::End;
 use crate::sim::placement::Move;
 use crate::sim::timing::Timing;
 
-/// Time allowed for a move or an election.
-const DEADLINE: Duration = Duration::from_secs(60);
-
-/// Long enough for an election or a recovery that must not happen.
-const OBSERVATION: Duration = Duration::from_secs(2);
-
-/// Shorter than the delay of a clogged link, so that a script can act between two messages.
-const POLL_INTERVAL: Duration = Duration::from_millis(5);
-
 /// Finishes the random moves, runs the scripts, and makes every node a voter of every shard.
 pub(in crate::sim) async fn run(nemesis: &mut Nemesis) -> Result<(), String> {
-    let mut script = Script(nemesis);
+    let mut script = Steps(nemesis);
     script.settle().await?;
     restart_all(script.0, Timing::production()).await?;
     script.interrupted_joint_configuration().await?;
@@ -39,9 +27,7 @@ pub(in crate::sim) async fn run(nemesis: &mut Nemesis) -> Result<(), String> {
     Ok(())
 }
 
-struct Script<'a>(&'a mut Nemesis);
-
-impl Script<'_> {
+impl Steps<'_> {
     /// Only the new voters receive the joint configuration, so the old ones elect another leader.
     /// The first leader must lose its lease although it has a majority of the new voters.
     async fn interrupted_joint_configuration(&mut self) -> Result<(), String> {
@@ -113,89 +99,16 @@ impl Script<'_> {
         self.settle().await
     }
 
-    fn begin(&self, name: &str) {
-        self.0.cluster.world.trace.line(format_args!("SCENARIO {name}"));
-    }
-
     fn begin_move(&self, voters: &[u64], deletes: bool) {
         let world = &self.0.cluster.world;
         let next = Move { voters: voters.iter().copied().collect(), deletes, ..Move::default() };
         (0..world.shards).for_each(|shard| world.begin_move(shard, next.clone()));
     }
 
-    async fn move_to(&mut self, voters: &[u64], deletes: bool) -> Result<(), String> {
+    pub(super) async fn move_to(&mut self, voters: &[u64], deletes: bool) -> Result<(), String> {
         self.begin_move(voters, deletes);
         self.settle().await
     }
-
-    /// Heals all faults, and waits until the moves are done and all voters are intact.
-    async fn settle(&mut self) -> Result<(), String> {
-        self.0.rest(Vec::new());
-        self.wait("every move is done and every voter is intact", |cluster| {
-            cluster.notice_repairs();
-            cluster.world.placement.is_done() && cluster.can_bear_damage()
-        })
-        .await
-    }
-
-    /// Makes `node` the leader of shard 0.
-    async fn elect(&mut self, node: u64) -> Result<(), String> {
-        let mut retry_at = Instant::now();
-        self.wait(&format!("node {node} leads"), |cluster| {
-            let leader = cluster.leader(0);
-            if let Some(other) = leader.filter(|&it| it != node && retry_at <= Instant::now())
-                && !cluster.world.network.is_cut(other, node)
-            {
-                retry_at = Instant::now() + OBSERVATION;
-                let replica = cluster.running[&other].shards[0].1.clone();
-                tokio::spawn(async move { replica.transfer_leadership(node).await });
-            }
-            leader == Some(node)
-        })
-        .await
-    }
-
-    /// Cuts `apart` off from all other nodes.
-    fn partition(&self, apart: &[u64]) {
-        let links = self.0.links_between(apart);
-        links.into_iter().for_each(|(from, to)| self.0.cluster.world.network.cut(from, to));
-    }
-
-    fn connect(&self, node: u64, others: &[u64]) {
-        for &other in others {
-            self.0.cluster.world.network.mend_ways(&[(node, other), (other, node)]);
-        }
-    }
-
-    /// Lets time pass, and samples the replicas even if they apply nothing.
-    async fn observe(&mut self) {
-        let end = Instant::now() + OBSERVATION;
-        while Instant::now() < end {
-            self.0.work_until(Instant::now() + 10 * POLL_INTERVAL).await;
-            self.0.cluster.world.look_at_all(ShardId::new(0));
-        }
-    }
-
-    async fn wait(
-        &mut self,
-        what: &str,
-        mut holds: impl FnMut(&mut Cluster) -> bool,
-    ) -> Result<(), String> {
-        let deadline = Instant::now() + DEADLINE;
-        while !holds(&mut self.0.cluster) {
-            if Instant::now() >= deadline {
-                return Err(format!("timed out after {DEADLINE:?} waiting until {what}"));
-            }
-            self.0.work_until(Instant::now() + POLL_INTERVAL).await;
-        }
-        self.0.cluster.world.trace.line(format_args!("{what}"));
-        Ok(())
-    }
-}
-
-/// Whether `node` runs and its replica of shard 0 satisfies `test`.
-fn is(cluster: &Cluster, node: u64, test: impl Fn(&Replica<Witness>) -> bool) -> bool {
-    cluster.running.get(&node).is_some_and(|process| test(&process.shards[0].1))
 }
 
 fn may_answer(replica: &Replica<Witness>) -> bool {

@@ -8,6 +8,8 @@ pub(super) mod membership;
 mod outage;
 mod retries;
 mod script;
+pub(super) mod splits;
+mod steps;
 
 use std::time::Duration;
 
@@ -18,6 +20,7 @@ use super::node::End;
 use super::plan::AMPLE_MEMORY_BYTES;
 use super::rng::SeededRng;
 use super::timing::Timing;
+use super::variant::has_shared_log;
 use script::Script;
 
 /// Time allowed for every shard to elect a leader.
@@ -51,6 +54,8 @@ pub enum Scenario {
     RetriesWithLittleMemory,
     /// Commands are retried after 33,000 other holds on their trip.
     RetriesAfterRush,
+    /// A group splits with faults at each step. It needs the plan of a seed that selects it, like 23.
+    Splits,
 }
 
 impl Scenario {
@@ -69,6 +74,7 @@ impl Scenario {
             // A rush takes as long to simulate as several other seeds.
             9 if seed % 96 == 21 => Some(Self::RetriesAfterRush),
             9 => Some(Self::RetriesWithLittleMemory),
+            11 if has_shared_log(seed) => Some(Self::Splits),
             _ => None,
         }
     }
@@ -96,6 +102,7 @@ impl Scenario {
             Self::ClusterOutage => outage::run(nemesis, script(), world.nodes).await,
             Self::MajorityOutage => outage::run(nemesis, script(), world.nodes / 2 + 1).await,
             Self::RetriesWithLittleMemory => retries::with_little_memory(nemesis, script()).await,
+            Self::Splits => splits::run(nemesis, script()).await,
             Self::RetriesAfterRush => retries::after_rush(nemesis, script()).await,
         };
         match result {

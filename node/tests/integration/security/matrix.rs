@@ -36,6 +36,7 @@ const EXPECTED: &str = "
     ro     Membership.ListMembers Membership.GetRebalance
     o      Cluster.TransferLeader Cluster.SnapshotNow Cluster.StartAudit
     o      Membership.AddMember Membership.UpdateMember Membership.RemoveMember Membership.Rebalance
+    o      Membership.SplitGroups
     o      Backup.ExportShard Backup.ReadLog Backup.ExportMetadata Backup.RecordBackup
     o      Security.CreateToken Security.ListTokens Security.RevokeToken Security.ListAuditLog
     o      Security.RevokeCertificate Security.ListRevokedCertificates Security.ListTenants

@@ -76,43 +76,57 @@ impl RecoveryMarker {
         mark(INTACT)
     }
 
-    /// Whether local state is unrecoverable: the log was purged and no snapshot is usable.
-    pub(crate) fn needs_rebuild(&self, snapshots: &ShardSnapshots) -> bool {
-        let purged = self.wal.meta(self.group, slot::PURGED).is_some();
-        purged && snapshots.current().is_none()
+    /// The write that puts a replica into recovery.
+    pub(crate) fn lost() -> Op {
+        mark(LOST)
     }
 
-    /// Discards the log, keeps the vote and records the data loss.
+    /// Whether local state is unrecoverable: the log was purged and a shard has no snapshot.
+    pub(crate) fn needs_rebuild(&self, stores: &[ShardSnapshots]) -> bool {
+        let purged = self.wal.meta(self.group, slot::PURGED).is_some();
+        purged && stores.iter().any(|store| store.current().is_none())
+    }
+
+    /// Discards the log, keeps the vote and the range, and records the data loss.
     pub(crate) fn reset(&self) -> Result<(), FlushFailed> {
-        let vote = self.wal.meta(self.group, slot::VOTE);
-        let vote = vote.map(|data| Op::Meta { slot: slot::VOTE, data });
+        let kept = [slot::RANGE, slot::VOTE]
+            .map(|slot| self.wal.meta(self.group, slot).map(|data| Op::Meta { slot, data }));
         self.wal.remove_group(self.group, Box::new(|_| {}));
-        self.wal.submit_wait(self.group, vote.into_iter().chain([mark(LOST)]).collect())
+        self.wal.submit_wait(self.group, kept.into_iter().flatten().chain([mark(LOST)]).collect())
     }
 
     /// Deletes the data of a stopped replica. Only a marker remains, which pins no WAL segment.
-    pub(crate) async fn remove(&self, snapshots: &ShardSnapshots) -> Result<(), OpenError> {
+    pub(crate) async fn remove(&self, stores: &[ShardSnapshots]) -> Result<(), OpenError> {
         self.write(vec![mark(REMOVING)]).await?;
-        snapshots.clear_exclusively().await?;
-        self.wal.remove_group(self.group, Box::new(|_| {}));
+        for store in stores {
+            store.clear_exclusively().await?;
+        }
+        self.remove_logs(stores.len());
         let remains = if planted(Mutant::RemovalKeepsTheMarker) { INTACT } else { LOST };
         Ok(self.write(vec![mark(remains)]).await?)
     }
 
     /// [`RecoveryMarker::remove`] for a replica that was never started.
-    pub(crate) fn remove_blocking(&self, snapshots: &ShardSnapshots) -> Result<(), OpenError> {
+    pub(crate) fn remove_blocking(&self, stores: &[ShardSnapshots]) -> Result<(), OpenError> {
         self.wal.submit_wait(self.group, vec![mark(REMOVING)])?;
-        self.complete_removal(snapshots)
+        self.complete_removal(stores)
     }
 
     /// Completes a removal that a crash interrupted.
-    pub(crate) fn complete_removal(&self, snapshots: &ShardSnapshots) -> Result<(), OpenError> {
+    pub(crate) fn complete_removal(&self, stores: &[ShardSnapshots]) -> Result<(), OpenError> {
         if self.is_removing() {
-            snapshots.clear()?;
-            self.wal.remove_group(self.group, Box::new(|_| {}));
+            stores.iter().try_for_each(ShardSnapshots::clear)?;
+            self.remove_logs(stores.len());
             self.wal.submit_wait(self.group, vec![mark(LOST)])?;
         }
         Ok(())
+    }
+
+    /// Also removes what an interrupted split left behind. The group's own marker goes last.
+    fn remove_logs(&self, shards: usize) {
+        for group in (self.group..self.group + shards as u32).rev() {
+            self.wal.remove_group(group, Box::new(|_| {}));
+        }
     }
 
     fn write(&self, ops: Vec<Op>) -> impl Future<Output = Result<(), FlushFailed>> + use<> {
@@ -150,9 +164,9 @@ mod tests {
         let snapshots = store.shard(1, |_| false).unwrap();
         assert!(snapshots.lost());
         let marker = RecoveryMarker::of(&wal, 1);
-        assert!(!marker.needs_rebuild(&snapshots));
+        assert!(!marker.needs_rebuild(std::slice::from_ref(&snapshots)));
         let purged = Op::Meta { slot: slot::PURGED, data: Bytes::from_static(b"1") };
         marker.wal.submit_wait(1, vec![purged]).unwrap();
-        assert!(marker.needs_rebuild(&snapshots));
+        assert!(marker.needs_rebuild(std::slice::from_ref(&snapshots)));
     }
 }

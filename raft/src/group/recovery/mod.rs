@@ -36,14 +36,14 @@ use std::time::Duration;
 pub(crate) use marker::RecoveryMarker;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use parking_lot::Mutex;
-use proto::pb::RecallResponse;
+use proto::pb::{GroupRange, RecallResponse};
 use quorum::{Horizon, Responses};
 use tokio::time::Instant;
 use tracing::info;
 
 use crate::backup::seed::SeedCheck;
 use crate::group::Replica;
-use crate::log::codec;
+use crate::log::{codec, range};
 use crate::machine::Machine;
 use crate::mutant::{Mutant, planted};
 use crate::network::LinkError;
@@ -76,7 +76,7 @@ impl<M: Machine> Replica<M> {
     /// until a new replica has caught up.
     #[must_use]
     pub fn may_vote(&self) -> bool {
-        self.inner.recovery.may_vote.load(Ordering::Acquire)
+        self.inner.recovery.may_vote.load(Ordering::Acquire) && self.shards().contains(&self.shard)
     }
 
     /// Checks whether the replica accepts requests from the leader of `vote`.
@@ -95,8 +95,7 @@ impl<M: Machine> Replica<M> {
 
     /// Checks that `term` belongs to this replica's history; see [`crate::group::epoch`].
     pub(crate) fn admit_epoch(&self, term: u64) -> Result<(), LinkError> {
-        let is_empty =
-            || matches!(self.log().last_log_id(), Ok(None)) && self.snapshots().current().is_none();
+        let is_empty = || matches!(self.log().last_log_id(), Ok(None)) && !self.has_snapshots();
         self.inner.fence.admit(term, is_empty)
     }
 
@@ -117,6 +116,7 @@ impl<M: Machine> Replica<M> {
         let membership = stored.log_id().map(|_| codec::encode_membership(stored.membership()));
         let seed = self.log().seed();
         Ok(RecallResponse {
+            range: Some(self.inner.shards.range.borrow().clone()),
             seed: seed.id,
             at_seed: seed.is_current,
             blank,
@@ -135,7 +135,20 @@ impl<M: Machine> Replica<M> {
         !self.inner.initial_voters.is_empty()
             && !self.log().has_past()
             && self.log().last_log_id().is_ok_and(|last| last.is_none_or(|last| last.index == 0))
-            && self.snapshots().current().is_none()
+            && !self.has_snapshots()
+    }
+
+    fn has_snapshots(&self) -> bool {
+        self.inner.shards.stores().any(|store| store.current().is_some())
+    }
+
+    /// While the range is provisional, drops the responses of peers that have another. Returns the
+    /// range to confirm once the remaining ones suffice.
+    fn screen_ranges(&self, responses: &mut Responses) -> Option<GroupRange> {
+        let own = Some(self.inner.shards.range.borrow().clone()).filter(|it| it.provisional)?;
+        let range_of = |peer: &RecallResponse| range::or_single(own.first, peer.range.clone());
+        responses.retain(|_, peer| range_of(peer).end == own.end);
+        Some(responses.values().find(|peer| peer.whole).map(range_of).unwrap_or(own))
     }
 
     /// Whether the replica has applied index `upto`, entry `last` or a newer one, and an entry of
@@ -182,12 +195,14 @@ impl RecoveryMarker {
             let is_outdated = state.rejected_a_leader.load(Ordering::Acquire) || horizon.is_none();
             if is_outdated || replica.is_blank() || replica.log().seed().is_current {
                 let mut responses = replica.query_peers(&links, reported.as_ref()).await;
-                if seeds.screen(&replica, &mut responses) {
-                    break;
-                }
-                if replica.is_blank()
-                    && quorum::is_new_group(replica.node_id(), initial, &responses)
-                {
+                let is_seeded = seeds.screen(&replica, &mut responses);
+                let is_new = |all: &_| quorum::is_new_group(replica.node_id(), initial, all);
+                let is_unused = replica.is_blank() && is_new(&responses);
+                let range = replica.screen_ranges(&mut responses);
+                let confirm_range =
+                    || range.into_iter().for_each(|it| replica.inner.shards.confirm(it));
+                if is_seeded || is_unused && is_new(&responses) {
+                    confirm_range();
                     break;
                 }
                 reported = quorum::newest_membership(responses.values()).or(reported);
@@ -202,6 +217,7 @@ impl RecoveryMarker {
                             term, upto, "replica is catching up; voting is disabled until then"
                         );
                     }
+                    confirm_range();
                     *state.horizon.lock() = horizon;
                     state.rejected_a_leader.store(false, Ordering::Release);
                 }
