@@ -5,7 +5,7 @@ import statistics
 import time
 from pathlib import Path
 
-from nodes import ADMIN, CLIENT, PEER, Nodes, cluster, wait_for
+from nodes import Nodes, cluster, wait_for
 
 TRIPS = int(os.environ.get("SEATGRID_SOAK_TRIPS", "250000"))
 BASELINE_SECONDS = 10
@@ -36,12 +36,7 @@ def move_cost(binary: Path) -> None:
         nodes.open_trips(range(TRIPS))
         # The fourth node joins during a pause and is drained, so it gets no replicas yet.
         nodes.run("cluster rebalance pause")
-        nodes.running[4] = nodes.spawn(
-            f"node --id 4 --data-dir node-4 --join 127.0.0.1:{PEER + 1} "
-            f"--client 127.0.0.1:{CLIENT + 4} --peer 127.0.0.1:{PEER + 4} "
-            f"--admin 127.0.0.1:{ADMIN + 4}",
-            "node-4",
-        )
+        nodes.join(4)
         wait_for("node 4", lambda: nodes.metric("control_links", 4) == [3])
         nodes.run("member drain 4 --no-wait")
         nodes.run("cluster rebalance resume")

@@ -63,13 +63,14 @@ class Nodes:
 
     def spawn(self, line: str, name: str) -> subprocess.Popen[bytes]:
         """Starts a command that appends to NAME.out and NAME.log."""
+        return self.spawn_program(self.command + line.split(), name)
+
+    def spawn_program(self, words: list[str], name: str) -> subprocess.Popen[bytes]:
         with (
             (self.root / f"{name}.out").open("ab") as out,
             (self.root / f"{name}.log").open("ab") as log,
         ):
-            self.children.append(
-                subprocess.Popen(self.command + line.split(), cwd=self.root, stdout=out, stderr=log)
-            )
+            self.children.append(subprocess.Popen(words, cwd=self.root, stdout=out, stderr=log))
         return self.children[-1]
 
     def run(self, line: str) -> dict[str, Any]:
@@ -82,6 +83,15 @@ class Nodes:
 
     def start(self, node: int) -> None:
         self.running[node] = self.spawn(f"node --id {node} --data-dir node-{node}", f"node-{node}")
+
+    def join(self, node: int) -> None:
+        """Starts a node that the configuration does not list."""
+        self.running[node] = self.spawn(
+            f"node --id {node} --data-dir node-{node} --join 127.0.0.1:{PEER + 1} "
+            f"--client 127.0.0.1:{CLIENT + node} --peer 127.0.0.1:{PEER + node} "
+            f"--admin 127.0.0.1:{ADMIN + node}",
+            f"node-{node}",
+        )
 
     def kill(self, node: int) -> None:
         self.running[node].kill()

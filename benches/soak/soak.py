@@ -1,6 +1,5 @@
 """Runs the long checks; those of retention, the change feed and the trip directory are here."""
 
-import json
 import shutil
 import statistics
 import sys
@@ -13,6 +12,9 @@ from typing import Any
 from reflect import Inventory
 
 from backup import backup
+from feed import check_deliveries
+from growth import growth
+from hold_cost import hold_cost
 from moves import move_cost
 from nodes import CLIENT, IDS, Nodes, cluster, wait_for
 from security import noisy_tenant, tls_cost
@@ -100,18 +102,7 @@ def consumer(binary: Path) -> None:
         nodes.run("check")
         wait_for("no lag", lambda: sum(nodes.metric("feed_group_lag")) == 0)
         reader.kill()
-        versions: dict[str, int] = {}
-        delivered = 0
-        for path in sorted(nodes.root.glob("tail-*.out")):
-            for line in path.read_text().split("\n")[:-1]:
-                change = json.loads(line)
-                last = versions.get(change["trip"], 0)
-                assert change["version"] <= last + 1, f"gap after version {last}: {line}"
-                versions[change["trip"]] = max(last, change["version"])
-                delivered += 1
-        call = Inventory(f"127.0.0.1:{CLIENT + 1}").call
-        assert all(call("GetTrip", trip_id=trip).version == last for trip, last in versions.items())
-        total = sum(versions.values())
+        total, delivered = check_deliveries(nodes)
         assert all(sum(nodes.metric("feed_end_offset", i)) == total for i in IDS)
         print(f"{total:,} changes in order, none missing, {delivered - total:,} redelivered")
 
@@ -181,10 +172,10 @@ def archiving(binary: Path) -> None:
 
 
 if __name__ == "__main__":
-    security = (tls_cost, noisy_tenant)
+    imported = (hold_cost, growth, move_cost, backup, tls_cost, noisy_tenant)
     runs: dict[str, Callable[[Path], None]] = {
         run.__name__.replace("_", "-"): run
-        for run in (rush, consumer, feed_cost, listing, archiving, move_cost, backup, *security)
+        for run in (rush, consumer, feed_cost, listing, archiving, *imported)
     }
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(runs):
         sys.exit(f"usage: benches/soak/run BINARY [{' | '.join(runs)}]...")
