@@ -45,7 +45,7 @@ pub(crate) enum ClusterCommand {
     ///
     /// Replicas move by themselves after each change of the members, unless that is paused.
     Rebalance(super::rebalance::Args),
-    /// Split Raft groups while they serve, so that their shards can have different leaders and nodes.
+    /// Split Raft groups while they serve, so that their shards can have other leaders and nodes.
     ///
     /// This cannot be undone, except through a backup and restore. By default, groups also split by
     /// themselves once there are more nodes than replicas.
@@ -302,7 +302,7 @@ struct Shards {
 #[derive(Debug, Serialize)]
 struct Shard {
     shard: u32,
-    /// The first of the shards that share its log; unknown if no replica answered.
+    /// The first of the shards that share its log; unknown if no replica reports it.
     group: Option<u32>,
     leader: u64,
     term: u64,
@@ -355,7 +355,7 @@ impl Shard {
 
     fn add(&mut self, node: u64, replica: pb::ReplicaStatus) {
         // A lagging replica may not know of a split yet.
-        self.group = self.group.max(Some(replica.group.unwrap_or(self.shard)));
+        self.group = self.group.max(replica.group);
         if replica.role == "leader" {
             (self.trips, self.live_holds) = (replica.trips, replica.live_holds);
         }

@@ -62,13 +62,17 @@ pub(crate) async fn split(
     client: &Client,
     args: SplitArgs,
 ) -> Result<(), Failure> {
-    let revision = client.split_groups(pb::SplitGroupsRequest { shards: args.shards }).await?;
-    follow(context, client, revision, &args.wait).await?;
-    let pb::GetRebalanceResponse { groups, splits, .. } =
-        client.rebalance_status(pb::GetRebalanceRequest::default()).await?;
-    let message = match args.wait.no_wait {
-        true => "the split is recorded; `seatgrid cluster rebalance` follows it".to_owned(),
-        false => format!("groups now begin at shards {}", ids(&groups)),
+    let status = || client.rebalance_status(pb::GetRebalanceRequest::default());
+    let before = status().await?.groups;
+    let is_done = |groups: &[u32]| args.shards.iter().all(|shard| groups.contains(shard));
+    let revision =
+        client.split_groups(pb::SplitGroupsRequest { shards: args.shards.clone() }).await?;
+    follow_until(context, client, revision, &args.wait, |it| is_done(&it.groups)).await?;
+    let pb::GetRebalanceResponse { groups, splits, .. } = status().await?;
+    let message = match (is_done(&before), is_done(&groups)) {
+        (true, _) => format!("nothing to split; groups already begin at shards {}", ids(&groups)),
+        (false, true) => format!("groups now begin at shards {}", ids(&groups)),
+        (false, false) => "the split is recorded; `seatgrid cluster rebalance` follows it".into(),
     };
     context.output.done(&message, &json!({ "groups": groups, "splits": splits }))
 }
@@ -117,6 +121,16 @@ pub(super) async fn follow(
     revision: u64,
     wait: &Wait,
 ) -> Result<(), Failure> {
+    follow_until(context, client, revision, wait, |status| status.settled).await
+}
+
+async fn follow_until(
+    context: &Context,
+    client: &Client,
+    revision: u64,
+    wait: &Wait,
+    is_done: impl Fn(&pb::GetRebalanceResponse) -> bool,
+) -> Result<(), Failure> {
     if wait.no_wait {
         return Ok(());
     }
@@ -128,7 +142,7 @@ pub(super) async fn follow(
             Err(error) => break Err(error.into()),
         };
         let is_current = status.revision >= revision;
-        if is_current && status.settled {
+        if is_current && is_done(&status) {
             break Ok(());
         }
         let is_running = status.moves.iter().any(|planned| planned.running && !planned.blocked);

@@ -19,6 +19,7 @@ use raft::network::Transport;
 use raft::network::grpc::GrpcTransport;
 use tokio::sync::watch;
 use tonic::transport::Channel;
+use tracing::warn;
 
 use super::map_file;
 use crate::StartOptions;
@@ -164,6 +165,12 @@ impl Directory {
     pub(crate) fn require_groups(&self, count: u32) {
         let count = if count == 0 { self.shard_count } else { count.min(self.shard_count) };
         let is_more = self.initial_groups.fetch_max(count, Ordering::Relaxed) < count;
+        if is_more && !map::is_adopted(&self.map()) {
+            warn!(
+                groups = count,
+                "using more Raft groups than configured, to match a peer or data"
+            );
+        }
         self.map.send_if_modified(|known| {
             let changes = is_more && !known.placements.is_empty() && !map::is_adopted(known);
             if changes {
