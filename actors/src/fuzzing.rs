@@ -137,7 +137,9 @@ pub fn feed_page(trip: &TripId, map: &SeatMap, commands: &[Command]) -> Vec<u8> 
     for command in commands {
         let position = LogPosition::from_packed(map.position().packed() + 1);
         let _ = map.with_journal(&mut journal, |map| map.apply(map.clock(), position, command));
-        feed.append(trip.as_str(), journal.unsent().expect("the journal has a feed"), &map);
+        let changes = journal.unsent().expect("the journal has a feed");
+        feed.append(trip.as_str(), changes, &map);
+        changes.clear();
     }
     feed.take_records(&mut Vec::new());
     match feed.pages.locate(0) {
