@@ -2,7 +2,7 @@
 //!
 //! [`seat_map`] is the synchronous, deterministic core, with one trip's state and all sale rules. A
 //! [`trip::Trip`] is the virtual actor that owns an active seat map. A [`shard`] is the ractor
-//! actor that hosts the trips of one Raft group, batches their commands into log entries and
+//! actor that hosts the trips of one shard, batches their commands into log entries and
 //! applies committed entries.
 
 #![warn(missing_docs)]

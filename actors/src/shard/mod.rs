@@ -1,4 +1,4 @@
-//! A shard's actor: hosts the trips of one Raft group on one node.
+//! A shard's actor: hosts the shard's trips on one node.
 //!
 //! All work arrives through the mailbox: client commands ([`admit`], or [`awaiting_leader`] during
 //! a leader change), committed entries ([`apply`]), timers ([`tick`]), snapshot steps

@@ -373,8 +373,8 @@ async fn start_shards(
     tasks: &mut JoinSet<()>,
 ) -> Result<Vec<(ShardHandle, Replica<Witness>)>, OpenError> {
     let (wal, mut host) = (launcher.raft.wal(), Host::new(launcher.clone(), rng.fork("host")));
-    // A replica that joins or forks waits for the disk. The nemesis waits for the start, so it could
-    // not heal a hung disk meanwhile.
+    // A replica that joins or forks waits for the disk. The nemesis waits for the start, so it
+    // could not heal a hung disk meanwhile.
     let flush = async {
         loop {
             wal.queued().await;

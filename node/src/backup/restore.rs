@@ -229,7 +229,8 @@ impl Restore {
         Ok(())
     }
 
-    /// The start of a new group, after the last entries of its shards, whose logs may have differed.
+    /// The start of a new group, after the last entries of its shards, whose logs may have
+    /// differed.
     fn seed(&self, shard: u32, backup_id: &str, lasts: &[pb::BackupEntry]) -> Seed {
         let voters = self.shards[&shard].clone();
         let mut id = Context::new(&SHA256);

@@ -76,8 +76,8 @@ impl<M: Machine> Replica<M> {
         range::last_index_for(&self.inner.shards.range.borrow(), shard)
     }
 
-    /// Whether this replica has applied the split that created the group of `shards`, whose machines
-    /// can then continue as [`crate::ReplicaOrigin::Forked`]. Otherwise it needs new ones.
+    /// Whether this replica has applied the split that created the group of `shards`, whose
+    /// machines can then continue as [`crate::ReplicaOrigin::Forked`]. Otherwise it needs new ones.
     #[must_use]
     pub fn has_forked(&self, shards: &Range<u32>) -> bool {
         self.inner.shards.forked.lock().contains(shards)
@@ -133,8 +133,8 @@ impl<M: Machine> Replica<M> {
         Ok(*splitting.insert(Proposed { term: leadership.term, at }))
     }
 
-    /// Whether the leader of `term` has proposed to split this shard off. The followers may fork and
-    /// elect a leader before it applies that entry, so its lease no longer covers the shard.
+    /// Whether the leader of `term` has proposed to split this shard off. The followers may fork
+    /// and elect a leader before it applies that entry, so its lease no longer covers the shard.
     pub(super) fn is_splitting(&self, term: u64) -> bool {
         self.inner
             .splitting

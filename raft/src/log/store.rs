@@ -219,7 +219,8 @@ impl LogStore {
     }
 }
 
-/// The writes that create a log which continues after the snapshot at `last`, in a term after `term`.
+/// The writes that create a log which continues after the snapshot at `last`, in a term after
+/// `term`.
 pub(crate) fn begin_after(last: LogId, term: u64, membership: &Membership) -> Vec<Op> {
     let meta = |slot, data| Op::Meta { slot, data };
     let mut ops = vec![

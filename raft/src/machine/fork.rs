@@ -1,8 +1,8 @@
 //! What a replica does when its group splits.
 //!
-//! The new group continues the parent's log after the split entry, so a shard's indexes have no gap.
-//! Its first snapshot is durable before the parent's range shrinks. After a crash in between, the
-//! parent replays the entry and forks again.
+//! The new group continues the parent's log after the split entry, so a shard's indexes have no
+//! gap. Its first snapshot is durable before the parent's range shrinks. After a crash in between,
+//! the parent replays the entry and forks again.
 
 use std::io;
 
@@ -17,8 +17,8 @@ use crate::log::store::begin_after;
 use crate::mutant::SplitMutant;
 use crate::types::{LogId, Membership};
 
-/// Terms that a new group skips. Clients then prefer its leader to the one that a lagging replica of
-/// the parent reports.
+/// Terms that a new group skips. Clients then prefer its leader to the one that a lagging replica
+/// of the parent reports.
 const SKIPPED_TERMS: u64 = 100;
 
 impl Machines {

@@ -1,6 +1,7 @@
 //! The snapshot of a group, which consists of one snapshot per shard.
 //!
-//! Shards commit theirs one after another, so they differ in age. The oldest gives the group's index.
+//! Shards commit theirs one after another, so they differ in age. The oldest gives the group's
+//! index.
 
 use std::io;
 

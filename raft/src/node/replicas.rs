@@ -246,7 +246,8 @@ impl<M: Machine> RaftNode<M> {
     }
 
     /// The shards of each group that should be started: the stored ones, and those of `wanted` that
-    /// overlap no other. A wanted group inside another must wait for that one to split or be removed.
+    /// overlap no other. A wanted group inside another must wait for that one to split or be
+    /// removed.
     #[must_use]
     pub fn groups_to_start(&self, wanted: impl IntoIterator<Item = Range<u32>>) -> Vec<Range<u32>> {
         // Read first, because a replica gives up shards only after it has stored their new group.

@@ -54,7 +54,8 @@ pub enum Scenario {
     RetriesWithLittleMemory,
     /// Commands are retried after 33,000 other holds on their trip.
     RetriesAfterRush,
-    /// A group splits with faults at each step. It needs the plan of a seed that selects it, like 23.
+    /// A group splits with faults at each step. It needs the plan of a seed that selects it, like
+    /// 23.
     Splits,
 }
 

@@ -121,7 +121,8 @@ impl Splits<'_> {
         let has_split = |replica: &Replica<Witness>| replica.shards().end <= at;
         self.steps.connect(1, &[3]);
         self.steps.wait("node 3 has skipped the split", |it| is(it, 3, has_split)).await?;
-        // Node 1 knows how far node 2's log matches, so its heartbeats would commit the split there.
+        // Node 1 knows how far node 2's log matches, so its heartbeats would commit the split
+        // there.
         self.steps.elect(3).await?;
         self.purge_log(&self.replica(3)?).await?;
         self.steps.connect(3, &[2]);
