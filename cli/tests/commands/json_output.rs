@@ -74,7 +74,7 @@ cluster transfer-leader 0
 cluster rebalance --dry-run
 cluster rebalance pause
 cluster rebalance resume
-cluster split 1
+cluster split 0
 member list
 member add 8
 member set 8 --zone east
