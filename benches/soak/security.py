@@ -55,8 +55,8 @@ def noisy_tenant(binary: Path, turns: int = 5, seconds: int = 10, limit: int = L
         quiet = tenant(nodes, "quiet", "t00000", f"--rate {limit}")
         noisy = tenant(nodes, "noisy", "t00001", f"--rate {limit}")
         load = f"load --mode open --workers 1 --rate {limit // 2} --duration {seconds}s {quiet}"
-        # The limit applies per node, and one node leads the shards of a new cluster.
-        flood = f"load --mode open --workers 1 --rate {10 * limit} --patience 0s {noisy}"
+        # The limit counts once for each of the three nodes.
+        flood = f"load --mode open --workers 1 --rate {30 * limit} --patience 0s {noisy}"
         ratios = []
         for _ in range(turns):
             alone = hold_p99(nodes.run(load))

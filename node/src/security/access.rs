@@ -10,6 +10,7 @@ use metrics::{counter, describe_counter};
 use parking_lot::Mutex;
 use prost::Message as _;
 use proto::pb::{Code, Problem};
+use raft::ShardLog as _;
 use tls::{Certificate, Identity, Role};
 use tokio::task::JoinSet;
 use tonic::metadata::MetadataMap;
@@ -17,7 +18,7 @@ use tonic::metadata::MetadataMap;
 use super::audit_log::AuditWriter;
 use super::caller::{Caller, Claims, not_loaded};
 use super::directory::Directory;
-use super::registry;
+use super::{rate, registry};
 use crate::faults::Faults;
 use crate::metadata::Metadata;
 use crate::state::table::ShardTable;
@@ -38,6 +39,8 @@ pub(crate) struct Access {
     pub(super) audit: AuditWriter,
     faults: Arc<Faults>,
     directory: Mutex<Arc<Directory>>,
+    /// This node's part of a tenant's rate; see [`rate::share_percent`].
+    rate_percent: AtomicU64,
     started: Instant,
     unauthenticated: AtomicU64,
     denied: AtomicU64,
@@ -62,6 +65,7 @@ impl Access {
             audit: AuditWriter::start(node, metadata.clone(), tasks),
             faults: Arc::clone(faults),
             directory: Mutex::default(),
+            rate_percent: AtomicU64::new(100),
             started: Instant::now(),
             unauthenticated: AtomicU64::new(0),
             denied: AtomicU64::new(0),
@@ -85,6 +89,11 @@ impl Access {
     /// False until a node with `[auth]` has loaded the tokens and revocations.
     pub(crate) fn can_authenticate(&self) -> bool {
         !self.is_enabled || self.directory().is_loaded
+    }
+
+    /// The calls per second that this node admits for a tenant with `rate`.
+    pub(super) fn local_rate(&self, rate: u32) -> u64 {
+        u64::from(rate) * self.rate_percent.load(Ordering::Relaxed) / 100
     }
 
     pub(super) fn uptime_nanos(&self) -> u64 {
@@ -157,10 +166,19 @@ impl Access {
         self.directory()
     }
 
-    /// Keeps the local shards informed of the tenants.
+    /// Keeps the local shards informed of the tenants, and this node's part of their rates current.
     async fn share_limits(self: Arc<Self>, shards: ShardTable) {
         let (mut changes, mut had_tenants) = (self.metadata.watch(), false);
         loop {
+            let leads = shards.groups().iter().any(|it| it.replica.leadership().leads);
+            let percent = self
+                .metadata
+                .state()
+                .map
+                .as_ref()
+                .filter(|_| leads)
+                .map_or(100, rate::share_percent);
+            self.rate_percent.store(percent, Ordering::Relaxed);
             let directory = self.directory();
             let limits = directory.tenants.values().map(|tenant| {
                 let per_shard =

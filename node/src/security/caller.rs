@@ -197,7 +197,8 @@ impl Grant<'_> {
         let Some(tenant) = self.tenant.as_ref().filter(|tenant| tenant.settings.rate > 0) else {
             return Ok(());
         };
-        let (name, rate) = (&tenant.settings.name, tenant.settings.rate);
+        let name = &tenant.settings.name;
+        let rate = self.caller.access.local_rate(tenant.settings.rate);
         tenant.limiter.admit(rate, (priority, count), self.now_nanos).map_err(|wait| {
             let message = format!("tenant {name} exceeds its limit of {rate} calls per second");
             let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX);

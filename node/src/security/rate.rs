@@ -3,7 +3,19 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use proto::pb::ClusterMap;
+
+use crate::placement::{groups, map};
+
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
+
+/// The percentage of a tenant's rate that a leader admits. The rate is per node, but commands go to
+/// leaders. They take over the rates of the nodes that shared logs leave without a group to lead,
+/// so that a tenant's total does not depend on the number of groups.
+pub(super) fn share_percent(map: &ClusterMap) -> u64 {
+    let nodes = map::present(map).count().min(map.placements.len());
+    (100 * nodes / groups::heads(map).count().max(1)).max(100) as u64
+}
 
 /// How far a call may run ahead of the rate. A tenant at its limit loses its reads first, and can
 /// still finish its checkouts when its holds are refused.
@@ -35,12 +47,11 @@ impl RateLimiter {
     /// Admits `count` calls at `now_nanos`, or returns how long to wait. `rate` is not 0.
     pub(super) fn admit(
         &self,
-        rate: u32,
+        rate: u64,
         (priority, count): (Priority, u64),
         now_nanos: u64,
     ) -> Result<(), Duration> {
-        let (cost, latest) =
-            (count * NANOS_PER_SECOND / u64::from(rate), now_nanos + priority.burst_nanos());
+        let (cost, latest) = (count * NANOS_PER_SECOND / rate, now_nanos + priority.burst_nanos());
         let charge = |busy: u64| (busy < latest).then(|| busy.max(now_nanos) + cost);
         let charged =
             self.busy_until_nanos.fetch_update(Ordering::Relaxed, Ordering::Relaxed, charge);
@@ -58,6 +69,19 @@ impl RateLimiter {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_tenants_total_does_not_depend_on_the_groups() {
+        let percent = |shards_and_groups| {
+            let members = (1..=3).map(map::tests::active).collect();
+            share_percent(&map::initial(members, shards_and_groups, 3))
+        };
+        assert_eq!(
+            [(8, 1), (8, 2), (8, 3), (8, 8), (1, 1)].map(percent),
+            [300, 150, 100, 100, 100]
+        );
+        assert_eq!(share_percent(&ClusterMap::default()), 100);
+    }
 
     #[test]
     fn reads_are_refused_before_holds_and_holds_before_confirms() {
