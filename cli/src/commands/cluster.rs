@@ -109,13 +109,14 @@ async fn snapshot(client: &Client) -> Result<usize, Failure> {
     let mut writing = JoinSet::new();
     for endpoint in nodes.clone() {
         let client = client.clone();
-        writing.spawn(async move { snapshot_node(&client, &endpoint).await });
+        writing.spawn(async move { (snapshot_node(&client, &endpoint).await, endpoint) });
     }
-    let mut replicas = 0;
+    let (mut replicas, mut failure) = (0, None);
     loop {
         tokio::select! {
             written = writing.join_next() => match written {
-                Some(Ok(written)) => replicas += written?.replicas.len(),
+                Some(Ok((Ok(written), _))) => replicas += written.replicas.len(),
+                Some(Ok((Err(error), endpoint))) => failure = Some((error, endpoint)),
                 Some(Err(error)) => return Err(Failure::new(error.to_string())),
                 None => break,
             },
@@ -127,7 +128,9 @@ async fn snapshot(client: &Client) -> Result<usize, Failure> {
         }
     }
     bar.finish_and_clear();
-    Ok(replicas)
+    let Some((error, endpoint)) = failure else { return Ok(replicas) };
+    let hint = format!("the node at {endpoint} failed; other nodes wrote {replicas} snapshots");
+    Err(Failure::from(error).prepend_hint(hint))
 }
 
 /// Retries an unavailable node until the client's deadline, because it may still be starting.

@@ -105,6 +105,9 @@ struct Report {
 struct Group {
     #[serde(skip_serializing_if = "Option::is_none")]
     shard: Option<u32>,
+    /// The first shard of the Raft group.
+    #[serde(rename = "group", skip_serializing_if = "Option::is_none")]
+    first_shard: Option<u32>,
     action: Action,
     voters: BTreeSet<u64>,
     new_voters: BTreeSet<u64>,
@@ -135,6 +138,7 @@ impl Group {
         };
         Self {
             shard,
+            first_shard: shard.filter(|_| action != Action::NotStored).map(|_| plan.shards.start),
             action,
             voters: plan.voters.clone(),
             new_voters: plan.new_voters.clone(),
@@ -144,7 +148,7 @@ impl Group {
         }
     }
 
-    fn row(&self) -> [String; 6] {
+    fn row(&self) -> [String; 7] {
         let since = self.last_entry_unix_ms.map(unix_ms_text);
         let since = since.unwrap_or_else(|| format!("index {}", self.last_index));
         let incomplete = if self.incomplete { " (the replica was still catching up)" } else { "" };
@@ -157,6 +161,7 @@ impl Group {
         };
         [
             self.shard.map_or_else(|| "metadata".to_owned(), |shard| shard.to_string()),
+            optional(self.first_shard),
             action.to_owned(),
             ids(&self.voters),
             ids(&self.new_voters),
@@ -172,8 +177,15 @@ fn ids(nodes: &BTreeSet<u64>) -> String {
 
 impl Show for Report {
     fn text(&self) -> String {
-        let mut rows =
-            table(["SHARD", "ACTION", "VOTERS", "NEW VOTERS", "LAST INDEX", "MAY BE LOST"]);
+        let mut rows = table([
+            "SHARD",
+            "GROUP",
+            "ACTION",
+            "VOTERS",
+            "NEW VOTERS",
+            "LAST INDEX",
+            "MAY BE LOST",
+        ]);
         let groups = || self.shards.iter().chain(&self.metadata);
         for group in groups() {
             rows.add_row(group.row());
