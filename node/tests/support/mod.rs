@@ -73,6 +73,10 @@ impl Cluster {
             );
         }
         let mut config = Config::parse(Path::new("cluster.toml"), &text).unwrap();
+        if !settings.contains("segment_mib") {
+            // With the default, each test would first fill 384 MiB of segments.
+            *config.storage.segment_mib.get_mut() = 4;
+        }
         // RUST_LOG overrides it.
         config.telemetry.log_filter = "off".into();
         seatgrid_node::telemetry::start_logging(&config.telemetry);
@@ -138,9 +142,7 @@ impl Cluster {
 
     /// Stops all nodes and starts them again.
     pub(crate) async fn restart(&mut self, downtime: Duration) {
-        for id in 1..=3 {
-            self.stop_node(id).await;
-        }
+        self.stop_all().await;
         tokio::time::sleep(downtime).await;
         for id in 1..=3 {
             self.start_node(id).await;
@@ -161,12 +163,14 @@ impl Cluster {
     }
 
     pub(crate) async fn stop(mut self) -> tempfile::TempDir {
-        for id in 1..=3 {
-            if self.nodes[id as usize - 1].is_some() {
-                self.stop_node(id).await;
-            }
-        }
+        self.stop_all().await;
         self.dir
+    }
+
+    /// Stops the nodes together, so that no quorum keeps running while the first one closes.
+    async fn stop_all(&mut self) {
+        let nodes = self.nodes.iter_mut().filter_map(Option::take);
+        futures::future::join_all(nodes.map(Node::drain_and_stop)).await;
     }
 
     pub(crate) fn node(&self, id: u64) -> &Node {
