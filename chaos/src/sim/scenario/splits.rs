@@ -20,6 +20,7 @@ use crate::sim::timing::Timing;
 pub(in crate::sim) const SEED: u64 = 23;
 /// One more than there are scripts that split.
 pub(in crate::sim) const SHARDS: u32 = 5;
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(super) async fn run(nemesis: &mut Nemesis, client: Script) -> Result<(), String> {
     let world = &mut nemesis.cluster.world;
@@ -106,7 +107,7 @@ impl Splits<'_> {
         let (at, trip) = self.begin("followers get the parent's snapshot").await?;
         let (world, leader) = (self.steps.0.cluster.world.clone(), self.replica(1)?);
         self.disconnect(3);
-        self.purge_log(&leader).await?;
+        let previous = self.snapshot(&leader).await?;
         world.placement.lock().stalled = Some(1);
         world.network.clog(1, 2, 50);
         let splitting = leader.clone();
@@ -119,12 +120,19 @@ impl Splits<'_> {
         self.steps.wait("node 2 has logged the split", |_| is_logged()).await?;
         self.disconnect(2);
         let has_split = |replica: &Replica<Witness>| replica.shards().end <= at;
+        self.steps
+            .wait("node 1 has forked", |_| Some(leader.status().applied_index) >= index)
+            .await?;
+        self.purge_log(&leader, previous).await?;
         self.steps.connect(1, &[3]);
         self.steps.wait("node 3 has skipped the split", |it| is(it, 3, has_split)).await?;
         // Node 1 knows how far node 2's log matches, so its heartbeats would commit the split
         // there.
         self.steps.elect(3).await?;
-        self.purge_log(&self.replica(3)?).await?;
+        let leader = self.replica(3)?;
+        let previous = self.snapshot(&leader).await?;
+        self.client.open(0).await?;
+        self.purge_log(&leader, previous).await?;
         self.steps.connect(3, &[2]);
         self.steps.wait("node 2 has given up the shard", |it| is(it, 2, has_split)).await?;
         let cluster = &mut self.steps.0.cluster;
@@ -167,13 +175,16 @@ impl Splits<'_> {
         Ok(process.shards[0].1.clone())
     }
 
-    /// The log is purged only up to the previous snapshot.
-    async fn purge_log(&mut self, leader: &Replica<Witness>) -> Result<(), String> {
-        for _ in 0..2 {
-            self.client.open(0).await?;
-            leader.write_snapshot(Duration::from_secs(20)).await.map_err(|it| it.to_string())?;
-        }
-        Ok(())
+    /// Logs an entry and writes a snapshot. Returns its index.
+    async fn snapshot(&mut self, leader: &Replica<Witness>) -> Result<u64, String> {
+        self.client.open(0).await?;
+        leader.write_snapshot(SNAPSHOT_TIMEOUT).await.map_err(|it| it.to_string())
+    }
+
+    /// A snapshot purges the log up to the previous one, once no follower is being sent that part.
+    async fn purge_log(&mut self, leader: &Replica<Witness>, previous: u64) -> Result<(), String> {
+        leader.write_snapshot(SNAPSHOT_TIMEOUT).await.map_err(|it| it.to_string())?;
+        self.steps.wait("the log is purged", |_| leader.status().purged_index >= previous).await
     }
 
     /// Isolates a follower, and drops the frames that are on their way to it.
