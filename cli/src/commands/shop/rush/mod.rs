@@ -107,6 +107,9 @@ async fn rehearse(
     let dead_before = rehearsal.dead_jobs().await?;
     let trip = venue::open(&client, args.seats).await?;
     let show = rehearsal.publish(&trip, &venue::offer()?, args.admit_per_minute).await?;
+    if !args.url.is_empty() {
+        context.output.status(&format!("the shop now lists the trip {trip}"));
+    }
     let sale = Sale::open(shop, &show, args).await?;
     let buyers = create_buyers(&rehearsal, args).await?;
 

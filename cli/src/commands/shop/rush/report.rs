@@ -49,10 +49,12 @@ impl Report {
         } = self.outcome;
         let Outcome { sold_out_s, all_arrived_s, elapsed_s, .. } = self.outcome;
         let sold_out = match sold_out_s {
-            Some(s) => format!("{seats} seats in {s:.1} s ({:.0} orders/s)", bought as f64 / s),
+            Some(s) => {
+                format!("{seats} seats in {s:.1} s ({:.0} orders/min)", bought as f64 * 60.0 / s)
+            }
             None => format!("no: {seats_bought} of {seats} seats in {elapsed_s:.1} s"),
         };
-        let arrivals = |s| format!("{buyers} in {s:.1} s ({:.0}/s)", buyers as f64 / s);
+        let arrivals = |s: f64| format!("{buyers} in {s:.1} s");
         let served = format!("{bought} bought, {turned_away} turned away");
         let cpu = |Cpu { edges, nodes, buyers }| {
             format!("edges {edges:.1} s, nodes {nodes:.1} s, buyers {buyers:.1} s")
@@ -90,6 +92,9 @@ impl Report {
         }
         let failures = self.outcome.failures.iter();
         notes.extend(failures.map(|(error, count)| format!("failed buyers: {count} × {error}")));
+        if self.outcome.timed_out {
+            notes.push("the sale reached --time-limit".to_owned());
+        }
         table_text(&steps) + &lines("", &notes)
     }
 }

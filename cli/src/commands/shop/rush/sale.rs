@@ -56,6 +56,7 @@ pub(super) struct Outcome {
     pub(super) turned_away: usize,
     pub(super) failed: usize,
     pub(super) unfinished: usize,
+    pub(super) timed_out: bool,
     /// The failed buyers, by their last error.
     pub(super) failures: BTreeMap<String, usize>,
     pub(super) all_arrived_s: Option<f64>,
@@ -133,7 +134,8 @@ impl Sale {
             }
         };
         // Buyers that are cut off count as unfinished.
-        let _ = timeout(limit, sell).await;
+        let timed_out = timeout(limit, sell).await.is_err();
+        outcome.timed_out = timed_out;
         outcome.elapsed_s = elapsed_s();
         visits.shutdown().await;
         bar.finish_and_clear();
