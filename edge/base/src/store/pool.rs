@@ -93,9 +93,9 @@ impl Pool {
             && !session.is_expired()
             && !(session.is_read_only && write_slot.is_some())
         {
-            // A busy pool hands over a session that has just answered, and checking it each time
-            // would double the round trips.
-            if is_busy && session.was_just_checked()
+            // Under load a session has just answered, and checking it each time would double the
+            // round trips.
+            if session.was_just_checked(is_busy)
                 || session.is_usable(&self.settings().timeouts).await
             {
                 return Ok((session, (write_slot, slot)));

@@ -64,8 +64,8 @@ impl Session {
         self.opened_at.elapsed() > MAX_AGE
     }
 
-    pub(super) fn was_just_checked(&self) -> bool {
-        self.checked_at.elapsed() < RECENT_CHECK
+    pub(super) fn was_just_checked(&self, is_pool_busy: bool) -> bool {
+        self.checked_at.elapsed() < if is_pool_busy { RECENT_CHECK } else { RECENT_CHECK / 10 }
     }
 
     pub(super) async fn is_usable(&mut self, timeouts: &Timeouts) -> bool {

@@ -96,7 +96,8 @@ async fn lock_queue(tx: &mut Transaction, show: &Show) -> Result<Entry> {
         VALUES ($1, $2, $3, 0)
         ON CONFLICT (show_id) DO UPDATE SET incarnation = COALESCE(queues.incarnation, $3)
         RETURNING last_ticket AS ticket, admitted_through, status, incarnation,
-            CAST(NULL AS BIGINT) AS admitted_at, CAST(NULL AS BIGINT) AS expires_at";
+            CAST(NULL AS BIGINT) AS admitted_at, CAST(NULL AS BIGINT) AS expires_at,
+            CAST(NULL AS BIGINT) AS turnover_since";
     sql!(upsert, show.id, show.tenant_id, incarnation::of(show)).one(&mut **tx).await
 }
 

@@ -46,8 +46,10 @@ pub(super) struct Entry {
     pub(super) admitted_through: i64,
     pub(super) status: QueueStatus,
     pub(super) incarnation: Option<i64>,
+    /// When the first of the last `max_active` users was admitted.
+    pub(super) turnover_since: Option<Time>,
 }
-row!(Entry: ticket, admitted_at, expires_at, admitted_through, status, incarnation);
+row!(Entry: ticket, admitted_at, expires_at, admitted_through, status, incarnation, turnover_since);
 
 /// Keeps the place of a user who is waiting or has a valid pass.
 pub(super) async fn join(
@@ -81,9 +83,13 @@ pub(super) async fn length(store: &Store, show: &str) -> Result<i64> {
 }
 
 pub(super) async fn place(app: &App, show: &str, user: &str) -> Result<QueuePlace> {
-    let select = "SELECT ticket, admitted_at, expires_at, admitted_through, status, incarnation
+    let select = "SELECT ticket, admitted_at, expires_at, admitted_through, status, incarnation,
+            (SELECT e.admitted_at FROM queue_entries e
+                WHERE e.show_id = $1 AND e.ticket <= admitted_through - $3 + 1
+                ORDER BY e.ticket DESC LIMIT 1) AS turnover_since
         FROM queue_entries JOIN queues USING (show_id) WHERE show_id = $1 AND user_id = $2";
-    let entry = sql!(select, show, user).optional::<Entry>(&app.store.reader).await?;
+    let select = sql!(select, show, user, app.config.waiting_room.max_active.get());
+    let entry = select.optional::<Entry>(&app.store.reader).await?;
     let entry = entry.ok_or_else(|| Error::not_found("place in the queue"))?;
     describe(app, &*app.shows.get(show).await?, user, &entry)
 }
@@ -108,6 +114,9 @@ fn describe(app: &App, show: &Show, user: &str, entry: &Entry) -> Result<QueuePl
             &app.config.waiting_room,
             show.admit_per_minute,
             position,
+            entry
+                .turnover_since
+                .map_or(0, |since| (Time::now().0 - since.0).max(0).cast_unsigned()),
         ),
     })
 }
