@@ -19,6 +19,7 @@ pub const SERVICES: &[Service] = &[
     crate::fleet::SERVICE,
     crate::fraud::SERVICE,
     crate::notifications::SERVICE,
+    crate::orders::SERVICE,
     crate::pdfs::SERVICE,
     crate::reports::SERVICE,
     crate::retention::SERVICE,
@@ -40,6 +41,7 @@ base::layer!(Services, sales::app::App);
 impl Services {
     pub fn new(below: sales::app::App) -> Result<App> {
         let (config, store) = (&below.config, &below.store);
+        crate::orders::sinks::check_kinds(config)?;
         let app = Arc::new(Self {
             search: Search::new(),
             fraud: Fraud::new(config, store)?,

@@ -7,9 +7,12 @@ mod fleet;
 mod fraud;
 mod hooks;
 pub mod notifications;
+mod orders;
 mod pdfs;
 mod reports;
 mod retention;
 mod search;
 pub mod waiting_room;
 mod waitlist;
+
+pub use self::fleet::fares::import::read_fares;

@@ -59,6 +59,15 @@ export function table(label, columns, rows, emptyText = "Nothing here yet.") {
   );
 }
 
+/**
+ * A table cell with smaller lines below its text.
+ * @param {Child} text
+ * @param {...Child} notes
+ */
+export function withNote(text, ...notes) {
+  return h("div", "with-note", text, ...notes.map((note) => note && h("small", {}, note)));
+}
+
 /** @param {string} label @param {{label: string, href: string, current: boolean}[]} entries */
 export function tabs(label, entries) {
   const links = entries.map((entry) =>

@@ -1,0 +1,146 @@
+//! The name on each ticket: the passenger's if one was given, else the buyer's.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base::error::Result;
+use base::store::{Sealed, Statement, Store, Table, Transaction, row, sql};
+use base::validate;
+use client_sdk::ids::HoldId;
+
+use super::bookings::Booking;
+use crate::catalog::spelling;
+use crate::ids::{OrderId, TicketId};
+
+pub(super) const TABLE: Table = Table {
+    name: "ticket_names",
+    key: "id",
+    sealed: &["name"],
+    export: Some(
+        "SELECT id, name FROM ticket_names
+        WHERE booking_id IN (SELECT id FROM bookings WHERE user_id = $1)",
+    ),
+    erase: &[ERASE],
+};
+pub(super) const ERASE: &str =
+    "DELETE FROM ticket_names WHERE booking_id IN (SELECT id FROM bookings WHERE user_id = $1)";
+
+/// The names on some tickets, including the void ones.
+pub struct Holders(BTreeMap<TicketId, Names>);
+
+struct Names {
+    passenger: Option<String>,
+    buyer: String,
+}
+
+impl Names {
+    fn printed(&self) -> &str {
+        self.passenger.as_ref().unwrap_or(&self.buyer)
+    }
+}
+
+impl Holders {
+    /// Empty if the ticket has no name.
+    pub fn get(&self, ticket: TicketId) -> &str {
+        self.0.get(&ticket).map_or("", Names::printed)
+    }
+
+    /// The tickets whose name contains every typed word, ignoring case and accents.
+    pub fn matching(&self, typed: &str) -> Vec<TicketId> {
+        let words = fold(typed);
+        let found = self.0.iter().filter(|(_, names)| contains(names.printed(), &words));
+        found.map(|(id, _)| *id).collect()
+    }
+
+    /// Like [`Self::matching`], but also finds a buyer that does not travel.
+    pub fn matching_bookings(&self, typed: &str) -> BTreeSet<HoldId> {
+        let words = fold(typed);
+        let found = self.0.iter().filter(|(_, names)| {
+            names.passenger.iter().chain([&names.buyer]).any(|name| contains(name, &words))
+        });
+        found.map(|(id, _)| id.booking).collect()
+    }
+}
+
+/// Lower-case words without accents or punctuation, separated by single spaces.
+fn fold(name: &str) -> String {
+    let folded = spelling::fold(name);
+    let words = folded.split(|letter: char| !letter.is_alphanumeric());
+    Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ")
+}
+
+fn contains(name: &str, folded_words: &str) -> bool {
+    let name = fold(name);
+    !folded_words.is_empty() && folded_words.split(' ').all(|word| name.contains(word))
+}
+
+macro_rules! select {
+    ($condition:literal) => {
+        concat!(
+            "SELECT t.id, (SELECT name FROM ticket_names WHERE id = t.id) AS passenger,
+                (SELECT full_name FROM users WHERE id = t.holder_id) AS buyer
+            FROM tickets t WHERE ",
+            $condition
+        )
+    };
+}
+
+pub async fn of_order(store: &Store, order: OrderId) -> Result<Holders> {
+    read(store, sql!(select!("order_id = $1"), order)).await
+}
+
+pub async fn of_show(store: &Store, show_id: &str) -> Result<Holders> {
+    read(store, sql!(select!("show_id = $1"), show_id)).await
+}
+
+struct Stored {
+    id: TicketId,
+    passenger: Option<Sealed>,
+    buyer: Sealed,
+}
+row!(Stored: id, passenger, buyer);
+
+async fn read(store: &Store, select: Statement) -> Result<Holders> {
+    let (vault, mut names) = (&store.vault, BTreeMap::new());
+    for Stored { id, passenger, buyer } in select.all(&store.reader).await? {
+        let (passenger, buyer) = (vault.open_optional(passenger)?, vault.open(&buyer)?);
+        names.insert(id, Names { passenger, buyer });
+    }
+    Ok(Holders(names))
+}
+
+pub fn validate(field: &str, typed: &str) -> Result<String> {
+    validate::line(field, typed, 0..=200)
+}
+
+/// Names the booking's ticket `number`, which need not exist yet. A blank name is the buyer's.
+pub async fn set(
+    store: &Store,
+    tx: &mut Transaction,
+    booking: &Booking,
+    number: u32,
+    name: &str,
+) -> Result<()> {
+    let (id, name) = (TicketId { booking: booking.id, number }, validate("name", name)?);
+    let upsert = "INSERT INTO ticket_names (id, tenant_id, booking_id, name)
+        VALUES ($1, $2, $3, $4) ON CONFLICT (id) DO UPDATE SET name = $4";
+    let statement = if name.is_empty() {
+        sql!("DELETE FROM ticket_names WHERE id = $1", id)
+    } else {
+        sql!(upsert, id, booking.tenant_id, booking.id, store.vault.seal(&name))
+    };
+    statement.execute(&mut **tx).await.map(drop)
+}
+
+/// Gives the ticket `number` of the booking `to` the name of the ticket that it replaces.
+pub(super) async fn copy(
+    tx: &mut Transaction,
+    from: TicketId,
+    to: &Booking,
+    number: u32,
+) -> Result<()> {
+    let upsert = "INSERT INTO ticket_names (id, tenant_id, booking_id, name)
+        SELECT $2, $3, $4, name FROM ticket_names WHERE id = $1
+        ON CONFLICT (id) DO UPDATE SET name = excluded.name";
+    let id = TicketId { booking: to.id, number };
+    sql!(upsert, from, id, to.tenant_id, to.id).execute(&mut **tx).await.map(drop)
+}

@@ -1,0 +1,108 @@
+//! One order, as its seller sees it.
+
+use axum::extract::State;
+use base::error::Result;
+use base::http::{Data, Path};
+use base::store::Store;
+use base::time::Time;
+use identity::accounts::users;
+use sales::orders::bookings::Booking;
+use sales::orders::refunds::Refund;
+use sales::orders::tickets::Ticket;
+use sales::orders::{BookingView, Order, contacts, holders};
+use sales::payments::records::{Payment, PaymentMethod, PaymentStatus};
+use serde::Serialize;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::Seller;
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(get_sold_order))
+}
+
+#[derive(Serialize, ToSchema)]
+struct SoldOrder {
+    id: String,
+    reference: String,
+    buyer: OrderBuyer,
+    /// Only the organisation's own, as are the tickets and refunds.
+    bookings: Vec<BookingView>,
+    tickets: Vec<NamedTicket>,
+    payments: Vec<PaymentSummary>,
+    refunds: Vec<Refund>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct OrderBuyer {
+    /// Empty if none was given, or the account was erased.
+    name: String,
+    /// Where e-mails about the order go.
+    pub(super) email: Option<String>,
+    phone: Option<String>,
+}
+
+impl OrderBuyer {
+    pub(super) async fn of(store: &Store, booking: &Booking) -> Result<Self> {
+        let user = users::get(store, &booking.user_id).await?;
+        let email = contacts::of(store, booking).await?.or(user.email);
+        Ok(Self { name: user.full_name, email, phone: user.phone })
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct NamedTicket {
+    #[serde(flatten)]
+    pub(super) ticket: Ticket,
+    /// The passenger's name, or else the buyer's.
+    name: String,
+}
+
+impl NamedTicket {
+    pub(super) async fn all(store: &Store, order: &Order) -> Result<Vec<Self>> {
+        let names = holders::of_order(store, order.id()).await?;
+        let named = |ticket: Ticket| Self { name: names.get(ticket.id).to_owned(), ticket };
+        Ok(order.tickets.iter().cloned().map(named).collect())
+    }
+}
+
+/// Leaves out the client secret, which is the buyer's.
+#[derive(Serialize, ToSchema)]
+struct PaymentSummary {
+    id: String,
+    method: PaymentMethod,
+    status: PaymentStatus,
+    /// In minor units. For a journey, it includes other organisations' trips.
+    amount: i64,
+    /// The provider's id for this payment.
+    transaction_id: Option<String>,
+    created_at: Time,
+}
+
+impl From<Payment> for PaymentSummary {
+    fn from(payment: Payment) -> Self {
+        let Payment { id, method, status, amount, transaction_id, created_at, .. } = payment;
+        Self { id: id.to_string(), method, status, amount, transaction_id, created_at }
+    }
+}
+
+/// Read one of the organisation's orders, by its id or its reference
+#[utoipa::path(get, path = "/api/v1/operator/orders/{id}", security(("token" = ["staff:catalog"])),
+    responses((status = 200, body = Data<SoldOrder>)))]
+async fn get_sold_order(
+    State(app): State<App>,
+    seller: Seller,
+    Path(id): Path<String>,
+) -> Result<Data<SoldOrder>> {
+    let order = super::find(&app, &seller, &id).await?;
+    Ok(Data::from(SoldOrder {
+        id: order.id().to_string(),
+        buyer: OrderBuyer::of(&app.store, order.first()).await?,
+        bookings: order.views(&app).await?,
+        tickets: NamedTicket::all(&app.store, &order).await?,
+        reference: order.reference.unwrap_or_default(),
+        payments: order.payments.into_iter().map(Into::into).collect(),
+        refunds: order.refunds,
+    }))
+}

@@ -1,0 +1,67 @@
+//! Finding and correcting orders. None of it may change a place, a code or an amount.
+
+use anyhow::{Context as _, Result, ensure};
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use super::observation::Sale;
+use super::steps::pick;
+use super::world::{Skipped, World};
+use crate::app::buyer::Booking;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum SupportAction {
+    Rename { pick: usize, by_staff: bool },
+    Readdress { pick: usize },
+    Resend { pick: usize },
+}
+
+pub(super) fn actions() -> impl Strategy<Value = SupportAction> {
+    prop_oneof![
+        2 => (pick(), any::<bool>())
+            .prop_map(|(pick, by_staff)| SupportAction::Rename { pick, by_staff }),
+        1 => pick().prop_map(|pick| SupportAction::Readdress { pick }),
+        1 => pick().prop_map(|pick| SupportAction::Resend { pick }),
+    ]
+}
+
+impl SupportAction {
+    pub(super) async fn apply(self, world: &World<'_>) -> Result<()> {
+        let (Self::Rename { pick, .. } | Self::Readdress { pick } | Self::Resend { pick }) = self;
+        let sale = world.pick(pick, Booking::is_confirmed)?;
+        let (staff, buyer) = (&world.org.staff, &world.buyers[sale.buyer]);
+        let path = |action| format!("operator/orders/{}/{action}", sale.booking.order_id());
+        match self {
+            Self::Rename { by_staff, .. } => {
+                let ticket = sale.tickets.first().context(Skipped)?;
+                let name = world.app.unique("Passenger");
+                let body = json!({"names": [{"ticket_id": ticket.id, "name": name}]});
+                if by_staff {
+                    staff.post(&path("correct"), body).await?.ok()?;
+                } else {
+                    buyer
+                        .http
+                        .put(&format!("bookings/{}/names", sale.booking.id), body)
+                        .await?
+                        .ok()?;
+                }
+                let query = format!("q={name}&show_id={}", world.shows[sale.trip].id);
+                ensure_found(world, &sale, &query).await
+            }
+            Self::Readdress { .. } => {
+                let email = buyer.second_address();
+                staff.post(&path("correct"), json!({"email": email})).await?.ok()?;
+                ensure_found(world, &sale, &format!("q={email}")).await
+            }
+            Self::Resend { .. } => staff.post(&path("resend"), json!({})).await?.ok().map(drop),
+        }
+    }
+}
+
+async fn ensure_found(world: &World<'_>, sale: &Sale, query: &str) -> Result<()> {
+    let reply = world.org.staff.get(&format!("operator/orders?{query}")).await?;
+    let is_sale = |found: &Value| found["booking"]["id"] == sale.booking.id;
+    let is_found = reply.data.as_array().is_some_and(|matches| matches.iter().any(is_sale));
+    ensure!(is_found, "{:?} is not in {reply:?}", sale.booking);
+    Ok(())
+}

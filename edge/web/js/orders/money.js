@@ -1,0 +1,61 @@
+// An order's payments and refunds.
+
+import { badge, panel, table, withNote } from "../console/ui.js";
+import { payoutButton } from "../counter/payout.js";
+import { capitalised } from "../orgs/roles.js";
+import { reloadPage } from "../router.js";
+import { h } from "../ui/dom.js";
+import { dateAndTime, money } from "../ui/format.js";
+
+/** @import { Schema } from "#api" */
+
+const METHODS = {
+  online: "Online payment",
+  cash: "Cash payment",
+  complimentary: "Complimentary",
+  free: "Free of charge",
+};
+
+/** @param {Schema<"SoldOrder">} order @param {string} timeZone */
+export function moneyPanel({ id, bookings: [{ currency }], payments, refunds }, timeZone) {
+  const rows = [
+    ...payments.map(paymentRow),
+    ...refunds.filter((it) => it.amount || it.fee).map((it) => refundRow(it, currency)),
+  ].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
+  const cash = payments.filter(({ method }) => method === "cash").map((payment) => payment.id);
+  const cashDue = refunds
+    .filter(({ state, payment_id }) => state === "due" && cash.includes(payment_id))
+    .reduce((sum, { amount }) => sum + amount, 0);
+  return panel(
+    "Payments and refunds",
+    table(
+      "Payments and refunds",
+      [
+        { label: "Time", cell: ({ at }) => dateAndTime(at, timeZone) },
+        { label: "Item", cell: ({ item }) => item },
+        { label: "State", cell: ({ state }) => state },
+        { label: "Amount", cell: ({ amount }) => money(amount, currency), numeric: true },
+      ],
+      rows,
+      "Nothing has been paid.",
+    ),
+    cashDue > 0 && h("div", "toolbar", payoutButton(id, cashDue, currency, reloadPage)),
+  );
+}
+
+/** @param {Schema<"PaymentSummary">} payment */
+function paymentRow({ created_at, method, status, amount }) {
+  const isUnpaid = status === "pending" || status === "failed";
+  const state = isUnpaid ? badge(capitalised(status), "warning") : badge("Paid", "success");
+  return { at: created_at, item: METHODS[method], state, amount };
+}
+
+/** @param {Schema<"Refund">} refund @param {string} currency */
+function refundRow({ created_at, reason, fee, state, amount }, currency) {
+  return {
+    at: created_at,
+    item: withNote("Refund", capitalised(reason), fee > 0 && `Fee kept: ${money(fee, currency)}`),
+    state: badge(capitalised(state), state === "due" ? "warning" : "neutral"),
+    amount: amount && -amount,
+  };
+}

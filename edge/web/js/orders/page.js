@@ -1,0 +1,121 @@
+// One order: its buyer, tickets, money and history.
+
+import { staffActions } from "../after-sale/staff.js";
+import { PASSENGER_LABELS } from "../checkout/passengers.js";
+import { endReason, placeOf, statusBadge } from "../checkout/ticket.js";
+import { staffCommand, staffRequest } from "../console/api.js";
+import { badge, consolePage, openDialog, panel, table, withNote } from "../console/ui.js";
+import { reloadPage } from "../router.js";
+import { assign, fill, h } from "../ui/dom.js";
+import { button, field, linkButton, submitButton } from "../ui/form.js";
+import { dateAndTime, joined, money } from "../ui/format.js";
+import { historyPanel } from "./history.js";
+import { moneyPanel } from "./money.js";
+import { placeName } from "./names.js";
+
+/** @import { Schema } from "#api" */
+/** @typedef {Schema<"SoldOrder">} Order */
+/** @typedef {Schema<"NamedTicket">} Ticket */
+
+/** @type {Record<Ticket["state"], Parameters<typeof badge>>} */
+const STATES = { valid: ["Valid", "success"], used: ["Checked in", "info"], void: ["Void"] };
+
+/** @param {import("../console/frame.js").ConsoleContext} context */
+export async function orderPage({ id, org }) {
+  const [{ data: order }, { data: history }] = await Promise.all([
+    staffRequest("GET", `/operator/orders/${id}`),
+    staffRequest("GET", `/operator/orders/${id}/history`),
+  ]);
+  // An unfinished exchange is shown with the actions.
+  const bookings = order.bookings.filter(({ exchange }) => !exchange || exchange.completed);
+  const receipt = linkButton("Receipt", `#/console/receipts/${order.id}`, "secondary");
+  return consolePage(
+    `Order ${order.reference}`,
+    {
+      intro: `Ordered ${dateAndTime(order.bookings[0].created_at, org.time_zone)}`,
+      back: { label: "Orders", href: "#/console/orders" },
+      actions: [order.tickets.length > 0 && receipt],
+    },
+    buyerPanel(order),
+    ...bookings.map((booking) => bookingPanel(order, booking)),
+    staffActions(order, reloadPage),
+    moneyPanel(order, org.time_zone),
+    historyPanel(order, history, org.time_zone),
+  );
+}
+
+/** @param {Order} order @param {Schema<"OrderCorrection">} correction */
+function correct({ id }, correction) {
+  return staffCommand(`/operator/orders/${id}/correct`, correction).then(reloadPage);
+}
+
+/** @param {Order} order */
+function buyerPanel(order) {
+  const { name, email, phone } = order.buyer;
+  const facts = Object.entries({ Name: name || "None", "E-mail": email ?? "None", Phone: phone });
+  const rows = facts.map(
+    ([term, value]) => value && h("div", {}, h("dt", {}, term), h("dd", {}, value)),
+  );
+  const status = h("p", { class: "notice success", role: "status" });
+  const send = async () => {
+    await staffCommand(`/operator/orders/${order.id}/resend`);
+    fill(status, `The tickets are on their way to ${email}.`);
+  };
+  const resend = () =>
+    openDialog("Resend tickets", submitButton("Send"), send, [
+      h("p", "muted", `The present tickets go to ${email}.`),
+    ]);
+  const title = email ? "Correct address" : "Add address";
+  const hint = "E-mails about this order go here. The buyer's account keeps its own address.";
+  const readdress = () =>
+    openDialog(title, submitButton("Save"), (values) => correct(order, { email: values.email }), [
+      field("E-mail address", { name: "email", type: "email", required: true, value: email }, hint),
+    ]);
+  const canResend = email && order.bookings.some((booking) => booking.status === "confirmed");
+  return panel(
+    "Buyer",
+    h("dl", "definitions", ...rows),
+    status,
+    h("div", "toolbar", canResend && button("Resend tickets", resend), button(title, readdress)),
+  );
+}
+
+/** @param {Order} order @param {Schema<"Booking">} booking */
+function bookingPanel(order, booking) {
+  const tickets = order.tickets.filter(({ id }) => id.startsWith(booking.id));
+  const departs = dateAndTime(booking.departs_at, booking.time_zones[0]);
+  const trip = h(
+    "a",
+    { href: `#/console/trips/${booking.show_id}` },
+    joined(placeOf(booking), departs),
+  );
+  return panel(
+    booking.title,
+    h("p", "toolbar", statusBadge(booking), trip, endReason(booking)),
+    table(
+      joined(`Tickets of booking ${order.bookings.indexOf(booking) + 1}`, booking.title),
+      [
+        { label: "Place", cell: (ticket) => withNote(placeName(ticket), ticket.zone) },
+        { label: "Name", cell: (it) => withNote(it.name, PASSENGER_LABELS[it.passenger]) },
+        { label: "State", cell: ({ state }) => badge(...STATES[state]) },
+        { label: "Price", cell: ({ price }) => money(price, booking.currency), numeric: true },
+        { label: "Actions", cell: (it) => it.state === "valid" && renameButton(order, it) },
+      ],
+      tickets,
+      "No tickets have been issued.",
+    ),
+  );
+}
+
+/** @param {Order} order @param {Ticket} ticket */
+function renameButton(order, ticket) {
+  /** @param {Record<string, string>} values */
+  const save = ({ name }) => correct(order, { names: [{ ticket_id: ticket.id, name }] });
+  const title = `Correct name: ${placeName(ticket)}`;
+  const hint = "Leave it empty for the buyer's name. The ticket's code stays valid.";
+  const open = () =>
+    openDialog(title, submitButton("Save"), save, [
+      field("Name on the ticket", { name: "name", maxlength: 200, value: ticket.name }, hint),
+    ]);
+  return assign(button("Correct name", open), { "aria-label": title });
+}
