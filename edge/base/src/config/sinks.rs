@@ -9,6 +9,7 @@ use serde::Deserialize;
 use super::sections::{positive, section};
 
 section!(Sink {
+    source: Source = Source::Feed,
     start: Start = Start::Oldest,
     kinds: Vec<String> = Vec::new(),
     trip_prefix: String = String::new(),
@@ -20,6 +21,15 @@ section!(Sink {
     nats: Option<Nats> = None,
     kafka: Option<Kafka> = None,
 });
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Source {
+    /// The cluster's changes.
+    Feed,
+    /// The shop's order events.
+    Orders,
+}
 
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -11,13 +11,13 @@ use crate::inventory::changes::FeedChange;
 /// Per sink and shard.
 const TRIPS_IN_FLIGHT: usize = 16;
 
-pub(super) struct Message {
+pub struct Message {
     /// The same in every delivery of the change.
-    pub(super) id: String,
-    pub(super) feed_offset: i64,
-    pub(super) trip_id: String,
-    pub(super) kind: String,
-    pub(super) body: String,
+    pub id: String,
+    pub feed_offset: i64,
+    pub trip_id: String,
+    pub kind: String,
+    pub body: String,
 }
 row!(Message: id, feed_offset, trip_id, kind, body);
 

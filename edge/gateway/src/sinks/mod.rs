@@ -1,4 +1,4 @@
-//! Sinks copy the change feed to a webhook or a message broker. Each is one consumer group.
+//! Sinks copy the change feed or the order events to a webhook or a message broker.
 
 mod attempts;
 pub(crate) mod consumer;
@@ -7,6 +7,7 @@ mod dead_letters;
 mod kafka;
 mod message;
 mod nats;
+pub mod order_log;
 mod pause;
 mod routes;
 pub mod status;
@@ -25,16 +26,18 @@ use reqwest::Url;
 
 use self::attempts::Attempts;
 use self::dead_letters::{DeadLetters, Redeliver};
-use self::message::{Message, in_trip_order};
+use self::message::in_trip_order;
 use self::pause::Pause;
 use crate::app::{App, Service, Tasks};
 use crate::inventory::SINK_GROUP_PREFIX;
 use crate::inventory::changes::FeedChange;
 
+pub use self::message::Message;
+
 pub const SERVICE: Service = Service { direct_routes: routes::routes, tasks, ..Service::NONE };
 
 fn tasks(tasks: &mut Tasks<'_>) {
-    for sink in tasks.app.sinks.clone() {
+    for sink in tasks.app.sinks.clone().into_iter().filter(|sink| !sink.sends_orders()) {
         tasks.spawn(consumer::run(tasks.app.clone(), sink));
     }
     // A process without sinks leaves the jobs to the others.
@@ -110,9 +113,11 @@ impl Sink {
             return Err(Error::invalid("name", "must be 1 to 48 letters, digits, _ or -"));
         }
         validate::number("lease_ms", config.lease_ms, 1000..=600_000)?;
+        // The layer that has the order events checks their kinds.
         let kinds = config
             .kinds
             .iter()
+            .filter(|_| config.source == config::Source::Feed)
             .map(|word| validate::variant("kinds", word, pb::ChangeKind::as_str_name));
         Ok(Self {
             name: name.into(),
@@ -123,6 +128,10 @@ impl Sink {
             attempts: Attempts::new(name, config.retry_delay_ms),
             dead_letters: DeadLetters { store: store.clone(), sink: name.into() },
         })
+    }
+
+    pub fn sends_orders(&self) -> bool {
+        self.config.source == config::Source::Orders
     }
 
     fn group(&self) -> String {
@@ -143,14 +152,18 @@ impl Sink {
         let messages = Vec::from_iter(
             wanted.map(|record| Message::new(FeedChange::new(shard, record), max_bytes)),
         );
+        self.send(shard, &messages).await;
+    }
+
+    async fn send(&self, shard: u32, messages: &[Message]) {
         self.pause.until_running().await;
         match &self.target {
             Target::Webhook(webhook) => {
-                in_trip_order(&messages, |message| self.post(webhook, shard, message)).await;
+                in_trip_order(messages, |message| self.post(webhook, shard, message)).await;
             }
-            Target::Nats(nats) => nats.deliver(&messages, &self.attempts).await,
+            Target::Nats(nats) => nats.deliver(messages, &self.attempts).await,
             #[cfg(feature = "kafka")]
-            Target::Kafka(kafka) => kafka.deliver(&messages, &self.attempts).await,
+            Target::Kafka(kafka) => kafka.deliver(messages, &self.attempts).await,
         }
     }
 
@@ -187,7 +200,7 @@ impl Target {
                 Ok(Self::Webhook(webhook::Webhook::new(hook, origins, timeout_ms)?))
             }
             (None, Some(nats), None) => {
-                let id_prefix = nats::id_prefix(name, nats, edge);
+                let id_prefix = nats::id_prefix(name, config.source, nats, edge);
                 Ok(Self::Nats(nats::Nats::new(nats, id_prefix, timeout_ms)?.into()))
             }
             #[cfg(feature = "kafka")]

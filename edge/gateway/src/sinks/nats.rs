@@ -23,9 +23,15 @@ pub(super) struct Nats {
 }
 
 /// JetStream drops repeated ids across all subjects of a stream, so ids must differ between sinks.
-/// A single sink with the default subject needs no prefix for that.
-pub(super) fn id_prefix(sink: &str, config: &config::Nats, edge: &Config) -> String {
-    let is_single = edge.sinks.values().filter(|sink| sink.nats.is_some()).count() == 1;
+/// A source's single sink with the default subject needs no prefix for that.
+pub(super) fn id_prefix(
+    sink: &str,
+    source: config::Source,
+    config: &config::Nats,
+    edge: &Config,
+) -> String {
+    let of_source = edge.sinks.values().filter(|sink| sink.source == source);
+    let is_single = of_source.filter(|sink| sink.nats.is_some()).count() == 1;
     let is_default = config.subject == config::Nats::default().subject;
     if is_single && is_default { String::new() } else { format!("{sink}:") }
 }

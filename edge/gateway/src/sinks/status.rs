@@ -10,6 +10,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::Sink;
+use super::order_log::Cursor;
 use crate::app::App;
 
 /// A scrape must not wait for a cluster that is down.
@@ -19,7 +20,7 @@ const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) struct SinkStatus {
     name: String,
     state: SinkState,
-    /// Changes that are not committed yet.
+    /// Changes or order events that are not committed yet.
     lag: u64,
     dead_letters: i64,
     /// Shards on which the sink has stopped until its group is reset.
@@ -45,13 +46,20 @@ pub(super) async fn read(app: &App) -> Result<Vec<SinkStatus>> {
         return Ok(Vec::new());
     }
     let shards = app.cluster.client.describe_feed().await?;
-    futures::future::try_join_all(app.sinks.iter().map(|sink| status(sink, &shards))).await
+    futures::future::try_join_all(app.sinks.iter().map(|sink| status(app, sink, &shards))).await
 }
 
-async fn status(sink: &Sink, shards: &[pb::ShardFeed]) -> Result<SinkStatus> {
+async fn status(app: &App, sink: &Sink, shards: &[pb::ShardFeed]) -> Result<SinkStatus> {
     let (name, error) = (sink.group(), sink.attempts.error());
     let (mut lag, mut leased, mut expired_shards) = (0, 0, Vec::new());
-    for shard in shards {
+    if sink.sends_orders()
+        && let Some(cursor) = Cursor::read(&app.store, sink).await?
+    {
+        lag = (cursor.end_position - cursor.position).max(0).cast_unsigned();
+        // One lease covers the orders of all shards.
+        leased = if cursor.lease_until.has_passed() { 0 } else { shards.len() };
+    }
+    for shard in shards.iter().filter(|_| !sink.sends_orders()) {
         let Some(group) = shard.groups.iter().find(|group| group.name == name) else { continue };
         lag += group.lag(shard.end_offset);
         leased += usize::from(Time::from_wire(group.lease_until_ms) > Some(Time::now()));
