@@ -116,10 +116,14 @@ impl Message {
             None => None,
         };
         let subject = self.booking.as_deref().or(self.user.as_deref()).unwrap_or_default();
+        // Staff can add an address to the order of a guest that gave none.
+        let is_guest_order = self.booking.is_some() && user.as_ref().is_some_and(|it| it.is_guest);
         for (channel, _) in channels(&app.config) {
+            let is_reachable = self.recipient(channel, user.as_ref()).is_some()
+                || channel == Channel::Email && is_guest_order;
             if channel == Channel::Sms && !(app.has_sms)(&app.config, &self.template)
                 || self.only.is_some_and(|only| only != channel)
-                || self.recipient(channel, user.as_ref()).is_none()
+                || !is_reachable
             {
                 continue;
             }

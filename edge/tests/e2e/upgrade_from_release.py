@@ -122,7 +122,7 @@ def old_shop(backend, new_database, stripe_url, tmp_path_factory, monkeypatch):
             with monkeypatch.context() as patch:
                 patch.setattr(Edge, "program", OLD)
                 patch.setattr(shop, "run", partial(shop.run, program=OLD))
-                shop.start(**SETTINGS)
+                shop.start(**SETTINGS, notifications=None)
                 shop.admin = shop.staff("admin")
             yield shop
 

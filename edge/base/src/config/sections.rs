@@ -176,6 +176,8 @@ pub struct Sms {
 
 section!(Notifications {
     templates: Option<PathBuf> = None,
+    reminder_hours: u16 = 24,
+    attach_tickets: bool = true,
     max_retries: u32 = 10,
 });
 

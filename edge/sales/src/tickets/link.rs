@@ -6,6 +6,7 @@ use base::time::Time;
 use client_sdk::ids::HoldId;
 
 use crate::app::App;
+use crate::orders::bookings::Booking;
 
 const LINK_EXPIRED: Code = Code::new("LINK_EXPIRED", 410);
 /// 128 bits in hexadecimal.
@@ -18,7 +19,17 @@ pub struct Link {
 
 impl Link {
     pub fn new(app: &App, booking: HoldId) -> Self {
-        let expires = Time::now().plus_s(app.config.tickets.link_ttl_s.get()).unix_s();
+        Self::counted_from(app, booking, Time::now())
+    }
+
+    /// For a message, which must still work at the door: its lifetime starts after the ride.
+    pub fn for_message(app: &App, booking: &Booking) -> Self {
+        let (now, end) = (Time::now(), booking.ride.ends_at.or(booking.ride.starts_at));
+        Self::counted_from(app, booking.id, end.map_or(now, |end| end.max(now)))
+    }
+
+    fn counted_from(app: &App, booking: HoldId, start: Time) -> Self {
+        let expires = start.plus_s(app.config.tickets.link_ttl_s.get()).unix_s();
         let signature = signature(app, &booking.to_string(), expires);
         // One parameter, because an ampersand is easily mangled in e-mail.
         let path = format!("/api/v1/tickets/{booking}/pdf?token={expires}-{signature}");

@@ -7,11 +7,21 @@ use base::error::{Error, Result};
 use base::outside::{self, Class, Failure, Peer};
 use futures::TryFutureExt as _;
 use lettre::Message;
-use lettre::message::{Mailbox, MultiPart};
+use lettre::message::header::ContentType;
+use lettre::message::{Attachment, Mailbox, MultiPart};
 use secrecy::ExposeSecret as _;
 use tokio::fs;
 
 use super::smtp::Smtp;
+
+pub(super) struct Email {
+    /// Its first line is the subject.
+    pub(super) text: String,
+    pub(super) html: String,
+    pub(super) reply_to: Option<Mailbox>,
+    /// The file name and content of a PDF.
+    pub(super) attachment: Option<(String, Vec<u8>)>,
+}
 
 pub(super) struct Mailer {
     from: Mailbox,
@@ -35,21 +45,26 @@ impl Mailer {
         Ok(Self { from, transport, peer: Peer::new(outside::EMAIL, config.timeout_ms) })
     }
 
-    /// The first line of `text` is the subject. `id` stays the same across retries.
-    pub(super) async fn send(
-        &self,
-        id: &str,
-        to: &str,
-        text: &str,
-        html: String,
-    ) -> Result<(), Failure> {
-        let (subject, body) = text.trim_start().split_once('\n').unwrap_or((text, ""));
-        let message = Message::builder()
+    /// `id` stays the same across retries.
+    pub(super) async fn send(&self, id: &str, to: &str, email: Email) -> Result<(), Failure> {
+        let Email { text, html, reply_to, attachment } = email;
+        let (subject, body) = text.trim_start().split_once('\n').unwrap_or((&text, ""));
+        let mut content = MultiPart::alternative_plain_html(body.trim_start().to_owned(), html);
+        if let Some((name, pdf)) = attachment {
+            let media_type = ContentType::parse("application/pdf").expect("the type is valid");
+            let file = Attachment::new(name).body(pdf, media_type);
+            content = MultiPart::mixed().multipart(content).singlepart(file);
+        }
+        let mut builder = Message::builder();
+        if let Some(seller) = reply_to {
+            builder = builder.reply_to(seller);
+        }
+        let message = builder
             .from(self.from.clone())
             .to(Mailbox::new(None, to.parse().map_err(|error| Class::Rejected.because(error))?))
             .subject(subject.trim())
             .message_id(Some(format!("<{id}@{}>", self.from.email.domain())))
-            .multipart(MultiPart::alternative_plain_html(body.trim_start().to_owned(), html))
+            .multipart(content)
             .map_err(|error| Class::Rejected.because(error))?;
         match &self.transport {
             Transport::Smtp(smtp) => smtp.send(self.peer, message).await,

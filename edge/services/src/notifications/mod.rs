@@ -1,5 +1,6 @@
 //! E-mail and SMS, sent from the outbox.
 
+mod compose;
 mod email;
 mod log;
 mod sms;
@@ -16,6 +17,8 @@ use base::store::{Table, sql};
 use base::time::Time;
 use identity::accounts::users;
 use identity::message::{Channel, Message, SendEmail, SendSms, channels};
+use sales::orders::bookings::{self, Booking};
+use sales::orders::{contacts, reminders};
 use serde_json::Value;
 
 use self::email::Mailer;
@@ -34,8 +37,9 @@ pub const SERVICE: Service = Service {
     ..Service::NONE
 };
 
-/// Dropped if the booking ends before it is sent.
-const BOOKING_CONFIRMED: &str = "booking_confirmed";
+pub(crate) const TICKETS_RESENT: &str = "tickets_resent";
+/// These are dropped if the booking ends before they are sent.
+const ONLY_IF_CONFIRMED: [&str; 3] = ["booking_confirmed", TICKETS_RESENT, reminders::TEMPLATE];
 
 fn tasks(tasks: &mut Tasks<'_>) {
     tasks.every(log::PURGE_TASK, log::PURGE_POLL_MS, log::purge);
@@ -90,31 +94,32 @@ impl Notifier {
             sms: config.sms.as_ref().map(SmsSender::new).transpose()?,
         })
     }
+}
 
-    async fn deliver(
-        &self,
-        channel: Channel,
-        id: &str,
-        to: &str,
-        template: &str,
-        variables: &Value,
-    ) -> Result<Outcome> {
-        let render =
-            |extension: &str| self.templates.render(&format!("{template}.{extension}"), variables);
-        let sent = match (channel, &self.mailer, &self.sms) {
-            (Channel::Email, Some(mailer), _) => {
-                mailer.send(id, to, &render("txt")?, render("html")?).await
-            }
-            (Channel::Sms, _, Some(sms)) => sms.send(to, render("sms")?.trim()).await,
-            _ => return Err(Error::internal(format!("[edge.{channel}] is not configured"))),
-        };
-        match sent {
-            Ok(()) => Ok(Outcome::Sent),
-            Err(failure) if failure.class == Class::Rejected => {
-                Ok(Outcome::Rejected(failure.into()))
-            }
-            Err(failure) => Err(failure.into()),
+async fn deliver(
+    app: &App,
+    channel: Channel,
+    job: &Job,
+    to: &str,
+    template: &str,
+    booking: Option<&Booking>,
+    variables: &Value,
+) -> Result<Outcome> {
+    let Notifier { templates, mailer, sms } = &app.notifier;
+    let sent = match (channel, mailer, sms) {
+        (Channel::Email, Some(mailer), _) => {
+            let email = compose::email(app, job, template, booking, variables).await?;
+            mailer.send(&job.id, to, email).await
         }
+        (Channel::Sms, _, Some(sms)) => {
+            sms.send(to, templates.render(&format!("{template}.sms"), variables)?.trim()).await
+        }
+        _ => return Err(Error::internal(format!("[edge.{channel}] is not configured"))),
+    };
+    match sent {
+        Ok(()) => Ok(Outcome::Sent),
+        Err(failure) if failure.class == Class::Rejected => Ok(Outcome::Rejected(failure.into())),
+        Err(failure) => Err(failure.into()),
     }
 }
 
@@ -127,11 +132,20 @@ async fn send(app: &App, channel: Channel, job: &Job, message: &Message) -> Resu
         Some(id) => Some(users::get(&app.store, id).await?),
         None => None,
     };
-    let Some(to) = message.recipient(channel, user.as_ref()) else { return Ok(()) };
-    let Some(variables) = variables::of(app, message, user.as_ref(), to).await? else {
+    let booking = match &message.booking {
+        Some(id) => Some(bookings::get(&app.store, id.parse()?).await?),
+        None => None,
+    };
+    let (user, booking) = (user.as_ref(), booking.as_ref());
+    let corrected = match booking.filter(|_| channel == Channel::Email) {
+        Some(booking) => contacts::of(&app.store, booking).await?,
+        None => None,
+    };
+    let Some(to) = corrected.as_deref().or(message.recipient(channel, user)) else { return Ok(()) };
+    let Some(variables) = variables::of(app, message, user, booking, to).await? else {
         return Ok(());
     };
-    let result = app.notifier.deliver(channel, &job.id, to, &message.template, &variables).await;
+    let result = deliver(app, channel, job, to, &message.template, booking, &variables).await;
     crash::point("message_sent");
     let error = match &result {
         Ok(Outcome::Sent) => None,

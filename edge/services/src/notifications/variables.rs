@@ -6,11 +6,12 @@ use base::money;
 use identity::accounts::users::User;
 use identity::auth::{reset, verification};
 use identity::message::Message;
-use sales::orders::bookings::{self, BookingStatus};
+use sales::orders::bookings::{Booking, BookingStatus};
+use sales::payments::records::PaymentMethod;
 use sales::tickets::Link;
 use serde_json::{Value, json};
 
-use super::BOOKING_CONFIRMED;
+use super::ONLY_IF_CONFIRMED;
 use super::templates::local_time;
 use crate::app::App;
 
@@ -19,6 +20,7 @@ pub(super) async fn of(
     app: &App,
     message: &Message,
     user: Option<&User>,
+    booking: Option<&Booking>,
     to: &str,
 ) -> Result<Option<Value>> {
     let config = &app.config;
@@ -30,22 +32,26 @@ pub(super) async fn of(
         "ticket_link": null,
         "link": format!("{}/#/{}", config.public_url(), page(app, message, to).await?),
     });
-    if let Some(id) = &message.booking {
-        let booking = bookings::get(&app.store, id.parse()?).await?;
-        if message.template == BOOKING_CONFIRMED && booking.status != BookingStatus::Confirmed {
+    if let Some(booking) = booking {
+        let is_confirmed = booking.status == BookingStatus::Confirmed;
+        if !is_confirmed && ONLY_IF_CONFIRMED.contains(&message.template.as_str()) {
             return Ok(None);
         }
         let view = booking.view(app).await?;
         let zone = booking.ride.origin.zone();
-        if booking.status == BookingStatus::Confirmed {
-            let link = Link::new(app, booking.id);
+        if is_confirmed {
+            let link = Link::for_message(app, booking);
             let expires = local_time(link.expires_at.timestamp(), zone.clone());
             variables["ticket_link"] = json!(link.url(app));
             variables["ticket_link_expires"] = json!(expires);
         }
+        if view.payment_method.is_some_and(|method| method != PaymentMethod::Online) {
+            variables["sandbox"] = json!(false);
+        }
         variables["total"] = json!(money::format(view.amount, &view.currency)?);
         variables["departs"] = json!(view.departs_at.map(|at| local_time(at.timestamp(), zone)));
         variables["booking"] = json!(view);
+        variables["seller_lines"] = json!(sales::receipts::seller_lines(app, booking).await?);
     }
     for (name, value) in &message.values {
         variables[name] = value.clone();
@@ -56,7 +62,9 @@ pub(super) async fn of(
 async fn page(app: &App, message: &Message, to: &str) -> Result<String> {
     Ok(match (&message.page, &message.booking, &message.user) {
         (Some(page), ..) => page.clone(),
-        (None, Some(booking), _) => format!("bookings/{booking}"),
+        (None, Some(booking), user) => {
+            sales::guests::booking_page(app, booking, user.as_deref(), to)
+        }
         // Issued now, so that the token is never stored and its lifetime starts with the e-mail.
         (None, None, Some(user)) if message.template == reset::TEMPLATE => {
             format!("reset?token={}", reset::issue(&app.store, user, to).await?)

@@ -15,6 +15,11 @@ pub(crate) struct Buyer {
 }
 
 impl Buyer {
+    /// Another address whose mail the buyer reads.
+    pub(crate) fn second_address(&self) -> String {
+        format!("second.{}", self.email)
+    }
+
     pub(crate) async fn reserve(&self, request: Value) -> Result<Booking> {
         self.http.post("bookings/reserve", request).await?.parse()
     }

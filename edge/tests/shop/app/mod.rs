@@ -4,6 +4,7 @@ pub(crate) mod buyer;
 pub(crate) mod clock;
 mod cluster;
 pub(crate) mod database;
+mod guest;
 pub(crate) mod http;
 mod mail;
 pub(crate) mod org;
@@ -32,6 +33,7 @@ use self::org::Show;
 /// Timeout for every condition that a test waits on.
 const DEADLINE: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(40);
+const REMINDER: &str = "Subject: Reminder:";
 const PASSWORD: &str = "correct horse";
 /// Has the lowest cost that Argon2 allows.
 const PASSWORD_HASH: &str = "$argon2id$v=19$m=8,t=1,p=1$QsiXkYYK8jE$qVRiKneMv9e9fExlCl1OaQ";
@@ -141,8 +143,17 @@ impl TestApp {
         Ok(Buyer { http: self.public.bearer(&login.await?.text("access_token")?), id, email })
     }
 
+    /// Leaves out reminders and resent tickets, which announce no change.
     pub(crate) fn mail(&self, buyer: &Buyer) -> Result<Vec<String>> {
-        self.mailbox.to(&buyer.email)
+        let mut all = self.mailbox.to(&buyer.email)?;
+        all.extend(self.mailbox.to(&buyer.second_address())?);
+        all.retain(|text| !text.contains(REMINDER) && !text.contains("Subject: Your tickets:"));
+        Ok(all)
+    }
+
+    pub(crate) fn reminders(&self, buyer: &Buyer) -> Result<Vec<String>> {
+        let all = self.mailbox.to(&buyer.email)?;
+        Ok(all.into_iter().filter(|text| text.contains(REMINDER)).collect())
     }
 
     /// The trip's live holds and bookings, read from the cluster.
