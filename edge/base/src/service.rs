@@ -51,6 +51,9 @@ pub struct Service<A> {
     /// run more than once.
     pub erase: Option<EraseHook<A>>,
     pub counts: &'static [Count],
+    /// Queries for what the audit log shows in place of the id `$1` of the organisation `$2`. Each
+    /// selects a name, and a start time or 0.
+    pub audit_labels: &'static [&'static str],
     /// Statements that run every hour, with the time one day ago as `$1`.
     pub expired: &'static [&'static str],
 }
@@ -67,6 +70,7 @@ impl<A: Clone + Send + Sync + 'static> Service<A> {
         erase_at_once: &[],
         erase: None,
         counts: &[],
+        audit_labels: &[],
         expired: &[],
     };
 }
@@ -80,6 +84,7 @@ pub struct Manifest {
     pub erasure_blockers: Vec<&'static ErasureBlocker>,
     pub erase_at_once: Vec<&'static str>,
     pub counts: Vec<&'static Count>,
+    pub audit_labels: Vec<&'static str>,
     pub expired: Vec<&'static str>,
 }
 
@@ -93,6 +98,7 @@ impl Manifest {
             self.erasure_blockers.extend(service.erasure_blockers);
             self.erase_at_once.extend(service.erase_at_once);
             self.counts.extend(service.counts);
+            self.audit_labels.extend(service.audit_labels);
             self.expired.extend(service.expired);
         }
         self

@@ -1,6 +1,6 @@
 //! Routes that search and verify an organisation's audit log, or the platform's.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use axum::extract::State;
 use base::error::Result;
@@ -18,6 +18,7 @@ use crate::accounts::users;
 use crate::app::{App, Routes, Service};
 use crate::audit::verify::{self, Verification, VerifyQuery};
 use crate::audit::{Entry, origin};
+use crate::audit_labels::{AuditLabel, Labels};
 use crate::auth::Admin;
 use crate::orgs::{Staff, can};
 
@@ -62,6 +63,8 @@ struct AuditEntry {
     action: String,
     subject: String,
     details: Value,
+    /// The present names for the ids in this entry. They are not part of it.
+    labels: BTreeMap<String, AuditLabel>,
     hash: String,
 }
 
@@ -133,11 +136,12 @@ async fn select(
 }
 
 async fn search(
-    store: &Store,
+    app: &App,
     tenant: &str,
     filter: AuditFilter,
     paging: Paging,
 ) -> Result<Page<AuditEntry>> {
+    let (store, mut labels) = (&app.store, Labels::new(app, tenant));
     let mut page = select(store, tenant, filter, paging).await?;
     let mut names: HashMap<String, Option<String>> = HashMap::new();
     for id in page.data.iter().filter_map(|entry| entry.user_id.as_ref()) {
@@ -152,7 +156,9 @@ async fn search(
         let Entry { sequence, created_at, user_id, action, subject, details, hash, .. } = entry;
         let user_name = user_id.as_ref().and_then(|id| names.get(id)?.clone());
         // An entry that was tampered with must still be listed.
-        let details = serde_json::from_str(&details).unwrap_or_else(|_| details.as_str().into());
+        let details: Value =
+            serde_json::from_str(&details).unwrap_or_else(|_| details.as_str().into());
+        let labels = labels.of(&subject, user_id.as_deref(), &details).await?;
         entries.push(AuditEntry {
             sequence,
             created_at,
@@ -163,6 +169,7 @@ async fn search(
             action,
             subject,
             details,
+            labels,
             hash,
         });
     }
@@ -178,7 +185,7 @@ async fn search_org_audit(
     Query(filter): Query<AuditFilter>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<AuditEntry>> {
-    search(&app.store, &staff.org.id, filter, paging).await
+    search(&app, &staff.org.id, filter, paging).await
 }
 
 /// Verify the organisation's audit log
@@ -201,7 +208,7 @@ async fn search_platform_audit(
     Query(filter): Query<AuditFilter>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<AuditEntry>> {
-    search(&app.store, PLATFORM, filter, paging).await
+    search(&app, PLATFORM, filter, paging).await
 }
 
 /// Verify the audit log of accounts and keys

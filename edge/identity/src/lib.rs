@@ -5,6 +5,7 @@
 pub mod accounts;
 pub mod app;
 pub mod audit;
+mod audit_labels;
 mod audit_search;
 pub mod auth;
 pub mod message;

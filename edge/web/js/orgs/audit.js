@@ -1,12 +1,14 @@
 // Searching and verifying an audit log.
 
+import { ignoring } from "../api/http.js";
 import { shop } from "../api/shop.js";
 import { staffRequest } from "../console/api.js";
-import { consolePage, panel, table } from "../console/ui.js";
+import { consolePage, panel, table, withNote } from "../console/ui.js";
 import { assign, fill, h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, dayBounds } from "../ui/format.js";
 import { pager } from "../ui/layout.js";
+import { actionOf, actionText, detailLines, labelOf } from "./audit-text.js";
 
 /** @import { Schema } from "#api" */
 /** @typedef {Schema<"AuditEntry">} Entry */
@@ -16,12 +18,14 @@ import { pager } from "../ui/layout.js";
  * @param {LogRoute} api The log's route.
  * @param {string} path The page's path below #/console.
  * @param {URLSearchParams} query
+ * @param {Schema<"Membership">} [org]
  */
-export async function auditPage(api, path, query) {
+export async function auditPage(api, path, query, org) {
+  const timeZone = org?.time_zone ?? shop.time_zone;
   const { q = "", date = "", page = "1" } = Object.fromEntries(query);
-  const filter = new URLSearchParams({ q, page });
+  const filter = new URLSearchParams({ ...(await textFilter(q.trim(), Boolean(org))), page });
   if (Date.parse(date) > 0) {
-    const [after, before] = dayBounds(date);
+    const [after, before] = dayBounds(date, timeZone);
     filter.set("after", after);
     filter.set("before", before);
   }
@@ -31,54 +35,69 @@ export async function auditPage(api, path, query) {
     h(
       "div",
       "filters",
-      field("Action, subject or detail", { name: "q", type: "search", maxlength: 200, value: q }),
+      field(org ? "Action, detail or order reference" : "Action or detail", {
+        name: "q",
+        type: "search",
+        maxlength: 200,
+        value: q,
+      }),
       field("Date", { name: "date", type: "date", max: "2999-12-31", value: date }),
       submitButton("Search", "secondary"),
     ),
   );
   return consolePage(
     "Audit log",
-    { intro: `Sensitive actions, newest first. Times are in ${shop.time_zone}.` },
+    { intro: `Sensitive actions, newest first. Times are in ${timeZone}.` },
     search,
-    entryTable(data),
+    entryTable(data, timeZone, org?.currency),
     pager(meta, `/console${path}`, query),
     verifyPanel(api),
   );
 }
 
-/** @param {Entry[]} entries */
-function entryTable(entries) {
+/**
+ * Translates a reference or an action, as the page shows them, to what the log stores.
+ * @param {string} text
+ * @param {boolean} hasOrders
+ * @returns {Promise<Record<string, string>>}
+ */
+async function textFilter(text, hasOrders) {
+  if (hasOrders && /^\w{4}-\w{4}$/.test(text)) {
+    const order = await staffRequest("GET", `/operator/orders/${text}`).catch(
+      ignoring("NOT_FOUND"),
+    );
+    if (order) return { subject: order.data.id };
+  }
+  return { q: /^[\w -]+: [a-z ]+$/i.test(text) ? actionOf(text) : text };
+}
+
+/** @param {Entry[]} entries @param {string} timeZone @param {string} [currency] */
+function entryTable(entries, timeZone, currency) {
   /** @param {Entry} entry */
-  const subject = (entry) =>
-    h("div", "identifier", entry.subject, h("small", {}, describe(entry.details)));
+  const subject = (entry) => {
+    const context = { labels: entry.labels, timeZone, currency };
+    const label = labelOf(entry.subject, context);
+    const isOrder = currency && entry.action.startsWith("order.");
+    const link = isOrder && label && h("a", { href: `#/console/orders/${label}` }, label);
+    return withNote(link || label, detailLines(entry.details, context).join(", "));
+  };
   /** @param {Entry} entry */
-  const actor = ({ user_name, user_id }) =>
-    user_name ?? (user_id ? h("span", "identifier", user_id) : "System");
-  /** @param {Entry} entry */
-  const origin = ({ client_address, user_agent }) =>
-    h("div", "identifier", client_address, h("small", {}, user_agent));
+  const actor = ({ user_id, labels, client_address, user_agent }) => {
+    const name = user_id ? (labels[user_id]?.text ?? "API key or erased user") : "System";
+    return assign(withNote(name, client_address), { title: user_agent });
+  };
   return table(
     "Audit log",
     [
       { label: "No.", cell: ({ sequence }) => `${sequence}`, numeric: true },
-      { label: "Time", cell: ({ created_at }) => dateAndTime(created_at) },
+      { label: "Time", cell: ({ created_at }) => dateAndTime(created_at, timeZone) },
       { label: "By", cell: actor },
-      { label: "Action", cell: ({ action }) => h("strong", {}, action) },
+      { label: "Action", cell: ({ action }) => h("strong", { title: action }, actionText(action)) },
       { label: "Subject", cell: subject },
-      { label: "From", cell: origin },
     ],
     entries,
     "No entries match.",
   );
-}
-
-/** @param {unknown} details */
-function describe(details) {
-  if (typeof details !== "object") return `${details}`;
-  return Object.entries(details ?? {})
-    .filter(([, value]) => value !== null)
-    .map(([name, value]) => `${name}: ${typeof value === "string" ? value : JSON.stringify(value)}`)
-    .join(", ");
 }
 
 /** @param {LogRoute} api */

@@ -24,7 +24,12 @@ export const sections = [
     label: "Audit log",
     path: "/audit",
     permission: "audit",
-    routes: [{ path: /^\/audit$/, page: ({ query }) => auditPage("/orgs/audit", "/audit", query) }],
+    routes: [
+      {
+        path: /^\/audit$/,
+        page: ({ query, org }) => auditPage("/orgs/audit", "/audit", query, org),
+      },
+    ],
   },
   {
     label: "API keys",
