@@ -153,6 +153,7 @@ class Requests:
         return dict.fromkeys(["/sales", "/load", "/legs"], reports) | {
             "v1/shows": ["starts_before=UNIQUE", "q=coast&starts_before=UNIQUE"],
             "catalog/trips": ["", f"date={past}", f"bus_id={ids['buses']}", "q=coast"],
+            "operator/orders": [f"q={ACCOUNT['email']}", f"show_id={ids['shows']}"],
             "admin/users": ["", f"email={ACCOUNT['email']}"],
             "orgs/audit": ["", *audit, f"after={day(-1)}T00:00:00Z"],
             "/search": [f"from=Central&to=Coast&date={day(2)}"],
