@@ -30,6 +30,10 @@ const MIGRATIONS: &[Migration] = &[
     ("delivery", include_str!("../migrations/0019_delivery.sql")),
     ("breaking: process counters", include_str!("../migrations/0020_process_counters.sql")),
     ("waiting room control", include_str!("../migrations/0021_waiting_room_control.sql")),
+    ("breaking: after sale", include_str!("../migrations/0022_after_sale.sql")),
+    ("order search", include_str!("../migrations/0023_order_search.sql")),
+    ("counter", include_str!("../migrations/0024_counter.sql")),
+    ("sellers", include_str!("../migrations/0025_sellers.sql")),
 ];
 
 #[base::boxed]
@@ -37,5 +41,6 @@ pub(crate) async fn open(config: &Config) -> Result<Store> {
     let store = Store::open(config, MIGRATIONS).await?;
     identity::personal_data::encrypt_existing(&store, &layers::manifest()).await?;
     sales::orders::legacy::migrate(&store, config).await?;
+    sales::catalog::legacy::migrate(&store).await?;
     Ok(store)
 }

@@ -29,6 +29,7 @@ const LIST_KEYS: &[&str] = &[
     "trusted_proxies",
     "cors_origins",
     "fallback_fonts",
+    "font_directories",
     "webhook_origins",
     "keys",
     "payment_methods",

@@ -45,6 +45,7 @@ stored_as!(String, String, String::clone, Ok);
 stored_as!(i64, i64, i64::clone, Ok);
 stored_as!(u32, i64, |n: &u32| (*n).into(), |n: i64| Ok(n.try_into()?));
 stored_as!(u16, i64, |n: &u16| (*n).into(), |n: i64| Ok(n.try_into()?));
+stored_as!(bool, i64, |flag: &bool| (*flag).into(), |n: i64| Ok(n != 0));
 stored_as!(Time, i64, |time: &Time| time.0, |ms| Ok(Time(ms)));
 stored_as!(client_sdk::ids::TripId, String, ToString::to_string, |id: String| Ok(id.parse()?));
 stored_as!(client_sdk::ids::HoldId, String, ToString::to_string, |id: String| Ok(id.parse()?));

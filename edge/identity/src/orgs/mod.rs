@@ -6,6 +6,7 @@ mod key_routes;
 pub mod personal;
 pub mod plans;
 mod routes;
+pub mod seller;
 mod staff;
 mod subscription_routes;
 pub mod suspension;
@@ -23,6 +24,7 @@ use serde::Serialize;
 use serde_json::json;
 use utoipa::ToSchema;
 
+use self::seller::Seller;
 use crate::app::Service;
 use crate::audit::{self, Actor};
 
@@ -47,6 +49,7 @@ pub const SERVICE: Service = Service {
         "DELETE FROM invitations WHERE expires_at < $1",
         "DELETE FROM trip_claims WHERE expires_at < $1",
     ],
+    audit_labels: &["SELECT name, 0 FROM organisations WHERE id = $1 AND $2 IN (id, 'default')"],
     ..Service::NONE
 };
 
@@ -84,9 +87,14 @@ pub struct Org {
     organizer_id: Option<String>,
     suspended_at: Option<Time>,
     suspension_reason: Option<String>,
+    seller: Seller,
+    /// Receives buyers' replies to e-mails about its bookings.
+    pub reply_to: Option<String>,
+    /// Whether buyers can check out without an account.
+    pub guest_checkout: bool,
 }
 row!(Org: id, name, time_zone, currency, plan, created_at, organizer_id, suspended_at,
-    suspension_reason);
+    suspension_reason, seller, reply_to, guest_checkout);
 
 impl Org {
     /// With the shop's defaults.
@@ -101,6 +109,9 @@ impl Org {
             organizer_id: None,
             suspended_at: None,
             suspension_reason: None,
+            seller: Seller::default(),
+            reply_to: None,
+            guest_checkout: false,
         })
     }
 

@@ -11,7 +11,9 @@ use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
+use super::seller::{self, Seller};
 use super::{Org, Permission, Staff, StaffRole, can, tenants};
+use crate::accounts::guests;
 use crate::accounts::users::{self, Role};
 use crate::app::{App, Routes};
 use crate::audit;
@@ -112,6 +114,7 @@ async fn create_org(
     SignedIn(user): SignedIn,
     Json(body): Json<CreateOrgRequest>,
 ) -> Result<Created<Membership>> {
+    guests::ensure_account(&user.id)?;
     if !app.config.orgs.self_service && user.role < Role::Organizer {
         let message = "only organizers can create an organisation here; ask the shop's admin";
         return Err(Code::FORBIDDEN.error(message));
@@ -163,6 +166,46 @@ struct UpdateOrgRequest {
     name: Option<String>,
     time_zone: Option<String>,
     currency: Option<String>,
+    /// Replaces all of these details, for new orders.
+    seller: Option<Seller>,
+    /// An empty string removes the address.
+    reply_to: Option<String>,
+    guest_checkout: Option<bool>,
+}
+
+impl UpdateOrgRequest {
+    fn apply_to(self, org: Org) -> Result<Org> {
+        Ok(Org {
+            name: self.name.map_or(Ok(org.name), |name| validate::line("name", &name, 1..=100))?,
+            time_zone: self.time_zone.as_deref().map_or(Ok(org.time_zone), time_zone)?,
+            currency: self.currency.as_deref().map_or(Ok(org.currency), currency)?,
+            seller: self.seller.map_or(Ok(org.seller), Seller::validated)?,
+            reply_to: self.reply_to.as_deref().map_or(Ok(org.reply_to), reply_to)?,
+            guest_checkout: self.guest_checkout.unwrap_or(org.guest_checkout),
+            ..org
+        })
+    }
+}
+
+fn reply_to(text: &str) -> Result<Option<String>> {
+    let address = (!text.trim().is_empty()).then(|| validate::email(text)).transpose();
+    address.map_err(|_| Error::invalid("reply_to", "must be an address such as name@example.com"))
+}
+
+/// Addresses can be personal data and the audit log cannot be erased, so it only notes the change.
+fn audit_details(old: &Org, new: &Org) -> serde_json::Value {
+    let mut all = json!({"name": new.name, "time_zone": new.time_zone, "currency": new.currency});
+    if old.seller != new.seller {
+        all["seller_changed"] = json!(true);
+        all["tax_percent"] = json!(new.seller.tax_percent);
+    }
+    if old.reply_to != new.reply_to {
+        all["reply_to_changed"] = json!(true);
+    }
+    if old.guest_checkout != new.guest_checkout {
+        all["guest_checkout"] = json!(new.guest_checkout);
+    }
+    all
 }
 
 /// Update the selected organisation
@@ -173,16 +216,17 @@ async fn update_org(
     staff: Staff<can::Settings>,
     Json(body): Json<UpdateOrgRequest>,
 ) -> Result<Data<Membership>> {
-    let name = body.name.map(|name| validate::line("name", &name, 1..=100)).transpose()?;
-    let time_zone = body.time_zone.as_deref().map(time_zone).transpose()?;
-    let currency = body.currency.as_deref().map(currency).transpose()?;
-    let update = "UPDATE organisations SET name = COALESCE($2, name),
-        time_zone = COALESCE($3, time_zone), currency = COALESCE($4, currency)
-        WHERE id = $1 RETURNING *";
+    let lock = sql!("UPDATE organisations SET name = name WHERE id = $1 RETURNING *", staff.org.id);
+    let update = "UPDATE organisations SET name = $2, time_zone = $3, currency = $4, seller = $5,
+        reply_to = $6, guest_checkout = $7 WHERE id = $1";
     let mut tx = app.store.begin().await?;
-    let org: Org = sql!(update, staff.org.id, name, time_zone, currency).one(&mut *tx).await?;
-    let details = json!({"name": org.name, "time_zone": org.time_zone, "currency": org.currency});
-    audit::record(&mut tx, staff.actor(), "org.update", &org.id, details).await?;
+    let old: Org = lock.one(&mut *tx).await?;
+    let org = body.apply_to(old.clone())?;
+    let Org { id, name, time_zone, currency, seller, reply_to, guest_checkout, .. } = &org;
+    let update = sql!(update, id, name, time_zone, currency, seller, reply_to, guest_checkout);
+    update.execute(&mut *tx).await?;
+    seller::keep_former(&mut tx, &old, &org).await?;
+    audit::record(&mut tx, staff.actor(), "org.update", id, audit_details(&old, &org)).await?;
     tx.commit().await?;
     Ok(Membership::new(org, staff.role).into())
 }

@@ -3,10 +3,11 @@
 import { userCommand } from "../api/session.js";
 import { shop } from "../api/shop.js";
 import { openOrg, staffRequest } from "../console/api.js";
-import { consolePage, fieldRow, panel, select } from "../console/ui.js";
+import { checkbox, consolePage, fieldRow, panel, select, textArea } from "../console/ui.js";
 import { reloadPage } from "../router.js";
+import { parseDecimal } from "../ui/amount.js";
 import { h } from "../ui/dom.js";
-import { field, form, submitButton } from "../ui/form.js";
+import { field, form, parsedField, submitButton } from "../ui/form.js";
 import { formPage } from "../ui/layout.js";
 
 /** @param {{name?: string, time_zone: string, currency: string}} org */
@@ -25,12 +26,57 @@ function orgFields({ name, time_zone, currency }) {
   ];
 }
 
+/** @param {import("../console/frame.js").Org} org */
+function sellerFields({ name, seller, reply_to, guest_checkout }) {
+  const rate = { name: "rate", inputmode: "decimal", value: seller.tax_percent };
+  return [
+    h("h2", {}, "Buyers"),
+    field(
+      "Reply address",
+      { name: "reply_to", type: "email", value: reply_to },
+      "Replies to e-mails about your bookings go here.",
+    ),
+    checkbox("Allow checkout without an account", { name: "guests", checked: guest_checkout }),
+    h("h2", {}, "Receipts"),
+    field("Legal name", {
+      name: "legal_name",
+      maxlength: 100,
+      placeholder: name,
+      value: seller.legal_name,
+    }),
+    textArea("Postal address", { name: "address", rows: 3, maxlength: 200, value: seller.address }),
+    fieldRow(
+      parsedField(
+        "Tax rate (%)",
+        rate,
+        (text) => `${readPercent(text)}`,
+        "Included in your prices.",
+      ),
+      field(
+        "Tax name",
+        { name: "tax_name", maxlength: 20, value: seller.tax_name },
+        "Such as VAT or HST.",
+      ),
+      field("Tax ID", { name: "tax_id", maxlength: 40, value: seller.tax_id }),
+    ),
+    h("small", {}, "Receipts of earlier orders keep the details that they had."),
+  ];
+}
+
+/** @param {string} text */
+function readPercent(text) {
+  const percent = parseDecimal(text.replace(/%\s*$/, ""), 3) / 1000;
+  if (percent > 100) throw new Error("A tax rate is at most 100%.");
+  return percent;
+}
+
 export function newOrgPage() {
   /** @param {Record<string, string>} values */
   const create = async ({ name, time_zone, currency }) => {
     openOrg((await userCommand("/orgs", { name, time_zone, currency })).data.id);
   };
-  const fields = orgFields({ time_zone: shop.time_zone, currency: "EUR" });
+  const time_zone = Intl.DateTimeFormat().resolvedOptions().timeZone ?? shop.time_zone;
+  const fields = orgFields({ time_zone, currency: "EUR" });
   return formPage(
     "Create an organisation",
     `Sell your trips or events on ${shop.name}. To join an organisation, ask it for an invitation.`,
@@ -40,8 +86,10 @@ export function newOrgPage() {
 
 /** @param {import("../console/frame.js").ConsoleContext} context */
 export function settingsPage({ org, query }) {
-  /** @param {Record<string, string>} body */
-  const save = async (body) => {
+  /** @param {Record<string, string>} values */
+  const save = async ({ name, time_zone, currency, reply_to, guests, rate, ...texts }) => {
+    const seller = { ...texts, tax_percent: rate.trim() ? readPercent(rate) : null };
+    const body = { name, time_zone, currency, reply_to, guest_checkout: Boolean(guests), seller };
     await staffRequest("PUT", "/orgs/current", { body });
     if (query.has("saved")) reloadPage();
     else location.replace("#/console/settings?saved");
@@ -55,7 +103,13 @@ export function settingsPage({ org, query }) {
     query.has("saved") && h("p", { class: "notice success", role: "status" }, "Saved."),
     panel(
       "Details",
-      form(save, ...orgFields(org), h("small", {}, defaults), submitButton("Save changes")),
+      form(
+        save,
+        ...orgFields(org),
+        h("small", {}, defaults),
+        ...sellerFields(org),
+        submitButton("Save changes"),
+      ),
     ),
     panel(
       "For the API",

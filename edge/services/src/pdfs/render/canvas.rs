@@ -1,11 +1,12 @@
 //! Draws rectangles, QR codes and text that is fitted into a box.
 
-use base::error::{Error, Result};
+use std::collections::BTreeSet;
+
+use base::error::Result;
 use krilla::color::rgb;
 use krilla::geom::{PathBuilder, Point, Rect, Transform};
 use krilla::paint::Fill;
 use krilla::surface::Surface;
-use qrcode::{Color, EcLevel, QrCode};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::Fonts;
@@ -39,16 +40,16 @@ pub(crate) struct Style {
 pub(crate) struct Canvas<'a> {
     surface: Surface<'a>,
     fonts: &'a Fonts,
-    missing: Option<char>,
+    missing: BTreeSet<char>,
 }
 
 impl<'a> Canvas<'a> {
     pub(crate) fn new(surface: Surface<'a>, fonts: &'a Fonts) -> Self {
-        Self { surface, fonts, missing: None }
+        Self { surface, fonts, missing: BTreeSet::new() }
     }
 
-    /// Returns the first character that no font had.
-    pub(crate) fn finish(self) -> Option<char> {
+    /// Returns the characters that no font had. They were drawn as question marks.
+    pub(crate) fn finish(self) -> BTreeSet<char> {
         self.missing
     }
 
@@ -59,20 +60,10 @@ impl<'a> Canvas<'a> {
 
     /// The caller leaves a margin of four modules.
     pub(crate) fn qr_code(&mut self, text: &str, [left, top]: [f32; 2], size: f32) -> Result<()> {
-        let code =
-            QrCode::with_error_correction_level(text, EcLevel::M).map_err(Error::internal)?;
+        let (width, runs) = crate::pdfs::qr_codes::encode(text)?;
         // Whole coordinates and one rectangle per run of dark modules keep the file small.
-        let mut runs = Vec::new();
-        for (y, row) in code.to_colors().chunks(code.width()).enumerate() {
-            let mut x = 0;
-            for run in row.chunk_by(|left, right| left == right) {
-                if run[0] == Color::Dark {
-                    runs.push([x as f32, y as f32, run.len() as f32, 1.0]);
-                }
-                x += run.len();
-            }
-        }
-        let module = size / code.width() as f32;
+        let runs = runs.into_iter().map(|[x, y, length]| [x, y, length, 1].map(|it| it as f32));
+        let module = size / width as f32;
         self.surface.push_transform(&Transform::from_row(module, 0.0, 0.0, module, left, top));
         self.fill(runs, [0; 3]);
         self.surface.pop();
@@ -83,7 +74,16 @@ impl<'a> Canvas<'a> {
     pub(crate) fn text(&mut self, text: &str, [left, top]: [f32; 2], width: f32, style: Style) {
         let words = Vec::from_iter(text.split(|c: char| c.is_control() || c.is_whitespace()));
         let text = String::from_iter(words.join(" ").trim().nfc());
-        let (lines, size) = fit(self.fonts, &text, width, style);
+        let (mut lines, mut size) = fit(self.fonts, &text, width, style);
+        let runs = lines.iter().flat_map(|line| &line.runs);
+        let mut missing = BTreeSet::from_iter(runs.flat_map(shaping::Run::missing));
+        // A cluster also includes the letter below a missing mark.
+        missing.retain(|&c| !c.is_ascii());
+        if !missing.is_empty() {
+            let text = text.replace(|c| missing.contains(&c), "?");
+            (lines, size) = fit(self.fonts, &text, width, style);
+            self.missing.append(&mut missing);
+        }
         self.set_colour(style.colour);
         let pitch = size * LINE_HEIGHT;
         let mut middle = top + (style.height - pitch * (lines.len() as f32 - 1.0)) / 2.0;
@@ -104,7 +104,6 @@ impl<'a> Canvas<'a> {
                     size,
                     false,
                 );
-                self.missing = self.missing.or_else(|| run.missing());
                 x += run.width() * size;
             }
             middle += pitch;

@@ -1,11 +1,14 @@
 //! The fonts of a ticket, in the order in which they are tried.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
 use base::config;
 use base::error::{Error, Result};
 use xxhash_rust::xxh3::Xxh3;
+
+use super::system_fonts::SystemFonts;
 
 /// Latin, Greek, Cyrillic, Armenian, Georgian, Hebrew and Arabic.
 const BUILT_IN: &[u8] = include_bytes!("../../../fonts/DejaVuSans-subset.ttf");
@@ -21,9 +24,9 @@ pub(crate) struct Face {
 }
 
 impl Face {
-    fn new(data: Data) -> Option<Self> {
+    pub(super) fn new(data: Data) -> Option<Arc<Self>> {
         let shaper = harfrust::Font::new(data.clone(), 0)?;
-        Some(Self { shaper, pdf: krilla::text::Font::new(data.into(), 0)? })
+        Some(Arc::new(Self { shaper, pdf: krilla::text::Font::new(data.into(), 0)? }))
     }
 
     pub(crate) fn has(&self, character: char) -> bool {
@@ -31,9 +34,11 @@ impl Face {
     }
 }
 
+#[derive(Clone)]
 pub(in crate::pdfs) struct Fonts {
     /// Never empty.
-    pub faces: Vec<Face>,
+    pub faces: Vec<Arc<Face>>,
+    system: Arc<SystemFonts>,
     pub(in crate::pdfs) fingerprint: String,
 }
 
@@ -56,11 +61,20 @@ impl Fonts {
             let face = Face::new(Arc::new(data));
             faces.push(face.ok_or_else(|| failed("not a TrueType or OpenType font"))?);
         }
-        Ok(Self { faces, fingerprint: hasher.digest().to_string() })
+        let system = Arc::new(SystemFonts::find(&settings.font_directories));
+        system.paths().for_each(|path| hasher.update(path.as_os_str().as_encoded_bytes()));
+        Ok(Self { faces, system, fingerprint: hasher.digest().to_string() })
+    }
+
+    /// Adds installed fonts that have these characters.
+    pub(super) fn covering(&self, characters: &BTreeSet<char>) -> Self {
+        let mut fonts = self.clone();
+        fonts.faces.extend(self.system.covering(characters));
+        fonts
     }
 }
 
-fn read(path: &Path) -> std::io::Result<Vec<u8>> {
+pub(super) fn read(path: &Path) -> std::io::Result<Vec<u8>> {
     let metadata = path.metadata()?;
     if !metadata.is_file() || metadata.len() > MAX_FILE_BYTES {
         return Err(std::io::Error::other("not a file of at most 128 MiB"));

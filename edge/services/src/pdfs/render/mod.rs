@@ -3,6 +3,9 @@
 pub(super) mod canvas;
 pub(super) mod fonts;
 pub(super) mod shaping;
+mod system_fonts;
+
+use std::collections::BTreeSet;
 
 use base::error::{Error, Result};
 use krilla::Document;
@@ -19,7 +22,7 @@ const HEIGHT: f32 = 595.0;
 const MARGIN: f32 = 30.0;
 const INNER: f32 = WIDTH - 2.0 * MARGIN;
 const GAP: f32 = 14.0;
-const QR_SIZE: f32 = 216.0;
+const QR_SIZE: f32 = 204.0;
 
 const NAVY: Colour = [0x10, 0x23, 0x3f];
 const MUTED: Colour = [0x55, 0x63, 0x7a];
@@ -31,36 +34,49 @@ const VALUE: Style = Style { size: 14.0, height: 26.0, colour: NAVY, align: Alig
 const NOTE: Style = Style { size: 8.0, height: 12.0, colour: MUTED, align: Align::Centre };
 
 pub(super) fn render(content: &Content, fonts: &Fonts) -> Result<Vec<u8>> {
-    let mut document = Document::new();
-    document.set_metadata(Metadata::new().title(format!("Tickets: {}", content.title)));
-    let settings = PageSettings::from_wh(WIDTH, HEIGHT).expect("the size is positive");
-    let mut missing = None;
-    for ticket in &content.pages {
-        let mut page = document.start_page_with(settings.clone());
-        let mut canvas = Canvas::new(page.surface(), fonts);
-        heading(&mut canvas, content, ticket);
-        itinerary(&mut canvas, content);
-        place(&mut canvas, content, ticket);
-        code(&mut canvas, content, ticket)?;
-        missing = missing.or(canvas.finish());
+    let (mut pdf, mut missing) = draw(content, fonts)?;
+    if !missing.is_empty() {
+        match draw(content, &fonts.covering(&missing)) {
+            Ok(drawn) => (pdf, missing) = drawn,
+            Err(error) => tracing::warn!(%error, "cannot use an installed font"),
+        }
     }
     // One character names the script; all of them would spell the buyer's name in the log.
-    if let Some(character) = missing {
+    if let Some(&character) = missing.first() {
         tracing::warn!(
             booking = content.booking_id,
             character = %format_args!("U+{:04X}", u32::from(character)),
             script = %harfrust::unicode::script(character.into()).tag(),
-            "a ticket has a missing glyph; add a font to edge.tickets.fallback_fonts",
+            "a ticket has a missing glyph; install a font for its script and restart the edge",
         );
     }
-    document.finish().map_err(|error| Error::internal(format!("cannot write the PDF: {error:?}")))
+    Ok(pdf)
 }
 
-fn heading(canvas: &mut Canvas<'_>, content: &Content, ticket: &Page) {
+/// Also returns the characters that no font has.
+fn draw(content: &Content, fonts: &Fonts) -> Result<(Vec<u8>, BTreeSet<char>)> {
+    let mut document = Document::new();
+    document.set_metadata(Metadata::new().title(format!("Tickets: {}", content.title)));
+    let settings = PageSettings::from_wh(WIDTH, HEIGHT).expect("the size is positive");
+    let mut missing = BTreeSet::new();
+    for (number, ticket) in (1..).zip(&content.pages) {
+        let mut page = document.start_page_with(settings.clone());
+        let mut canvas = Canvas::new(page.surface(), fonts);
+        heading(&mut canvas, content, number);
+        itinerary(&mut canvas, content);
+        place(&mut canvas, ticket);
+        code(&mut canvas, content, ticket)?;
+        missing.extend(canvas.finish());
+    }
+    let drawn = document.finish().map(|pdf| (pdf, missing));
+    drawn.map_err(|error| Error::internal(format!("cannot write the PDF: {error:?}")))
+}
+
+fn heading(canvas: &mut Canvas<'_>, content: &Content, number: u32) {
     canvas.rectangle([0.0, 0.0, WIDTH, 62.0], NAVY);
     let issuer = Style { size: 16.0, height: 30.0, colour: WHITE, ..VALUE };
     canvas.text(&content.issuer, [MARGIN, 18.0], INNER - 100.0, issuer);
-    let number = format!("Ticket {} of {}", ticket.claims.n, content.pages.len());
+    let number = format!("Ticket {number} of {}", content.pages.len());
     let style = Style { size: 10.0, align: Align::Right, ..issuer };
     canvas.text(&number, [WIDTH - MARGIN - 90.0, 18.0], 90.0, style);
     canvas.text(&content.title, [MARGIN, 72.0], INNER, Style { size: 18.0, height: 36.0, ..VALUE });
@@ -85,9 +101,9 @@ fn itinerary(canvas: &mut Canvas<'_>, content: &Content) {
     canvas.rectangle([MARGIN, 195.0, INNER, 0.6], LINE);
 }
 
-fn place(canvas: &mut Canvas<'_>, content: &Content, ticket: &Page) {
+fn place(canvas: &mut Canvas<'_>, ticket: &Page) {
     let claims = &ticket.claims;
-    field(canvas, "BOOKED BY", &content.holder, [MARGIN, 206.0], INNER);
+    field(canvas, "NAME", &ticket.holder, [MARGIN, 206.0], INNER);
     let fare = claims.fare.as_ref().map(|fare| fare[..1].to_uppercase() + &fare[1..]);
     let facts = [
         ("SEAT", claims.seat.clone()),
@@ -104,16 +120,18 @@ fn place(canvas: &mut Canvas<'_>, content: &Content, ticket: &Page) {
 }
 
 fn code(canvas: &mut Canvas<'_>, content: &Content, ticket: &Page) -> Result<()> {
-    canvas.qr_code(&ticket.code, [(WIDTH - QR_SIZE) / 2.0, 310.0], QR_SIZE)?;
+    canvas.qr_code(&ticket.code, [(WIDTH - QR_SIZE) / 2.0, 306.0], QR_SIZE)?;
     let sandbox = if content.sandbox { " (sandbox payment: no money was moved)" } else { "" };
     let notes = [
         "Show this code on paper or on a screen. It can be used once.".to_owned(),
-        format!("Order {}, booking {}", content.reference, content.booking_id),
+        format!("Order {}", content.reference),
         format!("Total for the booking: {}{sandbox}", content.total),
     ];
     for (line, note) in (0_u8..).zip(notes) {
-        canvas.text(&note, [MARGIN, 540.0 + f32::from(line) * NOTE.height], INNER, NOTE);
+        canvas.text(&note, [MARGIN, 523.0 + f32::from(line) * NOTE.height], INNER, NOTE);
     }
+    let seller = content.seller_lines.join(". ");
+    canvas.text(&seller, [MARGIN, 559.0], INNER, Style { height: 21.0, ..NOTE });
     Ok(())
 }
 

@@ -30,10 +30,10 @@ impl Run {
         self.glyphs.iter().map(|glyph| glyph.x_advance).sum()
     }
 
-    /// A character that is drawn as an empty box.
-    pub(crate) fn missing(&self) -> Option<char> {
-        let glyph = self.glyphs.iter().find(|glyph| glyph.glyph_id == GlyphId::new(0))?;
-        self.text[glyph.text_range.clone()].chars().next()
+    /// The characters that would be drawn as empty boxes.
+    pub(crate) fn missing(&self) -> impl Iterator<Item = char> {
+        let boxes = self.glyphs.iter().filter(|glyph| glyph.glyph_id == GlyphId::new(0));
+        boxes.flat_map(|glyph| self.text[glyph.text_range.clone()].chars())
     }
 }
 
@@ -86,7 +86,7 @@ fn by_font<'a>(fonts: &'a Fonts, text: &'a str) -> Vec<(&'a Face, &'a str)> {
         let mut candidates = [best].into_iter().chain(0..faces.len());
         candidates.find(|&index| faces[index].has(character)).unwrap_or(best)
     });
-    parts.into_iter().map(|(index, part)| (&faces[index], part)).collect()
+    parts.into_iter().map(|(index, part)| (&*faces[index], part)).collect()
 }
 
 /// Splits wherever the key changes. `key_of` gets the previous character's key.
@@ -159,7 +159,7 @@ mod tests {
 
     #[test]
     fn only_visible_characters_are_reported_missing() {
-        let missing = |text| shaped(text).runs.iter().find_map(Run::missing);
+        let missing = |text| shaped(text).runs.iter().find_map(|run| run.missing().next());
         assert_eq!(missing("Nguyễn Ζωή Юлия\u{200d}\u{2067}x\u{2069}\u{fe0f}"), None);
         assert_eq!(missing("Li 李"), Some('李'));
     }
