@@ -5,12 +5,12 @@ use base::http::{Cell, Csv};
 use base::money;
 use base::store::Store;
 
+use super::breakdown::Breakdown;
 use super::load::{self, Load, LoadReport};
 use super::periods::Scope;
 use super::sales::{SalesFigures, SalesReport};
 
-const SALES_COLUMNS: [&str; 14] = [
-    "period",
+const SALES_COLUMNS: [&str; 13] = [
     "currency",
     "reservations",
     "converted",
@@ -27,25 +27,43 @@ const SALES_COLUMNS: [&str; 14] = [
 ];
 
 pub(super) fn sales(report: &SalesReport) -> Result<Csv> {
-    let mut csv = Csv::new("sales.csv", &SALES_COLUMNS);
+    let mut csv = Csv::new("sales.csv", &[&["period"][..], &SALES_COLUMNS].concat());
     for sales in &report.currencies {
-        let currency = &sales.currency;
         for row in &sales.periods {
-            let SalesFigures { counts, revenue, conversion } = row.figures;
-            let mut cells = vec![Cell::Number(row.period.period.clone()), Cell::Text(currency)];
-            cells.extend([counts.reservations, counts.converted].map(number));
-            cells.push(fraction(conversion));
-            cells.extend([counts.bookings, counts.tickets, counts.cancelled_tickets].map(number));
-            for minor in
-                [counts.sales, counts.cancelled_sales, counts.paid, counts.refunded, revenue]
-            {
-                cells.push(amount(minor, currency)?);
-            }
-            cells.push(amount(counts.other_returns, currency)?);
-            csv.row(cells);
+            let period = Cell::Number(row.period.period.clone());
+            csv.row([period].into_iter().chain(sales_cells(&row.figures, &sales.currency)?));
         }
     }
     Ok(csv)
+}
+
+pub(super) async fn breakdown(store: &Store, scope: &Scope, by: Breakdown) -> Result<Csv> {
+    let (file, keys): (_, &[&str]) = match by {
+        Breakdown::Shows => ("shows.csv", &["id", "name", "starts"]),
+        Breakdown::Routes => ("routes.csv", &["id", "name"]),
+    };
+    let mut csv = Csv::new(file, &[keys, &SALES_COLUMNS].concat());
+    for row in by.all(store, scope).await? {
+        let starts = Cell::Number(row.starts_at.map(|at| scope.local_time(at)).unwrap_or_default());
+        let names = [Cell::Text(row.id.as_deref().unwrap_or("")), Cell::Text(&row.name), starts];
+        csv.row(
+            names.into_iter().take(keys.len()).chain(sales_cells(&row.figures, &row.currency)?),
+        );
+    }
+    Ok(csv)
+}
+
+fn sales_cells<'a>(figures: &SalesFigures, currency: &'a str) -> Result<Vec<Cell<'a>>> {
+    let SalesFigures { counts, revenue, conversion } = *figures;
+    let mut cells = vec![Cell::Text(currency)];
+    cells.extend([counts.reservations, counts.converted].map(number));
+    cells.push(fraction(conversion));
+    cells.extend([counts.bookings, counts.tickets, counts.cancelled_tickets].map(number));
+    for minor in [counts.sales, counts.cancelled_sales, counts.paid, counts.refunded, revenue] {
+        cells.push(amount(minor, currency)?);
+    }
+    cells.push(amount(counts.other_returns, currency)?);
+    Ok(cells)
 }
 
 pub(super) fn load(report: &LoadReport) -> Csv {

@@ -4,6 +4,7 @@
 //! `feed.rs` one from the change feed.
 
 mod admin_routes;
+mod breakdown;
 mod cursor;
 mod export;
 mod feed;

@@ -5,6 +5,7 @@ use base::config::retention::cutoff;
 use base::crash;
 use base::error::Result;
 use base::store::{Transaction, sql};
+use gateway::sinks::order_log;
 use sales::orders::events;
 use sqlx::AssertSqlSafe;
 
@@ -17,11 +18,13 @@ const BATCH_EVENTS: u32 = 500;
 const KEY: &str = "tenant_id, starts_at, show_id, currency";
 
 /// The events after `$1` and up to `$2` that count, by quarter of an hour. A confirmation also
-/// counts with its reservation, so that no period converts more than it reserved.
+/// counts with its reservation, so that no period converts more than it reserved. An exchange
+/// moves money that was paid for one show to another.
 const COUNTED: &str = "(
-    SELECT tenant_id, at - at % 900000 AS starts_at, show_id, currency, kind, quantity, amount
+    SELECT tenant_id, at - at % 900000 AS starts_at, show_id, currency,
+        CASE kind WHEN 'exchanged' THEN 'paid' ELSE kind END AS kind, quantity, amount
     FROM order_events WHERE seq > $1 AND seq <= $2
-        AND (kind IN ('reserved', 'confirmed', 'paid', 'refunded', 'other_return')
+        AND (kind IN ('reserved', 'confirmed', 'paid', 'refunded', 'other_return', 'exchanged')
             OR kind = 'cancelled' AND previous = 'confirmed')
     UNION ALL
     SELECT tenant_id, reserved_at - reserved_at % 900000, show_id, currency, 'converted', 0, 0
@@ -70,13 +73,13 @@ pub(super) async fn project(app: App) -> Result<()> {
     }
 }
 
-/// Purges one batch of the events that have been counted. Returns false if none was due.
+/// Purges one batch of the events that are counted and delivered. Returns false if none was due.
 pub(crate) async fn purge_events(app: &App) -> Result<bool> {
     let before = cutoff(app.config.retention.order_events_days);
     let cursor = Cursor::read(&app.store, cursor::ORDERS).await?;
     let select = "SELECT seq, at FROM order_events WHERE seq <= $1 ORDER BY seq LIMIT $2";
-    let oldest: Vec<(i64, i64)> =
-        sql!(select, cursor.position.unwrap_or(0), BATCH_EVENTS).all(&app.store.reader).await?;
+    let done = cursor.position.unwrap_or(0).min(order_log::delivered_through(app).await?);
+    let oldest: Vec<(i64, i64)> = sql!(select, done, BATCH_EVENTS).all(&app.store.reader).await?;
     let Some((last, _)) = oldest.into_iter().take_while(|&(_, at)| at < before.0).last() else {
         return Ok(false);
     };

@@ -10,6 +10,7 @@ use identity::orgs::{self, Staff, can};
 use jiff::tz::TimeZone;
 use utoipa_axum::routes;
 
+use super::breakdown::{Breakdown, GroupSales};
 use super::export;
 use super::load::{self, LoadReport, TripLoad};
 use super::periods::{ReportQuery, Scope};
@@ -20,6 +21,10 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(get_sales_report))
         .routes(routes!(get_sales_report_csv))
+        .routes(routes!(list_show_sales))
+        .routes(routes!(get_show_sales_csv))
+        .routes(routes!(list_route_sales))
+        .routes(routes!(get_route_sales_csv))
         .routes(routes!(get_load_report))
         .routes(routes!(get_load_report_csv))
         .routes(routes!(list_leg_loads))
@@ -57,6 +62,46 @@ async fn get_sales_report(State(app): State<App>, scope: Scope) -> Result<Data<S
     responses((status = 200, body = String, content_type = "text/csv")))]
 async fn get_sales_report_csv(State(app): State<App>, scope: Scope) -> Result<Csv> {
     export::sales(&sales::report(&app.store, &scope).await?)
+}
+
+/// List the sales of these days by show
+#[utoipa::path(get, path = "/api/v1/operator/reports/shows",
+    security(("token" = ["staff:reports"])), params(ReportQuery, Paging),
+    responses((status = 200, body = Page<GroupSales>)))]
+async fn list_show_sales(
+    State(app): State<App>,
+    scope: Scope,
+    Query(paging): Query<Paging>,
+) -> Result<Page<GroupSales>> {
+    Breakdown::Shows.page(&app.store, &scope, paging).await
+}
+
+/// Download the sales by show
+#[utoipa::path(get, path = "/api/v1/operator/reports/shows.csv",
+    security(("token" = ["staff:reports"])), params(ReportQuery),
+    responses((status = 200, body = String, content_type = "text/csv")))]
+async fn get_show_sales_csv(State(app): State<App>, scope: Scope) -> Result<Csv> {
+    export::breakdown(&app.store, &scope, Breakdown::Shows).await
+}
+
+/// List the sales of these days by route or event
+#[utoipa::path(get, path = "/api/v1/operator/reports/routes",
+    security(("token" = ["staff:reports"])), params(ReportQuery, Paging),
+    responses((status = 200, body = Page<GroupSales>)))]
+async fn list_route_sales(
+    State(app): State<App>,
+    scope: Scope,
+    Query(paging): Query<Paging>,
+) -> Result<Page<GroupSales>> {
+    Breakdown::Routes.page(&app.store, &scope, paging).await
+}
+
+/// Download the sales by route or event
+#[utoipa::path(get, path = "/api/v1/operator/reports/routes.csv",
+    security(("token" = ["staff:reports"])), params(ReportQuery),
+    responses((status = 200, body = String, content_type = "text/csv")))]
+async fn get_route_sales_csv(State(app): State<App>, scope: Scope) -> Result<Csv> {
+    export::breakdown(&app.store, &scope, Breakdown::Routes).await
 }
 
 /// Get the load factor of the legs that depart in each period

@@ -14,6 +14,24 @@ use utoipa::ToSchema;
 use super::periods::{Period, Scope};
 use super::{cursor, ratio};
 
+/// The columns of [`Counts`]. PostgreSQL sums integers as NUMERIC.
+pub(super) const SUMS: &str = "CAST(SUM(reservations) AS BIGINT) AS reservations,
+    CAST(SUM(converted) AS BIGINT) AS converted,
+    CAST(SUM(bookings) AS BIGINT) AS bookings,
+    CAST(SUM(tickets) AS BIGINT) AS tickets,
+    CAST(SUM(sales) AS BIGINT) AS sales,
+    CAST(SUM(cancelled_tickets) AS BIGINT) AS cancelled_tickets,
+    CAST(SUM(cancelled_sales) AS BIGINT) AS cancelled_sales,
+    CAST(SUM(paid) AS BIGINT) AS paid,
+    CAST(SUM(refunded) AS BIGINT) AS refunded,
+    CAST(SUM(other_returns) AS BIGINT) AS other_returns";
+
+/// The parameters are the tenant, start, end and show of a [`Scope`].
+pub(super) const IN_SCOPE: &str = "(SELECT *
+    FROM (SELECT * FROM report_sales UNION ALL SELECT * FROM report_past_sales) AS sums
+    WHERE tenant_id = $1 AND starts_at >= $2 AND starts_at < $3 AND ($4 IS NULL OR show_id = $4)
+    ) AS scoped";
+
 /// Amounts are in minor units.
 #[derive(Clone, Copy, Default, Serialize, ToSchema)]
 #[schema(as = SalesCounts)]
@@ -28,7 +46,7 @@ pub(super) struct Counts {
     pub(super) sales: i64,
     pub(super) cancelled_tickets: i64,
     pub(super) cancelled_sales: i64,
-    /// Captured by the payment provider, including payments that got no seat.
+    /// Captured online or in cash, including payments that got no seat.
     pub(super) paid: i64,
     /// Returned for places, also by chargeback. A refund that fails is subtracted again.
     pub(super) refunded: i64,
@@ -138,20 +156,8 @@ pub(super) async fn report(store: &Store, scope: &Scope) -> Result<SalesReport> 
 }
 
 async fn quarters(store: &Store, scope: &Scope) -> Result<Vec<Quarter>> {
-    // PostgreSQL sums integers as NUMERIC.
-    let select = "SELECT starts_at, currency,
-            CAST(SUM(reservations) AS BIGINT) AS reservations,
-            CAST(SUM(converted) AS BIGINT) AS converted,
-            CAST(SUM(bookings) AS BIGINT) AS bookings,
-            CAST(SUM(tickets) AS BIGINT) AS tickets,
-            CAST(SUM(sales) AS BIGINT) AS sales,
-            CAST(SUM(cancelled_tickets) AS BIGINT) AS cancelled_tickets,
-            CAST(SUM(cancelled_sales) AS BIGINT) AS cancelled_sales,
-            CAST(SUM(paid) AS BIGINT) AS paid,
-            CAST(SUM(refunded) AS BIGINT) AS refunded,
-            CAST(SUM(other_returns) AS BIGINT) AS other_returns
-        FROM (SELECT * FROM report_sales UNION ALL SELECT * FROM report_past_sales) AS sums
-        WHERE tenant_id = $1 AND starts_at >= $2 AND starts_at < $3 AND ($4 IS NULL OR show_id = $4)
-        GROUP BY starts_at, currency";
+    let select = AssertSqlSafe(format!(
+        "SELECT starts_at, currency, {SUMS} FROM {IN_SCOPE} GROUP BY starts_at, currency"
+    ));
     sql!(select, scope.tenant, scope.start, scope.end, scope.show_id).all(&store.reader).await
 }

@@ -1,5 +1,6 @@
 // The console's report pages.
 
+import { breakdownPage } from "./breakdown.js";
 import { loadPage } from "./load.js";
 import { salesPage } from "./sales.js";
 
@@ -11,6 +12,7 @@ export const sections = [
     permission: "reports",
     routes: [
       { path: /^\/reports$/, page: salesPage },
+      { path: /^\/reports\/(shows|routes)$/, page: breakdownPage },
       { path: /^\/reports\/load$/, page: loadPage },
     ],
   },

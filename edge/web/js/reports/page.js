@@ -10,12 +10,14 @@ import { datePart } from "../ui/format.js";
 /** @import { ConsoleContext } from "../console/frame.js" */
 /** @import { Child } from "../ui/dom.js" */
 
-/** @typedef {{from: string, to: string, by: string}} Range */
+/** @typedef {{from: string, to: string, by?: string}} Range */
 /** @typedef {Schema<"Period">} Period */
 
 const DAY_MS = 86_400_000;
 const TABS = [
   { label: "Sales", path: "/reports" },
+  { label: "By show", path: "/reports/shows" },
+  { label: "By route", path: "/reports/routes" },
   { label: "Load factor", path: "/reports/load" },
 ];
 
@@ -66,7 +68,8 @@ function rangeForm(path, { from, to, by }) {
     const days = (Date.parse(values.to) - Date.parse(values.from)) / DAY_MS + 1;
     const most = values.by === "hour" ? 31 : 366;
     if (days < 1) throw new Error("The last day must not be before the first.");
-    if (days > most) throw new Error(`A report by ${values.by} covers at most ${most} days.`);
+    if (days > most)
+      throw new Error(`A report by ${values.by ?? "day"} covers at most ${most} days.`);
     // The time makes the address differ, so that the same range is loaded again.
     location.hash = `/console${path}?${new URLSearchParams({ ...values, at: `${Date.now()}` })}`;
   };
@@ -82,7 +85,7 @@ function rangeForm(path, { from, to, by }) {
       "report-range",
       field("First day", { ...date, name: "from", value: from }),
       field("Last day", { ...date, name: "to", value: to }),
-      select("Group by", { name: "by", value: by }, intervals),
+      by && select("Group by", { name: "by", value: by }, intervals),
       submitButton("Show"),
     ),
   );
@@ -90,7 +93,7 @@ function rangeForm(path, { from, to, by }) {
 
 /**
  * @param {string} title
- * @param {"sales" | "load" | "legs"} report
+ * @param {"sales" | "shows" | "routes" | "load" | "legs"} report
  * @param {Range} range
  * @param {...Child} children
  */

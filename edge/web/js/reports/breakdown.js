@@ -1,0 +1,59 @@
+// The sales of some days, by show or by route.
+
+import { staffRequest } from "../console/api.js";
+import { stats, table } from "../console/ui.js";
+import { h } from "../ui/dom.js";
+import { dateAndTime, money } from "../ui/format.js";
+import { pager } from "../ui/layout.js";
+import { rangeOf, reportPage, tablePanel } from "./page.js";
+
+/** @typedef {import("#api").Schema<"GroupSales">} Row */
+
+/** @type {{label: string, cell: (row: Row) => string}[]} */
+const FIGURES = [
+  { label: "Tickets sold", cell: (row) => `${row.tickets}` },
+  { label: "Tickets cancelled", cell: (row) => `${row.cancelled_tickets}` },
+  { label: "Paid", cell: (row) => money(row.paid, row.currency) },
+  { label: "Refunded", cell: (row) => money(row.refunded, row.currency) },
+  { label: "Other returns", cell: (row) => money(row.other_returns ?? 0, row.currency) },
+  { label: "Revenue", cell: (row) => money(row.revenue, row.currency) },
+];
+
+/** @param {import("../console/frame.js").ConsoleContext} context */
+export async function breakdownPage(context) {
+  const report = context.id === "shows" ? "shows" : "routes";
+  const { from, to } = rangeOf(context, -13, 0);
+  const query = new URLSearchParams({ from, to, page: context.query.get("page") ?? "1" });
+  // Read first, so that the rows are complete if it is up to date.
+  const sales = (await staffRequest("GET", `/operator/reports/sales?${query}`)).data;
+  const { data, meta } = await staffRequest("GET", `/operator/reports/${report}?${query}`);
+  const label = report === "shows" ? "Show" : "Route or event";
+  /** @param {Row} row */
+  const cell = ({ name, starts_at }) =>
+    h("div", {}, name, h("div", "muted", dateAndTime(starts_at, sales.time_zone)));
+  const columns = [{ label, cell }, ...FIGURES.map((column) => ({ ...column, numeric: true }))];
+  const totals = sales.currencies.map(({ currency, total }) => ({
+    label: `Revenue in ${currency}`,
+    value: money(total.revenue, currency),
+  }));
+  const title = `Sales by ${label.toLowerCase()}`;
+  return reportPage(
+    context,
+    `/reports/${report}`,
+    { from, to },
+    !sales.up_to_date && h("p", "notice info", "The newest orders are still being counted."),
+    totals.length > 0 && stats(totals),
+    tablePanel(
+      title,
+      report,
+      { from, to },
+      h(
+        "p",
+        "muted",
+        "Sales and refunds count on the day on which they were made. An exchange moves its money to the new departure.",
+      ),
+      table(title, columns, data, "Nothing was reserved or sold on these days."),
+      pager(meta, `/console/reports/${report}`, query),
+    ),
+  );
+}
