@@ -171,6 +171,9 @@ impl Error {
             self = self.detail("replayed", true);
         }
         if let Some(at) = refusal.retry_at {
+            if self.is(pb::Code::SaleNotOpen) {
+                self.message = format!("the sale begins at {}", Time::from(at));
+            }
             self = self.detail("retry_at", Time::from(at).to_string());
         }
         if let Some(fence) = refusal.fence {

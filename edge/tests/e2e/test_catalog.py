@@ -136,7 +136,6 @@ def test_search_by_venue(shop):
     [
         {"currency": "EURO"},
         {"prices": []},
-        {"prices": [{"amount": 0}]},
         {"prices": [{"amount": -1}]},
         {"prices": [{"amount": 2**62, "per_leg": 2**62}]},
         {"prices": [{"zone": "First", "amount": 1}]},

@@ -90,7 +90,7 @@ def test_failing_rule_is_skipped_and_prices_stay_payable(sqlite_shop):
     ok(org.owner.put(PATH, rules=[rule("price / (legs - 2)"), free, huge]))
     assert fares(sqlite_shop.public, show) | {"student": 0, "senior": 0} == {
         "adult": FARE,
-        "child": 1,
+        "child": 0,
         "student": 0,
         "senior": 0,
     }

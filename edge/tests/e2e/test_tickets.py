@@ -127,7 +127,7 @@ def test_general_admission_gets_a_ticket_each_and_a_large_group_one_for_all(shop
 
 def test_other_scripts_use_the_fallback_fonts_and_a_missing_glyph_is_logged(new_shop):
     fonts = [f"{NOTO}/NotoSans{script}-Regular.ttf" for script in ("Bengali", "Thai")]
-    shop = new_shop(**SANDBOX, tickets={"fallback_fonts": fonts})
+    shop = new_shop(**SANDBOX, tickets={"fallback_fonts": fonts, "font_directories": []})
     show = shop.show()
     name = "Ζωή Юлия שרה مريم রবীন্দ্রনাথ สมชาย"
     pdf = Purchase(shop, show, "1A", user=shop.user(full_name=name)).pdf()

@@ -1,4 +1,4 @@
-//! The edge's text parsers: prices, `Stripe-Signature`, `X-Forwarded-For` and `[edge]`.
+//! The edge's text parsers: prices, fare tables, `Stripe-Signature`, `X-Forwarded-For` and `[edge]`.
 //!
 //! A price round-trips, no signature is valid for a body that contains it, and text that a client
 //! puts before its proxy's entry never changes its address.
@@ -11,6 +11,14 @@ use crate::Seed;
 
 /// Feeds the bytes to each parser.
 pub fn run(bytes: &[u8]) {
+    for currency in ["EUR", "JPY", "KWD"] {
+        for (from, to, amount) in fuzzing::fare_table(bytes, currency).unwrap_or_default() {
+            let fare = money::format(amount.into(), currency).expect("the currency is known");
+            let file = format!("from,to,fare\n{from},{to},{fare}");
+            let read = fuzzing::fare_table(file.as_bytes(), currency);
+            assert_eq!(read, Some(vec![(from, to, amount)]));
+        }
+    }
     let Ok(text) = str::from_utf8(bytes) else { return };
     for currency in ["EUR", "JPY", "KWD"] {
         if let Ok(amount) = money::parse(text, currency) {
@@ -33,6 +41,8 @@ pub fn run(bytes: &[u8]) {
 pub fn seeds() -> Vec<Seed> {
     vec![
         ("price", "19.90".into()),
+        ("fare_list", "Fares\nFrom;To;Zone;Fare\nA;C;First;1.200,50".into()),
+        ("fare_grid", ",B,C\nA,5,9.50\nB,,6".into()),
         ("signature", "t=100,v1=00ff,v0=00".into()),
         ("forwarded", "[2001:db8::1]:443, 10.0.0.1".into()),
         ("config", "edge.http.timeout_ms = 5".into()),

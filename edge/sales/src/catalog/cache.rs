@@ -12,6 +12,8 @@ use base::store::Store;
 use client_sdk::TripView;
 use unicode_normalization::UnicodeNormalization as _;
 
+use super::events;
+use super::fare_tables::{self, FareTable};
 use super::listing::{self, ShowFilter};
 use super::shows::{self, Show, ShowView};
 use crate::app::App;
@@ -21,6 +23,7 @@ const SHOW_TTL: Duration = Duration::from_secs(2);
 const LIST_TTL: Duration = Duration::from_millis(250);
 const MAX_SHOWS: u64 = 20_000;
 const MAX_LISTS: u64 = 256;
+const MAX_DESCRIPTIONS: u64 = 1000;
 const MAX_SEATS: u64 = 2_000_000;
 
 /// Each seat's index into its show's zones, by its name in Unicode NFC.
@@ -31,6 +34,9 @@ pub struct ShowCache {
     store: Store,
     shows: Cache<Arc<Show>>,
     lists: Cache<Page<ShowView>>,
+    pub(super) fare_tables: Cache<Arc<FareTable>>,
+    /// By event.
+    descriptions: Cache<String>,
     /// By trip and the show's revision.
     seat_zones: Cache<SeatZones>,
 }
@@ -42,6 +48,8 @@ impl ShowCache {
             store,
             shows: Cache::new(MAX_SHOWS, Some(SHOW_TTL)),
             lists: Cache::new(MAX_LISTS, Some(LIST_TTL)),
+            fare_tables: fare_tables::cache(),
+            descriptions: Cache::new(MAX_DESCRIPTIONS, Some(SHOW_TTL)),
             seat_zones: Cache::weighted(MAX_SEATS, None, weight),
         }
     }
@@ -55,6 +63,13 @@ impl ShowCache {
     pub async fn published(&self, id: &str) -> Result<Arc<Show>> {
         let show = self.get(id).await?;
         if show.is_listed() { Ok(show) } else { Err(Error::not_found("show")) }
+    }
+
+    pub(super) async fn description(&self, show: &Show) -> Result<Option<String>> {
+        let Some(id) = &show.event_id else { return Ok(None) };
+        let load = async { Box::pin(events::get(&self.store, id)).await.map(|it| it.description) };
+        let text = self.descriptions.get_or_load(id, load).await?;
+        Ok((!text.is_empty()).then_some(text))
     }
 
     pub(super) async fn list(
@@ -97,5 +112,6 @@ impl ShowCache {
     pub fn invalidate(&self) {
         self.shows.invalidate_all();
         self.lists.invalidate_all();
+        self.descriptions.invalidate_all();
     }
 }

@@ -35,11 +35,11 @@ text_enum!(Status);
 pub struct Event {
     pub id: String,
     #[serde(rename = "organisation_id")]
-    pub(super) tenant_id: String,
+    pub tenant_id: String,
     pub organizer_id: String,
     pub(super) slug: String,
     pub(super) name: String,
-    description: String,
+    pub(super) description: String,
     venue: String,
     pub(super) status: Status,
     pub(super) sale_start_at: Option<Time>,

@@ -1,6 +1,6 @@
 //! The public lists of shows.
 
-use base::error::Result;
+use base::error::{Error, Result};
 use base::http::{Page, Paging};
 use base::store::Statement;
 use base::time::Time;
@@ -8,6 +8,7 @@ use base::validate;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
+use super::local::Day;
 use super::shows::{Show, ShowView, like_pattern};
 use crate::app::App;
 
@@ -24,6 +25,9 @@ pub(super) struct ShowFilter {
     starts_after: Option<Time>,
     #[param(inline)]
     starts_before: Option<Time>,
+    /// The day of the start, at the venue or the first stop.
+    #[param(inline)]
+    date: Option<Day>,
     trip_id: Option<String>,
 }
 
@@ -39,15 +43,26 @@ pub(super) async fn upcoming(
         AND ($4 IS NULL OR trip_id = $4) AND trip_state = 'open'
         AND search_text LIKE $5 ESCAPE '!' AND search_text LIKE $6 ESCAPE '!'
         AND search_text LIKE $7 ESCAPE '!' AND search_text LIKE $8 ESCAPE '!'
-        AND search_text LIKE $9 ESCAPE '!' AND search_text LIKE $10 ESCAPE '!'";
+        AND search_text LIKE $9 ESCAPE '!' AND search_text LIKE $10 ESCAPE '!'
+        AND ($11 IS NULL OR starts_on = $11 OR starts_on = '' AND starts_at BETWEEN $12 AND $13)";
+    let date = filter.date.map(|Day(day)| day.to_string());
+    let (first, last) = filter.date.map(|day| shop_day(app, day)).transpose()?.unzip();
     let words = validate::line("q", filter.q.as_deref().unwrap_or(""), 0..=200)?;
     let bind = |statement: Statement| {
         let statement = statement.bind(&Time::now()).bind(&filter.starts_after);
         let statement = statement.bind(&filter.starts_before).bind(&filter.trip_id);
         let words = words.split_whitespace().chain(std::iter::repeat("")).take(6);
-        words.fold(statement, |statement, word| statement.bind(&like_pattern(word)))
+        let statement = words.fold(statement, |all, word| all.bind(&like_pattern(word)));
+        statement.bind(&date).bind(&first).bind(&last)
     };
     page(app, source, paging, bind).await
+}
+
+/// The first and last millisecond of a day in the shop's time zone.
+fn shop_day(app: &App, Day(day): Day) -> Result<(i64, i64)> {
+    let start = day.to_zoned(app.config.time_zone()?).map_err(Error::internal)?;
+    let end = start.end_of_day().map_err(Error::internal)?;
+    Ok((start.timestamp().as_millisecond(), end.timestamp().as_millisecond()))
 }
 
 pub(super) async fn of_event(app: &App, event: &str, paging: Paging) -> Result<Page<ShowView>> {
@@ -62,5 +77,9 @@ async fn page(
     bind: impl Fn(Statement) -> Statement,
 ) -> Result<Page<ShowView>> {
     let page: Page<Show> = paging.select(&app.store, source, ORDER, bind).await?;
-    Ok(page.with(page.data.iter().map(|show| ShowView::new(show, &app.config)).collect()))
+    let mut views = Vec::new();
+    for show in &page.data {
+        views.push(ShowView::load(app, show).await?);
+    }
+    Ok(page.with(views))
 }

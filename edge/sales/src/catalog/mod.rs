@@ -6,6 +6,9 @@ pub(crate) mod definitions;
 pub mod edit;
 mod event_routes;
 pub mod events;
+pub mod fare_tables;
+mod layout_routes;
+pub mod legacy;
 mod listing;
 pub mod local;
 pub(crate) mod offsets;
@@ -13,9 +16,11 @@ pub mod performances;
 pub mod plan;
 pub mod pricing;
 pub mod publish;
+pub mod refund_policy;
 pub mod retention;
 mod show_routes;
 pub mod shows;
+pub mod spelling;
 mod staff_event_routes;
 mod suspension_routes;
 pub mod sync;
@@ -37,9 +42,17 @@ pub const SERVICE: Service = Service {
         export: Some("SELECT id, slug, name, created_at FROM events WHERE organizer_id = $1"),
         erase: &[],
     }],
+    audit_labels: &[
+        "SELECT name, 0 FROM events WHERE id = $1 AND tenant_id = $2",
+        "SELECT title, COALESCE(starts_at, 0) FROM shows WHERE id = $1 AND tenant_id = $2",
+        "SELECT title, COALESCE(starts_at, 0) FROM shows WHERE trip_id = $1 AND tenant_id = $2",
+    ],
     ..Service::NONE
 };
 
 fn routes() -> Routes {
-    event_routes::routes().merge(staff_event_routes::routes()).merge(show_routes::routes())
+    event_routes::routes()
+        .merge(staff_event_routes::routes())
+        .merge(show_routes::routes())
+        .merge(layout_routes::routes())
 }

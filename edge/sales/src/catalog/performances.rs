@@ -69,7 +69,7 @@ pub(super) async fn create(
         let details = json!({"event": event.slug, "prices": offer.prices});
         audit::submit(&app.store, actor, "show.create", &id, details).await?;
     }
-    Ok(ShowView::new(&shows::get(&app.store, &id).await?, &app.config))
+    ShowView::load(app, &shows::get(&app.store, &id).await?).await
 }
 
 fn stops(event: &Event, start: Time, end: Option<Time>) -> Result<Vec<pb::Stop>> {

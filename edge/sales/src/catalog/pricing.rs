@@ -49,7 +49,8 @@ impl PricedZone {
         Price::new(Some(&self.name), self.amount, self.per_leg)
     }
 
-    pub fn price(&self, legs: u16) -> i64 {
+    /// For a pair of stops that no fare table lists.
+    pub(super) fn price(&self, legs: u16) -> i64 {
         i64::from(self.amount) + i64::from(self.per_leg) * i64::from(legs)
     }
 }
@@ -94,9 +95,6 @@ pub fn check(prices: &[Price], names: &[&str]) -> Result<()> {
         if let Some(unknown) = zone.filter(|zone| !names.contains(zone)) {
             return Err(invalid(format!("there is no zone {unknown:?}; the zones are {names:?}")));
         }
-        if price.amount == 0 && price.per_leg == 0 {
-            return Err(invalid("a ticket must cost at least one minor unit".into()));
-        }
         if !priced.insert(zone) {
             return Err(invalid(format!("{} is priced twice", zone.unwrap_or("the default"))));
         }
@@ -110,7 +108,8 @@ pub fn check(prices: &[Price], names: &[&str]) -> Result<()> {
 /// Checks that the payment provider can charge these prices.
 pub fn check_payable(config: &Config, currency: &str, prices: &[Price]) -> Result<()> {
     let currency = currency.to_ascii_uppercase();
-    prices.iter().try_for_each(|it| amounts::check_price(config, &currency, it.amount, it.per_leg))
+    let mut charged = prices.iter().filter(|it| it.amount > 0 || it.per_leg > 0);
+    charged.try_for_each(|it| amounts::check_price(config, &currency, it.amount, it.per_leg))
 }
 
 #[cfg(test)]

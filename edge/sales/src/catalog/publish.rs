@@ -23,6 +23,7 @@ pub const BATCH_TRIPS: usize = 64;
 pub struct Origin<'a> {
     pub event: Option<&'a str>,
     pub bus: Option<&'a str>,
+    pub route: Option<&'a str>,
     /// A schedule and the revision of it that the trips match.
     pub schedule: Option<(&'a str, i64)>,
 }
@@ -112,6 +113,9 @@ async fn write(app: &App, batch: &[Prepared], offer: &Offer, origin: Origin<'_>)
     if let Some(event) = batch[0].event.as_deref().or(origin.event) {
         events::lock(&mut tx, event).await?.copy_to(&mut tx, &written).await?;
     }
+    if let Some(parent) = origin.event.or(origin.schedule.map(|(id, _)| id)) {
+        super::refund_policy::copy_to_shows(&mut tx, parent).await?;
+    }
     let count = written.len() as u32;
     usage::add(&mut tx, owner, Meter::TripsPublished, count).await?;
     changes::record(&mut tx, &written).await?;
@@ -131,12 +135,13 @@ async fn write_row(
     let statement = if owner.is_some() {
         // The sync replaces the terms, because it compares them with the old ones.
         let update = "UPDATE shows SET bus_id = $2, schedule_id = COALESCE($3, schedule_id),
-            schedule_revision = $4, cancel_reason = NULL WHERE id = $1";
-        sql!(update, show_id, origin.bus, schedule, revision)
+            schedule_revision = $4, cancel_reason = NULL, route_id = $5 WHERE id = $1";
+        sql!(update, show_id, origin.bus, schedule, revision, origin.route)
     } else {
         let insert = "INSERT INTO shows (id, tenant_id, trip_id, event_id, bus_id, schedule_id,
-                schedule_revision, terms, title, search_text, starts_at, listed_until, venue, status)
-            VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, '', 'published')
+                schedule_revision, terms, title, search_text, starts_at, listed_until, starts_on,
+                route_id, venue, status)
+            VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, '', 'published')
             ON CONFLICT DO NOTHING";
         let terms = Terms::new(read, offer);
         let Listed { title, search_text, starts_at, until } = Listed::new(read, &terms);
@@ -146,6 +151,8 @@ async fn write_row(
             .bind(&search_text)
             .bind(&starts_at)
             .bind(&until)
+            .bind(&terms.starts_on())
+            .bind(&origin.route)
     };
     let is_written = statement.execute(&mut **tx).await? == 1;
     if is_written && owner.is_none() {

@@ -106,13 +106,16 @@ async fn publish_trip(
     let (actor, details) =
         (Actor::user(&show.tenant_id, &user.id), json!({"prices": offer.prices}));
     audit::submit(&app.store, actor, "show.create", &show.id, details).await?;
-    Ok(Created(ShowView::new(&show, &app.config)))
+    Ok(Created(ShowView::load(&app, &show).await?))
 }
 
 /// Read a show
 #[utoipa::path(get, path = "/api/v1/shows/{id}", responses((status = 200, body = Data<ShowView>)))]
 async fn get_show(State(app): State<App>, Path(id): Path<String>) -> Result<Data<ShowView>> {
-    Ok(ShowView::new(&*app.shows.published(&id).await?, &app.config).into())
+    let show = app.shows.published(&id).await?;
+    let mut view = ShowView::load(&app, &show).await?;
+    view.description = app.shows.description(&show).await?;
+    Ok(view.into())
 }
 
 async fn managed(app: &App, user: &Principal, id: &str) -> Result<Show> {
@@ -134,7 +137,7 @@ async fn update_show(
 ) -> Result<Data<ShowView>> {
     let show = managed(&app, &user, &id).await?;
     edit::apply(&app, Actor::user(&show.tenant_id, &user.id), &show, body).await?;
-    Ok(ShowView::new(&shows::get(&app.store, &id).await?, &app.config).into())
+    Ok(ShowView::load(&app, &shows::get(&app.store, &id).await?).await?.into())
 }
 
 /// Cancel a show, and notify and refund its ticket holders
@@ -148,7 +151,7 @@ async fn cancel_show(
 ) -> Result<Data<ShowView>> {
     let show = managed(&app, &user, &id).await?;
     edit::cancel(&app, Actor::user(&show.tenant_id, &user.id), &show, body).await?;
-    Ok(ShowView::new(&show, &app.config).into())
+    Ok(ShowView::load(&app, &show).await?.into())
 }
 
 /// Read a show's seat map
@@ -165,17 +168,26 @@ async fn get_show_seats(
     Ok(read.respond(&headers))
 }
 
+#[derive(Deserialize, utoipa::IntoParams)]
+struct Needs {
+    /// Also offers the places that are kept for parties with a wheelchair.
+    #[serde(default)]
+    wheelchair: bool,
+}
+
 /// Read the state of a show's seats, without their layout
-#[utoipa::path(get, path = "/api/v1/shows/{id}/availability", params(ReadQuery),
+#[utoipa::path(get, path = "/api/v1/shows/{id}/availability", params(ReadQuery, Needs),
     responses((status = 200, body = Data<SeatAvailability>), (status = 304)))]
 async fn get_show_availability(
     State(app): State<App>,
     Path(id): Path<String>,
     Query(query): Query<ReadQuery>,
+    Query(needs): Query<Needs>,
     headers: HeaderMap,
 ) -> Result<Response> {
     let show = app.shows.published(&id).await?;
-    let read = app.trips.get(&show.trip_id, query, Detail::Seats, Audience::Public).await?;
+    let audience = if needs.wheelchair { Audience::Wheelchair } else { Audience::Public };
+    let read = app.trips.get(&show.trip_id, query, Detail::Seats, audience).await?;
     Ok(read.respond_with_availability(&headers))
 }
 

@@ -16,8 +16,12 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::events::Status;
+use super::fare_tables::BaseFares;
 use super::pricing::{Price, PricedZone};
+use super::refund_policy::RefundPolicy;
+use super::spelling;
 use super::time_zones::{self, TimeZones};
+use crate::app::App;
 
 pub use gateway::history::blocked::RECENT_S;
 
@@ -35,6 +39,7 @@ pub struct Show {
     /// Changes whenever the terms or the layout may have changed.
     pub(super) revision: i64,
     pub bus_id: Option<String>,
+    pub route_id: Option<String>,
     pub schedule_id: Option<String>,
     /// `None` if the trip has no schedule, or was edited by itself.
     pub schedule_revision: Option<i64>,
@@ -49,10 +54,11 @@ pub struct Show {
     pub auto_per_minute: Option<u32>,
     /// Until when the waiting room has switched itself on.
     pub auto_until: Option<Time>,
+    pub(crate) refund_policy: Option<RefundPolicy>,
 }
 row!(Show: id, tenant_id, trip_id, event_id, title, venue, status, terms, trip_state, revision,
     bus_id, schedule_id, schedule_revision, cancel_reason, swaps, suspended, admit_per_minute,
-    auto_per_minute, auto_until);
+    auto_per_minute, auto_until, refund_policy, route_id);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -137,6 +143,14 @@ impl Terms {
 
     pub(super) fn time_zone(&self, stop: &str, config: &Config) -> TimeZone {
         self.time_zones.get(stop).or_else(|| config.time_zone().ok()).unwrap_or(TimeZone::UTC)
+    }
+
+    /// The date at the first stop. Empty without a time, or without a time zone of its own.
+    pub(super) fn starts_on(&self) -> String {
+        let start = self.time_zones.get(&self.stops[0].name).zip(self.boarding_ends(0));
+        start.map_or_else(String::new, |(zone, at)| {
+            zone.to_datetime(at.timestamp()).date().to_string()
+        })
     }
 
     pub fn leg_count(&self) -> u16 {
@@ -235,6 +249,9 @@ pub struct ShowView {
     event_id: Option<String>,
     title: String,
     venue: String,
+    /// The event's description, if it has one. Only `GET /shows/{id}` returns it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) description: Option<String>,
     stops: Vec<Stop>,
     /// The local time zone of each stop.
     time_zones: Vec<String>,
@@ -246,19 +263,27 @@ pub struct ShowView {
     waiting_room: bool,
     /// Whether buyers must queue now, because of `waiting_room` or the load.
     waiting_room_active: bool,
+    /// Null is a full refund and a free exchange until the start.
+    refund_policy: Option<RefundPolicy>,
 }
 
 impl ShowView {
-    pub fn new(show: &Show, config: &Config) -> Self {
+    pub async fn load(app: &App, show: &Show) -> Result<Self> {
+        let fares = BaseFares::load(app, show, show.terms.legs(None)?).await?;
+        Ok(Self::new(show, &fares, &app.config))
+    }
+
+    fn new(show: &Show, fares: &BaseFares, config: &Config) -> Self {
         let terms = &show.terms;
         let zone = |stop: &Stop| time_zones::name(&show.time_zone(&stop.name, config));
-        let prices = terms.zones.iter().map(|zone| zone.price(terms.leg_count()));
+        let prices = terms.zones.iter().map(|zone| fares.of(zone));
         Self {
             id: show.id.clone(),
             trip_id: show.trip_id.to_string(),
             event_id: show.event_id.clone(),
             title: show.title.clone(),
             venue: show.venue.clone(),
+            description: None,
             stops: terms.stops.clone(),
             time_zones: terms.stops.iter().map(zone).collect(),
             starts_at: terms.stops.first().and_then(|stop| stop.departure),
@@ -267,6 +292,7 @@ impl ShowView {
             min_price: prices.min().unwrap_or(0),
             waiting_room: terms.waiting_room,
             waiting_room_active: show.needs_pass(),
+            refund_policy: show.refund_policy,
         }
     }
 }
@@ -329,6 +355,12 @@ pub async fn get(store: &Store, id: &str) -> Result<Show> {
     find(store, id).await?.ok_or_else(|| Error::not_found("show"))
 }
 
+/// The shows of other organisations look as if they did not exist.
+pub async fn of_org(store: &Store, org: &str, id: &str) -> Result<Show> {
+    let show = find(store, id).await?.filter(|show| show.tenant_id == org);
+    show.ok_or_else(|| Error::not_found("trip"))
+}
+
 pub async fn find(store: &Store, id: &str) -> Result<Option<Show>> {
     sql!("SELECT * FROM shows WHERE id = $1", id).optional(&store.reader).await
 }
@@ -341,13 +373,13 @@ pub async fn recent_trips(store: &Store) -> Result<Vec<TripId>> {
     trips.into_iter().map(|(trip,)| Ok(trip.parse()?)).collect()
 }
 
-/// Lowercased here, because SQLite folds only ASCII.
+/// Folded here, because SQLite folds only ASCII.
 pub(super) fn search_text<'a>(parts: impl IntoIterator<Item = &'a String>) -> String {
-    let parts = Vec::from_iter(parts.into_iter().map(|part| part.to_lowercase()));
+    let parts = Vec::from_iter(parts.into_iter().map(|part| spelling::fold(part)));
     parts.join(" ").replace(char::is_control, " ")
 }
 
 /// Matches the `search_text` that contains `text`, given `ESCAPE '!'`.
 pub fn like_pattern(text: &str) -> String {
-    format!("%{}%", text.to_lowercase().replace('!', "!!").replace('%', "!%").replace('_', "!_"))
+    format!("%{}%", spelling::fold(text).replace('!', "!!").replace('%', "!%").replace('_', "!_"))
 }

@@ -117,13 +117,14 @@ async fn write(
         TripState::Open
     };
     let update = "UPDATE shows SET revision = revision + 1, trip_state = $3, terms = $4,
-            starts_at = $5, listed_until = $6,
+            starts_at = $5, listed_until = $6, starts_on = $9,
             title = CASE WHEN event_id IS NULL THEN $7 ELSE title END,
             search_text = CASE WHEN event_id IS NULL THEN $8 ELSE search_text END
         WHERE id = $1 AND revision = $2";
     let Listed { title, search_text, starts_at, until } = Listed::new(trip, &terms);
     let update =
-        sql!(update, show.id, show.revision, state, terms, starts_at, until, title, search_text);
+        sql!(update, show.id, show.revision, state, terms, starts_at, until, title, search_text)
+            .bind(&terms.starts_on());
     let mut tx = app.store.begin().await?;
     if update.execute(&mut *tx).await? == 0 {
         return Ok(false);

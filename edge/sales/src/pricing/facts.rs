@@ -28,9 +28,10 @@ pub(super) static VARIABLES: [Variable<Ticket>; 15] = [
     Variable::int("base_price", "The zone's fare for these legs", |it| it.base_price),
     Variable::string("currency", "Such as 'EUR'", |it| &it.currency),
     Variable::string("zone", "The seat's zone", |it| &it.zone),
-    Variable::string("passenger", "'adult', 'child', 'student' or 'senior'", |it| {
+    Variable::<Ticket>::string("passenger", "'adult', 'child', 'student' or 'senior'", |it| {
         it.passenger.name()
-    }),
+    })
+    .one_of(&["adult", "child", "student", "senior"]),
     Variable::int("legs", "The number of legs travelled", |it| it.legs),
     Variable::string("origin", "The boarding stop's name", |it| &it.origin),
     Variable::string("destination", "The alighting stop's name", |it| &it.destination),

@@ -43,7 +43,7 @@ async fn list_fares(
     let (totals, mut fares) = (totals_by_zone(&read.trip), Vec::new());
     for zone in &show.terms.zones {
         let prices = Passenger::ALL.map(|it| (it.name().to_owned(), tariff.price(zone, it)));
-        let base_price = zone.price(legs.count());
+        let base_price = tariff.base.of(zone);
         fares.push(ZoneFares {
             zone: zone.name.clone(),
             available: totals.get(zone.name.as_str()).map_or(0, |totals| totals.free),
@@ -88,7 +88,7 @@ async fn list_zones(
         Some(Zone {
             name: zone.name.clone(),
             general_admission: zone.general_admission,
-            price: price.unwrap_or(zone.price(legs.count())),
+            price: price.unwrap_or(tariff.base.of(zone)),
             estimated: price.is_none().then_some(true),
             total: totals.capacity,
             available: totals.free,

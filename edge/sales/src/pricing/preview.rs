@@ -80,7 +80,7 @@ impl PriceScenario {
             |name: &str, value, range| validate::number(&field(name), value, range).map(i64::from);
         Ok(Ticket {
             price: 0,
-            base_price: number("base_price", self.base_price, 1..=u32::MAX)?,
+            base_price: self.base_price.into(),
             currency: text("currency", self.currency.as_deref().unwrap_or(currency))?,
             zone: text("zone", &self.zone)?,
             passenger: self.passenger,

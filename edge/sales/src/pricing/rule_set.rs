@@ -2,15 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use base::error::Result;
+use base::error::{Error, Result};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::facts::{Ticket, VARIABLES};
 use crate::rules::{self, Expression, RuleSet, Type};
 
-/// The payment providers cannot take a payment of nothing.
-const MIN_PRICE: i64 = 1;
 const MAX_PRICE: i64 = u32::MAX as i64;
 
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
@@ -33,6 +31,7 @@ pub(super) struct Compiled {
     reads: BTreeSet<&'static str>,
     /// The most evaluation steps that one ticket takes.
     pub(super) steps: usize,
+    unknown_value: Option<Error>,
 }
 
 struct CompiledRule {
@@ -64,10 +63,17 @@ impl RuleSet for PriceRules {
             for expression in when.iter().chain([&price]) {
                 compiled.reads.extend(expression.reads());
                 compiled.steps += expression.steps();
+                if let Some(error) = &expression.unknown_value {
+                    compiled.unknown_value.get_or_insert_with(|| error.clone());
+                }
             }
             compiled.rules.push(CompiledRule { name, when, price });
         }
         Ok(compiled)
+    }
+
+    fn check_draft(compiled: &Compiled) -> Result<()> {
+        compiled.unknown_value.clone().map_or(Ok(()), Err)
     }
 }
 
@@ -105,6 +111,6 @@ impl CompiledRule {
         if !self.when.as_ref().map_or(Ok(true), |when| when.test(ticket))? {
             return Ok(None);
         }
-        Ok(Some(self.price.compute(ticket)?.clamp(MIN_PRICE, MAX_PRICE)))
+        Ok(Some(self.price.compute(ticket)?.clamp(0, MAX_PRICE)))
     }
 }

@@ -15,6 +15,7 @@ use super::facts::{NO_DEPARTURE_MINUTES, Ticket};
 use super::fares::{Fare, Fares, Passenger};
 use super::rule_set::Compiled;
 use crate::app::App;
+use crate::catalog::fare_tables::BaseFares;
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::Show;
 use crate::payments::amounts::Chargeable;
@@ -40,7 +41,7 @@ struct Kind<'a> {
 
 pub struct Tariff<'a> {
     rules: Arc<Compiled>,
-    legs: u16,
+    pub(super) base: BaseFares,
     chargeable: Chargeable,
     /// The facts that all tickets share. Empty if there are no rules.
     shared: Ticket,
@@ -89,9 +90,9 @@ impl<'a> Tariff<'a> {
         let shared =
             if rules.is_empty() { Ticket::default() } else { timetable_facts(app, show, legs) };
         let (seats_left, prices) = Default::default();
-        let (legs, chargeable) =
-            (legs.count(), Chargeable::or_any(&app.config, &show.terms.currency));
-        Ok(Self { rules, legs, chargeable, shared, seats_left, prices, steps_left: MAX_STEPS })
+        let base = BaseFares::load(app, show, legs).await?;
+        let chargeable = Chargeable::or_any(&app.config, &show.terms.currency);
+        Ok(Self { rules, base, chargeable, shared, seats_left, prices, steps_left: MAX_STEPS })
     }
 
     fn set_occupancy(&mut self, trip: &pb::GetTripResponse, held: &[Places<'_>]) {
@@ -114,7 +115,7 @@ impl<'a> Tariff<'a> {
 
     /// Of one ticket, in minor units. `None` if the rules would exceed the limit on steps.
     pub fn price(&mut self, zone: &'a PricedZone, passenger: Passenger) -> Option<i64> {
-        let (rules, base_price) = (&self.rules, zone.price(self.legs));
+        let (rules, base_price) = (&self.rules, self.base.of(zone));
         if rules.is_empty() {
             return Some(self.chargeable.round(base_price));
         }

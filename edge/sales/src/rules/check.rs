@@ -42,11 +42,13 @@ pub(super) struct Checker<T: 'static> {
     /// The variables that the checked expression reads.
     pub(super) reads: Vec<&'static Variable<T>>,
     pub(super) nodes: usize,
+    /// The first comparison of a variable with a value that it never has.
+    pub(super) unknown_value: Option<Mistake>,
 }
 
 impl<T: 'static> Checker<T> {
     pub(super) fn new(variables: &'static [Variable<T>]) -> Self {
-        Self { variables, reads: Vec::new(), nodes: 0 }
+        Self { variables, reads: Vec::new(), nodes: 0, unknown_value: None }
     }
 
     /// The parser has bounded the depth of this recursion.
@@ -61,6 +63,12 @@ impl<T: 'static> Checker<T> {
             Expr::Ident(name) => self.variable(name),
             Expr::List(list) => list_type(&self.check_all(list.elements.iter())?),
             Expr::Call(call) => {
+                if let [a, b] = &call.args[..]
+                    && [op::EQUALS, op::NOT_EQUALS, op::IN].contains(&call.func_name.as_str())
+                    && self.unknown_value.is_none()
+                {
+                    self.unknown_value = self.compare(a, b).or_else(|| self.compare(b, a));
+                }
                 let operands = call.target.as_deref().into_iter().chain(&call.args);
                 call_type(call, &self.check_all(operands)?)
             }
@@ -79,6 +87,20 @@ impl<T: 'static> Checker<T> {
         nodes: impl Iterator<Item = &'a IdedExpr>,
     ) -> Result<Vec<Type>, Mistake> {
         nodes.map(|node| self.check(node)).collect()
+    }
+
+    fn compare(&self, variable: &IdedExpr, value: &IdedExpr) -> Option<Mistake> {
+        let Expr::Ident(name) = &variable.expr else { return None };
+        let known = self.variables.iter().find(|it| it.name == name.as_str())?.values?;
+        let text: &str = match &value.expr {
+            Expr::List(list) => {
+                return list.elements.iter().find_map(|element| self.compare(variable, element));
+            }
+            Expr::Literal(LiteralValue::String(text)) => text.inner(),
+            _ => return None,
+        };
+        let message = format!("{name} is never '{text}'; it is one of '{}'", known.join("', '"));
+        (!known.contains(&text)).then_some(Mistake { node: value.id, message })
     }
 
     fn variable(&mut self, name: &str) -> Result<Type, String> {

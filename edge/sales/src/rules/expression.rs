@@ -25,6 +25,8 @@ pub struct Expression<T: 'static> {
     tree: IdedExpr,
     nodes: usize,
     reads: Vec<&'static Variable<T>>,
+    /// Set if it compares a variable with a value that the variable never has.
+    pub(crate) unknown_value: Option<Error>,
 }
 
 /// A line and a column, counted in characters from 1.
@@ -39,14 +41,12 @@ impl<T: 'static> Expression<T> {
         variables: &'static [Variable<T>],
         expected: &Type,
     ) -> Result<Self> {
-        Self::try_compile(source, variables, expected).map_err(|((line, column), message)| {
-            Error::invalid(field, format!("line {line}, column {column}: {message}"))
-                .detail("line", line)
-                .detail("column", column)
-        })
+        Self::try_compile(field, source, variables, expected)
+            .map_err(|(at, message)| invalid(field, at, &message))
     }
 
     fn try_compile(
+        field: &str,
         source: &str,
         variables: &'static [Variable<T>],
         expected: &Type,
@@ -67,7 +67,9 @@ impl<T: 'static> Expression<T> {
             let message = format!("the result must be {expected}, not {found}");
             return Err((locate(&info, tree.id), message));
         }
-        Ok(Self { tree, nodes: checker.nodes, reads: checker.reads })
+        let unknown_value =
+            checker.unknown_value.map(|it| invalid(field, locate(&info, it.node), &it.message));
+        Ok(Self { tree, nodes: checker.nodes, reads: checker.reads, unknown_value })
     }
 
     /// The most steps that an evaluation takes: one per operator, value and variable.
@@ -105,6 +107,12 @@ impl<T: 'static> Expression<T> {
             _ => "a number is out of range",
         })
     }
+}
+
+fn invalid(field: &str, (line, column): Position, message: &str) -> Error {
+    Error::invalid(field, format!("line {line}, column {column}: {message}"))
+        .detail("line", line)
+        .detail("column", column)
 }
 
 fn syntax_error(failure: ParseErrors) -> (Position, String) {

@@ -29,6 +29,11 @@ pub trait RuleSet: Clone + Default + Serialize + DeserializeOwned + Send + Sync 
     type Compiled: Default + Send + Sync + 'static;
 
     fn compile(&self) -> Result<Self::Compiled>;
+
+    /// Checks that apply only to new rules, because stored ones must always load.
+    fn check_draft(_: &Self::Compiled) -> Result<()> {
+        Ok(())
+    }
 }
 
 /// A rule set with the number of times that it was saved.
@@ -125,7 +130,8 @@ impl<S: RuleSet> RuleSets<S> {
 
 /// Compiles rules that a request supplies.
 pub async fn compile_draft<S: RuleSet>(set: S) -> Result<S::Compiled> {
-    compile(set, Some(DRAFTS.acquire().await.map_err(Error::internal)?)).await
+    let compiled = compile(set, Some(DRAFTS.acquire().await.map_err(Error::internal)?)).await?;
+    S::check_draft(&compiled).map(|()| compiled)
 }
 
 /// The thread keeps the permit, so that a cancelled request does not free it early.

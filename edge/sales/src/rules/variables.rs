@@ -10,6 +10,8 @@ pub struct Variable<T> {
     pub(super) name: &'static str,
     meaning: &'static str,
     getter: Getter<T>,
+    /// All that a string can be, if that is known.
+    pub(super) values: Option<&'static [&'static str]>,
 }
 
 enum Getter<T> {
@@ -20,15 +22,20 @@ enum Getter<T> {
 
 impl<T> Variable<T> {
     pub const fn bool(name: &'static str, meaning: &'static str, get: fn(&T) -> bool) -> Self {
-        Self { name, meaning, getter: Getter::Bool(get) }
+        Self { name, meaning, getter: Getter::Bool(get), values: None }
     }
 
     pub const fn int(name: &'static str, meaning: &'static str, get: fn(&T) -> i64) -> Self {
-        Self { name, meaning, getter: Getter::Int(get) }
+        Self { name, meaning, getter: Getter::Int(get), values: None }
     }
 
     pub const fn string(name: &'static str, meaning: &'static str, get: fn(&T) -> &str) -> Self {
-        Self { name, meaning, getter: Getter::String(get) }
+        Self { name, meaning, getter: Getter::String(get), values: None }
+    }
+
+    pub(crate) const fn one_of(mut self, values: &'static [&'static str]) -> Self {
+        self.values = Some(values);
+        self
     }
 
     pub(super) fn value_type(&self) -> Type {

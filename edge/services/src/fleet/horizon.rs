@@ -68,6 +68,7 @@ pub(super) async fn run(app: App, ApplySchedule(id): ApplySchedule) -> Result<()
         let delete = "DELETE FROM trip_schedules WHERE id = $1 AND revision = $2";
         if sql!(delete, id, revision).execute(&mut *tx).await? == 1 {
             sql!("DELETE FROM crew WHERE subject_id = $1", id).execute(&mut *tx).await?;
+            sales::catalog::refund_policy::delete(&mut tx, &schedule.id).await?;
         }
     } else {
         let update = "UPDATE trip_schedules SET problem = NULL, applied_revision = $2,
@@ -176,7 +177,8 @@ async fn open_missing(template: &Template<'_>) -> Result<()> {
     let terms = &schedule.definition;
     let offer = bus.offer(&app.config, &terms.currency, &terms.prices, terms.waiting_room)?;
     let offer = offer.time_zones(line.time_zones());
-    let origin = Origin { schedule: Some((&schedule.id, 0)), ..Origin::default() };
+    let origin =
+        Origin { schedule: Some((&schedule.id, 0)), route: Some(&line.id), ..Origin::default() };
     let open_all = async {
         let (mut opened, mut stores_ids) = (Vec::new(), false);
         for (day, trip) in &new {

@@ -9,14 +9,15 @@ use base::ids;
 use base::store::{Executor, created, sql};
 use identity::audit;
 use identity::orgs::{self, Member, Org, Staff, can};
+use sales::catalog::fare_tables;
 use serde_json::json;
 use utoipa_axum::routes;
 
 use super::endings::{Announcement, Endings, TimetablePlan};
-use super::horizon;
 use super::lines::{Line, RouteRequest, get};
 use super::schedules::Schedule;
 use super::template::{Template, Trips};
+use super::{fares, horizon};
 use crate::app::{App, Routes};
 
 const MAX_LINES: i64 = 10_000;
@@ -104,6 +105,7 @@ async fn replace(app: &App, staff: &Member, old: Line, body: RouteRequest) -> Re
     orgs::lock(&mut tx, &org.id).await?;
     get(&mut *tx, &org.id, &line.id).await?;
     sql!(update, line.id, line.name, line.stops).execute(&mut *tx).await?;
+    fares::follow_route(&mut tx, &org.id, &line).await?;
     for Schedule { id, mut consent, .. } in schedules_of(&mut *tx, &line).await? {
         consent.add(consents.remove(&id).unwrap_or_default());
         sql!(revise, id, consent).execute(&mut *tx).await?;
@@ -113,6 +115,7 @@ async fn replace(app: &App, staff: &Member, old: Line, body: RouteRequest) -> Re
     let details = json!({"name": line.name, "force": force});
     audit::record(&mut tx, staff.actor(), "route.update", &line.id, details).await?;
     app.store.commit_jobs(tx).await?;
+    fare_tables::invalidate(app, &line.id).await;
     Ok(line)
 }
 
@@ -162,6 +165,7 @@ async fn delete_route(
         return Err(Code::CONFLICT.error("a schedule uses this route; delete it first"));
     }
     sql!("DELETE FROM routes WHERE id = $1", id).execute(&mut *tx).await?;
+    fare_tables::delete(&mut tx, &id).await?;
     audit::record(&mut tx, staff.actor(), "route.delete", &id, json!({"name": line.name})).await?;
     tx.commit().await?;
     Ok(line.into())

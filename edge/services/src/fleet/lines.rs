@@ -2,6 +2,7 @@
 //! a path of the API.
 
 use std::collections::HashSet;
+use std::ops::Range;
 
 use base::error::{Error, Result};
 use base::store::{Executor, columns, sql};
@@ -20,7 +21,7 @@ use super::stop_ids::{self, Identity};
 const MAX_STOPS: usize = 200;
 /// The cluster's limit.
 const MAX_STOP_NAME_BYTES: usize = 128;
-const MAX_MINUTES: u32 = 14 * 24 * 60;
+pub(super) const MAX_MINUTES: u32 = 14 * 24 * 60;
 
 #[derive(Serialize, ToSchema)]
 #[schema(as = Route)]
@@ -116,6 +117,16 @@ impl Line {
             ..Default::default()
         };
         self.stops.iter().enumerate().map(stop).collect()
+    }
+
+    /// The id and name of each stop.
+    pub(super) fn stop_names(&self) -> Vec<(String, String)> {
+        self.stops.iter().map(|stop| (stop.id.clone(), stop.name.clone())).collect()
+    }
+
+    /// From the departure to the last arrival.
+    pub(super) fn span_from(&self, departure: Time) -> Range<Time> {
+        departure..departure.plus_s(self.stops.last().map_or(0, |stop| stop.minutes * 60))
     }
 
     pub(super) fn time_zones(&self) -> TimeZones {

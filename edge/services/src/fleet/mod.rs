@@ -4,6 +4,7 @@ mod bus_routes;
 mod buses;
 mod crew;
 mod endings;
+pub(crate) mod fares;
 mod horizon;
 mod import_routes;
 mod importer;
@@ -11,6 +12,8 @@ mod imports;
 mod layouts;
 mod line_routes;
 mod lines;
+mod overlaps;
+mod refund_policy_routes;
 mod schedule_routes;
 mod schedules;
 mod sold;
@@ -59,12 +62,21 @@ pub(crate) const SERVICE: Service = Service {
         export: Some("SELECT tenant_id, subject_id, duty FROM crew WHERE user_id = $1"),
         erase: &["DELETE FROM crew WHERE user_id = $1"],
     }],
+    audit_labels: &[
+        "SELECT plate, 0 FROM buses WHERE id = $1 AND tenant_id = $2",
+        "SELECT name, 0 FROM routes WHERE id = $1 AND tenant_id = $2",
+        "SELECT name, 0 FROM imports WHERE id = $1 AND tenant_id = $2",
+        "SELECT name, 0 FROM trip_schedules s JOIN routes r ON r.id = s.route_id
+        WHERE s.id = $1 AND s.tenant_id = $2",
+    ],
     ..Service::NONE
 };
 
 fn routes() -> Routes {
     bus_routes::routes()
         .merge(line_routes::routes())
+        .merge(fares::routes::routes())
+        .merge(refund_policy_routes::routes())
         .merge(schedule_routes::routes())
         .merge(trip_routes::routes())
         .merge(trip_change_routes::routes())

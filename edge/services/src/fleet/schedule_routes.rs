@@ -21,6 +21,7 @@ use utoipa_axum::routes;
 use super::crew::{self, CrewMember};
 use super::endings::{Announcement, Endings, TimetablePlan};
 use super::lines::{self, Line};
+use super::overlaps::Demand;
 use super::schedules::{self, Definition, Schedule, Weekday};
 use super::template::{Template, Trips};
 use super::{buses, horizon, named_in};
@@ -61,6 +62,9 @@ struct ScheduleRequest {
     waiting_room: bool,
     #[serde(default)]
     crew: Vec<CrewMember>,
+    /// Fails with `VEHICLE_BUSY` if the vehicle has another trip at the same time.
+    #[serde(default)]
+    if_vehicle_free: bool,
     /// Cancels trips with bookings on days that no longer run, and ends bookings that do not fit.
     #[serde(default)]
     force: bool,
@@ -119,6 +123,9 @@ struct ScheduleView {
     deleted: bool,
     /// Why the last attempt to open or change its trips failed.
     problem: Option<String>,
+    /// Only in the response to a save: another trip that needs the vehicle at the same time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    vehicle_conflict: Option<String>,
 }
 
 async fn view(app: &App, schedule: Schedule) -> Result<ScheduleView> {
@@ -136,6 +143,7 @@ async fn view(app: &App, schedule: Schedule) -> Result<ScheduleView> {
         up_to_date: schedule.applied_revision == schedule.revision,
         deleted: schedule.deleted == 1,
         problem: problem.clone(),
+        vehicle_conflict: None,
         definition: schedule.definition,
     })
 }
@@ -241,6 +249,9 @@ async fn revise(
         deleted: 0,
         problem: None,
     };
+    if body.if_vehicle_free {
+        Demand::of_schedule(&schedule, &line)?.ensure_free(app, org).await?;
+    }
     Ok((schedule, line))
 }
 
@@ -258,9 +269,11 @@ async fn save(
     let withdrawn = template.shows(Trips::Withdrawn).await?.len();
     plans::check_trips(app, &staff.org, added.saturating_sub(withdrawn)).await?;
     let schedule = Schedule { consent, ..schedule };
+    let vehicle_conflict = Demand::of_schedule(&schedule, &line)?.conflict(app, &staff.org).await?;
     write(app, staff, &schedule, &body).await?;
     await_job(app, &schedule.id).await?;
-    view(app, schedules::get(&app.store.reader, &staff.org.id, &schedule.id).await?).await
+    let saved = schedules::get(&app.store.reader, &staff.org.id, &schedule.id).await?;
+    Ok(ScheduleView { vehicle_conflict, ..view(app, saved).await? })
 }
 
 async fn write(app: &App, staff: &Member, new: &Schedule, body: &ScheduleRequest) -> Result<()> {

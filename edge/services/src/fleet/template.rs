@@ -157,6 +157,7 @@ impl<'a> Template<'a> {
         if swaps {
             edit::assign_vehicle(app, &show, &self.bus.id).await?;
         }
+        edit::assign_route(app, &show, &self.line.id).await?;
         overrides::set_revision(&app.store, &show, self.schedule.revision).await
     }
 

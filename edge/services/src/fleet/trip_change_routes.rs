@@ -21,6 +21,7 @@ use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
+use super::overlaps::{self, Demand};
 use super::template::Template;
 use super::trip_routes::{CatalogTrip, own, present};
 use super::{buses, lines, named_in, schedules};
@@ -151,6 +152,9 @@ struct VehicleSwapRequest {
     /// The vehicle's zone for a zone of the trip, where their names do not tell.
     #[serde(default)]
     zone_mapping: BTreeMap<String, String>,
+    /// Fails with `VEHICLE_BUSY` if the vehicle has another trip at the same time.
+    #[serde(default)]
+    if_vehicle_free: bool,
     /// The `plan_id` of a preview. The swap is refused if it would have other effects.
     plan_id: Option<String>,
 }
@@ -168,6 +172,10 @@ impl VehicleSwapRequest {
         let (bus, mut offer) = (named_in("bus_id", bus)?, show.terms.offer());
         plans::check(app, &staff.org, Resource::Places, bus.capacity.into())?;
         edit::live_trip(app, show).await?;
+        if self.if_vehicle_free {
+            let demand = Demand::of_trip(&bus.id, &show.id, overlaps::span_of(show));
+            demand.ensure_free(app, &staff.org).await?;
+        }
         let zones = self.zone_mapping.clone().into_iter();
         let zones = zones.map(|(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone });
         let (layout, zone_mapping) = (Some(bus.wire_layout().await?), zones.collect());

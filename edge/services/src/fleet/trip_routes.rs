@@ -24,6 +24,7 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::crew::{self, CrewMember};
+use super::overlaps::{self, Demand};
 use super::{buses, lines, named_in, sold};
 use crate::app::{App, Routes};
 
@@ -66,6 +67,10 @@ pub(super) struct CatalogTrip {
     tickets_from_cluster: bool,
     bus_id: Option<String>,
     plate: Option<String>,
+    /// Names another trip that needs the vehicle at the same time.
+    vehicle_conflict: Option<String>,
+    /// The route whose fare table takes precedence over `prices`.
+    route_id: Option<String>,
     schedule_id: Option<String>,
     /// Whether it has a schedule and no overrides.
     follows_schedule: bool,
@@ -86,7 +91,7 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
     let tickets = sold::tickets(app, show).await;
     let overrides = overrides::of(&app.store, show).await?;
     Ok(CatalogTrip {
-        show: ShowView::new(show, &app.config),
+        show: ShowView::load(app, show).await?,
         state: match show.trip_state {
             TripState::Cancelled => CatalogState::Cancelled,
             _ if show.has_departed(show.terms.leg_count() - 1) => CatalogState::Departed,
@@ -104,6 +109,8 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
         tickets_from_cluster: tickets.is_some(),
         bus_id: show.bus_id.clone(),
         plate: plate.optional::<(String,)>(&app.store.reader).await?.map(|(plate,)| plate),
+        vehicle_conflict: overlaps::of_show(app, show).await?,
+        route_id: show.route_id.clone(),
         schedule_id: show.schedule_id.clone(),
         follows_schedule: show.schedule_id.is_some() && overrides.is_empty(),
         overrides,
@@ -112,8 +119,7 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
 }
 
 pub(super) async fn own(app: &App, staff: &Member, id: &str) -> Result<Show> {
-    let show = shows::find(&app.store, id).await?.filter(|show| show.tenant_id == staff.org.id);
-    show.ok_or_else(|| Error::not_found("trip"))
+    shows::of_org(&app.store, &staff.org.id, id).await
 }
 
 pub(super) async fn present(app: &App, staff: &Member, id: &str) -> Result<CatalogTrip> {
@@ -216,6 +222,9 @@ struct CatalogTripRequest {
     prices: Vec<Price>,
     #[serde(default)]
     waiting_room: bool,
+    /// Fails with `VEHICLE_BUSY` if the vehicle has another trip at the same time.
+    #[serde(default)]
+    if_vehicle_free: bool,
 }
 
 /// Put a single trip on sale
@@ -242,11 +251,15 @@ async fn create_catalog_trip(
     plans::check(&app, org, Resource::Places, bus.capacity.into())?;
     let unique = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
     let trip = org.trip_id(&format!("trip/{unique}"))?;
+    let id = shows::id_of(trip.as_str());
+    if body.if_vehicle_free {
+        let demand = Demand::of_trip(&bus.id, &id, Some(line.span_from(departure)));
+        demand.ensure_free(&app, org).await?;
+    }
     let open = OpenTrip::with_wire_layout(&trip, bus.wire_layout().await?).title(title);
     let open = open.stops(line.stops_from(departure));
     plans::with_trip(&app, org, &trip, super::open_trip(&app, open, false)).await?;
-    let (id, origin) =
-        (shows::id_of(trip.as_str()), Origin { bus: Some(&bus.id), ..Origin::default() });
+    let origin = Origin { bus: Some(&bus.id), route: Some(&line.id), ..Origin::default() };
     if publish::all(&app, &[trip], &offer, origin).await? > 0 {
         let details = json!({"route_id": line.id, "bus_id": bus.id, "prices": body.prices});
         audit::submit(&app.store, staff.actor(), "show.create", &id, details).await?;

@@ -11,6 +11,7 @@ use client_sdk::pb;
 use futures::future::try_join_all;
 use gateway::inventory::cache::{Audience, Detail, ReadQuery};
 use identity::orgs;
+use sales::catalog::fare_tables::BaseFares;
 use sales::catalog::pricing::PricedZone;
 use sales::catalog::shows::Show;
 use sales::catalog::time_zones;
@@ -169,7 +170,7 @@ async fn part(app: &App, ride: &Ride, party: &Party<'_>, trips: usize) -> Result
         None => None,
     };
     let wanted = wanted_zones(&show, trip, party);
-    let zones = price_zones(&wanted, legs, tariff, party);
+    let zones = price_zones(&wanted, &BaseFares::load(app, &show, legs).await?, tariff, party);
     let rank = |zone: &&Zone| (!party.fits(zone.free), zone.estimated, zone.price);
     let Some(cheapest) = zones.iter().min_by_key(rank) else {
         return Ok(None);
@@ -235,7 +236,7 @@ fn wanted_zones<'a>(
 /// Prices the most likely choices first, and keeps the order. Without a tariff, base fares apply.
 fn price_zones<'a>(
     wanted: &[(&'a PricedZone, Option<u32>)],
-    legs: Legs,
+    base: &BaseFares,
     mut tariff: Option<Tariff<'a>>,
     party: &Party<'_>,
 ) -> Vec<Zone> {
@@ -243,7 +244,7 @@ fn price_zones<'a>(
         wanted
             .iter()
             .enumerate()
-            .map(|(index, &(zone, free))| (!party.fits(free), zone.price(legs.count()), index)),
+            .map(|(index, &(zone, free))| (!party.fits(free), base.of(zone), index)),
     );
     ranked.sort_unstable();
     let priced = ranked.into_iter().take(MAX_ZONES_PER_PART).map(|(_, base_price, index)| {

@@ -109,3 +109,9 @@ def _decode(source):
             yield data | {"event": event.event}
         else:
             assert time.monotonic() < deadline, "received only keep-alives"
+
+
+def cause(response: httpx.Response, status: int = 400, code: str = "VALIDATION_ERROR") -> str:
+    """The message of a refusal."""
+    refused(response, status, code)
+    return response.json()["error"]["message"]

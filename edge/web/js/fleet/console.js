@@ -2,6 +2,7 @@
 
 import { busPage, busesPage } from "./buses.js";
 import { eventPage, eventsPage } from "./events.js";
+import { faresPage } from "./fares.js";
 import { importPage, importsPage } from "./imports.js";
 import { routePage, routesPage } from "./routes.js";
 import { schedulePage, schedulesPage } from "./schedules.js";
@@ -29,6 +30,7 @@ export const sections = [
       { path: /^\/schedules\/([\w-]+)$/, page: schedulePage },
       { path: /^\/routes$/, page: routesPage },
       { path: /^\/routes\/([\w-]+)$/, page: routePage },
+      { path: /^\/routes\/([\w-]+)\/fares$/, page: faresPage },
       { path: /^\/imports$/, page: importsPage },
       { path: /^\/imports\/([\w-]+)$/, page: importPage },
     ],

@@ -1,5 +1,6 @@
 // The organisation's events, and the shows of one.
 
+import { PolicyFields } from "../after-sale/policy-fields.js";
 import { staffRequest } from "../console/api.js";
 import {
   badge,
@@ -15,7 +16,8 @@ import {
   textArea,
 } from "../console/ui.js";
 import { reloadPage } from "../router.js";
-import { h } from "../ui/dom.js";
+import { fill, h } from "../ui/dom.js";
+import { alertBox, describeError } from "../ui/errors.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
 import { pager } from "../ui/layout.js";
 import { go, read, readAll, write } from "./api.js";
@@ -52,7 +54,7 @@ export async function eventsPage() {
 /** @param {ConsoleContext} context */
 export async function eventPage({ id, org, query }) {
   const back = { label: "Events", href: "#/console/events" };
-  if (id === NEW) return consolePage("Add event", { back }, h("div", "card", eventForm(org)));
+  if (id === NEW) return consolePage("Add event", { back }, h("div", "card", await eventForm(org)));
   const path = /** @type {const} */ (`/catalog/events/${id}`);
   const event = await read(path);
   const filter = new URLSearchParams({ event_id: event.id, page: query.get("page") ?? "1" });
@@ -71,12 +73,13 @@ export async function eventPage({ id, org, query }) {
     { back, actions, intro: event.venue },
     tripTable(data, "No upcoming shows."),
     pager(meta, `/console/events/${id}`, query),
-    panel("Details", eventForm(org, event)),
+    panel("Details", await eventForm(org, event)),
   );
 }
 
 /** @param {Org} org @param {SaleEvent} [event] */
-function eventForm({ time_zone }, event) {
+async function eventForm({ time_zone, currency }, event) {
+  const policy = await PolicyFields.load(event && `/catalog/events/${event.slug}`, currency);
   const statuses = [
     { value: "published", label: "Published" },
     { value: "draft", label: "Draft" },
@@ -86,8 +89,9 @@ function eventForm({ time_zone }, event) {
   const slug = { name: "slug", required: "", maxlength: 64 };
   return form(
     async (values) => {
+      const { others, save } = policy.read(values);
       const body = {
-        ...values,
+        ...others,
         max_per_user: Number(values.max_per_user),
         // The API cannot remove a start, but one in the past has the same effect.
         sale_start_at: values.sale_start_at
@@ -97,6 +101,7 @@ function eventForm({ time_zone }, event) {
       const saved = await (event
         ? write("PUT", `/catalog/events/${event.slug}`, body)
         : write("POST", "/catalog/events", body));
+      await save(`/catalog/events/${saved.slug}`);
       go(`/events/${saved.slug}`);
     },
     fieldRow(
@@ -114,6 +119,7 @@ function eventForm({ time_zone }, event) {
       }),
       field("Tickets per buyer and show", { ...limit, value: event?.max_per_user ?? 4 }),
     ),
+    policy.element,
     submitButton("Save event", event ? "secondary" : "primary"),
   );
 }
@@ -121,16 +127,36 @@ function eventForm({ time_zone }, event) {
 /** @param {SaleEvent} event @param {Org} org */
 function addShowButton({ slug }, { time_zone, currency }) {
   const prices = new PriceFields(currency, [], false);
-  /** @type {File | undefined} */
-  let file;
+  const problem = alertBox();
+  /** The layout whose zones have price fields. @type {string | undefined} */
+  let checked;
+  let choices = 0;
+  /** @param {File | undefined} file */
+  const showZones = async (file) => {
+    const own = ++choices;
+    checked = undefined;
+    fill(problem);
+    prices.show([]);
+    if (!file) return;
+    try {
+      const body = { layout: await file.text() };
+      const { data } = await staffRequest("POST", "/catalog/layouts/zones", { body });
+      if (own !== choices) return;
+      checked = body.layout;
+      prices.show(data);
+    } catch (error) {
+      if (own === choices) fill(problem, describeError(error));
+    }
+  };
   /** @param {Record<string, string>} values */
   const submit = async (values) => {
+    if (!checked) throw new Error("Choose a valid layout file, then enter a fare for each zone.");
     await write("POST", `/catalog/events/${slug}/shows`, {
       starts_at: fromLocal(values.starts_at, time_zone),
       ends_at: values.ends_at ? fromLocal(values.ends_at, time_zone) : null,
-      layout: await file?.text(),
+      layout: checked,
       currency,
-      prices: prices.read(values).map((price) => ({ ...price, zone: null })),
+      prices: prices.read(values),
       waiting_room: Boolean(values.queue),
     });
     reloadPage();
@@ -142,9 +168,9 @@ function addShowButton({ slug }, { time_zone, currency }) {
     submit,
     field("Start", { name: "starts_at", type: "datetime-local", required: "" }, time_zone),
     field("End (optional)", { name: "ends_at", type: "datetime-local" }),
-    fileField("Layout file", layout, (chosen) => (file = chosen)),
-    prices.show(["All zones"]),
-    h("small", {}, "The show’s page has a fare for each zone."),
+    fileField("Layout file", layout, showZones, "You then set a price for each of its zones."),
+    problem,
+    prices.element,
     checkbox("Buyers queue in a waiting room", { name: "queue" }),
   );
 }

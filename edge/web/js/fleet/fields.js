@@ -1,9 +1,10 @@
 // Form fields and headers that several of the fleet's pages share.
 
 import { consolePage, fieldRow, select, tabs } from "../console/ui.js";
+import { amountField, amountText, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
-import { field, linkButton } from "../ui/form.js";
-import { currencyDigits, joined } from "../ui/format.js";
+import { linkButton } from "../ui/form.js";
+import { joined } from "../ui/format.js";
 
 /** @import { Input } from "#api" */
 /** @import { Child } from "../ui/dom.js" */
@@ -32,25 +33,18 @@ export class PriceFields {
   show(zones) {
     if (zones.join("\n") === this.#zones.join("\n")) return this.element;
     this.#zones = zones;
-    const digits = currencyDigits(this.#currency);
-    /** @param {string} name @param {number | undefined} amount */
-    const input = (name, amount) => ({
-      name,
-      type: "number",
-      min: 0,
-      step: 10 ** -digits,
-      inputmode: "decimal",
-      required: "",
-      value: amount === undefined ? null : (amount / 10 ** digits).toFixed(digits),
-    });
+    const currency = this.#currency;
     const rows = zones.map((zone, index) => {
       const price = priceOf(this.#initial, zone);
       const prefix = zones.length > 1 ? `${zone}: ` : "";
-      const suffix = ` (${this.#currency})`;
       return fieldRow(
-        field(`${prefix}Fare${suffix}`, input(`amount-${index}`, price?.amount)),
+        amountField(`${prefix}Fare`, { name: `amount-${index}`, currency, amount: price?.amount }),
         this.#hasLegs &&
-          field(`${prefix}Plus per leg${suffix}`, input(`leg-${index}`, price?.per_leg ?? 0)),
+          amountField(`${prefix}Plus per leg`, {
+            name: `leg-${index}`,
+            currency,
+            amount: price?.per_leg ?? 0,
+          }),
       );
     });
     return fill(this.element, ...rows);
@@ -58,7 +52,6 @@ export class PriceFields {
 
   /** Fills in the prices of renamed zones. @param {Record<string, string>} renamed */
   follow(renamed) {
-    const digits = currencyDigits(this.#currency);
     for (const [from, to] of Object.entries(renamed)) {
       const [price, index] = [priceOf(this.#initial, from), this.#zones.indexOf(to)];
       if (!price || priceOf(this.#initial, to)?.zone) continue;
@@ -66,7 +59,7 @@ export class PriceFields {
       for (const input of this.element.querySelectorAll("input")) {
         // A default leaves alone what was typed.
         if (input.name in amounts)
-          input.defaultValue = (amounts[input.name] / 10 ** digits).toFixed(digits);
+          input.defaultValue = amountText(amounts[input.name], this.#currency);
       }
     }
   }
@@ -74,8 +67,7 @@ export class PriceFields {
   /** @param {Record<string, string>} values @returns {Price[]} */
   read(values) {
     /** @param {string} name */
-    const minor = (name) =>
-      Math.round(Number(values[name] ?? 0) * 10 ** currencyDigits(this.#currency));
+    const minor = (name) => readAmount(values[name] ?? "0", this.#currency);
     return this.#zones.map((zone, index) => ({
       zone,
       amount: minor(`amount-${index}`),

@@ -83,13 +83,14 @@ export async function routePage({ id, query, org }) {
       h(
         "p",
         "muted",
-        "A renamed stop keeps its bookings. To serve another place, remove the stop and add a new one.",
+        "A renamed stop keeps its bookings. To serve another place, remove the stop and add a new one. Fares in the fare table stay as they are; a price per leg rises with each new stop.",
       ),
     submitButton("Save route"),
   );
   const remove = () => write("DELETE", path).then(done);
   const actions = route
     ? [
+        linkButton("Fare table", `#/console/routes/${id}/fares`, "secondary"),
         linkButton("Add the way back", `#/console/routes/new?reverse=${id}`, "secondary"),
         confirmAction("Delete route", "Single trips on this route stay on sale.", remove),
       ]

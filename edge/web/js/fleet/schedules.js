@@ -1,9 +1,11 @@
 // The list of recurring schedules, and the form that adds or edits one.
 
+import { PolicyFields } from "../after-sale/policy-fields.js";
 import { badge, checkbox, confirmAction, consolePage, fieldRow, table } from "../console/ui.js";
 import { capitalised } from "../orgs/roles.js";
+import { readDates } from "../ui/dates.js";
 import { h } from "../ui/dom.js";
-import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { field, form, linkButton, parsedField, submitButton } from "../ui/form.js";
 import { askingToForce, go, read, readAll, write } from "./api.js";
 import {
   PriceFields,
@@ -15,6 +17,7 @@ import {
   timetablePage,
   today,
 } from "./fields.js";
+import { OverlapConsent } from "./overlap.js";
 
 /** @import { Schema } from "#api" */
 /** @import { ConsoleContext } from "../console/frame.js" */
@@ -72,14 +75,24 @@ export async function schedulePage({ id, org }) {
   const missing = prerequisite(buses, routes);
   if (missing) return consolePage("Add schedule", { back }, missing);
   const prices = new PriceFields(schedule?.currency ?? org.currency, schedule?.prices);
+  const policy = await PolicyFields.load(schedule && path, schedule?.currency ?? org.currency);
   const done = () => go("/schedules");
+  const overlap = new OverlapConsent();
   const editor = form(
     async (values) => {
-      const body = { ...definition(values), prices: prices.read(values) };
-      if (!schedule) return write("POST", "/operator/schedules", body).then(done);
-      const plan = await write("POST", `${path}/preview`, body);
+      const body = {
+        ...definition(values),
+        prices: prices.read(values),
+        if_vehicle_free: overlap.isMissing,
+      };
+      const { save } = policy.read(values);
+      const finish = (/** @type {Schedule} */ saved) =>
+        save(`/operator/schedules/${saved.id}`).then(done);
+      if (!schedule)
+        return write("POST", "/operator/schedules", body).catch(overlap.ask).then(finish);
+      const plan = await write("POST", `${path}/preview`, body).catch(overlap.ask);
       await askingToForce(
-        (consent) => write("PUT", path, { ...body, ...consent }).then(done),
+        (consent) => write("PUT", path, { ...body, ...consent }).then(finish),
         plan,
       );
     },
@@ -87,9 +100,12 @@ export async function schedulePage({ id, org }) {
     ...dayFields(schedule, today(org.time_zone)),
     h("h2", {}, "Prices"),
     prices.element,
+    h("small", {}, "These prices apply where the route’s fare table has no fare."),
     checkbox("Buyers queue in a waiting room", { name: "queue", checked: schedule?.waiting_room }),
+    policy.element,
     h("h2", {}, "Crew"),
     crewFields(staff, schedule?.crew ?? []),
+    overlap.element,
     submitButton(schedule ? "Save schedule" : "Publish schedule"),
   );
   const remove = () =>
@@ -131,7 +147,12 @@ function dayFields(schedule, firstDay) {
       field("Days on sale", { ...horizon, value: schedule?.horizon_days ?? 30 }, "Counting today."),
     ),
     h("fieldset", "weekdays", h("legend", {}, "Runs on"), ...weekdays),
-    field("Except on (optional)", except, "Dates such as 2030-12-25, separated by commas."),
+    parsedField(
+      "Except on (optional)",
+      except,
+      (text) => readDates(text).join(", "),
+      "Dates such as 2030-12-25 or 25.12.2030, separated by commas.",
+    ),
   ];
 }
 
@@ -145,7 +166,7 @@ function definition(values) {
     first_day,
     last_day: last_day || null,
     weekdays: WEEKDAYS.filter((day) => values[day]),
-    except: except.split(/[\s,;]+/).filter(Boolean),
+    except: readDates(except),
     horizon_days: Number(horizon_days),
     waiting_room: Boolean(values.queue),
     crew: readCrew(values),

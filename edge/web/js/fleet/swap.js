@@ -10,6 +10,7 @@ import { button, submitButton } from "../ui/form.js";
 import { count } from "../ui/format.js";
 import { write } from "./api.js";
 import { PriceFields, busField } from "./fields.js";
+import { OverlapConsent } from "./overlap.js";
 
 /** @import { Schema } from "#api" */
 /** @import { Bus, Trip } from "./api.js" */
@@ -28,6 +29,7 @@ function openSwap(trip, buses) {
   const [vehicle, zones] = [busField(buses, null, prices), h("div", "stack")];
   const outcome = h("div", { class: "stack", role: "status" });
   const choice = vehicle.getElementsByTagName("select")[0];
+  const overlap = new OverlapConsent();
   const confirm = submitButton("Swap and notify");
   const request = () => {
     const chosen = [...zones.querySelectorAll("select")].filter((it) => it.value);
@@ -62,9 +64,15 @@ function openSwap(trip, buses) {
   showVehicle();
   /** @param {Record<string, string>} values */
   const submit = async (values) => {
-    const consent = { force: Boolean(values.force), plan_id: shown?.plan_id };
+    const consent = {
+      force: Boolean(values.force),
+      plan_id: shown?.plan_id,
+      if_vehicle_free: overlap.isMissing,
+    };
     try {
-      await write("POST", path, { ...request(), ...consent, prices: prices.read(values) });
+      await write("POST", path, { ...request(), ...consent, prices: prices.read(values) }).catch(
+        overlap.ask,
+      );
     } catch (error) {
       if (!hasCode(error, "VERSION_MISMATCH") && !hasCode(error, "BOOKINGS_AFFECTED")) throw error;
       await preview();
@@ -72,7 +80,13 @@ function openSwap(trip, buses) {
     }
     reloadPage();
   };
-  openDialog("Swap vehicle", confirm, submit, [vehicle, zones, outcome, prices.element]);
+  openDialog("Swap vehicle", confirm, submit, [
+    vehicle,
+    zones,
+    outcome,
+    prices.element,
+    overlap.element,
+  ]);
 }
 
 /** A choice for each zone that the vehicle lacks. @param {Trip} trip @param {Bus} bus */

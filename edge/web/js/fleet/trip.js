@@ -10,10 +10,12 @@ import {
   table,
 } from "../console/ui.js";
 import { reloadPage } from "../router.js";
+import { seatControl } from "../seat-control/panel.js";
 import { h } from "../ui/dom.js";
-import { button, field, form, submitButton } from "../ui/form.js";
+import { button, field, form, linkButton, submitButton } from "../ui/form.js";
 import { dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
 import { read, readAll, write } from "./api.js";
+import { fareTableNotice } from "./fares.js";
 import { PriceFields, crewFields, priceOf, readCrew } from "./fields.js";
 import { delayButton, rescheduleButton } from "./retime.js";
 import { swapButton } from "./swap.js";
@@ -24,7 +26,7 @@ import { waitingRoomPanel } from "./waiting-room.js";
 /** @import { StaffMember, Trip } from "./api.js" */
 
 /** @param {ConsoleContext} context */
-export async function tripPage({ id, org }) {
+export async function tripPage({ id, org, signal }) {
   const [trip, staff, buses] = await Promise.all([
     read(`/catalog/trips/${id}`),
     read("/orgs/staff"),
@@ -48,16 +50,33 @@ export async function tripPage({ id, org }) {
     trip.title,
     { back: { label: "Trips", href: "#/console/trips" }, intro, actions },
     h("p", "toolbar", stateBadge(trip), h("span", "muted", remark(trip))),
+    trip.vehicle_conflict && h("p", "notice warning", `Double-booked: ${trip.vehicle_conflict}.`),
     stats([
       { label: "Tickets sold", value: ticketCount(trip) },
       ...(elsewhere > 0 ? [{ label: "Outside the shop", value: `${elsewhere}` }] : []),
       { label: "Places", value: `${trip.capacity}` },
       ...(trip.plate ? [{ label: "Vehicle", value: trip.plate }] : []),
     ]),
+    shortcuts(trip, org),
+    isLive && (await seatControl(trip, mayEdit, signal)),
     !trip.event_id && panel("Stops", stopTable(trip)),
-    panel("Prices", mayEdit ? priceForm(trip) : priceTable(trip)),
+    panel("Prices", await fareTableNotice(trip), mayEdit ? priceForm(trip) : priceTable(trip)),
     mayEdit && (await waitingRoomPanel(trip.id)),
     !trip.event_id && panel("Crew", mayAssign ? crewForm(trip, staff) : crewTable(trip, staff)),
+  );
+}
+
+/** @param {Trip} trip @param {ConsoleContext["org"]} org */
+function shortcuts({ id, state }, { permissions }) {
+  /** @param {string} label @param {string} path */
+  const link = (label, path) => linkButton(label, `#/console/${path}`, "secondary");
+  const mayBoard = permissions.includes("check_in");
+  return h(
+    "div",
+    "toolbar",
+    mayBoard && ["on_sale", "departed"].includes(state) && link("Sell tickets", `counter/${id}`),
+    mayBoard && link("Passenger list", `passengers/${id}`),
+    permissions.includes("catalog") && link("Find orders", `orders?show=${id}`),
   );
 }
 

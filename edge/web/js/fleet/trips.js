@@ -9,6 +9,7 @@ import { dateAndTime } from "../ui/format.js";
 import { pager } from "../ui/layout.js";
 import { go, readAll, write } from "./api.js";
 import { PriceFields, busField, prerequisite, routeField, today } from "./fields.js";
+import { OverlapConsent } from "./overlap.js";
 
 /** @import { ConsoleContext } from "../console/frame.js" */
 /** @import { Trip } from "./api.js" */
@@ -39,9 +40,15 @@ export function ticketCount({ tickets, tickets_from_cluster, state }) {
 }
 
 /** @param {Trip} trip */
-function titleCell({ title, overrides }) {
+function titleCell({ title, overrides, vehicle_conflict }) {
   const own = overrides.length > 0 && h("div", "muted", `Own ${aspectNames(overrides)}`);
-  return h("div", {}, title, own);
+  return h(
+    "div",
+    {},
+    title,
+    own,
+    vehicle_conflict && h("div", {}, badge("Vehicle double-booked", "warning")),
+  );
 }
 
 /** @param {Trip[]} trips @param {string} emptyText */
@@ -106,11 +113,19 @@ export async function newTripPage({ org }) {
   const missing = prerequisite(buses, routes);
   if (missing) return consolePage("Add single trip", header, missing);
   const prices = new PriceFields(org.currency);
+  const overlap = new OverlapConsent();
   const editor = form(
     async (values) => {
       const { route_id, bus_id, date, departure } = values;
-      const body = { route_id, bus_id, date, departure, prices: prices.read(values) };
-      go(`/trips/${(await write("POST", "/catalog/trips", body)).id}`);
+      const body = {
+        route_id,
+        bus_id,
+        date,
+        departure,
+        prices: prices.read(values),
+        if_vehicle_free: overlap.isMissing,
+      };
+      go(`/trips/${(await write("POST", "/catalog/trips", body).catch(overlap.ask)).id}`);
     },
     fieldRow(routeField(routes), busField(buses, null, prices)),
     fieldRow(
@@ -118,6 +133,8 @@ export async function newTripPage({ org }) {
       field("Departure time", { name: "departure", type: "time", required: "" }),
     ),
     prices.element,
+    h("small", {}, "These prices apply where the route’s fare table has no fare."),
+    overlap.element,
     submitButton("Put on sale"),
   );
   return consolePage("Add single trip", header, h("div", "card", editor));

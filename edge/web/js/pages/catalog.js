@@ -5,7 +5,7 @@ import { journeyForm } from "../search/form.js";
 import { suggestStations } from "../search/station-field.js";
 import { h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
-import { count, dayBounds, duration, money, timeOfDay } from "../ui/format.js";
+import { count, duration, money, timeOfDay } from "../ui/format.js";
 import { iconNote } from "../ui/icons.js";
 import { dateTile, emptyList, pager } from "../ui/layout.js";
 
@@ -38,11 +38,7 @@ export async function catalogPage({ query }) {
 function filter(query) {
   const { q = "", date = "", page = "1" } = Object.fromEntries(query);
   const search = new URLSearchParams({ q, page, per_page: "10" });
-  if (Date.parse(date) > 0) {
-    const [start, end] = dayBounds(date);
-    search.set("starts_after", start);
-    search.set("starts_before", end);
-  }
+  if (Date.parse(date) > 0) search.set("date", date);
   return search;
 }
 
@@ -74,7 +70,7 @@ function hero(search) {
     "benefits",
     iconNote("ticket", "Pick your seat on a live map"),
     iconNote("clock", "Held for you while you pay"),
-    iconNote("refund", "Full refund until the start time"),
+    iconNote("refund", "Refund terms shown before you pay"),
   );
   return h(
     "div",

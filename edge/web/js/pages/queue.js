@@ -39,7 +39,7 @@ export async function queuePage({ id, query, signal }) {
     "div",
     "centered",
     h("a", { href: `#/shows/${id}` }, show.title),
-    h("p", "muted", joined(show.venue, dateAndTime(show.starts_at))),
+    h("p", "muted", joined(show.venue, dateAndTime(show.starts_at, show.time_zones[0]))),
   );
   return h("div", "container page narrow stack", heading, view);
 }

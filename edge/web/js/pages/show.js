@@ -1,5 +1,6 @@
 // A trip or performance: stops, seat map, prices and the buyer's selection.
 
+import { policyNotes } from "../after-sale/policy.js";
 import { request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
 import { currentUser, userRequest } from "../api/session.js";
@@ -11,6 +12,7 @@ import { seatPicker } from "../show/seat-picker.js";
 import { Selection } from "../show/selection.js";
 import { initialLegs, scheduleLine, stopPicker } from "../show/stops.js";
 import { selectionSummary } from "../show/summary.js";
+import { buyerSource, buyerWheelchairOption } from "../show/wheelchair.js";
 import { zoneList } from "../show/zones.js";
 import { countdown } from "../ui/countdown.js";
 import { h } from "../ui/dom.js";
@@ -21,7 +23,7 @@ import { waitlistNotice } from "../waitlist/links.js";
 export async function showPage({ id, query, signal }) {
   const show = (await request("GET", `/shows/${id}`)).data;
   const [availability, place, pending] = await Promise.all([
-    Availability.load(show, initialLegs(show, query)),
+    Availability.load(show, initialLegs(show, query), buyerSource(show)),
     show.waiting_room_active && currentUser() ? queuePlace(id) : null,
     currentUser() && pendingNotice(id),
   ]);
@@ -33,6 +35,7 @@ export async function showPage({ id, query, signal }) {
     "div",
     "stack",
     !show.event_id && show.stops.length > 2 && stopPicker(availability),
+    buyerWheelchairOption(availability),
     seated ? seatPicker(selection, connection, signal) : zoneList(selection),
   );
   return h(
@@ -40,6 +43,8 @@ export async function showPage({ id, query, signal }) {
     "container page stack",
     backLink("All trips and events", "#/"),
     h("div", {}, h("h1", {}, show.title), scheduleLine(availability)),
+    show.description && h("p", "show-description", show.description),
+    show.refund_policy && policyNotes([show]),
     pending,
     waitlistNotice(selection),
     pass && place?.expires_at && countdown("Time to choose", place.expires_at, signal),

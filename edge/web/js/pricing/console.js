@@ -2,6 +2,7 @@
 
 import { consolePage, panel } from "../console/ui.js";
 import { h } from "../ui/dom.js";
+import { money } from "../ui/format.js";
 import { RuleEditor, languageHelp } from "./rule-editor.js";
 import { saveForm } from "./save-form.js";
 import { ruleScope } from "./scope.js";
@@ -17,11 +18,6 @@ export const sections = [
   },
 ];
 
-const FIELDS = [
-  { key: "when", label: "Condition", placeholder: "Always" },
-  { key: "price", label: "New price" },
-];
-
 const EXAMPLES = [
   { name: "", when: "", price: "price" },
   { name: "Children pay half", when: "passenger == 'child'", price: "price / 2" },
@@ -33,7 +29,7 @@ const EXAMPLES = [
 async function pricingPage(context) {
   const scope = ruleScope(context, "/pricing");
   let { data: saved } = await scope.request("GET", "/operator/pricing");
-  const editor = new RuleEditor(saved.rules, FIELDS, EXAMPLES);
+  const editor = new RuleEditor(saved.rules, ruleFields(context.org.currency), EXAMPLES);
   const preview = await whatIf(scope, editor, context.org.currency);
   const save = async () => {
     const body = { rules: editor.rules, if_version: saved.version };
@@ -53,4 +49,17 @@ async function pricingPage(context) {
     preview.element,
     languageHelp(saved.variables),
   );
+}
+
+/** @param {string} currency */
+function ruleFields(currency) {
+  /** @param {string} source */
+  const hint = (source) => {
+    const amount = /^\s*\d{1,10}\s*$/.test(source) ? Number(source) : 100;
+    return `In minor units: ${amount} is ${amount ? money(amount, currency) : "free"}.`;
+  };
+  return [
+    { key: "when", label: "Condition", placeholder: "Always" },
+    { key: "price", label: "New price", hint },
+  ];
 }

@@ -13,6 +13,7 @@ import { button, labelled } from "../ui/form.js";
  * @property {string} key
  * @property {string} label
  * @property {string} [placeholder]
+ * @property {(source: string) => string} [hint] Follows the expression as it is typed.
  * @property {{value: string, label: string}[]} [options]
  */
 
@@ -105,11 +106,15 @@ export class RuleEditor {
     const action = (label, enabled, onclick) =>
       h("button", { class: "chip", type: "button", disabled: !enabled, onclick }, label);
     const name = h("input", { name: `rules[${index}].name`, value: rule.name, maxlength: 80 });
-    const controls = this.#fields.map(({ key, label, placeholder, options }) => {
+    const controls = this.#fields.map(({ key, label, placeholder, hint, options }) => {
       const attributes = { name: `rules[${index}].${key}`, placeholder };
       if (options) return select(label, { ...attributes, value: rule[key] }, options);
       const code = { rows: 1, spellcheck: "false", autocapitalize: "off", maxlength: 500 };
-      return labelled(label, h("textarea", { ...attributes, ...code }, rule[key]));
+      const input = h("textarea", { ...attributes, ...code }, rule[key]);
+      const element = labelled(label, input, hint?.(input.value));
+      const note = element.querySelector("small");
+      if (hint && note) input.addEventListener("input", () => fill(note, hint(input.value)));
+      return element;
     });
     const row = h(
       "div",

@@ -2,9 +2,10 @@
 
 import { PASSENGER_LABELS, PASSENGER_TYPES } from "../checkout/passengers.js";
 import { badge, fieldRow, panel, select, stats, table } from "../console/ui.js";
+import { amountField, parseDecimal, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
-import { count, currencyDigits, money } from "../ui/format.js";
+import { count, money } from "../ui/format.js";
 
 /** @import { Input, Schema } from "#api" */
 /** @typedef {Schema<"PriceStep">} Step */
@@ -21,8 +22,8 @@ const GRID_HOURS = [60 * 24, 21 * 24, 7 * 24, 24, 2];
  */
 export async function whatIf(scope, editor, currency) {
   const results = h("div", "stack");
-  /** @param {Record<string, string>} values */
-  const run = async (values) => {
+  /** @param {Record<string, string>} values @param {boolean} [isDraft] */
+  const run = async (values, isDraft = true) => {
     const scenario = scenarioOf(values, currency);
     const grid = GRID_HOURS.flatMap((hours) =>
       GRID_OCCUPANCIES.map((occupancy_percent) => ({
@@ -31,13 +32,17 @@ export async function whatIf(scope, editor, currency) {
         minutes_to_departure: hours * 60,
       })),
     );
-    const body = { rules: editor.rules, scenarios: [scenario, ...grid] };
+    const body = { rules: isDraft ? editor.rules : null, scenarios: [scenario, ...grid] };
     const answer = scope.request("POST", "/operator/pricing/preview", body);
     const [preview, ...cells] = (await answer.catch(editor.locate)).data;
     fill(results, ...explanation(preview, currency), ...priceGrid(cells, preview.price, currency));
   };
   const inputs = form(run, scenarioFields(currency), submitButton("Preview prices", "secondary"));
-  await run(Object.fromEntries([...new FormData(inputs)].map(([key, value]) => [key, `${value}`])));
+  // Rules that an earlier release saved may not pass as a draft.
+  await run(
+    Object.fromEntries([...new FormData(inputs)].map(([key, value]) => [key, `${value}`])),
+    false,
+  );
   const intro = "Try the rules above on a ticket before you save them.";
   return {
     element: panel("What if", h("p", "muted", intro), inputs, results),
@@ -47,7 +52,6 @@ export async function whatIf(scope, editor, currency) {
 
 /** @param {string} currency */
 function scenarioFields(currency) {
-  const step = 10 ** -currencyDigits(currency);
   /** @param {string} label @param {string} name @param {number} value @param {object} range */
   const number = (label, name, value, range = {}) =>
     field(label, { name, value, type: "number", min: 0, required: true, ...range });
@@ -66,10 +70,10 @@ function scenarioFields(currency) {
     "div",
     "stack",
     fieldRow(
-      number(`Base fare (${currency})`, "fare", 20, { min: step, step }),
+      amountField("Base fare", { name: "fare", currency, amount: readAmount("20", currency) }),
       select("Passenger", { name: "passenger" }, passengers),
       number("Occupancy (%)", "occupancy_percent", 50, { max: 100 }),
-      number("Days to departure", "days", 7, { step: "any", max: 3650 }),
+      field("Days to departure", { name: "days", value: 7, inputmode: "decimal", required: true }),
     ),
     h("details", "rule-help", h("summary", {}, "More details"), more),
   );
@@ -79,8 +83,8 @@ function scenarioFields(currency) {
 function scenarioOf({ fare, days, zone, passenger, origin, destination, ...numbers }, currency) {
   return {
     ...Object.fromEntries(Object.entries(numbers).map(([name, value]) => [name, Number(value)])),
-    base_price: Math.round(Number(fare) * 10 ** currencyDigits(currency)),
-    minutes_to_departure: Math.round(Number(days) * 24 * 60),
+    base_price: readAmount(fare, currency),
+    minutes_to_departure: Math.round((parseDecimal(days, 3) / 1000) * 24 * 60),
     currency,
     zone,
     passenger: /** @type {Input<"Passenger">} */ (passenger),

@@ -1,39 +1,40 @@
 // A show's seat map and prices between two stops.
 
 import { hasPassed } from "../api/clock.js";
-import { request } from "../api/http.js";
 import { dateAndTime, money } from "../ui/format.js";
 import { Observable } from "./observable.js";
+import { generalSale } from "./source.js";
 
 /** @import { Passenger, SeatMap, Show, ZoneFares } from "../api/types.js" */
+/** @import { Source } from "./source.js" */
 /** @typedef {{from_stop: number, to_stop: number}} Legs */
 
 /** The number of `.zone-N` rules in seat-map.css. */
 const ZONE_COLORS = 6;
-/** @type {Record<string, string>} */
-const STATES = { f: "free", h: "held", p: "paying", s: "sold", b: "blocked" };
-
-/**
- * The layout that was read last.
- * @type {{id: string, seats: import("#api").Schema<"LayoutSeat">[]} | undefined}
- */
-let layout;
 
 export class Availability extends Observable {
-  #requestedLegs;
+  #requested;
   #definition;
 
   /** @param {Show} show @param {Legs} legs */
-  static async load(show, legs) {
-    const [map, fares] = await Promise.all([fetchMap(show, legs, 0), fetchFares(show, legs)]);
-    return new Availability(show, legs, map, fares);
+  static async load(show, legs, source = generalSale(false)) {
+    const [map, fares] = await Promise.all([source.map(show, legs, 0), source.fares(show, legs)]);
+    return new Availability(show, legs, source, map, fares);
   }
 
-  /** @param {Show} show @param {Legs} legs @param {SeatMap} map @param {ZoneFares[]} fares */
-  constructor(show, legs, map, fares) {
+  /**
+   * @param {Show} show
+   * @param {Legs} legs
+   * @param {Source} source
+   * @param {SeatMap} map
+   * @param {ZoneFares[]} fares
+   */
+  constructor(show, legs, source, map, fares) {
     super();
     this.show = show;
-    this.legs = this.#requestedLegs = legs;
+    this.legs = legs;
+    this.source = source;
+    this.#requested = { legs, source };
     this.#definition = definition({ ...map, stops: show.stops });
     this.map = map;
     this.seats = seatsByName(map);
@@ -41,10 +42,24 @@ export class Availability extends Observable {
   }
 
   /** @param {Legs} legs */
-  async setLegs(legs) {
-    this.#requestedLegs = legs;
-    const { map, fares } = await Availability.load(this.show, legs);
-    if (legs !== this.#requestedLegs) return;
+  setLegs(legs) {
+    return this.#switchTo(legs, this.#requested.source);
+  }
+
+  /** @param {Source} source */
+  setSource(source) {
+    return this.#switchTo(this.#requested.legs, source);
+  }
+
+  /** @param {Legs} legs @param {Source} source */
+  async #switchTo(legs, source) {
+    const requested = (this.#requested = { legs, source });
+    const { map, fares } = await Availability.load(this.show, legs, source).catch((error) => {
+      if (requested === this.#requested) this.#requested = { legs: this.legs, source: this.source };
+      throw error;
+    });
+    if (requested !== this.#requested) return;
+    this.source = source;
     this.legs = legs;
     this.fares = fares;
     this.#setMap(map);
@@ -55,12 +70,13 @@ export class Availability extends Observable {
    * @returns {Promise<boolean>} False if the trip now has other stops or another layout.
    */
   async refresh(minVersion) {
-    const { legs } = this;
-    const map = await fetchMap(this.show, legs, minVersion);
+    const { legs, source } = this;
+    const map = await source.map(this.show, legs, minVersion);
     if (definition(map) !== this.#definition) return false;
     // Price rules can depend on the occupancy.
-    const fares = await fetchFares(this.show, legs);
-    if (legs !== this.legs || map.version <= this.map.version) return true;
+    const fares = await source.fares(this.show, legs);
+    if (legs !== this.legs || source !== this.source || map.version <= this.map.version)
+      return true;
     this.fares = fares;
     this.#setMap(map);
     return true;
@@ -80,7 +96,7 @@ export class Availability extends Observable {
 
   /** @param {string} zone */
   priceText(zone) {
-    return money(this.price(zone), this.show.currency);
+    return this.fares.length > 0 ? money(this.price(zone), this.show.currency) : "";
   }
 
   /** @param {string} zone */
@@ -100,7 +116,7 @@ export class Availability extends Observable {
     if (closed || hasPassed(rules.sale_closes_at) || hasPassed(departure))
       return "Sales have ended.";
     if (rules.sale_opens_at && !hasPassed(rules.sale_opens_at)) {
-      return `On sale from ${dateAndTime(rules.sale_opens_at)}.`;
+      return `On sale from ${dateAndTime(rules.sale_opens_at, this.show.time_zones[this.legs.from_stop])}.`;
     }
     if (frozen) return "Sales are paused.";
     return totals.free === 0 ? "No tickets are available right now." : "";
@@ -111,28 +127,6 @@ export class Availability extends Observable {
 function definition({ stops, zones, seats }) {
   const places = seats.map(({ name, zone, deck, row, place }) => [name, zone, deck, row, place]);
   return JSON.stringify([stops, zones.map(({ name }) => name), places]);
-}
-
-/** @param {Legs} legs */
-function legsQuery({ from_stop, to_stop }) {
-  return `from_stop=${from_stop}&to_stop=${to_stop}`;
-}
-
-/** @param {Show} show @param {Legs} legs @param {number} version @returns {Promise<SeatMap>} */
-async function fetchMap(show, legs, version) {
-  const path = /** @type {const} */ (
-    `/shows/${show.id}/availability?${legsQuery(legs)}&min_version=${version}`
-  );
-  const { trip, layout_id: id, states } = (await request("GET", path)).data;
-  if (layout?.id !== id) {
-    layout = { id, seats: (await request("GET", `/shows/${show.id}/layouts/${id}`)).data };
-  }
-  return { ...trip, seats: layout.seats.map((seat, n) => ({ ...seat, state: STATES[states[n]] })) };
-}
-
-/** @param {Show} show @param {Legs} legs @returns {Promise<ZoneFares[]>} */
-async function fetchFares(show, legs) {
-  return (await request("GET", `/shows/${show.id}/fares?${legsQuery(legs)}`)).data;
 }
 
 /** @param {SeatMap} map */

@@ -12,6 +12,7 @@ const MESSAGES = {
   NETWORK: "We could not reach the shop. Check your connection and try again.",
   NOT_ENTITLED: "These seats are reserved for eligible passengers. Please choose again.",
   RESERVATION_EXPIRED: "This reservation has expired.",
+  SALE_NOT_OPEN: "The sale has not begun yet.",
   SEAT_TAKEN: "Another buyer has just reserved one of these seats. Please choose again.",
   WRONG_CHANNEL: "These seats are not sold online. Please choose again.",
 };
@@ -22,13 +23,17 @@ const FIELDS = {
   full_name: "The name",
   password: "The password",
   phone: "The mobile number",
+  reply_to: "The reply address",
   token: "This link",
 };
 
 /** @param {unknown} error */
 export function describeError(error) {
   if (!(error instanceof ApiError)) return error instanceof Error ? error.message : `${error}`;
-  const { code, field = "", message } = error;
+  const { code, field = "" } = error;
+  // A position in the request's JSON means nothing on a page.
+  const message =
+    field === "layout" ? error.message : error.message.replace(/ at line 1 column \d+$/, "");
   if (code in MESSAGES) return MESSAGES[code];
   const retry = `Please try again in ${count(error.retryAfterMs / 1000, "second")}.`;
   if (code === "RATE_LIMITED") return `Too many attempts. ${retry}`;
@@ -37,7 +42,7 @@ export function describeError(error) {
 }
 
 /** @param {string} text */
-function sentence(text) {
+export function sentence(text) {
   return text.replace(/^./, (first) => first.toUpperCase()).replace(/\.?$/, ".");
 }
 

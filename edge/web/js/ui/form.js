@@ -67,6 +67,38 @@ export function field(label, attributes, hint) {
   return labelled(label, h("input", attributes), hint);
 }
 
+/**
+ * A text field that shows how its text was read. Unreadable text stops its form.
+ * @param {string} label
+ * @param {Record<string, AttributeValue>} attributes
+ * @param {(text: string) => string} normalize Throws the cause if the text cannot be read.
+ * @param {string} [hint]
+ */
+export function parsedField(label, attributes, normalize, hint) {
+  const input = h("input", attributes);
+  const problem = h("small", { class: "field-problem", "aria-live": "polite" });
+  const read = () => {
+    input.setCustomValidity("");
+    try {
+      return input.value.trim() && normalize(input.value);
+    } catch (error) {
+      input.setCustomValidity(describeError(error));
+      return input.value;
+    }
+  };
+  const element = labelled(label, input, hint);
+  assign(input, {
+    oninput: () => (read(), fill(problem)),
+    onchange: () => (input.value = read()),
+    oninvalid: () => {
+      assign(input, { "aria-invalid": true });
+      fill(problem, input.validity.customError && input.validationMessage);
+    },
+  });
+  element.append(problem);
+  return element;
+}
+
 /** @param {string} label @param {"primary" | "destructive" | "secondary"} [kind] */
 export function submitButton(label, kind = "primary") {
   return h("button", `button ${kind}`, label);

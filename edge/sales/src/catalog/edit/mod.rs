@@ -240,3 +240,13 @@ pub async fn assign_vehicle(app: &App, before: &Show, bus: &str) -> Result<()> {
     }
     app.store.commit_jobs(tx).await
 }
+
+/// Makes the trip use this route's fare table, and count for the route in reports.
+pub async fn assign_route(app: &App, show: &Show, route: &str) -> Result<()> {
+    if show.route_id.as_deref() != Some(route) {
+        let update = sql!("UPDATE shows SET route_id = $2 WHERE id = $1", show.id, route);
+        update.execute(&app.store.writer).await?;
+        app.shows.invalidate();
+    }
+    Ok(())
+}

@@ -1,0 +1,78 @@
+//! Changes to fare tables and tax rates, and the figures of receipts and reports.
+
+use anyhow::{Result, ensure};
+use proptest::prelude::*;
+use proptest::sample::select;
+use serde_json::{Value, json};
+
+use super::world::World;
+use crate::app::clock::date;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) enum SellerAction {
+    SetThroughFare { amount: u32 },
+    SetTaxRate { percent: u8 },
+}
+
+pub(super) fn actions() -> impl Strategy<Value = SellerAction> {
+    prop_oneof![
+        2 => select(vec![999, 2001]).prop_map(|amount| SellerAction::SetThroughFare { amount }),
+        1 => select(vec![7, 19]).prop_map(|percent| SellerAction::SetTaxRate { percent }),
+    ]
+}
+
+impl SellerAction {
+    pub(super) async fn apply(self, world: &World<'_>) -> Result<()> {
+        let (staff, route) = (&world.org.staff, &world.timetable.route_path);
+        let reply = match self {
+            Self::SetThroughFare { amount } => {
+                let stops = staff.get(route).await?.ok()?["stops"].take();
+                let fare = json!({"from": stops[0]["id"], "to": stops[2]["id"], "amount": amount});
+                staff.put(&format!("{route}/fares"), json!({"fares": [fare]})).await?
+            }
+            Self::SetTaxRate { percent } => {
+                staff.put("orgs/current", json!({"seller": {"tax_percent": percent}})).await?
+            }
+        };
+        reply.ok().map(drop)
+    }
+}
+
+/// The sales report must be up to date.
+pub(super) async fn breakdowns_balance(world: &World<'_>) -> Result<()> {
+    let read = async |report: &str| {
+        let path = format!("operator/reports/{report}?from={}&to={}", date(0), date(1));
+        world.org.staff.get(&path).await?.ok()
+    };
+    let total = read("sales").await?["currencies"][0]["total"].clone();
+    for rows in [read("shows").await?, read("routes").await?] {
+        for figure in ["tickets", "sales", "cancelled_sales", "paid", "refunded", "revenue"] {
+            let expected = total[figure].as_i64().unwrap_or(0);
+            ensure!(sum(&rows, figure) == expected, "{figure} of {rows} is not {expected}");
+        }
+    }
+    Ok(())
+}
+
+pub(super) async fn receipts_balance(world: &World<'_>) -> Result<()> {
+    for id in world.before.ledgers.keys() {
+        let order = world.app.admin.get(&format!("orders/{id}")).await?.ok()?;
+        let receipts = world.app.admin.get(&format!("orders/{id}/receipts")).await?.ok()?;
+        let paid = amounts(&order["payments"], "status", &["pending", "failed"]);
+        let kept = paid - amounts(&order["refunds"], "state", &["withheld"]);
+        let has_tickets = order["tickets"] != json!([]);
+        ensure!(!has_tickets || sum(&receipts, "total") == kept, "{receipts} for {order}");
+    }
+    Ok(())
+}
+
+fn sum(rows: &Value, figure: &str) -> i64 {
+    rows.as_array().into_iter().flatten().filter_map(|row| row[figure].as_i64()).sum()
+}
+
+/// The total of the rows whose `field` is none of the `excluded` values.
+fn amounts(rows: &Value, field: &str, excluded: &[&str]) -> i64 {
+    let rows = rows.as_array().into_iter().flatten();
+    let counted = rows.filter(|row| excluded.iter().all(|value| row[field] != *value));
+    counted.filter_map(|row| row["amount"].as_i64()).sum()
+}
