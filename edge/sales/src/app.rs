@@ -7,8 +7,10 @@ use base::error::{Error, Result};
 use crate::admission::limits::OverLimit;
 use crate::admission::load::Load;
 use crate::admission::queue::ReserveQueue;
+use crate::admission::staff::StaffSales;
 use crate::admission::writer::BookingWriter;
 use crate::catalog::cache::ShowCache;
+use crate::guests::GuestCheckout;
 use crate::hooks::Hooks;
 use crate::payments::Provider;
 use crate::pricing::Pricing;
@@ -21,11 +23,16 @@ pub type Tasks<'a> = base::jobs::Tasks<'a, App>;
 
 pub const SERVICES: &[Service] = &[
     crate::admission::SERVICE,
+    crate::after_sale::SERVICE,
     crate::catalog::SERVICE,
+    crate::counter::SERVICE,
     crate::follower::SERVICE,
+    crate::guests::SERVICE,
     crate::journeys::SERVICE,
     crate::orders::SERVICE,
     crate::pricing::SERVICE,
+    crate::receipts::SERVICE,
+    crate::seat_maps::SERVICE,
     crate::tickets::SERVICE,
 ];
 
@@ -36,6 +43,8 @@ pub struct Services {
     pub reserve_queue: ReserveQueue,
     pub over_limit: OverLimit,
     pub load: Load,
+    pub staff_sales: StaffSales,
+    pub(crate) guest_checkout: GuestCheckout,
     pub pricing: Pricing,
     pub provider: Option<Provider>,
     /// Weak, because the layer above owns this one.
@@ -56,6 +65,8 @@ impl Services {
             reserve_queue: ReserveQueue::spawn(config, store.clone()),
             over_limit: OverLimit::default(),
             load: Load::default(),
+            staff_sales: StaffSales::default(),
+            guest_checkout: GuestCheckout::default(),
             pricing: Pricing::new(store),
             provider: Provider::new(config, store)?,
             hooks: OnceLock::new(),

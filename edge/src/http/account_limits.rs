@@ -84,7 +84,7 @@ impl AccountLimits {
             "me/erase" => guess(user).map(Some),
             "me/email" => message(user.and(email.as_deref())).and_then(|_| guess(user)).map(Some),
             "me/verification" => message(user).map(|_| None),
-            "register" => message(email.as_deref()).map(|_| None),
+            "register" | "guests" => message(email.as_deref()).map(|_| None),
             // Apart from the account's logins, so that a user can ask after wrong passwords.
             "forgot-password" => {
                 guess(email.map(|it| format!("reset {it}")).as_deref()).map(|_| None)

@@ -76,12 +76,14 @@ impl RateLimits {
                 "/auth/login" | "/auth/me/erase" | "/auth/forgot-password" | "/auth/reset-password",
                 _,
             ) => (&self.password, None),
-            ("/auth/register", _) => (&self.register, None),
+            ("/auth/register" | "/auth/guests", _) => (&self.register, None),
             // The provider sends every buyer's events from a few addresses.
             ("/webhooks/stripe", _) => return Ok(()),
             (_, id) if method.is_safe() && under(&self.browse_prefixes) => (&self.browse, id),
             (_, None) => (&self.general, None),
             ("/bookings/reserve" | "/v1/inventory/lock" | "/journeys", id) => (&self.reserve, id),
+            ("/bookings/{id}/exchanges" | "/bookings/{id}/seat-changes", id) => (&self.reserve, id),
+            ("/bookings/{id}/returns" | "/exchanges/{id}/cancel", id) => (&self.cancel, id),
             ("/waitlist", id) if !method.is_safe() => (&self.reserve, id),
             ("/payments" | "/v1/orders", id) => (&self.order, id),
             ("/orgs" | "/orgs/invites", id) if !method.is_safe() => (&self.account, id),
@@ -89,6 +91,7 @@ impl RateLimits {
             ("/bookings/{id}/cancel" | "/journeys/{id}/cancel" | "/payments/{id}/refund", id) => {
                 (&self.cancel, id)
             }
+            ("/operator/orders/{id}/resend" | "/operator/orders.csv", id) => (&self.account, id),
             ("/queue/status" | "/reservation-requests/{id}", id) => (&self.queue, id),
             (_, id)
                 if matches!(caller, Caller::Key(_))

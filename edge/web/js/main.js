@@ -10,8 +10,10 @@ import { bookingPage } from "./pages/booking.js";
 import { bookingsPage } from "./pages/bookings.js";
 import { catalogPage } from "./pages/catalog.js";
 import { errorPage } from "./pages/error.js";
+import { guestLinkPage, guestPage } from "./pages/guest.js";
 import { profilePage } from "./pages/profile.js";
 import { queuePage } from "./pages/queue.js";
+import { receiptsPage } from "./pages/receipts.js";
 import { showPage } from "./pages/show.js";
 import { changeEmailPage, verifyPage } from "./pages/verification.js";
 import { display, renderRoute, signInLink } from "./router.js";
@@ -29,11 +31,14 @@ const ROUTES = [
   { path: /^\/queue\/([\w-]+)$/, page: queuePage, access: "user" },
   { path: /^\/bookings$/, page: bookingsPage, access: "user" },
   { path: /^\/bookings\/([\w-]+)$/, page: bookingPage, access: "user" },
+  { path: /^\/receipts\/([\w-]+)$/, page: receiptsPage, access: "user" },
   { path: /^\/profile$/, page: profilePage, access: "user" },
   { path: /^\/profile\/email$/, page: changeEmailPage, access: "user" },
   { path: /^\/verify$/, page: verifyPage, access: "user" },
   { path: /^\/sign-in$/, page: signInPage, access: "guest" },
   { path: /^\/register$/, page: registerPage, access: "guest" },
+  { path: /^\/guest$/, page: guestPage, access: "guest" },
+  { path: /^\/guest\/([\w-]+\/\w+)$/, page: guestLinkPage },
   { path: /^\/forgot$/, page: forgotPage },
   { path: /^\/reset$/, page: resetPage },
   { path: /^\/invite$/, page: invitationPage },

@@ -24,7 +24,7 @@ export async function renderRoute(routes) {
   const route = routes.find((candidate) => candidate.path.test(path));
   if (!route) return display(notFoundPage());
   if (route.access === "user" && !currentUser()) return location.replace(signInLink());
-  if (route.access === "guest" && currentUser()) {
+  if (route.access === "guest" && currentUser() && !currentUser()?.is_guest) {
     return location.replace(`#${query.get("next") ?? "/"}`);
   }
   byId("page").setAttribute("aria-busy", "true");

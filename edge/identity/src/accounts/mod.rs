@@ -1,5 +1,6 @@
 //! User accounts and their passwords.
 
+pub mod guests;
 pub mod password;
 pub mod reads;
 pub mod users;

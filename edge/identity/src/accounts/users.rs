@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::password::{self, Password};
-use super::reads;
+use super::{guests, reads};
 
 /// What a user may do. Each role includes the ones before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
@@ -46,10 +46,12 @@ pub struct User {
     pub phone_verified: bool,
     /// What the user may do.
     pub role: Role,
-    /// False for an OIDC account.
+    /// False for an OIDC account or a guest.
     pub has_password: bool,
     /// Whether the OIDC issuer supplies `email`, so that it cannot be changed here.
     pub email_from_issuer: bool,
+    /// Whether the user buys from one organisation without an account.
+    pub is_guest: bool,
     #[serde(skip)]
     pub(crate) password_hash: Option<String>,
 }
@@ -86,9 +88,12 @@ impl Record {
     pub fn decrypt(self, store: &Store) -> Result<User> {
         reads::record(&self.id);
         let has_password = self.password_hash.is_some();
+        let is_guest = guests::seller(&self.id).is_some();
         Ok(User {
             has_password,
+            is_guest,
             email_from_issuer: !has_password
+                && !is_guest
                 && self.email.is_some()
                 && self.email_changed_at.is_none(),
             id: self.id,
@@ -214,6 +219,9 @@ pub async fn update(store: &Store, id: &str, name: &str, phone: Option<&str>) ->
 }
 
 pub(crate) async fn set_role(tx: &mut Transaction, id: &str, role: Role) -> Result<Record> {
+    if guests::seller(id).is_some() {
+        return Err(Code::CONFLICT.error("a guest cannot be given a role"));
+    }
     let update = sql!("UPDATE users SET role = $2 WHERE id = $1 RETURNING *", id, role);
     update.optional(&mut **tx).await?.ok_or_else(|| Error::not_found("user"))
 }

@@ -28,10 +28,11 @@ use base::store::{Store, Table, Transaction};
 
 use self::credentials::Credentials;
 use self::oidc::Oidc;
+use crate::accounts::guests;
 use crate::app::{App, Routes, Service, Tasks};
 
 pub use self::access::{Admin, Booker, Caller, Manager, Organizer, Principal, Reader, SignedIn};
-pub use self::sessions::create_rehearsal_buyers;
+pub use self::sessions::{Session, create_rehearsal_buyers, start_guest_session};
 
 /// Verifying a signature costs more than the rest of a request, so results are cached. Expiry and
 /// revocation are still checked on every request.
@@ -46,6 +47,7 @@ pub const SERVICE: Service = Service {
     personal: PERSONAL,
     erase_at_once: stored_responses::ERASE,
     expired: EXPIRED,
+    audit_labels: &["SELECT name, 0 FROM api_keys WHERE id = $1 AND tenant_id = $2"],
     ..Service::NONE
 };
 
@@ -57,6 +59,8 @@ const EXPIRED: &[&str] = &[
     "DELETE FROM signing_keys WHERE expires_at < $1",
     "DELETE FROM idempotency_keys WHERE expires_at < $1",
     base::store::created::EXPIRED,
+    guests::KEEP_BUYERS,
+    guests::ERASE_UNUSED,
 ];
 
 const PERSONAL: &[Table] = &[

@@ -11,8 +11,8 @@ use utoipa::ToSchema;
 use super::credentials::Credentials;
 use super::signing::TokenKind;
 use super::{Principal, invalid_token};
-use crate::accounts::password;
 use crate::accounts::users::{self, Record, Role, User};
+use crate::accounts::{guests, password};
 use crate::app::App;
 
 #[derive(Serialize, Deserialize)]
@@ -26,7 +26,7 @@ impl TokenKind for Access {
 }
 
 #[derive(Serialize, ToSchema)]
-pub(super) struct Session {
+pub struct Session {
     access_token: String,
     token_type: &'static str,
     /// Lifetime of the access token in seconds.
@@ -66,6 +66,18 @@ pub(super) async fn start(app: &App, user: &User) -> Result<Session> {
     let mut tx = app.store.begin().await?;
     let user = users::lock_with_password(&mut tx, user).await?;
     issue(app, tx, user.ok_or_else(wrong_password)?, ids::new()).await
+}
+
+/// Starts a session without a password. The caller has created the guest, or verified a link.
+#[base::boxed]
+pub async fn start_guest_session(app: &App, guest: &str) -> Result<Session> {
+    guests::seller(guest).ok_or_else(invalid_token)?;
+    let mut tx = app.store.begin().await?;
+    users::lock(&mut tx, guest).await?;
+    // An erased guest has another login.
+    let select = sql!("SELECT * FROM users WHERE id = $1 AND login = id", guest);
+    let user = select.optional(&mut *tx).await?;
+    issue(app, tx, user.ok_or_else(invalid_token)?, ids::new()).await
 }
 
 pub(super) async fn refresh(app: &App, token: &str) -> Result<Session> {

@@ -15,7 +15,7 @@ use super::plans::{self, Resource};
 use super::routes::Membership;
 use super::staff::{self, ensure_may_assign};
 use super::{Staff, StaffRole, can};
-use crate::accounts::users;
+use crate::accounts::{guests, users};
 use crate::app::{App, Routes};
 use crate::audit::{self, Actor};
 use crate::auth::SignedIn;
@@ -190,6 +190,7 @@ async fn accept_invitation(
     SignedIn(user): SignedIn,
     Json(token): Json<InvitationToken>,
 ) -> Result<Data<Membership>> {
+    guests::ensure_account(&user.id)?;
     let store = &app.store;
     let Record { id, tenant_id, email, role, emailed, .. } = token.find(&store.reader).await?;
     let org = super::get(store, &tenant_id).await?;

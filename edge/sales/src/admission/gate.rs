@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use base::error::{Error, Result};
 use base::store::group_commit::Slot;
+use identity::accounts::guests;
 
 use super::items::Item;
 use super::limits::{self, Demand};
@@ -20,6 +21,8 @@ pub enum Access<'a> {
     Queued,
     /// The places go to the waitlist before they reach the waiting room.
     Waitlist,
+    /// Staff serve the buyer, at the counter or on the phone.
+    Staff,
 }
 
 /// A buyer's request that may go on to the cluster.
@@ -38,6 +41,9 @@ pub async fn admit<'a>(
 ) -> Result<Admitted<'a>> {
     if let Access::Pass(headers) = access {
         for Item { show, .. } in items {
+            if let Some(seller) = guests::seller(user) {
+                app.guest_checkout.admit(&app.store, seller, show).await?;
+            }
             if show.needs_pass() {
                 Box::pin(headers.check_pass(app, user, show)).await?;
             } else {

@@ -4,10 +4,12 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use base::error::{Code, Error, Result};
+use base::time::Time;
 use client_sdk::ids::{HoldId, Legs};
 use client_sdk::pb;
 use client_sdk::pb::pipeline_command::Command;
 use gateway::inventory::holds::{self, HoldRequest};
+use gateway::inventory::views::Entitlement;
 use serde::{Deserialize, Serialize};
 use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
@@ -16,6 +18,8 @@ use crate::app::App;
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::{self, Show};
 use crate::orders::bookings;
+use crate::orders::ride::Ride;
+use crate::payments::records::PaymentMethod;
 use crate::pricing::{Fares, Passenger, Places, Tariff};
 
 /// A trip or show, with named seats or a quantity in a zone.
@@ -36,10 +40,14 @@ pub struct ReserveRequest {
     pub passengers: Vec<Passenger>,
     pub from_stop: Option<u16>,
     pub to_stop: Option<u16>,
+    /// A passenger needs a wheelchair place. The party may then book the accessible and companion
+    /// seats that are kept for this. Name the seats, unless the quantity is 1.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub wheelchair: bool,
 }
 
 impl ReserveRequest {
-    pub(super) fn show_id(&self) -> Result<Cow<'_, str>> {
+    pub(crate) fn show_id(&self) -> Result<Cow<'_, str>> {
         match (&self.trip_id, &self.show_id) {
             (Some(trip), None) => Ok(shows::id_of(trip).into()),
             (None, Some(id)) => Ok(id.into()),
@@ -54,6 +62,10 @@ pub struct Item {
     pub legs: Legs,
     pub request: ReserveRequest,
     pub(super) tickets: u32,
+    /// Sells from this channel's places. Only staff can name one.
+    pub(crate) channel: Option<String>,
+    /// Staff can choose another than `Online`.
+    pub(crate) method: PaymentMethod,
 }
 
 pub struct Quote {
@@ -70,12 +82,27 @@ impl Item {
     }
 
     /// Checks what needs no call to the cluster.
-    pub fn new(show: Arc<Show>, mut request: ReserveRequest) -> Result<Self> {
+    pub fn new(show: Arc<Show>, request: ReserveRequest) -> Result<Self> {
+        Self::checked(show, request, |show, legs| show.has_departed(legs.from()))
+    }
+
+    /// Staff also sell to latecomers, until the ride or show is over.
+    pub(crate) fn for_staff(app: &App, show: Arc<Show>, request: ReserveRequest) -> Result<Self> {
+        Self::checked(show, request, |show, legs| {
+            Ride::new(show, legs.from(), legs.to(), &app.config).is_over(Time::now())
+        })
+    }
+
+    fn checked(
+        show: Arc<Show>,
+        mut request: ReserveRequest,
+        is_too_late: impl FnOnce(&Show, Legs) -> bool,
+    ) -> Result<Self> {
         if !show.is_listed() {
             return Err(Error::not_found("show"));
         }
         let legs = show.terms.legs(holds::legs(request.from_stop, request.to_stop)?)?;
-        if show.has_departed(legs.from()) {
+        if is_too_late(&show, legs) {
             return Err(bookings::departed());
         }
         let passengers = request.passengers.len() as u32;
@@ -97,14 +124,20 @@ impl Item {
         if passengers > 0 && passengers != tickets {
             return Err(Error::invalid("passengers", format!("must list all {tickets} tickets")));
         }
-        Ok(Self { show, legs, request, tickets })
+        if request.wheelchair && request.quantity.is_some_and(|quantity| quantity > 1) {
+            return Err(Error::invalid("seats", "must be named for a party with a wheelchair"));
+        }
+        Ok(Self { show, legs, request, tickets, channel: None, method: PaymentMethod::Online })
     }
 
     /// The price does not depend on whether the cluster has granted the hold already.
-    pub(super) async fn quote(&self, app: &App, is_held: bool) -> Result<Quote> {
+    pub(crate) async fn quote(&self, app: &App, is_held: bool) -> Result<Quote> {
         let places = self.places(app).await?;
         let held = if is_held { places.as_slice() } else { &[] };
-        let fares = Tariff::load(app, &self.show, self.legs, held).await?.fares(&places)?;
+        let mut fares = Tariff::load(app, &self.show, self.legs, held).await?.fares(&places)?;
+        if self.method == PaymentMethod::Complimentary {
+            fares.0.iter_mut().for_each(|fare| fare.price = 0);
+        }
         let zone = places.first().map(|first| first.zone);
         let zone = zone.filter(|zone| fares.0.iter().all(|fare| fare.zone == zone.name));
         Ok(Quote {
@@ -147,7 +180,7 @@ impl Item {
 
     pub fn command(&self, app: &App, user: &str, id: HoldId, quote: &Quote) -> Result<Command> {
         let (terms, ttl_ms) = (&self.show.terms, app.config.checkout.hold_ttl_ms);
-        let hold = HoldRequest {
+        let mut hold = HoldRequest {
             zone: self.request.quantity.and_then(|_| quote.zone.clone()),
             seats: self.request.seats.clone(),
             quantity: self.request.quantity,
@@ -155,8 +188,16 @@ impl Item {
             ttl_ms: ttl_ms.map(|ms| ms.clamp(terms.min_hold_ttl_ms, terms.max_hold_ttl_ms)),
             from_stop: Some(self.legs.from()),
             to_stop: Some(self.legs.to()),
+            channel: self.channel.clone(),
             ..HoldRequest::default()
         };
+        if self.request.wheelchair {
+            if quote.general_admission {
+                return Err(Error::invalid("zone", "has no numbered wheelchair places"));
+            }
+            hold.entitlements = Entitlement::WHEELCHAIR.to_vec();
+            hold.require.extend(hold.quantity.map(|_| "accessible".to_owned()));
+        }
         hold.into_command(&self.show.trip_id, id, quote.general_admission)
     }
 }

@@ -14,11 +14,13 @@ pub mod limits;
 pub mod load;
 pub mod pass;
 pub mod queue;
-mod reserve;
+pub(crate) mod reserve;
 pub(crate) mod reserve_routes;
+pub(crate) mod staff;
 mod surplus;
 pub(crate) mod writer;
 
+use base::jobs::Policy;
 use base::store::Table;
 
 use crate::app::Service;
@@ -27,7 +29,10 @@ pub const SERVICE: Service = Service {
     routes: queue::routes,
     // A stored response could promise seats that were cancelled since.
     direct_routes: reserve_routes::routes,
-    tasks: |tasks| tasks.jobs(queue::worker::POLICY, queue::worker::run),
+    tasks: |tasks| {
+        tasks.jobs(queue::worker::POLICY, queue::worker::run);
+        tasks.jobs(Policy::UNTIL_DONE, staff::close);
+    },
     expired: &["DELETE FROM reservation_requests WHERE created_at < $1 AND status <> 'queued'"],
     personal: &[Table {
         name: "reservation_requests",

@@ -28,6 +28,7 @@ use crate::orders::bookings::{self, Booking, BookingStatus};
 use crate::orders::ride::Ride;
 use crate::orders::{Order, deadlines};
 use crate::payments::amounts;
+use crate::payments::records::PaymentMethod;
 
 pub(crate) struct Placed {
     pub order: Arc<Order>,
@@ -44,7 +45,7 @@ struct Grants {
 }
 
 /// Reserves all items or none. Safe to repeat with the same `key`, which is the order's id.
-pub(super) async fn place(
+pub(crate) async fn place(
     app: &App,
     admitted: Admitted<'_>,
     key: Option<HoldId>,
@@ -57,7 +58,7 @@ pub(super) async fn place(
     }
     let total = quotes.iter().map(|quote| quote.fares.total()).sum();
     // The cluster names what is wrong with a request for no places.
-    if items.iter().all(|item| item.tickets > 0) {
+    if items.iter().all(|item| item.tickets > 0 && item.method == PaymentMethod::Online) {
         amounts::check_minimum(&app.config, &items[0].show.terms.currency, total)?;
     }
     // Refuses before the hold, so that a buyer over a limit cannot take seats even briefly.
@@ -194,6 +195,8 @@ impl Grant {
             payment_id: None,
             refund_status: None,
             end_reason: None,
+            refund_policy: item.show.refund_policy,
+            exchange: None,
             expires_at: Time(self.expires_at_ms.cast_signed()),
             created_at: Time::now(),
             traceparent: client_sdk::trace::current(),

@@ -2,6 +2,7 @@
 
 use base::error::Result;
 use gateway::inventory::holds::HoldRequest;
+use gateway::inventory::views::Entitlement;
 
 use super::bookings::Booking;
 use super::observe::Read;
@@ -19,7 +20,12 @@ pub(super) async fn retake(app: &App, booking: &Booking) -> Result<()> {
         return Ok(());
     }
     let trip = &read.show.trip_id;
-    let hold = hold_request(booking).into_command(trip, booking.id, booking.seats.is_empty())?;
+    // The buyer has stated the need for any kept seats when they were first held.
+    let rules = read.trip.as_ref().and_then(|trip| trip.rules).unwrap_or_default();
+    let entitlements =
+        Entitlement::from_wire(rules.entitlements & Entitlement::to_wire(Entitlement::WHEELCHAIR));
+    let hold = HoldRequest { entitlements, ..hold_request(booking) };
+    let hold = hold.into_command(trip, booking.id, booking.seats.is_empty())?;
     match app.cluster.call(trip, |client| client.execute_outcome(trip, &hold)).await {
         Err(error) if error.status() >= 500 => Err(error),
         // After a refusal the confirm finds no hold, and the payment is refunded.

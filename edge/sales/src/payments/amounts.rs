@@ -77,7 +77,7 @@ pub(crate) fn check_order(config: &Config, currency: &str, total: i64) -> Result
 
 /// For a reservation. The cluster gives the better refusal for an excessive quantity.
 pub(crate) fn check_minimum(config: &Config, currency: &str, total: i64) -> Result<()> {
-    let is_enough = total >= Chargeable::of(config, currency)?.minimum;
+    let is_enough = total == 0 || total >= Chargeable::of(config, currency)?.minimum;
     if is_enough { Ok(()) } else { check_order(config, currency, total) }
 }
 

@@ -3,7 +3,7 @@
 pub mod amounts;
 mod balance;
 pub mod failure;
-pub(crate) mod records;
+pub mod records;
 pub(crate) mod sandbox;
 pub mod signature;
 pub(crate) mod statement;

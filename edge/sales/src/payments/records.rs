@@ -28,6 +28,19 @@ impl PaymentStatus {
     }
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PaymentMethod {
+    /// Through the payment provider.
+    Online,
+    Cash,
+    /// Staff have waived the price.
+    Complimentary,
+    /// The price was zero.
+    Free,
+}
+text_enum!(PaymentMethod);
+
 #[derive(Clone, PartialEq, Serialize, ToSchema)]
 pub struct Payment {
     /// Derived from the booking and the attempt.
@@ -44,9 +57,10 @@ pub struct Payment {
     /// What is to be refunded in total. It is the sum of its refunds that are not withheld.
     #[serde(skip)]
     pub refund_due: i64,
-    /// What has gone back for places that the buyer has given up or never got.
+    /// What has gone back for places that the buyer has given up or never got, and as goodwill
+    /// that staff granted in the shop.
     pub refunded_amount: i64,
-    /// What has gone back besides: goodwill, partial chargebacks and overpayments.
+    /// What has gone back besides: outside refunds, partial chargebacks and overpayments.
     pub other_returns: i64,
     /// The part of both that staff have paid without the provider.
     pub paid_manually: i64,
@@ -67,6 +81,8 @@ pub struct Payment {
     #[serde(skip)]
     pub refund_errors: u32,
     pub currency: String,
+    pub method: PaymentMethod,
+    /// Has no meaning unless the method is `online`.
     pub provider: ProviderName,
     /// The provider's id for this payment.
     pub transaction_id: Option<String>,
@@ -79,7 +95,7 @@ pub struct Payment {
 row!(Payment: id, tenant_id, booking_id, attempt, status, amount, refund_due, refunded_amount, currency,
     provider, transaction_id, client_secret, failed_reason, created_at, other_returns,
     paid_manually, provider_refunds, disputes, delayed_since, captured_amount, outside_credit,
-    unmarked_due, refund_errors);
+    unmarked_due, method, refund_errors);
 
 impl Payment {
     pub fn awaits_refund(&self) -> bool {
@@ -99,8 +115,9 @@ pub(crate) async fn by_intent(store: &Store, intent: &str) -> Result<Option<Paym
 /// The caller holds the lock of the payment's order.
 pub(crate) async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> {
     let upsert = "INSERT INTO payments (id, tenant_id, booking_id, attempt, amount, currency,
-            provider, created_at, status, failed_reason, refund_due, refunded_amount)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
+            provider, created_at, status, failed_reason, refund_due, refunded_amount,
+            captured_amount, method)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $18, $21)
         ON CONFLICT (id) DO UPDATE
             SET status = $9, failed_reason = $10, refund_due = $11, refunded_amount = $12,
                 other_returns = $13, paid_manually = $14, provider_refunds = $15, disputes = $16,
@@ -115,6 +132,7 @@ pub(crate) async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> 
     let row = row.bind(&payment.delayed_since).bind(&payment.captured_amount);
     row.bind(&payment.outside_credit)
         .bind(&payment.refund_errors)
+        .bind(&payment.method)
         .execute(&mut **tx)
         .await
         .map(drop)

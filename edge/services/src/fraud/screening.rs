@@ -17,7 +17,7 @@ use crate::app::App;
 
 /// Records the checks, unless a concurrent step has. Returns whether to go on confirming.
 pub(crate) async fn screen(app: &App, order: &Order) -> Result<bool> {
-    if checks::exist(&app.store, order.id()).await? {
+    if order.is_counter_sale() || checks::exist(&app.store, order.id()).await? {
         return Ok(true);
     }
     if !late_payment::admit(app, order).await? {

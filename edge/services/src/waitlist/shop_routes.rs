@@ -11,6 +11,7 @@ use base::http::{
 use base::store::Statement;
 use client_sdk::WaitlistStatus;
 use futures::future::try_join_all;
+use identity::accounts::guests;
 use identity::auth::SignedIn;
 use sales::admission::pass::QueueHeaders;
 use tokio::time::timeout;
@@ -43,6 +44,7 @@ async fn join_waitlist(
     queue: QueueHeaders,
     Json(body): Json<WaitlistRequest>,
 ) -> Result<Response> {
+    guests::ensure_account(&user.id)?;
     let joined = join::join(&app, &user.id, key.command_id(&user.id), &queue, body);
     let (entry, is_new) = Box::pin(joined).await?;
     let created = Created(view(&app, &entry).await?);

@@ -6,16 +6,18 @@ import { emailField, nameField, newPasswordField } from "../ui/account-fields.js
 import { fill, h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { formPage } from "../ui/layout.js";
+import { guestOption } from "./guest.js";
 
 /** @import { Schema } from "#api" */
 /** @import { PageContext } from "../router.js" */
 
 /** @param {PageContext} context */
-export function signInPage({ query }) {
+export async function signInPage({ query }) {
   return formPage(
     "Sign in",
     "Sign in to reserve seats and manage your bookings.",
     query.has("reset") && h("p", "notice success", "Your password has been changed."),
+    await guestOption(query),
     form(
       ({ email, password }) =>
         request("POST", "/auth/login", { body: { email, password } }).then(startSession),

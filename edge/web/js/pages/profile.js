@@ -44,7 +44,8 @@ export async function profilePage({ query }) {
   );
   return formPage(
     "Your profile",
-    `Signed in as ${accountName(user)}`,
+    `${user.is_guest ? "Booking without an account" : "Signed in"} as ${accountName(user)}`,
+    user.is_guest && h("a", { href: "#/sign-in" }, "Sign in or create an account"),
     status,
     form(save, nameField(user.full_name), phone, submitButton("Save changes")),
     details,

@@ -1,0 +1,155 @@
+//! A sale by staff: reserves for a new guest, records the payment and confirms, in one request.
+
+use axum::extract::State;
+use axum::response::{IntoResponse as _, Response};
+use base::error::{Code, Error, Result};
+use base::http::{Created, Data, IdempotencyKey, Json, mark_replayed};
+use base::store::columns::to_json;
+use base::{crash, ids, money, validate};
+use client_sdk::ids::HoldId;
+use client_sdk::new_command_id;
+use identity::accounts::guests;
+use identity::audit;
+use identity::orgs::{Member, Permission, Staff, can};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use crate::admission::items::{Item, ReserveRequest};
+use crate::admission::staff;
+use crate::app::{App, Routes};
+use crate::catalog::shows;
+use crate::ids::OrderId;
+use crate::orders::bookings::{self, BookingStatus};
+use crate::orders::locked::Locked;
+use crate::orders::{BookingView, Purchase, direct, holders, saga};
+use crate::payments::records::PaymentMethod;
+use crate::tickets::Link;
+
+const PRICE_CHANGED: Code = Code::new("PRICE_CHANGED", 409);
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(sell_at_counter))
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct CounterSaleRequest {
+    places: ReserveRequest,
+    /// `cash`, or `complimentary`, which also needs the permission `pricing`.
+    method: PaymentMethod,
+    /// Sells from this channel's places instead of those on general sale.
+    channel: Option<String>,
+    /// The total that the customer was told, in minor units. Another price refuses the sale.
+    amount: Option<i64>,
+    /// The customer's name.
+    #[serde(default)]
+    #[schema(max_length = 200)]
+    full_name: String,
+    /// Gets the tickets, and messages about changes.
+    #[schema(format = Email)]
+    email: Option<String>,
+    /// The passengers' names, in the order of the seats. A blank one is the customer's.
+    #[serde(default)]
+    names: Vec<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct CounterSale {
+    booking: BookingView,
+    /// A path that needs no sign-in. Null if the booking has ended, and its cash is owed back.
+    pdf_url: Option<String>,
+}
+
+/// Sell tickets for cash or give them away, until the ride or show is over
+#[utoipa::path(post, path = "/api/v1/operator/counter/sales",
+    security(("token" = ["staff:check_in"])), responses((status = 201, body = Data<CounterSale>)))]
+async fn sell_at_counter(
+    State(app): State<App>,
+    staff: Staff<can::CheckIn>,
+    key: IdempotencyKey,
+    Json(body): Json<CounterSaleRequest>,
+) -> Result<Response> {
+    match body.method {
+        PaymentMethod::Cash => {}
+        PaymentMethod::Complimentary => staff.require(Permission::Pricing)?,
+        _ => return Err(Error::invalid("method", "must be cash or complimentary")),
+    }
+    staff.org.ensure_active()?;
+    let id = HoldId::from(key.command_id(&staff.user.id).unwrap_or_else(new_command_id));
+    reserve(&app, &staff, id, &body).await?;
+    let is_new = pay(&app, &staff, id, &body).await?;
+    Box::pin(saga::confirm_order(&app, OrderId::of_first_booking(id))).await?;
+    let booking = bookings::get(&app.store, id).await?;
+    let pdf_url = (booking.status == BookingStatus::Confirmed).then(|| Link::new(&app, id).path);
+    let sale = Created(CounterSale { booking: booking.view(&app).await?, pdf_url });
+    Ok(if is_new { sale.into_response() } else { mark_replayed(sale) })
+}
+
+/// Does nothing if the same request has reserved already.
+#[base::boxed]
+async fn reserve(app: &App, staff: &Member, id: HoldId, body: &CounterSaleRequest) -> Result<()> {
+    // The customer's id depends on the whole request, which reveals a reused key.
+    let request = app.store.vault.index(&format!("counter sale\n{id}\n{}", to_json(body)));
+    let customer = guests::id(&staff.org.id, ids::derive(&[&request]));
+    if bookings::exists(&app.store, id).await? {
+        let is_retry = bookings::get(&app.store, id).await?.user_id == customer;
+        return if is_retry { Ok(()) } else { Err(Error::key_reused()) };
+    }
+    let name = validate::line("full_name", &body.full_name, 0..=200)?;
+    let email = body.email.as_deref().map(validate::email).transpose()?;
+    let item = checked_item(app, staff, body).await?;
+    guests::create(&app.store, &customer, &name, email.as_deref()).await?;
+    staff::place(app, &customer, &item, id).await?;
+    crash::point("counter_sale_reserved");
+    Ok(())
+}
+
+async fn checked_item(app: &App, staff: &Member, body: &CounterSaleRequest) -> Result<Item> {
+    let show = shows::of_org(&app.store, &staff.org.id, &body.places.show_id()?).await?;
+    if !show.is_listed() {
+        return Err(Code::CONFLICT.error("the trip is not on sale"));
+    }
+    let mut item = Item::for_staff(app, show.into(), body.places.clone())?;
+    (item.channel, item.method) = (body.channel.clone(), body.method);
+    let fares = item.quote(app, false).await?.fares;
+    if body.names.len() > fares.quantity() as usize {
+        return Err(Error::invalid("names", "must have at most one name per ticket"));
+    }
+    for name in &body.names {
+        holders::validate("names", name)?;
+    }
+    if body.amount.is_some_and(|amount| amount != fares.total()) {
+        let price = money::format(fares.total(), &item.show.terms.currency)?;
+        let error = PRICE_CHANGED.error(format!("the price is now {price}"));
+        return Err(error.detail("amount", fares.total()));
+    }
+    Ok(item)
+}
+
+/// Returns false if the same request has paid already.
+#[base::boxed]
+async fn pay(app: &App, staff: &Member, id: HoldId, body: &CounterSaleRequest) -> Result<bool> {
+    let mut locked = Locked::begin(app, OrderId::of_first_booking(id)).await?;
+    let booking = locked.change.order.first().clone();
+    if booking.payment_id.is_some() {
+        return Ok(false);
+    }
+    booking.ensure_live()?;
+    direct::pay_at_counter(&mut locked, staff, Purchase::Original, body.method).await?;
+    for (number, name) in (1..).zip(&body.names) {
+        holders::set(&app.store, &mut locked.tx, &booking, number, name).await?;
+    }
+    let details = json!({
+        "method": body.method,
+        "quantity": booking.quantity,
+        "seats": booking.seats,
+        "amount": booking.amount,
+        "currency": booking.currency,
+    });
+    audit::record(&mut locked.tx, staff.actor(), "order.sell", &id.to_string(), details).await?;
+    locked.commit().await?;
+    crash::point("direct_payment_recorded");
+    Ok(true)
+}

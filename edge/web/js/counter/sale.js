@@ -1,0 +1,198 @@
+// Selling one trip's tickets for cash, or giving them away.
+
+import { hasPassed } from "../api/clock.js";
+import { hasCode, request } from "../api/http.js";
+import { staffRequest } from "../console/api.js";
+import { consolePage, panel, select } from "../console/ui.js";
+import { announcePage, reloadPage } from "../router.js";
+import { activeChannels, counterSource, readMap } from "../seat-control/source.js";
+import { Availability } from "../show/availability.js";
+import { followChanges } from "../show/changes.js";
+import { passengerList } from "../show/passenger-list.js";
+import { seatPicker } from "../show/seat-picker.js";
+import { Selection } from "../show/selection.js";
+import { scheduleLine, stopPicker, validLegs } from "../show/stops.js";
+import { lineItems } from "../show/summary.js";
+import { wheelchairOption } from "../show/wheelchair.js";
+import { zoneList } from "../show/zones.js";
+import { assign, fill, h, setText } from "../ui/dom.js";
+import { button, field, form, linkButton, submitButton } from "../ui/form.js";
+import { count, joined, money } from "../ui/format.js";
+import { statusCard } from "../ui/layout.js";
+
+/** @typedef {import("#api").Schema<"CounterSale">} Sale */
+
+/** @param {import("../console/frame.js").ConsoleContext} context */
+export async function salePage({ id, org, signal }) {
+  const show = (await request("GET", `/shows/${id}`)).data;
+  const legs = validLegs(show, nearestStop(show), -1, true);
+  const channels = activeChannels(await readMap(show, legs)).map(({ name }) => name);
+  const availability = await Availability.load(show, legs);
+  const selection = new Selection(availability, [], "counter");
+  // A change of the trip must not reload the page once it shows the result.
+  const sold = new AbortController();
+  const connection = followChanges(availability, AbortSignal.any([signal, sold.signal]));
+  /** @param {Sale} sale */
+  const onSold = (sale) => {
+    sold.abort();
+    announcePage(fill(page, outcome(sale)));
+  };
+  const options = h(
+    "div",
+    "stack",
+    zoneList(selection),
+    passengerList(selection),
+    wheelchairOption(availability, (needed) =>
+      availability.setSource(counterSource(availability.source.channel, needed)),
+    ),
+  );
+  const page = consolePage(
+    show.title,
+    { back: { label: "Counter", href: "#/console/counter" } },
+    scheduleLine(availability),
+    !show.event_id && show.stops.length > 2 && stopPicker(availability, true),
+    channels.length > 0 && channelChooser(availability, channels),
+    availability.map.seats.length > 0 &&
+      seatPicker(selection, connection, signal, { title: "Seats" }),
+    h("div", "counter", options, saleForm(selection, org.permissions.includes("pricing"), onSold)),
+  );
+  return page;
+}
+
+/** The stop whose departure is closest to now. @param {import("../api/types.js").Show} show */
+function nearestStop({ stops }) {
+  const distances = stops
+    .slice(0, -1)
+    .map(({ departure }) => (departure ? Math.abs(Date.parse(departure) - Date.now()) : Infinity));
+  return distances.indexOf(Math.min(...distances));
+}
+
+/** @param {Availability} availability @param {string[]} channels */
+function channelChooser(availability, channels) {
+  const options = ["", ...channels].map((value) => ({ value, label: value || "General sale" }));
+  const element = form(
+    ({ channel }) =>
+      availability.setSource(counterSource(channel, Boolean(availability.source.wheelchair))),
+    select("Sell from", { name: "channel" }, options),
+  );
+  element.addEventListener("change", () => element.requestSubmit());
+  return element;
+}
+
+/** @param {Selection} selection @param {boolean} mayGive @param {(sale: Sale) => void} onSold */
+function saleForm(selection, mayGive, onSold) {
+  const { availability } = selection;
+  const notice = h("p", { class: "notice warning", role: "status" });
+  const [items, size, total] = [h("ul", "line-items"), h("span"), h("strong")];
+  const cash = submitButton("Sell for cash");
+  const give = assign(submitButton("Give as complimentary", "secondary"), {
+    name: "give",
+    value: "yes",
+  });
+  selection.subscribe(() => {
+    const { show, legs, map } = availability;
+    const late = hasPassed(show.stops[legs.from_stop].departure)
+      ? "The start time has passed."
+      : "";
+    setText(notice, selection.notice || (map.frozen ? "The sale is paused." : late));
+    setText(size, count(selection.size, "ticket"));
+    setText(total, money(selection.total, show.currency));
+    fill(items, ...lineItems(selection));
+    cash.disabled = give.disabled = selection.size === 0;
+  });
+  const content = form(
+    (values) => sell(selection, values).then(onSold),
+    field("Customer name (optional)", { name: "full_name", maxlength: 200, autocomplete: "off" }),
+    nameFields(selection),
+    field(
+      "E-mail address (optional)",
+      { name: "email", type: "email", autocomplete: "off" },
+      "Gets the tickets, and any delay or cancellation.",
+    ),
+    h("p", { class: "spread total", role: "status" }, size, total),
+    h("div", "toolbar", cash, mayGive && give),
+  );
+  return panel("Sale", notice, items, content);
+}
+
+/** A field stays with its seat while others are added and removed. @param {Selection} selection */
+function nameFields(selection) {
+  const list = h("div", "stack");
+  const element = h("details", {}, h("summary", {}, "A name per ticket"), list);
+  /** @type {Map<string, HTMLElement>} */
+  const fields = new Map();
+  let drawn = "";
+  selection.subscribe(() => {
+    const labels = nameLabels(selection);
+    element.hidden = labels.length === 0;
+    if (drawn === labels.join()) return;
+    drawn = labels.join();
+    for (const label of labels.filter((label) => !fields.has(label))) {
+      fields.set(
+        label,
+        field(label, { name: encodeURI(label), maxlength: 200, autocomplete: "off" }),
+      );
+    }
+    fill(list, ...labels.map((label) => fields.get(label)));
+  });
+  return element;
+}
+
+/** A single ticket has the customer's name. @param {Selection} selection */
+function nameLabels({ tickets }) {
+  if (tickets.length < 2) return [];
+  return tickets.map(({ seat }, index) => `Name for ${seat ?? `ticket ${index + 1}`}`);
+}
+
+/** @param {Selection} selection @param {Record<string, string>} values */
+async function sell(selection, values) {
+  const { availability } = selection;
+  const details = {
+    method: /** @type {"cash" | "complimentary"} */ (values.give ? "complimentary" : "cash"),
+    amount: values.give ? 0 : selection.total,
+    channel: availability.source.channel,
+    full_name: values.full_name,
+    email: values.email || null,
+    names: nameLabels(selection).map((label) => values[encodeURI(label)]),
+  };
+  try {
+    return await selection.submit((places, key) =>
+      staffRequest("POST", "/operator/counter/sales", { body: { ...details, places }, key }),
+    );
+  } catch (error) {
+    if (hasCode(error, "PRICE_CHANGED")) await availability.setLegs(availability.legs);
+    throw error;
+  }
+}
+
+/** @param {Sale} sale */
+function outcome({ booking, pdf_url }) {
+  const { id, show_id, order_reference, seats, quantity, zone, amount, currency } = booking;
+  if (!pdf_url) {
+    const text = `Order ${order_reference} has ended because ${booking.end_reason}. Record any cash as paid back.`;
+    return statusCard(
+      "alert",
+      "No tickets",
+      text,
+      linkButton("Back to the counter", "#/console/counter"),
+    );
+  }
+  return statusCard(
+    "check",
+    "Tickets issued",
+    joined(`Order ${order_reference}`, seats.join(", ") || `${quantity} × ${zone}`),
+    h(
+      "p",
+      "total",
+      h("strong", {}, amount > 0 ? `Take ${money(amount, currency)}` : "Nothing to pay"),
+    ),
+    h(
+      "div",
+      "toolbar sale-actions",
+      assign(linkButton("Print tickets", pdf_url), { target: "_blank" }),
+      amount > 0 && linkButton("Receipt", `#/console/receipts/${id}`, "secondary"),
+      linkButton("Passenger list", `#/console/passengers/${show_id}`, "secondary"),
+      button("Next sale", reloadPage),
+    ),
+  );
+}
