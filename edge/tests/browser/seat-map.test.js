@@ -24,6 +24,7 @@ test("every seat of every sample layout is drawn once, in a place of its own", a
     for (const deck of decks.length > 0 ? decks : [null]) {
       await deck?.check();
       const seats = await page
+        .locator(".deck-plan")
         .getByRole("checkbox")
         .evaluateAll((all) =>
           all.map((seat) => [seat.getAttribute("transform"), seat.ariaLabel.split(",")[0]]),
@@ -88,6 +89,7 @@ test("a ticket can be bought with the keyboard alone", async (t) => {
     );
   };
   await buyer.seat("1A").waitFor();
+  await buyer.page.getByLabel("A wheelchair place is needed").focus();
   const moves = [
     ["Tab", "1A"],
     ["End", "13B"],

@@ -66,6 +66,8 @@ pub enum Detail {
 pub enum Audience {
     /// Sees only what is on general sale, and shares cached reads however busy the trip is.
     Public,
+    /// Like the public, and also sees the places that are kept for parties with a wheelchair.
+    Wheelchair,
     /// Reads its own writes.
     Gateway,
 }
@@ -103,6 +105,7 @@ struct Key {
     detail: Detail,
     /// `None` for the public.
     writes: Option<u64>,
+    wheelchair: bool,
     newer_than: Option<Instant>,
 }
 
@@ -141,8 +144,9 @@ impl TripCache {
     ) -> Result<Arc<CachedTrip>> {
         let writes =
             (audience == Audience::Gateway).then(|| self.writes(trip).load(Ordering::SeqCst));
+        let (legs, wheelchair) = (query.legs()?, audience == Audience::Wheelchair);
         let mut key =
-            Key { trip: trip.clone(), legs: query.legs()?, detail, writes, newer_than: None };
+            Key { trip: trip.clone(), legs, detail, writes, wheelchair, newer_than: None };
         let called = Instant::now();
         // Callers that find the same read too old share its successor. A read that started after
         // this call is current, whatever version was asked for.
@@ -159,9 +163,10 @@ impl TripCache {
     async fn load(&self, key: &Key) -> Result<Arc<CachedTrip>> {
         let started = Instant::now();
         let view = TripView { seats: key.detail == Detail::Seats, legs: key.legs, stale: false };
+        let stated = if key.wheelchair { views::Entitlement::WHEELCHAIR } else { &[] };
         let trip = match key.writes {
             Some(_) => self.cluster.call(&key.trip, |client| client.trip(&key.trip, view)).await?,
-            None => general_sale::read(&self.cluster, &key.trip, view).await?,
+            None => general_sale::read_entitled(&self.cluster, &key.trip, view, stated).await?,
         };
         let (json, availability, layout_id) = Default::default();
         Ok(Arc::new(CachedTrip { trip, started, json, availability, layout_id }))

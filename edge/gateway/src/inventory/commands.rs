@@ -130,7 +130,7 @@ pub(super) struct SwapRequest {
 
 #[derive(Default, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
-pub(super) struct BlockRequest {
+pub struct BlockRequest {
     seats: Vec<String>,
     /// A general-admission zone, instead of seats.
     zone: String,
@@ -138,6 +138,20 @@ pub(super) struct BlockRequest {
     reason: String,
     from_stop: Option<u16>,
     to_stop: Option<u16>,
+}
+
+impl BlockRequest {
+    pub fn into_wire(self, trip: &TripId, id: HoldId) -> Result<pb::BlockRequest> {
+        Ok(pb::BlockRequest {
+            trip_id: trip.to_string(),
+            command_id: wire_id(id),
+            seats: self.seats,
+            zone: self.zone,
+            quantity: self.quantity,
+            legs: wire_legs(self.from_stop, self.to_stop)?,
+            reason: validate::line("reason", &self.reason, 0..=256)?,
+        })
+    }
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -228,15 +242,7 @@ impl Action {
                 let (hold_id, fence) = (target(id)?, fence.unwrap_or(0));
                 Command::Swap(pb::SwapRequest { trip_id, hold_id, command_id, fence, give, take })
             }
-            Self::Block { id, body } => Command::Block(pb::BlockRequest {
-                trip_id,
-                command_id: wire_id(chosen(id)?),
-                seats: body.seats,
-                zone: body.zone,
-                quantity: body.quantity,
-                legs: wire_legs(body.from_stop, body.to_stop)?,
-                reason: validate::line("reason", &body.reason, 0..=256)?,
-            }),
+            Self::Block { id, body } => Command::Block(body.into_wire(trip, chosen(id)?)?),
             Self::Unblock { id, body } => {
                 let block_id = target(id)?;
                 let (seats, quantity) = body.unwrap_or_default().into_wire()?;

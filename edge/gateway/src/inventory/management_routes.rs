@@ -145,13 +145,25 @@ async fn archive_trip(call: Management, Json(body): Json<Removal>) -> Result<Out
 /// Named seats, or a quota in a zone.
 #[derive(Default, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
-struct ChannelRequest {
+pub struct ChannelRequest {
     seats: Vec<String>,
     zone: String,
     /// Places per leg.
     quota: u32,
     /// When unsold places go on general sale.
     release_at: Option<Time>,
+}
+
+impl ChannelRequest {
+    pub fn into_wire(self, name: String) -> Result<pb::Channel> {
+        let Self { seats, zone, quota, release_at } = self;
+        // On the wire a channel without places is a removal.
+        if seats.is_empty() && quota == 0 {
+            return Err(Error::invalid("seats", "give either seats, or a zone and its quota"));
+        }
+        let release_at_ms = Time::to_wire(release_at);
+        Ok(pb::Channel { name, seats, zone, quota, release_at_ms, used: 0 })
+    }
 }
 
 /// Create or replace a sales channel
@@ -162,14 +174,7 @@ async fn set_channel(
     Path((_trip, name)): Path<(String, String)>,
     Json(body): Json<ChannelRequest>,
 ) -> Result<Outcome<TripReceipt>> {
-    let ChannelRequest { seats, zone, quota, release_at } = body;
-    // On the wire a channel without places is a removal.
-    if seats.is_empty() && quota == 0 {
-        return Err(Error::invalid("seats", "give either seats, or a zone and its quota"));
-    }
-    let release_at_ms = Time::to_wire(release_at);
-    let channel = pb::Channel { name, seats, zone, quota, release_at_ms, used: 0 };
-    let set = SetChannel::new(&call.trip, channel).id(call.id);
+    let set = SetChannel::new(&call.trip, body.into_wire(name)?).id(call.id);
     call.run("channel.set", |client| client.set_channel(set)).await
 }
 

@@ -24,6 +24,10 @@ pub mod watch;
 
 use crate::app::{Routes, Service};
 
+pub use self::commands::BlockRequest;
+pub use self::management_routes::ChannelRequest;
+pub use self::owner_routes::{BlockPage, BlockQuery};
+
 pub const SERVICE: Service = Service { direct_routes: routes, ..Service::NONE };
 
 /// Starts the names of the consumer groups that are reserved for sinks.

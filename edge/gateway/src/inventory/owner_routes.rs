@@ -20,14 +20,14 @@ pub(super) fn routes() -> Routes {
 }
 
 #[derive(Deserialize, IntoParams)]
-struct BlockQuery {
+pub struct BlockQuery {
     #[param(minimum = 1, maximum = 1000, default = 100)]
     limit: Option<u32>,
     page_token: Option<String>,
 }
 
 #[derive(Serialize, ToSchema)]
-struct BlockPage {
+pub struct BlockPage {
     blocks: Vec<Block>,
     /// The trip's version when this page was read.
     version: u64,
@@ -52,22 +52,27 @@ async fn list_blocks(
     Path(trip_id): Path<String>,
     Query(query): Query<BlockQuery>,
 ) -> Result<Data<BlockPage>> {
-    let trip = trip_id.parse()?;
-    let request = pb::ListBlocksRequest {
-        trip_id,
-        page_size: validate::number("limit", query.limit.unwrap_or(100), 1..=1000)?,
-        page_token: query.page_token.unwrap_or_default(),
-        ..Default::default()
-    };
-    let page = app.cluster.call(&trip, |client| client.list_blocks_page(request)).await?;
-    let blocks = page.blocks.into_iter().map(|block| Block {
-        block_id: id_text(&block.block_id).unwrap_or_default(),
-        places: Places::new(block.seats, &block.zone, block.quantity, block.legs),
-        reason: non_empty(&block.reason),
-        created_at: Time::from_wire(block.created_at_ms),
-    });
-    let next_page_token = non_empty(&page.next_page_token);
-    Ok(BlockPage { blocks: blocks.collect(), version: page.version, next_page_token }.into())
+    Ok(BlockPage::read(&app, &trip_id.parse()?, query).await?.into())
+}
+
+impl BlockPage {
+    pub async fn read(app: &App, trip: &TripId, query: BlockQuery) -> Result<Self> {
+        let request = pb::ListBlocksRequest {
+            trip_id: trip.to_string(),
+            page_size: validate::number("limit", query.limit.unwrap_or(100), 1..=1000)?,
+            page_token: query.page_token.unwrap_or_default(),
+            ..Default::default()
+        };
+        let page = app.cluster.call(trip, |client| client.list_blocks_page(request)).await?;
+        let blocks = page.blocks.into_iter().map(|block| Block {
+            block_id: id_text(&block.block_id).unwrap_or_default(),
+            places: Places::new(block.seats, &block.zone, block.quantity, block.legs),
+            reason: non_empty(&block.reason),
+            created_at: Time::from_wire(block.created_at_ms),
+        });
+        let next_page_token = non_empty(&page.next_page_token);
+        Ok(Self { blocks: blocks.collect(), version: page.version, next_page_token })
+    }
 }
 
 #[derive(Serialize, ToSchema)]

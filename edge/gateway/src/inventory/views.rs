@@ -161,7 +161,10 @@ pub enum Entitlement {
 }
 
 impl Entitlement {
-    pub(super) fn to_wire(all: &[Self]) -> u32 {
+    /// What a party with a wheelchair may book.
+    pub const WHEELCHAIR: &[Self] = &[Self::Accessible, Self::Companion];
+
+    pub fn to_wire(all: &[Self]) -> u32 {
         let attributes = all.iter().map(|one| match one {
             Self::Accessible => Attribute::Accessible,
             Self::Companion => Attribute::Companion,

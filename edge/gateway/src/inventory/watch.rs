@@ -132,7 +132,7 @@ impl Backlog {
     fn after(&self, cursor: u64, audience: Audience) -> (u64, Bytes) {
         match (self.changes.len().checked_sub((self.version - cursor) as usize), audience) {
             (Some(index), Audience::Gateway) => (cursor + 1, self.changes[index].gateway.clone()),
-            (Some(index), Audience::Public) => (cursor + 1, self.changes[index].public.clone()),
+            (Some(index), _) => (cursor + 1, self.changes[index].public.clone()),
             (None, _) => (self.version, reset(self.version)),
         }
     }

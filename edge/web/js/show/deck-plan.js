@@ -20,6 +20,7 @@ const STATES = {
   paying: "reserved",
   sold: "sold",
   blocked: "not for sale",
+  allocated: "kept for a channel",
 };
 
 /**
@@ -95,6 +96,7 @@ export class DeckPlan {
       const look = selected ? "selected" : taken ? "taken" : availability.colorClass(seat.zone);
       assign(element, {
         class: `seat ${look}`,
+        "data-state": taken && seat.state,
         "aria-checked": `${selected}`,
         "aria-disabled": taken,
         "aria-label": describe(seat, prices.get(seat.zone)),
@@ -172,7 +174,7 @@ function describe({ name, zone, state, attributes }, price) {
   const features = attributes.map((word) =>
     word.replace(/^berth_(.+)/, "$1 berth").replaceAll("_", " "),
   );
-  return [`Seat ${name}`, zone, STATES[state] || price, ...features].join(", ");
+  return [`Seat ${name}`, zone, STATES[state] || price, ...features].filter(Boolean).join(", ");
 }
 
 /**

@@ -15,8 +15,15 @@ const COMFORTABLE_SCALE = 0.7;
 const MIN_SCALE = 0.33;
 const MIN_SIDEWAYS_WIDTH_PX = 520;
 
-/** @param {Selection} selection @param {HTMLElement} connection @param {AbortSignal} signal */
-export function seatPicker(selection, connection, signal) {
+/**
+ * @param {Selection} selection
+ * @param {HTMLElement} connection
+ * @param {AbortSignal} signal
+ * @param {{title?: string, states?: Record<string, string>}} [labels] `states` has the legend's
+ *   entries for seats that are not free, by class.
+ */
+export function seatPicker(selection, connection, signal, labels = {}) {
+  const { title = "Choose your seats", states = { taken: "Taken" } } = labels;
   const { map, show } = selection.availability;
   const isVenue = show.event_id !== null;
   const decks = arrangeDecks(map.seats, isVenue);
@@ -62,10 +69,10 @@ export function seatPicker(selection, connection, signal) {
   return h(
     "section",
     "card stack",
-    h("div", "spread", h("h2", {}, "Choose your seats"), connection),
+    h("div", "spread", h("h2", {}, title), connection),
     decks.length > 1 &&
       h("div", { class: "decks", role: "radiogroup", "aria-label": "Area" }, ...options),
-    h("div", "spread", legend(selection), zoom),
+    h("div", "spread", legend(selection, states), zoom),
     isVenue && h("p", "venue-front", "Front"),
     viewport,
     caption,
@@ -94,8 +101,8 @@ function deckOption({ name, zones, seats }, checked, selection, onchange) {
   );
 }
 
-/** @param {Selection} selection */
-function legend({ availability }) {
+/** @param {Selection} selection @param {Record<string, string>} states */
+function legend({ availability }, states) {
   /** @param {string} look @param {string} label */
   const entry = (look, label) => h("li", {}, h("span", `swatch ${look}`), label);
   const { zones, seats } = availability.map;
@@ -108,7 +115,7 @@ function legend({ availability }) {
         entry(availability.colorClass(name), `${name} ${availability.priceText(name)}`),
       ),
       entry("selected", "Selected"),
-      entry("taken", "Taken"),
+      ...Object.entries(states).map(([look, label]) => entry(look, label)),
       seats.some((seat) => seat.attributes.includes("accessible")) && entry("dot", "Accessible"),
     ),
   );

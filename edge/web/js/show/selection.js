@@ -26,11 +26,12 @@ export class Selection extends Observable {
   /**
    * @param {import("./availability.js").Availability} availability
    * @param {Passenger[]} party The passengers that the link names.
+   * @param {string} scope Separates the selections of different pages for one show.
    */
-  constructor(availability, party) {
+  constructor(availability, party, scope = "selection") {
     super();
     this.availability = availability;
-    this.#storageKey = `seatgrid.selection.${availability.show.id}`;
+    this.#storageKey = `seatgrid.${scope}.${availability.show.id}`;
     /** @type {Choice} */
     this.choice = JSON.parse(sessionStorage.getItem(this.#storageKey) ?? "null") ?? EMPTY;
     const stored = JSON.parse(sessionStorage.getItem(`${this.#storageKey}.passengers`) ?? "null");
@@ -93,18 +94,33 @@ export class Selection extends Observable {
     this.#choose({ seats: [], zone, quantity }, this.size > this.quantityIn(zone) ? REPLACED : "");
   }
 
+  clear() {
+    this.#attempt = null;
+    this.#choose(EMPTY, "");
+  }
+
   /**
-   * Repeating an unanswered request reuses its key, so it cannot reserve twice.
    * @param {string | null} pass The waiting room's token.
    * @returns {Promise<import("../api/types.js").Booking>}
    */
-  async reserve(pass) {
+  reserve(pass) {
+    const headers = pass ? { "Queue-Token": pass } : undefined;
+    return this.submit((body, key) =>
+      userRequest("POST", "/bookings/reserve", { body, key, headers }),
+    );
+  }
+
+  /**
+   * Repeating an unanswered request reuses its key, so it cannot take places twice.
+   * @template T
+   * @param {(body: import("#api").Input<"ReserveRequest">, key: string) => Promise<{data: T}>} send
+   */
+  async submit(send) {
     const body = this.#requestBody();
     const key = this.#pendingKey() ?? newIdempotencyKey();
     this.#attempt = { body: JSON.stringify(body), key };
     try {
-      const headers = pass ? { "Queue-Token": pass } : undefined;
-      const { data } = await userRequest("POST", "/bookings/reserve", { body, key, headers });
+      const { data } = await send(body, key);
       sessionStorage.removeItem(this.#storageKey);
       sessionStorage.removeItem(`${this.#storageKey}.passengers`);
       return data;
@@ -117,13 +133,14 @@ export class Selection extends Observable {
 
   #requestBody() {
     const { seats, zone, quantity } = this.choice;
-    const { show, legs } = this.availability;
+    const { show, legs, source } = this.availability;
     const passengers = this.tickets.map(({ passenger }) => passenger);
     return {
       show_id: show.id,
       ...legs,
       ...(quantity ? { zone, quantity } : { seats }),
       passengers,
+      ...(source.wheelchair && { wheelchair: true }),
     };
   }
 

@@ -44,22 +44,22 @@ export function scheduleLine(availability) {
   return line;
 }
 
-/** @param {Availability} availability */
-export function stopPicker(availability) {
+/** @param {Availability} availability @param {boolean} late Also offers stops that were left. */
+export function stopPicker(availability, late = false) {
   const { show } = availability;
   const [from, to] = ["from", "to"].map((name) => h("select", { name, onchange }));
   const [line, alert] = [h("div", "legs"), alertBox()];
 
   function draw() {
     const { from_stop, to_stop } = availability.legs;
-    fill(from, ...options(show, boardingStops(show), "departure")).value = `${from_stop}`;
+    fill(from, ...options(show, boardingStops(show, late), "departure")).value = `${from_stop}`;
     fill(to, ...options(show, alightingStops(show, from_stop), "arrival")).value = `${to_stop}`;
     const legs = show.stops.slice(1).map((_, leg) => leg >= from_stop && leg < to_stop);
     fill(line, ...legs.map((travelled) => h("span", { class: travelled && "travelled" })));
   }
 
   async function onchange() {
-    const legs = validLegs(show, Number(from.value), Number(to.value));
+    const legs = validLegs(show, Number(from.value), Number(to.value), late);
     fill(alert);
     try {
       await availability.setLegs(legs);
@@ -88,19 +88,20 @@ export function stopPicker(availability) {
  * @param {number} to
  * @returns {Legs}
  */
-export function validLegs(show, from, to) {
-  const origins = boardingStops(show);
+export function validLegs(show, from, to, late = false) {
+  const origins = boardingStops(show, late);
   const from_stop = origins.includes(from) ? from : (origins[0] ?? 0);
   const destinations = alightingStops(show, from_stop);
   const to_stop = destinations.includes(to) ? to : (destinations.at(-1) ?? show.stops.length - 1);
   return { from_stop, to_stop };
 }
 
-/** @param {Show} show */
-function boardingStops({ stops }) {
+/** @param {Show} show @param {boolean} late */
+function boardingStops({ stops }, late) {
   const last = stops.findLastIndex((stop) => !stop.no_alighting);
   return [...stops.keys()].filter(
-    (index) => index < last && !stops[index].no_boarding && !hasPassed(stops[index].departure),
+    (index) =>
+      index < last && !stops[index].no_boarding && (late || !hasPassed(stops[index].departure)),
   );
 }
 

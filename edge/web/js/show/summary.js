@@ -1,6 +1,6 @@
 // The selected tickets, their total, and the button that reserves them.
 
-import { ignoring } from "../api/http.js";
+import { hasCode } from "../api/http.js";
 import { currentUser } from "../api/session.js";
 import { PASSENGER_LABELS } from "../checkout/passengers.js";
 import { rememberQuote } from "../checkout/quoted.js";
@@ -28,9 +28,18 @@ export function selectionSummary(selection, pass, signal) {
     if (mustQueue) return location.assign(queue);
     if (!currentUser()) return location.assign(signInLink());
     const quoted = selection.total;
-    const booking = await selection.reserve(pass).catch(ignoring("QUEUE_REQUIRED"));
-    if (booking) rememberQuote(booking.id, quoted);
-    if (!signal.aborted) location.assign(booking ? `#/bookings/${booking.id}` : queue);
+    const next = await selection.reserve(pass).then(
+      ({ id }) => {
+        rememberQuote(id, quoted);
+        return `#/bookings/${id}`;
+      },
+      (error) => {
+        if (hasCode(error, "QUEUE_REQUIRED")) return queue;
+        if (hasCode(error, "ACCOUNT_REQUIRED")) return signInLink();
+        throw error;
+      },
+    );
+    if (!signal.aborted) location.assign(next);
   }
 
   selection.subscribe(() => {
@@ -54,7 +63,7 @@ export function selectionSummary(selection, pass, signal) {
 }
 
 /** @param {Selection} selection */
-function lineItems({ availability, choice, tickets, total }) {
+export function lineItems({ availability, choice, tickets, total }) {
   /** @param {string} label @param {number} price */
   const item = (label, price) =>
     h(

@@ -1,0 +1,92 @@
+// Places that staff have taken off sale.
+
+import { openDialog, panel, table } from "../console/ui.js";
+import { read, write } from "../fleet/api.js";
+import { fill, h } from "../ui/dom.js";
+import { alertBox, describeError } from "../ui/errors.js";
+import { button, field, form, submitButton } from "../ui/form.js";
+import { joined } from "../ui/format.js";
+import { describePlaces, placeFields } from "./places.js";
+
+/** @import { Schema } from "#api" */
+/** @import { Availability } from "../show/availability.js" */
+
+/** @param {import("../show/selection.js").Selection} selection */
+export function blockButton(selection) {
+  const { availability } = selection;
+  const standing = availability.map.zones.filter((zone) => zone.general_admission);
+  const element = button("Block places", () => {
+    const [{ seats }, { show, legs }] = [selection.choice, availability];
+    /** @param {Record<string, string>} values */
+    const submit = async ({ zone, quantity, reason }) => {
+      const places = seats.length > 0 ? { seats } : { zone, quantity: Number(quantity) };
+      await write("POST", `/operator/seat-maps/${show.id}/blocks`, { ...places, ...legs, reason });
+      selection.clear();
+      await availability.refresh(0);
+    };
+    openDialog("Block places", submitButton("Take off sale"), submit, [
+      placeFields(seats, standing),
+      !show.event_id && h("p", "muted", stretch(availability, legs)),
+      field("Reason (optional)", { name: "reason", maxlength: 80 }, "Buyers do not see this."),
+    ]);
+  });
+  selection.subscribe(() => (element.disabled = selection.size === 0 && standing.length === 0));
+  return element;
+}
+
+/** @param {Availability} availability @param {boolean} mayEdit */
+export function blockList(availability, mayEdit) {
+  const list = h("div");
+  const card = panel("Blocks", list);
+  card.hidden = true;
+  let drawn = "";
+  availability.subscribe(async () => {
+    const { show, map } = availability;
+    try {
+      const { blocks } = await read(`/operator/seat-maps/${show.id}/blocks?limit=1000`);
+      if (map !== availability.map || drawn === JSON.stringify(blocks)) return;
+      drawn = JSON.stringify(blocks);
+      fill(list, blockTable(availability, blocks, mayEdit));
+      card.hidden = blocks.length === 0;
+    } catch (error) {
+      fill(list, alertBox(describeError(error)));
+      [drawn, card.hidden] = ["", false];
+    }
+  });
+  return card;
+}
+
+/** @param {Availability} availability @param {Schema<"Block">[]} blocks @param {boolean} mayEdit */
+function blockTable(availability, blocks, mayEdit) {
+  const { id, event_id } = availability.show;
+  /** @param {Schema<"Block">} block */
+  const unblock = ({ block_id }) =>
+    form(
+      () =>
+        write("DELETE", `/operator/seat-maps/${id}/blocks/${block_id}`).then(() =>
+          availability.refresh(0),
+        ),
+      submitButton("Unblock", "secondary"),
+    );
+  return table(
+    "Blocks",
+    [
+      {
+        label: "Places",
+        cell: (it) =>
+          joined(describePlaces(it, it.quantity), !event_id && stretch(availability, it)),
+      },
+      { label: "Reason", cell: (it) => it.reason },
+      ...(mayEdit ? [{ label: "Action", cell: unblock }] : []),
+    ],
+    blocks,
+  );
+}
+
+/**
+ * @param {Availability} availability
+ * @param {{from_stop: number | null, to_stop: number | null}} legs
+ */
+function stretch({ map: { stops } }, { from_stop, to_stop }) {
+  return `${stops.at(from_stop ?? 0)?.name} → ${stops.at(to_stop ?? -1)?.name}`;
+}

@@ -1,0 +1,96 @@
+// Places that are kept for a sales channel, such as the box office or an agent.
+
+import { openDialog, panel, table } from "../console/ui.js";
+import { write } from "../fleet/api.js";
+import { fromLocal } from "../fleet/fields.js";
+import { fill, h } from "../ui/dom.js";
+import { button, field, form, submitButton } from "../ui/form.js";
+import { dateAndTime } from "../ui/format.js";
+import { describePlaces, placeFields } from "./places.js";
+import { activeChannels } from "./source.js";
+
+/** @import { Availability } from "../show/availability.js" */
+
+/** @param {Availability} availability @param {string} name */
+function pathOf({ show }, name) {
+  return /** @type {const} */ (
+    `/operator/seat-maps/${show.id}/channels/${encodeURIComponent(name)}`
+  );
+}
+
+/** @param {import("../show/selection.js").Selection} selection */
+export function channelButton(selection) {
+  const { availability } = selection;
+  const [timeZone] = availability.show.time_zones;
+  return button("Keep for a channel", () => {
+    const { seats } = selection.choice;
+    /** @param {Record<string, string>} values */
+    const submit = async ({ channel, zone, quantity, release_at }) => {
+      const known = activeChannels(availability.map).find(({ name }) => name === channel.trim());
+      if (known && Boolean(known.zone) !== Boolean(zone)) {
+        throw new Error(
+          "A channel has either seats or a quota. Remove it first, or use another name.",
+        );
+      }
+      await write("PUT", pathOf(availability, channel), {
+        ...(zone
+          ? { zone, quota: Number(quantity) }
+          : { seats: [...new Set([...(known?.seats ?? []), ...seats])] }),
+        release_at: release_at ? fromLocal(release_at, timeZone) : known?.release_at,
+      });
+      selection.clear();
+      await availability.refresh(0);
+    };
+    const hint =
+      seats.length > 0
+        ? "An existing channel gets these seats too."
+        : "An existing channel's quota is replaced.";
+    openDialog("Keep for a channel", submitButton("Save channel"), submit, [
+      h(
+        "p",
+        "muted",
+        "Only the counter or an API client that names the channel can sell these places.",
+      ),
+      placeFields(seats, availability.map.zones),
+      field("Channel name", { name: "channel", required: true, maxlength: 64 }, hint),
+      field(
+        "On general sale from (optional)",
+        { name: "release_at", type: "datetime-local" },
+        timeZone,
+      ),
+    ]);
+  });
+}
+
+/** @param {Availability} availability @param {boolean} mayEdit */
+export function channelList(availability, mayEdit) {
+  const list = h("div");
+  const card = panel("Channels", list);
+  const [timeZone] = availability.show.time_zones;
+  /** @param {{name: string}} channel */
+  const remove = ({ name }) =>
+    form(
+      () => write("DELETE", pathOf(availability, name)).then(() => availability.refresh(0)),
+      submitButton("Remove", "secondary"),
+    );
+  let drawn = "";
+  availability.subscribe(() => {
+    const { channels } = availability.map;
+    if (drawn === JSON.stringify(channels)) return;
+    drawn = JSON.stringify(channels);
+    card.hidden = channels.length === 0;
+    const content = table(
+      "Channels",
+      [
+        { label: "Name", cell: (it) => it.name },
+        { label: "Places", cell: (it) => describePlaces(it, it.quota) },
+        { label: "Used", cell: (it) => `${it.used}`, numeric: true },
+        { label: "On general sale", cell: (it) => dateAndTime(it.release_at, timeZone) || "Never" },
+        ...(mayEdit ? [{ label: "Action", cell: remove }] : []),
+      ],
+      channels,
+    );
+    fill(list, content);
+  });
+  return card;
+}
