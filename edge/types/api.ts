@@ -115,4 +115,7 @@ export interface ErrorDetails {
   suggestions?: string[];
   ticket?: Schema<"Ticket">;
   checked_in_at?: string;
+  title?: string;
+  venue?: string | null;
+  time_zone?: string;
 }

@@ -41,7 +41,7 @@ pub struct Verdict {
     pub message: Option<String>,
     /// Absent unless the signature is valid.
     pub ticket: Option<Ticket>,
-    /// The buyer's name. Known only online.
+    /// The passenger's name. Known only online.
     pub holder: Option<String>,
     /// The seat or the times have changed since the code was issued. Known only online.
     pub outdated: bool,
@@ -154,7 +154,11 @@ impl Online {
                 json!({}),
             ));
         }
-        let request = CheckInRequest { code: code.into(), trip_id: trip.map(str::to_owned) };
+        let request = CheckInRequest {
+            code: code.into(),
+            trip_id: trip.map(str::to_owned),
+            today_only: false,
+        };
         let key = ids::new();
         let mut result = self.attempt(&request, &key).await;
         for _ in 1..ATTEMPTS {

@@ -7,14 +7,14 @@ use identity::auth::Booker;
 use identity::orgs::{Staff, can};
 use utoipa_axum::routes;
 
-use super::door::{self, Admission, CheckInRequest, Inspector};
+use super::door::{self, Admission, CheckInRequest, Conditions, Inspector};
 use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(check_in_by_key))
         .routes(routes!(check_in_by_staff))
-        .routes(routes!(undo_check_in))
+        .routes(routes!(check_in_by_id, undo_check_in))
 }
 
 /// Admit a ticket, once. An organisation's key admits only its own
@@ -40,6 +40,20 @@ async fn check_in_by_staff(
 ) -> Result<Data<Admission>> {
     let inspector = inspector(&staff.user.id, Some(&staff.org.id), &key);
     Ok(door::admit(&app, inspector, request).await?.into())
+}
+
+/// Admit a ticket without its code, after finding it by reference or name
+#[utoipa::path(post, path = "/api/v1/operator/check-ins/{id}",
+    security(("token" = ["staff:check_in"])), responses((status = 200, body = Data<Admission>)))]
+async fn check_in_by_id(
+    State(app): State<App>,
+    staff: Staff<can::CheckIn>,
+    key: IdempotencyKey,
+    Path(id): Path<String>,
+    Json(conditions): Json<Conditions>,
+) -> Result<Data<Admission>> {
+    let inspector = inspector(&staff.user.id, Some(&staff.org.id), &key);
+    Ok(door::admit_ticket(&app, inspector, id.parse()?, None, conditions).await?.into())
 }
 
 fn inspector<'a>(id: &'a str, org: Option<&'a str>, key: &IdempotencyKey) -> Inspector<'a> {

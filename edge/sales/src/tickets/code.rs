@@ -13,6 +13,7 @@ use crate::orders::tickets::TICKET_USED;
 pub(super) const INVALID_TICKET: Code = Code::new("INVALID_TICKET", 422);
 pub(super) const FOREIGN_TICKET: Code = Code::new("FOREIGN_TICKET", 404);
 pub(super) const WRONG_TRIP: Code = Code::new("WRONG_TRIP", 409);
+pub(super) const WRONG_DAY: Code = Code::new("WRONG_DAY", 409);
 pub(super) const TICKET_EXPIRED: Code = Code::new("TICKET_EXPIRED", 410);
 pub(super) const TICKET_CANCELLED: Code = Code::new("TICKET_CANCELLED", 410);
 
@@ -86,7 +87,7 @@ pub struct Ticket {
     pub destination: String,
     /// Absent for general admission.
     pub seat: Option<String>,
-    /// Absent if the booking has seats in several zones.
+    /// Absent on a group's ticket for several zones.
     pub zone: Option<String>,
     /// The passenger type, such as `child`. Absent on a group's ticket.
     pub passenger: Option<String>,

@@ -4,7 +4,6 @@ use base::config::{Config, ProviderName};
 use base::error::{Code, Result};
 use base::time::Time;
 use base::{money, tenant};
-use identity::accounts::users;
 use identity::orgs;
 use serde::Serialize;
 
@@ -14,7 +13,8 @@ use crate::app::App;
 use crate::catalog::shows::Show;
 use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::tickets::Ticket;
-use crate::orders::{self, Order, ride, sync};
+use crate::orders::{self, Order, holders, ride, sync};
+use crate::payments::records::PaymentMethod;
 
 /// Longer names are cut in the code, though not in print, to keep it easy to scan.
 const MAX_NAME_CHARS: usize = 32;
@@ -31,8 +31,8 @@ pub struct Content {
     pub venue: Option<String>,
     pub origin: Call,
     pub destination: Call,
-    pub holder: String,
     pub total: String,
+    pub seller_lines: Vec<String>,
     pub sandbox: bool,
     pub pages: Vec<Page>,
 }
@@ -49,6 +49,8 @@ pub struct Call {
 pub struct Page {
     pub claims: Claims,
     pub code: String,
+    /// The passenger's name, or else the buyer's.
+    pub holder: String,
     #[serde(skip)]
     pub checked_in_at: Option<Time>,
 }
@@ -75,8 +77,10 @@ impl Content {
             return Ok(None);
         }
         let key = keys::newest(store).await?;
+        let names = holders::of_order(store, order.id()).await?;
         let sign = |(claims, ticket): (Claims, &Ticket)| {
-            key.sign(&claims).map(|code| Page { claims, code, checked_in_at: ticket.checked_in_at })
+            let (holder, checked_in_at) = (names.get(ticket.id).to_owned(), ticket.checked_in_at);
+            key.sign(&claims).map(|code| Page { claims, code, holder, checked_in_at })
         };
         let pages =
             claims(config, &order, booking, &show).into_iter().map(sign).collect::<Result<_>>()?;
@@ -100,9 +104,10 @@ impl Content {
             venue: show.event_id.as_ref().map(|_| booking.ride.venue.clone()),
             origin,
             destination,
-            holder: users::get(store, &booking.user_id).await?.full_name,
             total: money::format(booking.amount, &booking.currency)?,
-            sandbox: config.payments.provider == Some(ProviderName::Sandbox),
+            seller_lines: crate::receipts::seller_lines(app, booking).await?,
+            sandbox: config.payments.provider == Some(ProviderName::Sandbox)
+                && order.payments.iter().any(|it| it.method == PaymentMethod::Online),
             pages,
         }))
     }
@@ -137,6 +142,7 @@ pub(super) fn claims<'a>(
     let single = |ticket: &Ticket| Claims {
         n: ticket.id.number,
         seat: ticket.seat.clone(),
+        zone: Some(short(&ticket.zone)),
         fare: Some(ticket.passenger.to_string()),
         group: None,
         ..group.clone()

@@ -1,23 +1,28 @@
 //! Online check-in: the booking's present state decides, and each ticket is admitted once.
 
+use base::crash;
 use base::error::{Error, Result};
 use base::time::Time;
-use identity::accounts::users;
-use identity::audit;
+use identity::audit::{self, Actor};
 use identity::orgs::Member;
 use identity::orgs::usage::{self, Meter};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 
-use super::code::{Claims, FOREIGN_TICKET, TICKET_CANCELLED, Ticket, WRONG_TRIP};
+use super::code::{Claims, FOREIGN_TICKET, TICKET_CANCELLED, Ticket, WRONG_DAY, WRONG_TRIP};
 use super::{content, keys};
 use crate::app::App;
-use crate::catalog::shows::{self, TripState};
+use crate::catalog::shows::{self, Show, TripState};
 use crate::ids::TicketId;
+use crate::orders::bookings::Booking;
 use crate::orders::locked::Locked;
-use crate::orders::tickets::Scan;
-use crate::orders::{bookings, sync};
+use crate::orders::ride::Ride;
+use crate::orders::tickets::{self, Scan};
+use crate::orders::{Order, bookings, holders, sync};
+
+/// Boarding for a departure just after midnight starts on the day before.
+const BOARDING_S: u32 = 2 * 3600;
 
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -26,6 +31,20 @@ pub(super) struct CheckInRequest {
     pub code: String,
     /// Refuses tickets for other trips.
     pub trip_id: Option<String>,
+    /// Refuses tickets for other days with `WRONG_DAY`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub today_only: bool,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = CheckInConditions)]
+pub(super) struct Conditions {
+    /// Refuses tickets for other trips.
+    trip_id: Option<String>,
+    /// Refuses tickets for other days with `WRONG_DAY`.
+    #[serde(default)]
+    today_only: bool,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -33,7 +52,11 @@ pub(super) struct Admission {
     /// As it is now, whatever the code says.
     ticket: Ticket,
     title: String,
-    /// The buyer's name.
+    /// Set for a performance, whose stops have no meaningful names.
+    venue: Option<String>,
+    /// Of the boarding stop or the venue.
+    time_zone: String,
+    /// The passenger's name.
     holder: String,
     /// The seat or the times have changed since the code was issued.
     outdated: bool,
@@ -52,51 +75,143 @@ pub(super) async fn admit(
     inspector: Inspector<'_>,
     request: CheckInRequest,
 ) -> Result<Admission> {
-    let store = &app.store;
-    let scanned = Claims::verify(&request.code, &keys::public(store).await?)?;
-    let booking = bookings::get(store, scanned.id.parse()?).await?;
+    let CheckInRequest { code, trip_id, today_only } = request;
+    let scanned = Claims::verify(&code, &keys::public(&app.store).await?)?;
+    let id = TicketId { booking: scanned.id.parse()?, number: scanned.n };
+    admit_ticket(app, inspector, id, Some(scanned), Conditions { trip_id, today_only }).await
+}
+
+/// Without a `scanned` code, staff vouch for the passenger, and the check-in is audited.
+pub(super) async fn admit_ticket(
+    app: &App,
+    inspector: Inspector<'_>,
+    id: TicketId,
+    scanned: Option<Claims>,
+    conditions: Conditions,
+) -> Result<Admission> {
+    let booking = bookings::get(&app.store, id.booking).await?;
     if inspector.org.is_some_and(|org| org != booking.tenant_id) {
         return Err(FOREIGN_TICKET.error("the ticket is another operator's"));
     }
     // The feed may not have reported a change yet.
     let is_replaced = sync::try_now(app, &booking).await?;
-    let show = shows::get(store, &booking.show_id).await?;
-    let mut locked = Locked::begin(app, booking.order_id()).await?;
-    let order = &mut locked.change.order;
-    let booking = order.booking(booking.id)?.clone();
-    let claims = content::claims(&app.config, order, &booking, &show);
-    let present = claims.into_iter().find(|(claims, _)| claims.n == scanned.n);
-    let Some((present, first)) = present.filter(|_| show.trip_state != TripState::Cancelled) else {
-        let message = "the ticket was cancelled and refunded";
-        return Err(Ticket::from(scanned).refusal(TICKET_CANCELLED, message));
-    };
-    let (outdated, ticket) = (present != scanned, Ticket::from(present));
-    ticket.ensure_valid_on(request.trip_id.as_deref())?;
-    // When a lost trip is opened again, its bookings get the new incarnation before its show does.
-    let is_reopening = booking.ride.is_after(show.terms.incarnation)
-        && app.cluster.ensure_unblocked(show.trip_id.as_str()).is_err();
-    if is_replaced || !(is_reopening || booking.ride.is_on(show.terms.incarnation)) {
-        return Err(ticket.refusal(WRONG_TRIP, "the ticket is for an earlier trip with this id"));
-    }
-    let holder = users::read(store, &mut *locked.tx, &first.holder_id).await?.full_name;
-    let Inspector { id, request_id, .. } = inspector;
-    let is_retry =
-        request_id.is_some() && first.scan.as_ref().is_some_and(|it| it.request_id == request_id);
-    let checked_in_at = match first.checked_in_at {
-        Some(at) if is_retry => at,
-        Some(at) => return Err(ticket.used(at)),
-        None => {
-            let (now, starts_at) = (Time::now(), booking.ride.starts_at);
-            let scan = Scan { inspector_id: id.to_owned(), request_id, starts_at };
-            for ticket in order.tickets_of_code(first.id) {
-                ticket.check_in(now, scan.clone());
+    let show = shows::get(&app.store, &booking.show_id).await?;
+    let check = Check { app, inspector, id, scanned, conditions, show, is_replaced };
+    Box::pin(check.run(&booking)).await.map_err(|error| {
+        let ride = &booking.ride;
+        let error = error.detail("title", &*ride.title).detail("venue", check.venue(ride));
+        error.detail("time_zone", &*ride.origin.time_zone)
+    })
+}
+
+/// One attempt to admit a ticket.
+struct Check<'a> {
+    app: &'a App,
+    inspector: Inspector<'a>,
+    id: TicketId,
+    scanned: Option<Claims>,
+    conditions: Conditions,
+    show: Show,
+    /// Whether the trip's id now stands for another trip than the booking's.
+    is_replaced: bool,
+}
+
+impl Check<'_> {
+    async fn run(&self, stored: &Booking) -> Result<Admission> {
+        let names = holders::of_order(&self.app.store, stored.order_id()).await?;
+        let locked = Locked::begin(self.app, stored.order_id()).await?;
+        let booking = locked.change.order.booking(stored.id)?.clone();
+        let (present, first) = self.present(&locked.change.order, &booking)?;
+        // Codes of earlier releases have no zone if the booking has several.
+        let outdated = self.scanned.clone().is_some_and(|scanned| {
+            Claims { zone: scanned.zone.or(present.zone.clone()), ..scanned } != present
+        });
+        let (ticket, ride) = (Ticket::from(present), &booking.ride);
+        self.ensure_trip(&ticket, ride)?;
+        let request_id = &self.inspector.request_id;
+        let is_retry =
+            request_id.is_some() && first.scan.is_some_and(|it| it.request_id == *request_id);
+        let checked_in_at = match first.checked_in_at {
+            Some(at) if is_retry => at,
+            Some(at) => return Err(ticket.used(at)),
+            None if self.conditions.today_only && !is_today(ride) => {
+                return Err(ticket.refusal(WRONG_DAY, "the ticket is for another day"));
             }
-            usage::add(&mut locked.tx, &booking.tenant_id, Meter::CheckIns, 1).await?;
-            locked.commit().await?;
-            now
+            None => self.record(locked, &booking).await?,
+        };
+        Ok(Admission {
+            ticket,
+            title: ride.title.clone(),
+            venue: self.venue(ride),
+            time_zone: ride.origin.time_zone.clone(),
+            holder: names.get(self.id).to_owned(),
+            outdated,
+            checked_in_at,
+        })
+    }
+
+    fn venue(&self, ride: &Ride) -> Option<String> {
+        self.show.event_id.as_ref().map(|_| ride.venue.clone())
+    }
+
+    /// What the ticket's code says now, with the first ticket that the code stands for.
+    fn present(&self, order: &Order, booking: &Booking) -> Result<(Claims, tickets::Ticket)> {
+        let own = order.tickets_of(booking.id).find(|ticket| ticket.id == self.id);
+        let is_in_group = order.has_group_code(booking.id) && own.is_some_and(|it| !it.is_void());
+        let claims = content::claims(&self.app.config, order, booking, &self.show);
+        let present =
+            claims.into_iter().find(|(claims, _)| is_in_group || claims.n == self.id.number);
+        let message = "the ticket was cancelled and refunded";
+        match (present.filter(|_| self.show.trip_state != TripState::Cancelled), &self.scanned) {
+            (Some((claims, first)), _) => Ok((claims, first.clone())),
+            (None, Some(code)) => {
+                Err(Ticket::from(code.clone()).refusal(TICKET_CANCELLED, message))
+            }
+            (None, None) if own.is_some() => Err(TICKET_CANCELLED.error(message)),
+            (None, None) => Err(Error::not_found("ticket")),
         }
-    };
-    Ok(Admission { ticket, title: booking.ride.title, holder, outdated, checked_in_at })
+    }
+
+    fn ensure_trip(&self, ticket: &Ticket, ride: &Ride) -> Result<()> {
+        ticket.ensure_valid_on(self.conditions.trip_id.as_deref())?;
+        let incarnation = self.show.terms.incarnation;
+        // When a lost trip is opened again, its bookings get the new incarnation before its show.
+        let is_reopening = ride.is_after(incarnation)
+            && self.app.cluster.ensure_unblocked(self.show.trip_id.as_str()).is_err();
+        if self.is_replaced || !(is_reopening || ride.is_on(incarnation)) {
+            return Err(
+                ticket.refusal(WRONG_TRIP, "the ticket is for an earlier trip with this id")
+            );
+        }
+        Ok(())
+    }
+
+    async fn record(&self, mut locked: Locked<'_>, booking: &Booking) -> Result<Time> {
+        let (now, starts_at) = (Time::now(), booking.ride.starts_at);
+        let request_id = self.inspector.request_id.clone();
+        let scan = Scan { inspector_id: self.inspector.id.to_owned(), request_id, starts_at };
+        let mut seats = Vec::new();
+        for ticket in locked.change.order.tickets_of_code(self.id) {
+            ticket.check_in(now, scan.clone());
+            seats.extend(ticket.seat.clone());
+        }
+        usage::add(&mut locked.tx, &booking.tenant_id, Meter::CheckIns, 1).await?;
+        if self.scanned.is_none() {
+            let actor = Actor::user(&booking.tenant_id, self.inspector.id);
+            let (order, details) = (booking.order_id().to_string(), json!({"seats": seats}));
+            audit::record(&mut locked.tx, actor, "order.check_in", &order, details).await?;
+        }
+        locked.commit().await?;
+        crash::point("check_in_recorded");
+        Ok(now)
+    }
+}
+
+/// Whether the ride starts on the present local date, is boarding or is under way.
+fn is_today(ride: &Ride) -> bool {
+    let (now, date) = (Time::now(), |at: Time| at.timestamp().to_zoned(ride.origin.zone()).date());
+    ride.starts_at.is_none_or(|start| date(start) == date(now))
+        || ride.has_started(now.plus_s(BOARDING_S)) && !ride.is_over(now)
 }
 
 /// Makes a ticket usable again after it was scanned by mistake.

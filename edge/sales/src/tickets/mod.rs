@@ -8,6 +8,7 @@ pub mod content;
 mod door;
 pub(crate) mod keys;
 pub mod link;
+mod passengers;
 mod reissue;
 mod routes;
 
@@ -18,7 +19,12 @@ use crate::app::Service;
 pub use self::link::Link;
 
 pub const SERVICE: Service = Service {
-    direct_routes: || routes::routes().merge(check_in_routes::routes()).merge(boarding::routes()),
+    direct_routes: || {
+        routes::routes()
+            .merge(check_in_routes::routes())
+            .merge(boarding::routes())
+            .merge(passengers::routes())
+    },
     // One batch at a time leaves the database to reservations.
     tasks: |tasks| tasks.jobs(Policy { in_flight: 1, ..Policy::UNTIL_DONE }, reissue::run),
     personal: &[keys::TABLE],

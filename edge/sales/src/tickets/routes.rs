@@ -53,9 +53,10 @@ async fn list_booking_tickets(
     let booking = bookings::get_if(&app.store, &id, |owner| user.is_admin_or(owner)).await?;
     let Link { path, expires_at } = Link::new(&app, booking.id);
     let pages = Content::current(&app, booking).await?.pages;
-    let tickets = Vec::from_iter(pages.into_iter().map(|Page { claims, code, checked_in_at }| {
-        IssuedTicket { ticket: claims.into(), code, checked_in_at }
-    }));
+    let tickets =
+        Vec::from_iter(pages.into_iter().map(|Page { claims, code, checked_in_at, .. }| {
+            IssuedTicket { ticket: claims.into(), code, checked_in_at }
+        }));
     Ok(BookingTickets { pdf_url: path, pdf_url_expires_at: expires_at, tickets }.into())
 }
 

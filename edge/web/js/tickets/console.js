@@ -2,14 +2,17 @@
 
 import { staffCommand, staffRequest } from "../console/api.js";
 import { confirmAction, consolePage, panel } from "../console/ui.js";
-import { fill, h, setText } from "../ui/dom.js";
-import { labelled, submitButton } from "../ui/form.js";
+import { fill, h } from "../ui/dom.js";
+import { button, labelled, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
 import { cameraScanner } from "./camera.js";
+import { passengerFinder } from "./finder.js";
+import { passengerListPage } from "./passenger-list.js";
 import { admitted, refused, verdict } from "./verdict.js";
 
 /** @import { Schema } from "#api" */
 /** @typedef {Schema<"BoardingTrip">} BoardingTrip */
+/** @typedef {Schema<"CheckInConditions">} Conditions */
 
 /** @type {import("../console/frame.js").Section[]} */
 export const sections = [
@@ -17,7 +20,10 @@ export const sections = [
     label: "Check-in",
     path: "/check-in",
     permission: "check_in",
-    routes: [{ path: /^\/check-in$/, page: checkInPage }],
+    routes: [
+      { path: /^\/check-in$/, page: checkInPage },
+      { path: /^\/passengers\/([\w-]+)$/, page: passengerListPage },
+    ],
   },
 ];
 
@@ -33,23 +39,46 @@ async function checkInPage({ org, signal }) {
       await staffRequest("DELETE", `/operator/check-ins/${id}`);
       fill(result, verdict("neutral", "Check-in undone", "The ticket can be used again."));
       trips.reload();
+      finder.refresh();
     });
 
-  /** @param {string} code */
-  async function check(code) {
+  /**
+   * @param {(conditions: Conditions) => Promise<{data: Schema<"Admission">}>} send
+   * @param {boolean} anyDay Staff have confirmed a ticket for another day.
+   */
+  async function admit(send, anyDay = false) {
     // The previous passenger's result must not be taken for this one's.
     fill(result, verdict("neutral", "Checking", "Please wait."));
     try {
-      const body = { code, trip_id: trips.selected() };
-      const { data } = await staffCommand("/operator/check-ins", body);
-      fill(result, admitted(data, org.time_zone, undoButton(data.ticket.id)));
+      const trip_id = trips.selected();
+      const { data } = await send({ trip_id, today_only: !trip_id && !anyDay });
+      fill(result, admitted(data, undoButton(data.ticket.id)));
       trips.count(data.ticket.admits);
     } catch (error) {
-      fill(result, refused(error, org.time_zone));
+      fill(
+        result,
+        refused(
+          error,
+          button("Admit anyway", () => {
+            // A handheld scanner types into the field that has the focus.
+            scanner.querySelector("input")?.focus({ preventScroll: true });
+            admit(send, true);
+          }),
+        ),
+      );
     }
     result.scrollIntoView({ block: "nearest" });
   }
 
+  /** @param {string} code */
+  const check = (code) =>
+    admit((conditions) => staffCommand("/operator/check-ins", { ...conditions, code }));
+  /** @type {ReturnType<typeof passengerFinder>} */
+  const finder = passengerFinder(trips.showId, (id) =>
+    admit((conditions) =>
+      staffCommand(`/operator/check-ins/${id}`, conditions).finally(finder.refresh),
+    ),
+  );
   const scanner = panel(
     "Scan a ticket",
     trips.element,
@@ -57,7 +86,7 @@ async function checkInPage({ org, signal }) {
     cameraScanner(check, signal),
   );
   const intro = "Each ticket is admitted once. Refunded tickets are refused.";
-  return consolePage("Check-in", { intro }, h("div", "check-in", scanner, result));
+  return consolePage("Check-in", { intro }, h("div", "check-in", scanner, result), finder.element);
 }
 
 /** @param {(code: string) => Promise<void>} check @param {HTMLElement} trips */
@@ -99,7 +128,8 @@ async function tripChooser(timeZone) {
   function show() {
     const trip = current();
     const counts = trip && `${trip.checked_in} of ${count(trip.booked, "passenger")} checked in.`;
-    setText(progress, counts ?? "Choose a trip to refuse tickets for other trips.");
+    const list = trip && h("a", { href: `#/console/passengers/${trip.show_id}` }, "Passenger list");
+    fill(progress, counts ?? "Choose a trip to refuse tickets for other trips.", " ", list);
   }
 
   /** The counts are only informative, so a failure keeps the old ones. */
@@ -113,6 +143,7 @@ async function tripChooser(timeZone) {
   return {
     element: h("div", "trip-chooser", labelled("Trip", select), progress),
     selected: () => select.value || null,
+    showId: () => current()?.show_id,
     reload,
     /** Counts locally, which leaves the rate limit to the scans. @param {number} passengers */
     count(passengers) {

@@ -22,36 +22,44 @@ const REFUSALS = {
   TICKET_CANCELLED: "Cancelled and refunded",
   TICKET_EXPIRED: "Expired",
   TICKET_USED: "Already used",
+  WRONG_DAY: "Not for today",
   WRONG_TRIP: "Wrong trip",
 };
 
-/** @param {Admission} admission @param {string} timeZone @param {Child} undo */
-export function admitted({ ticket, title, holder, outdated }, timeZone, undo) {
+/** @param {Admission} admission @param {Child} undo */
+export function admitted({ ticket, holder, outdated, ...ride }, undo) {
   const early = ticket.departs_at && Date.parse(ticket.departs_at) - Date.now() > EARLY_MS;
   const notes = [
     outdated && "The seat or the times have changed since this ticket was printed.",
-    early && "This ticket departs in more than 12 hours. Check the date.",
+    early && "The start is in more than 12 hours. Check the date.",
   ];
   return verdict(
     "success",
     "Admitted",
     holder,
     ...notes.map((note) => note && h("p", "notice warning", note)),
-    facts(ticket, timeZone, title),
+    facts(ticket, ride),
     undo,
   );
 }
 
-/** @param {unknown} error @param {string} timeZone */
-export function refused(error, timeZone) {
+/** @param {unknown} error @param {Child} override Offered for another day's ticket. */
+export function refused(error, override) {
   if (!(error instanceof ApiError) || !(error.code in REFUSALS)) {
     return verdict("warning", "Not checked", describeError(error));
   }
-  const { ticket, checked_in_at } = error.details;
+  const { ticket, checked_in_at, ...ride } = error.details;
   const reason = checked_in_at
-    ? `Checked in on ${dateAndTime(checked_in_at, timeZone)}.`
+    ? `Checked in on ${dateAndTime(checked_in_at, ride.time_zone)}.`
     : describeError(error);
-  return verdict("danger", REFUSALS[error.code], reason, ticket && facts(ticket, timeZone));
+  const mayOverride = error.code === "WRONG_DAY";
+  return verdict(
+    mayOverride ? "warning" : "danger",
+    REFUSALS[error.code],
+    reason,
+    ticket && facts(ticket, ride),
+    mayOverride && override,
+  );
 }
 
 /**
@@ -66,13 +74,14 @@ export function verdict(tone, title, text, ...children) {
   return h("div", "card verdict stack", h("div", `banner ${tone}`, symbol, heading), ...children);
 }
 
-/** @param {Ticket} ticket @param {string} timeZone @param {string} [title] */
-function facts(ticket, timeZone, title) {
+/** @param {Ticket} ticket @param {Partial<Admission>} ride */
+function facts(ticket, { title, venue, time_zone }) {
+  const isShow = typeof venue === "string";
   const fare = ticket.passenger?.replace(/^./, (first) => first.toUpperCase());
   const rows = [
-    ["Trip", title],
-    ["Journey", `${ticket.origin} → ${ticket.destination}`],
-    ["Departs", dateAndTime(ticket.departs_at, timeZone)],
+    [isShow ? "Show" : "Trip", title],
+    isShow ? ["Venue", venue] : ["Journey", `${ticket.origin} → ${ticket.destination}`],
+    [isShow ? "Starts" : "Departs", dateAndTime(ticket.departs_at, time_zone)],
     ["Place", joined(ticket.seat && `Seat ${ticket.seat}`, ticket.zone)],
     ["Fare", fare ?? count(ticket.admits, "person")],
   ];
