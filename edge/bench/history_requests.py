@@ -111,7 +111,9 @@ class Requests:
         await self.create("operator/buses", plate="B 1", layout=LAYOUT)
         await self.create("operator/schedules", first_day=day(3), last_day=day(25), **self.line())
         trip = await self.post("catalog/trips", date=day(2), **self.line())
-        self.ids |= {"shows": trip["id"], "waitlists": trip["id"]}
+        self.ids |= dict.fromkeys(["shows", "waitlists", "seat-maps", "boarding"], trip["id"])
+        seats = await self.send("GET", f"shows/{trip['id']}/availability")
+        self.ids["layouts"] = seats["data"]["layout_id"]
         self.ids["trips"] = quote(trip["trip_id"], safe="")
         self.ids["events"] = "concert"
         await self.post("catalog/events", slug="concert", name="Concert", venue="Hall")
@@ -157,6 +159,7 @@ class Requests:
             "admin/users": ["", f"email={ACCOUNT['email']}"],
             "orgs/audit": ["", *audit, f"after={day(-1)}T00:00:00Z"],
             "/search": [f"from=Central&to=Coast&date={day(2)}"],
+            "/passengers": [f"q=owner&show_id={ids['shows']}"],
             "/stations": ["q=cen"],
             "queue/status": [f"show_id={ids['queue']}"],
             "v1/holds": [f"buyer_id={ids['users']}"],

@@ -15,12 +15,17 @@ const POSTPONEMENT_MS: i64 = 6 * 3_600_000;
 pub(super) async fn admit(world: &mut World<'_>, sale: &Sale, ticket: &Ticket) -> Result<Value> {
     let code = &world.before.first_codes[&ticket.id];
     let shown = world.org.scan(&world.shows[sale.trip], code).await?.ok()?["ticket"].take();
+    record(world, &ticket.id, &shown).map(|()| shown)
+}
+
+/// Fails if the ticket was admitted for this departure before.
+pub(super) fn record(world: &mut World<'_>, id: &str, shown: &Value) -> Result<()> {
     let departure: Timestamp = shown["departs_at"].as_str().context("no departure")?.parse()?;
     let departure_ms = departure.as_millisecond();
-    if let Some(earlier_ms) = world.admitted.insert(ticket.id.clone(), departure_ms) {
+    if let Some(earlier_ms) = world.admitted.insert(id.to_owned(), departure_ms) {
         ensure!(departure_ms - earlier_ms >= POSTPONEMENT_MS, "a ticket was admitted twice");
     }
-    Ok(shown)
+    Ok(())
 }
 
 pub(super) async fn void_tickets_are_refused(world: &World<'_>, now: &Observation) -> Result<()> {
