@@ -11,7 +11,7 @@ use utoipa_axum::routes;
 
 use super::bookings::{self, Booking, BookingStatus};
 use super::cancellation::cancel_as;
-use super::{BookingView, deadlines, saga, sync};
+use super::{BookingView, deadlines, locked, saga, sync};
 use crate::app::{App, Routes};
 use crate::orders;
 
@@ -84,6 +84,8 @@ async fn get_booking(
 }
 
 /// Confirm a paid booking, with its journey, without waiting for the provider's webhook
+///
+/// This also completes an exchange for which nothing is due.
 #[utoipa::path(post, path = "/api/v1/bookings/{id}/confirm", security(("token" = [])),
     responses((status = 200, body = Data<BookingView>),
         (status = 202, body = Data<BookingView>, description = "Paid and under review")))]
@@ -97,6 +99,10 @@ async fn confirm_booking(
         if !payment.status.is_captured() {
             saga::sync_payment(&app, payment.id).await?;
         }
+    }
+    if booking.is_open_exchange() {
+        deadlines::current_order(&app, booking.clone()).await?;
+        locked::update(&app, booking.order_id(), |it| it.accept_if_covered(booking.id)).await?;
     }
     saga::confirm_order(&app, booking.order_id()).await?;
     let booking = bookings::get(&app.store, booking.id).await?;

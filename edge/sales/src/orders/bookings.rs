@@ -13,7 +13,9 @@ use serde::{Deserialize, Serialize};
 use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
+use super::exchange::Exchange;
 use super::ride::Ride;
+use crate::catalog::refund_policy::RefundPolicy;
 use crate::ids::{OrderId, PaymentId};
 use crate::payments::records::PaymentStatus;
 use crate::pricing::Fares;
@@ -39,7 +41,7 @@ text_enum!(BookingStatus);
 pub struct Booking {
     pub id: HoldId,
     pub tenant_id: String,
-    /// The order's id, if it has several bookings.
+    /// The order's id, if it was reserved with several bookings or this is an exchange.
     pub journey_id: Option<OrderId>,
     pub user_id: String,
     pub show_id: String,
@@ -59,9 +61,12 @@ pub struct Booking {
     /// `Expired` is stored only when the seats are lost for good. See [`Self::visible_status`].
     pub status: BookingStatus,
     pub payment_id: Option<PaymentId>,
-    /// `Refunding` or `Refunded`, if the booking ended after it was paid.
+    /// Set if the booking ended after it was paid. `Success` if no money goes back.
     pub refund_status: Option<PaymentStatus>,
     pub end_reason: Option<String>,
+    /// As it was at the reservation. `None` is the default.
+    pub refund_policy: Option<RefundPolicy>,
+    pub exchange: Option<Exchange>,
     pub expires_at: Time,
     pub created_at: Time,
     /// The trace context of the reservation, if it was sampled.
@@ -69,7 +74,7 @@ pub struct Booking {
 }
 row!(Booking: id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone,
     quantity, from_stop, to_stop, ride, fares, amount, currency, status, payment_id,
-    refund_status, end_reason, expires_at, created_at, traceparent);
+    refund_status, end_reason, expires_at, created_at, traceparent, refund_policy, exchange);
 
 impl Booking {
     pub fn order_id(&self) -> OrderId {
@@ -96,6 +101,14 @@ impl Booking {
             self.seats == hold.seats || names(&self.seats) == names(&hold.seats)
         };
         same_places && hold.legs == Some(legs)
+    }
+
+    /// How many places of returned or exchanged tickets the hold still has.
+    pub(super) fn surplus(&self, hold: &pb::GetHoldResponse) -> u32 {
+        if self.status != BookingStatus::Confirmed || !self.owns(hold) {
+            return 0;
+        }
+        hold.quantity.max(hold.seats.len() as u32).saturating_sub(self.quantity)
     }
 
     /// False for a hold that was transferred, which the shop must leave alone.
@@ -158,7 +171,7 @@ pub async fn exists(store: &Store, id: HoldId) -> Result<bool> {
 
 const INSERTED_COLUMNS: &str = "id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, \
     seats, zone, quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at, \
-    traceparent, ride";
+    traceparent, ride, refund_policy";
 static INSERT: LazyLock<BulkInsert> =
     LazyLock::new(|| BulkInsert::new("bookings", INSERTED_COLUMNS, "ON CONFLICT DO NOTHING"));
 static INSERT_RETURNING: LazyLock<BulkInsert> = LazyLock::new(|| {
@@ -201,16 +214,19 @@ fn bind(insert: Statement, row: &&Booking) -> Statement {
         .bind(&row.created_at)
         .bind(&row.traceparent)
         .bind(&row.ride)
+        .bind(&row.refund_policy)
 }
 
 pub(super) async fn update(tx: &mut Transaction, booking: &Booking) -> Result<()> {
     let update = "UPDATE bookings SET status = $2, payment_id = $3, expires_at = $4,
             refund_status = $5, end_reason = $6, seats = $7, zone = $8, quantity = $9,
-            from_stop = $10, to_stop = $11, ride = $12, fares = $13, amount = $14, starts_at = $15
+            from_stop = $10, to_stop = $11, ride = $12, fares = $13, amount = $14, starts_at = $15,
+            journey_id = $16, refund_policy = $17, exchange = $18
         WHERE id = $1";
     let Booking { id, status, payment_id, expires_at, refund_status, end_reason, .. } = booking;
     let Booking { seats, zone, quantity, from_stop, to_stop, ride, fares, amount, .. } = booking;
     let update = sql!(update, id, status, payment_id, expires_at, refund_status, end_reason, seats);
     let update = update.bind(zone).bind(quantity).bind(from_stop).bind(to_stop).bind(ride);
-    update.bind(fares).bind(amount).bind(&ride.starts_at).execute(&mut **tx).await.map(drop)
+    let update = update.bind(fares).bind(amount).bind(&ride.starts_at).bind(&booking.journey_id);
+    update.bind(&booking.refund_policy).bind(&booking.exchange).execute(&mut **tx).await.map(drop)
 }

@@ -2,18 +2,17 @@
 
 use base::crash;
 use base::error::{Code, Result};
-use base::time::Time;
 use client_sdk::ids::HoldId;
 use identity::accounts::users::Role;
 use identity::audit::{self, Actor};
 use identity::auth::Principal;
 use serde_json::json;
 
-use super::bookings::{self, Booking, BookingStatus};
+use super::bookings::{self, BookingStatus};
 use super::change::CANCELLED;
 use super::locked::{self, Locked};
-use super::tickets::{TICKET_USED, TicketState};
-use super::{Order, saga, sync};
+use super::returns::Conditions;
+use super::{Order, places, sync};
 use crate::app::App;
 
 /// Ends a booking in any status and refunds it, once however often this is called. The rest of a
@@ -27,8 +26,8 @@ pub async fn end_booking(app: &App, booking: HoldId, reason: &str) -> Result<()>
     locked::update(app, booking.order_id(), |it| it.cancel(Some(booking.id), reason)).await
 }
 
-/// Cancels the order, or `only` one of its bookings, for its buyer or an admin. The seats are
-/// normally free when this returns; otherwise a job frees them.
+/// Cancels the order, or `only` one of its bookings, for its buyer or an admin. The refund policy
+/// binds only the buyer. The seats are normally free when this returns; otherwise a job frees them.
 pub async fn cancel_as(
     app: &App,
     user: &Principal,
@@ -46,8 +45,10 @@ pub async fn cancel_as(
     // Two cancellations then lock the audit logs in the same order.
     ending.sort_by(|a, b| a.tenant_id.cmp(&b.tenant_id));
     for booking in &ending {
-        if user.role != Role::Admin {
-            ensure_returnable(&locked.change.order, booking)?;
+        if booking.status == BookingStatus::Confirmed {
+            let conditions = Conditions::new(&app.config, booking, user.role == Role::Admin);
+            let tickets = locked.change.order.live_tickets(booking);
+            locked.change.return_tickets(booking, &tickets, conditions)?;
         }
         if user.id != booking.user_id {
             let (actor, id) = (Actor::user(&booking.tenant_id, &user.id), booking.id.to_string());
@@ -56,23 +57,11 @@ pub async fn cancel_as(
         }
     }
     locked.change.cancel(only, CANCELLED);
+    let order = locked.change.order.clone();
     locked.commit().await?;
     crash::point("cancel_recorded");
     for booking in &ending {
-        if let Err(error) = saga::release_seats(app, booking.id).await {
-            tracing::warn!(booking = %booking.id, %error, "seats will be released later");
-        }
-    }
-    Ok(())
-}
-
-/// Keeps a buyer from travelling and then taking a refund.
-pub(super) fn ensure_returnable(order: &Order, booking: &Booking) -> Result<()> {
-    if booking.status == BookingStatus::Confirmed && booking.ride.has_started(Time::now()) {
-        return Err(Code::FORBIDDEN.error("a ticket cannot be cancelled after its start time"));
-    }
-    if order.tickets_of(booking.id).any(|ticket| ticket.state == TicketState::Used) {
-        return Err(TICKET_USED.error("a booking cannot be cancelled after check-in"));
+        places::release_early(app, order.booking(booking.id)?).await;
     }
     Ok(())
 }

@@ -4,17 +4,18 @@ use base::config::ProviderName;
 use base::time::Time;
 use client_sdk::ids::HoldId;
 
-use super::Order;
 use super::bookings::Booking;
 use super::bookings::BookingStatus::{
     self, Cancelled, Confirmed, Confirming, Expired, Paying, Reserved, Review,
 };
 use super::events::{EventKind, OrderEvent};
+use super::exchange::STALE;
 use super::notices::Notice;
-use super::refunds::{Refund, RefundState};
+use super::repayment::Retained;
 use super::tickets::{self, TicketState};
+use super::{Order, Purchase};
 use crate::ids::PaymentId;
-use crate::payments::records::{Payment, PaymentStatus};
+use crate::payments::records::{Payment, PaymentMethod, PaymentStatus};
 
 pub(super) const CANCELLED: &str = "the booking was cancelled";
 const SEATS_LOST: &str = "the seats were no longer available when the payment arrived";
@@ -33,6 +34,8 @@ pub struct Change {
 pub(super) enum Effect {
     ConfirmSeats,
     ReleaseSeats(HoldId),
+    ReleaseSurplus(HoldId),
+    CopyHolders(HoldId),
     RenderTickets(HoldId),
     SyncPayment(PaymentId, Time),
     WatchPayment(PaymentId, Time),
@@ -48,11 +51,17 @@ impl Change {
     }
 
     /// The cluster has extended the holds until `expires_at`.
-    pub(super) fn start_payment(&mut self, attempt: u32, provider: ProviderName, expires_at: Time) {
-        if !self.order.first().is_unpaid() {
+    pub(super) fn start_payment(
+        &mut self,
+        purchase: Purchase,
+        attempt: u32,
+        provider: ProviderName,
+        expires_at: Time,
+    ) {
+        if !self.order.lead(purchase).is_unpaid() {
             return;
         }
-        for booking in &mut self.order.bookings {
+        for booking in self.order.bookings_of_mut(purchase) {
             booking.expires_at = booking.expires_at.max(expires_at);
         }
         let id = self.order.id().payment(attempt);
@@ -65,7 +74,7 @@ impl Change {
             booking_id: self.order.id(),
             attempt,
             status: PaymentStatus::Pending,
-            amount: self.order.amount(),
+            amount: self.order.amount_due(purchase),
             refund_due: 0,
             refunded_amount: 0,
             other_returns: 0,
@@ -78,14 +87,19 @@ impl Change {
             unmarked_due: 0,
             refund_errors: 0,
             currency: self.order.first().currency.clone(),
+            method: PaymentMethod::Online,
             provider,
             transaction_id: None,
             client_secret: None,
             failed_reason: None,
             created_at: self.now,
         });
-        self.advance((self.order.status() == Reserved).then_some(EventKind::Paying), Paying);
-        self.attach(id);
+        for booking in self.order.bookings_of_mut(purchase) {
+            booking.exchange.iter_mut().for_each(|exchange| exchange.attempts.push(attempt));
+        }
+        let is_first = self.order.lead(purchase).status == Reserved;
+        self.advance(purchase, is_first.then_some(EventKind::Paying), Paying);
+        self.attach(purchase, id);
         // Covers a lost webhook.
         self.effects.push(Effect::SyncPayment(id, expires_at));
     }
@@ -98,54 +112,67 @@ impl Change {
         }
     }
 
-    /// The first capture pays for the order; any other is refunded, as is one with an `objection`.
+    /// The first capture pays for a purchase; any other is refunded, as is one with an `objection`.
     pub(super) fn payment_captured(&mut self, id: PaymentId, objection: Option<&str>) {
         let Some(payment) = self.order.payment_mut(id).filter(|it| !it.status.is_captured()) else {
             return;
         };
         (payment.status, payment.failed_reason) = (PaymentStatus::Processing, None);
-        let objection = objection.or(match self.order.status() {
+        let (amount, purchase) = (payment.amount, self.order.purchase_of(id));
+        let objection = objection.or(match self.order.lead(purchase).status {
             Reserved | Paying => None,
             Confirming | Review | Confirmed => Some("the booking was paid twice"),
             Cancelled => Some(CANCELLED),
             Expired => Some(SEATS_LOST),
         });
-        for booking in self.order.bookings.clone() {
-            let priced = self.order.as_priced(booking);
+        for booking in Vec::from_iter(self.order.bookings_of(purchase).into_iter().cloned()) {
+            let priced = match purchase {
+                Purchase::Original => self.order.as_priced(booking),
+                Purchase::Exchange(_) => Booking { amount, ..booking },
+            };
             self.log(EventKind::Paid, &priced);
             if let Some(reason) = objection {
-                self.refund(id, &priced, reason);
+                self.make_due(self.new_refund(id, &priced, reason));
             }
         }
         if objection.is_none() {
-            self.advance(None, Confirming);
-            self.attach(id);
-            self.cancel_intents();
-            self.effects.push(Effect::ConfirmSeats);
+            self.attach(purchase, id);
+            self.accept(purchase);
         }
     }
 
-    /// Records whether the cluster sold all of the order's seats.
-    pub(super) fn seats_decided(&mut self, sold: bool, under_review: bool) {
-        if self.order.status() != Confirming {
+    /// The purchase is paid for.
+    pub(super) fn accept(&mut self, purchase: Purchase) {
+        self.advance(purchase, None, Confirming);
+        self.cancel_intents();
+        self.effects.push(Effect::ConfirmSeats);
+    }
+
+    /// Records whether the cluster sold all of the purchase's seats.
+    pub(super) fn seats_decided(&mut self, purchase: Purchase, sold: bool, under_review: bool) {
+        let (lead, bookings) =
+            (self.order.lead(purchase).clone(), self.order.bookings_of(purchase));
+        if lead.status != Confirming {
             // Bookings may have ended while this confirm was in flight.
-            let ended = self.order.bookings.iter().filter(|booking| booking.has_ended());
+            let ended = bookings.iter().filter(|booking| booking.has_ended());
             self.effects.extend(ended.map(|booking| Effect::ReleaseSeats(booking.id)));
-        } else if self.order.bookings.iter().any(|booking| booking.ride.is_over(self.now)) {
-            self.end(None, Expired, TOO_LATE);
+        } else if bookings.iter().any(|booking| booking.ride.is_over(self.now)) {
+            self.end(purchase.booking(), Expired, TOO_LATE);
         } else if !sold {
-            self.end(None, Expired, SEATS_LOST);
+            self.end(purchase.booking(), Expired, SEATS_LOST);
         } else if under_review {
-            self.advance(Some(EventKind::Review), Review);
+            self.advance(purchase, Some(EventKind::Review), Review);
+        } else if self.settle_exchange(lead) {
+            self.confirm(purchase);
         } else {
-            self.confirm();
+            self.cancel(purchase.booking(), STALE);
         }
     }
 
     /// Confirms again after the last review, because the seats may have been cancelled meanwhile.
     pub fn approve(&mut self) {
         if self.order.status() == Review {
-            self.advance(None, Confirming);
+            self.advance(Purchase::Original, None, Confirming);
             self.effects.push(Effect::ConfirmSeats);
         }
     }
@@ -155,7 +182,7 @@ impl Change {
     }
 
     /// Cancels the order, or `only` one of its bookings.
-    pub(super) fn cancel(&mut self, only: Option<HoldId>, reason: &str) {
+    pub(crate) fn cancel(&mut self, only: Option<HoldId>, reason: &str) {
         self.end(only, Cancelled, reason);
     }
 
@@ -165,25 +192,27 @@ impl Change {
         }
     }
 
-    /// The job cancels an intent whose order is paid or has ended.
+    /// The job cancels an intent whose purchase is paid or has ended.
     fn cancel_intents(&mut self) {
         let open = self.order.payments.iter().filter(|payment| !payment.status.is_captured());
         self.effects.extend(open.map(|payment| Effect::WatchPayment(payment.id, self.now)));
     }
 
-    fn confirm(&mut self) {
-        self.advance(Some(EventKind::Confirmed), Confirmed);
-        if let Some(payment) =
-            self.order.first().payment_id.and_then(|id| self.order.payment_mut(id))
-        {
+    fn confirm(&mut self, purchase: Purchase) {
+        self.advance(purchase, Some(EventKind::Confirmed), Confirmed);
+        let payment =
+            self.order.lead(purchase).payment_id.and_then(|id| self.order.payment_mut(id));
+        if let Some(payment) = payment.filter(|it| it.status == PaymentStatus::Processing) {
             payment.status = PaymentStatus::Success;
         }
-        for booking in &self.order.bookings {
+        for booking in self.order.bookings.iter().filter(|it| it.purchase() == purchase) {
             self.order.tickets.extend(tickets::issue(booking));
             self.effects.push(Effect::Announce(booking.id, Notice::Confirmed));
             self.effects.push(Effect::RenderTickets(booking.id));
         }
-        self.effects.push(Effect::MeterSale);
+        if purchase == Purchase::Original {
+            self.effects.push(Effect::MeterSale);
+        }
     }
 
     /// Frees the seats of the [affected](Order::affected) bookings and refunds what they cost.
@@ -191,58 +220,46 @@ impl Change {
         if matches!(self.order.status(), Confirming | Review) {
             self.effects.push(Effect::WithdrawReviews);
         }
-        if self.order.status() == Paying {
-            self.cancel_intents();
+        for booking in Vec::from_iter(self.order.affected(only).into_iter().cloned()) {
+            self.end_booking(booking, status, Retained::default(), reason);
         }
-        let kind = if status == Expired { EventKind::Expired } else { EventKind::Cancelled };
-        for mut booking in Vec::from_iter(self.order.affected(only).into_iter().cloned()) {
-            self.log(kind, &booking);
-            if booking.is_unpaid() {
-                // The hoarding budget counts the time for which the seats were held.
-                booking.expires_at = booking.expires_at.min(self.now);
-            } else if let Some(payment) = booking.payment_id {
-                booking.refund_status = Some(PaymentStatus::Refunding);
-                self.refund(payment, &booking, reason);
-            }
-            if booking.status == Confirmed {
-                self.effects.push(Effect::RenderTickets(booking.id));
-            }
-            for ticket in self.order.tickets.iter_mut().filter(|it| it.id.booking == booking.id) {
-                ticket.state = TicketState::Void;
-            }
-            self.effects.push(Effect::ReleaseSeats(booking.id));
-            self.replace(Booking { status, end_reason: Some(reason.to_owned()), ..booking });
-        }
+        self.end_stale_exchanges();
     }
 
-    /// Makes the amount of `places` due. The payment is `refunding` once all of it is.
-    pub(super) fn refund(&mut self, id: PaymentId, places: &Booking, reason: &str) {
-        let Some(payment) = self.order.payment_mut(id) else { return };
-        payment.refund_due += places.amount;
-        if payment.refund_due >= payment.amount {
-            (payment.status, payment.failed_reason) =
-                (PaymentStatus::Refunding, Some(reason.into()));
+    /// Returns what goes back to the buyer.
+    pub(super) fn end_booking(
+        &mut self,
+        mut booking: Booking,
+        status: BookingStatus,
+        retained: Retained,
+        reason: &str,
+    ) -> i64 {
+        let kind = if status == Expired { EventKind::Expired } else { EventKind::Cancelled };
+        self.log(kind, &booking);
+        let mut refund = 0;
+        if booking.is_unpaid() {
+            // The hoarding budget counts the time for which the seats were held.
+            booking.expires_at = booking.expires_at.min(self.now);
+        } else if booking.payment_id.is_some() {
+            refund = self.repay(&booking, retained, reason);
+            booking.refund_status = Some(self.order.refund_status(&booking));
         }
-        let owed = payment.expected().owed();
-        for issue in self.order.issues.iter_mut().filter(|issue| issue.payment_id == Some(id)) {
-            if issue.is_open() && issue.kind.is_debt() {
-                issue.amount = owed;
-            }
+        match booking.status {
+            Paying => self.cancel_intents(),
+            Confirmed => self.effects.push(Effect::RenderTickets(booking.id)),
+            _ => {}
         }
-        self.order.refunds.push(Refund {
-            id: self.order.id().refund(self.order.refunds.len()),
-            payment_id: id,
-            booking_id: places.id,
-            quantity: places.quantity,
-            amount: places.amount,
-            reason: reason.to_owned(),
-            state: RefundState::Due,
-            returned_earlier: 0,
-            delayed_since: None,
-            transaction_id: None,
-            created_at: self.now,
-        });
-        self.effects.push(Effect::Refund(id));
+        for ticket in self.order.tickets.iter_mut().filter(|it| it.id.booking == booking.id) {
+            ticket.state = TicketState::Void;
+        }
+        self.effects.push(Effect::ReleaseSeats(booking.id));
+        self.replace(Booking { status, end_reason: Some(reason.to_owned()), ..booking });
+        if self.order.representative().has_ended() {
+            // No statement of a provider will close a payment of nothing.
+            let free = self.order.payments.iter_mut().filter(|payment| payment.amount == 0);
+            free.for_each(|payment| payment.status = PaymentStatus::Refunded);
+        }
+        refund
     }
 
     pub(super) fn replace(&mut self, booking: Booking) {
@@ -255,15 +272,17 @@ impl Change {
         self.events.push(OrderEvent::new(kind, booking, self.now));
     }
 
-    /// Logs an event for every booking, and moves them all to `status`.
-    fn advance(&mut self, event: Option<EventKind>, status: BookingStatus) {
-        for booking in &mut self.order.bookings {
+    /// Logs an event for every booking of the purchase, and moves them all to `status`.
+    fn advance(&mut self, purchase: Purchase, event: Option<EventKind>, status: BookingStatus) {
+        for booking in self.order.bookings_of_mut(purchase) {
             self.events.extend(event.map(|kind| OrderEvent::new(kind, booking, self.now)));
             booking.status = status;
         }
     }
 
-    pub(super) fn attach(&mut self, payment: PaymentId) {
-        self.order.bookings.iter_mut().for_each(|booking| booking.payment_id = Some(payment));
+    pub(super) fn attach(&mut self, purchase: Purchase, payment: PaymentId) {
+        for booking in self.order.bookings_of_mut(purchase) {
+            booking.payment_id = Some(payment);
+        }
     }
 }

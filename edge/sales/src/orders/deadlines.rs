@@ -8,8 +8,8 @@ use base::time::Time;
 use client_sdk::pb::HoldState;
 use futures::future::join_all;
 
-use super::Order;
 use super::bookings::Booking;
+use super::{Order, Purchase};
 use crate::app::App;
 use crate::orders;
 
@@ -21,23 +21,25 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(1);
 /// The booking's order. Its deadline is read from the cluster if the stored one has passed.
 pub(crate) async fn current_order(app: &App, booking: Booking) -> Result<Order> {
     let booking = super::sync::with_show(app, booking).await?;
+    let purchase = booking.purchase();
     let mut order = orders::of(&app.store, booking).await?;
     let overdue = Time::now().minus_s(MAX_OVERDUE_S)..=Time::now();
-    if !order.first().is_unpaid() || !overdue.contains(&order.first().expires_at) {
+    let lead = order.lead(purchase);
+    if !lead.is_unpaid() || !overdue.contains(&lead.expires_at) {
         return Ok(order);
     }
-    let Some(deadline) = earliest_deadline(app, &order).await? else { return Ok(order) };
+    let Some(deadline) = earliest_deadline(app, &order, purchase).await? else { return Ok(order) };
     let update = "UPDATE bookings SET expires_at = $2 WHERE (id = $1 OR journey_id = $1)
         AND expires_at < $2 AND status IN ('reserved', 'paying')";
-    sql!(update, order.id(), deadline).execute(&app.store.writer).await?;
-    order.bookings.iter_mut().for_each(|booking| booking.expires_at = deadline);
+    sql!(update, lead.id, deadline).execute(&app.store.writer).await?;
+    order.bookings_of_mut(purchase).into_iter().for_each(|booking| booking.expires_at = deadline);
     Ok(order)
 }
 
 /// `None` if a hold has ended or changed.
-async fn earliest_deadline(app: &App, order: &Order) -> Result<Option<Time>> {
+async fn earliest_deadline(app: &App, order: &Order, purchase: Purchase) -> Result<Option<Time>> {
     let mut deadlines = Vec::new();
-    for booking in &order.bookings {
+    for booking in order.bookings_of(purchase) {
         let show = app.shows.get(&booking.show_id).await?;
         match app.cluster.find_hold(&show.trip_id, booking.id).await? {
             Some(hold)

@@ -1,6 +1,6 @@
 //! The one function that makes tickets follow the cluster. It is pure; `sync.rs` calls it.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use base::time::Time;
 use client_sdk::ids::HoldId;
@@ -10,9 +10,11 @@ use super::bookings::{Booking, BookingStatus, TRANSFERRED};
 use super::change::{Change, Effect};
 use super::events::EventKind;
 use super::notices::Notice;
+use super::repayment::Retained;
 use super::ride::Ride;
 use super::tickets::{self, Ticket, TicketState};
 
+const ALL_CANCELLED: &str = "the operator cancelled the booking";
 const PLACES_CANCELLED: &str = "the operator cancelled part of the booking";
 /// Passengers who have checked in wait out a shorter delay. After this one they come again.
 const POSTPONEMENT_S: u32 = 6 * 3600;
@@ -79,16 +81,17 @@ impl Change {
             Hold::TripDeleted if is_ticketed && seen.ride.has_started(seen.at) => return,
             Hold::TripDeleted => (whole, cancelled(true, None)),
             Hold::TripCancelled { explanation } => (whole, cancelled(true, explanation.clone())),
-            Hold::Cancelled => ("the operator cancelled the booking", cancelled(false, None)),
+            Hold::Cancelled => (ALL_CANCELLED, cancelled(false, None)),
             Hold::Transferred => (TRANSFERRED, Notice::voided(&old, TRANSFERRED)),
         };
-        if !old.is_unpaid() {
+        if !old.is_unpaid() && !old.is_open_exchange() {
             self.effects.push(Effect::Announce(id, notice));
         }
         self.cancel(Some(id), reason);
     }
 
-    /// A booking that has lost some places while it is unpaid stays as it was priced.
+    /// A booking that has lost some places while it is unpaid stays as it was priced, as does an
+    /// exchange. Neither can then be confirmed.
     fn move_reservation(
         &mut self,
         old: &Booking,
@@ -97,8 +100,8 @@ impl Change {
         seen: &Observation,
     ) {
         let priced = tickets::issue(old);
-        let (kept, mut lost) = assign(priced.clone(), places, &seen.cancelled_seats);
-        if old.is_unpaid() && !lost.is_empty() {
+        let (kept, mut lost) = assign(priced.clone(), places, 0, &seen.cancelled_seats);
+        if (old.is_unpaid() || old.is_open_exchange()) && !lost.is_empty() {
             return;
         }
         if kept != priced {
@@ -124,9 +127,15 @@ impl Change {
                 cancelled.remove(at);
             }
         }
-        let (mut kept, mut lost) = assign(live.clone(), places, &cancelled);
+        let (places, returned) = self.with_returned_seats_last(&old, places);
+        let (mut kept, mut lost) = assign(live.clone(), &places, returned, &cancelled);
         if !lost.is_empty() && new.ride.is_over(seen.at) {
             (kept, lost) = (live.clone(), Vec::new());
+        }
+        if kept.is_empty() {
+            let notice = Notice::Cancelled { whole_trip: false, explanation: None };
+            self.effects.push(Effect::Announce(old.id, notice));
+            return self.cancel(Some(old.id), ALL_CANCELLED);
         }
         if kept != live {
             tickets::summarize(&mut new, &kept);
@@ -161,16 +170,30 @@ impl Change {
             self.effects.push(Effect::Announce(old.id, notice));
         }
         self.replace(new);
+        self.end_stale_exchanges();
+    }
+
+    /// The seat of a returned ticket stays in the hold until a job frees it. Also counts those.
+    fn with_returned_seats_last(&self, booking: &Booking, places: &[Place]) -> (Vec<Place>, usize) {
+        let void = self.order.tickets_of(booking.id).filter(|ticket| ticket.is_void());
+        let seats = void.filter_map(|ticket| ticket.seat.as_ref());
+        let seats: HashSet<&String> = seats.filter(|seat| !booking.seats.contains(seat)).collect();
+        let is_returned = |place: &Place| place.seat.as_ref().is_some_and(|it| seats.contains(it));
+        let (returned, others): (Vec<_>, Vec<_>) = places.iter().cloned().partition(is_returned);
+        let count = returned.len();
+        ([others, returned].concat(), count)
     }
 
     fn void(&mut self, booking: &Booking, lost: &mut [Ticket]) {
-        let Some(payment) = booking.payment_id.filter(|_| !lost.is_empty()) else { return };
+        if lost.is_empty() {
+            return;
+        }
         lost.iter_mut().for_each(|ticket| ticket.state = TicketState::Void);
         let mut part = booking.clone();
         tickets::summarize(&mut part, lost);
         self.log(EventKind::Cancelled, &part);
+        part.amount = self.repay(&part, Retained::default(), PLACES_CANCELLED);
         self.effects.push(Effect::Announce(booking.id, Notice::voided(&part, PLACES_CANCELLED)));
-        self.refund(payment, &part, PLACES_CANCELLED);
     }
 }
 
@@ -178,12 +201,15 @@ impl Change {
 ///
 /// A ticket that was not `cancelled` keeps a seat that the booking still has. If there are too few
 /// other places, unused tickets go first, and among those the dearest, which favours the buyer.
+/// The last `returned` places do not make up for a cancelled seat.
 fn assign(
     tickets: Vec<Ticket>,
     places: &[Place],
+    returned: usize,
     cancelled: &[String],
 ) -> (Vec<Ticket>, Vec<Ticket>) {
-    let cancelled = &cancelled[..cancelled.len().min(tickets.len().saturating_sub(places.len()))];
+    let missing = tickets.len().saturating_sub(places.len() - returned);
+    let cancelled = &cancelled[..cancelled.len().min(missing)];
     let is_cancelled = |it: &Ticket| it.seat.as_ref().is_some_and(|seat| cancelled.contains(seat));
     let (mut lost, tickets): (Vec<_>, Vec<_>) = tickets.into_iter().partition(is_cancelled);
     let name = |seat: &Option<String>| seat.as_ref().map(|seat| String::from_iter(seat.nfc()));

@@ -149,18 +149,9 @@ fn add_refunds(order: &mut Order, booking: &Booking) {
             PaymentStatus::Refunded => RefundState::Refunded,
             _ => continue,
         };
-        order.refunds.push(Refund {
-            id: booking.order_id().refund(order.refunds.len()),
-            payment_id: payment.id,
-            booking_id: booking.id,
-            quantity: booking.quantity,
-            amount: booking.amount,
-            reason: reason.as_deref().unwrap_or(CANCELLED).to_owned(),
-            state,
-            returned_earlier: 0,
-            delayed_since: None,
-            transaction_id: None,
-            created_at: payment.created_at,
-        });
+        let id = booking.order_id().refund(order.refunds.len());
+        let reason = reason.as_deref().unwrap_or(CANCELLED);
+        let refund = Refund::new(id, payment.id, booking, reason, payment.created_at);
+        order.refunds.push(Refund { state, ..refund });
     }
 }

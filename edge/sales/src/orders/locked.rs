@@ -8,16 +8,17 @@ use base::store::Transaction;
 use base::time::Time;
 use identity::orgs::usage::{self, Meter};
 
+use super::bookings::Booking;
 use super::change::{Change, Effect};
-use super::jobs::{ConfirmBooking, RefundPayment, ReleaseSeats, RenderTicket};
-use super::{Order, events, rows};
+use super::jobs::{ConfirmBooking, FollowBooking, RefundPayment, ReleaseSeats, RenderTicket};
+use super::{Order, events, holders, rows};
 use crate::app::App;
 use crate::ids::OrderId;
 use crate::payments::{SyncPayment, WatchPayment};
 
 /// Dropping it rolls back.
 pub struct Locked<'a> {
-    app: &'a App,
+    pub(super) app: &'a App,
     pub tx: Transaction,
     pub change: Change,
     stored: Order,
@@ -28,6 +29,11 @@ impl<'a> Locked<'a> {
         let mut tx = app.store.begin().await?;
         let stored = rows::lock(&mut tx, order).await?;
         Ok(Self { app, tx, change: Change::new(stored.clone(), Time::now()), stored })
+    }
+
+    /// Locks a reservation that is about to join this order.
+    pub(crate) async fn take_reservation(&mut self, id: OrderId) -> Result<Booking> {
+        rows::take_reservation(&mut self.tx, id).await
     }
 
     pub async fn commit(self) -> Result<()> {
@@ -58,6 +64,10 @@ async fn record(app: &App, tx: &mut Transaction, order: &Order, effect: Effect) 
     let job = match effect {
         Effect::ConfirmSeats => ConfirmBooking(order.id()).job(tenant),
         Effect::ReleaseSeats(booking) => ReleaseSeats(booking).job(tenant),
+        Effect::ReleaseSurplus(booking) => {
+            FollowBooking { booking, ended_at_ms: None }.job(tenant).unique()
+        }
+        Effect::CopyHolders(booking) => return copy_holders(tx, order.booking(booking)?).await,
         Effect::RenderTickets(booking) => RenderTicket(booking).job(tenant).unique(),
         Effect::SyncPayment(payment, at) => SyncPayment(payment).job(tenant).at(at),
         Effect::WatchPayment(payment, at) => WatchPayment(payment).job(tenant).unique().at(at),
@@ -70,6 +80,14 @@ async fn record(app: &App, tx: &mut Transaction, order: &Order, effect: Effect) 
         Effect::WithdrawReviews => return app.hooks()?.withdrawn(tx, order.id()).await,
     };
     job.enqueue(tx).await
+}
+
+async fn copy_holders(tx: &mut Transaction, new: &Booking) -> Result<()> {
+    let old = Vec::from_iter(new.exchange.iter().flat_map(|exchange| exchange.old_tickets()));
+    for (ticket, number) in old.into_iter().zip(1..) {
+        holders::copy(tx, ticket, new, number).await?;
+    }
+    Ok(())
 }
 
 async fn meter(tx: &mut Transaction, order: &Order) -> Result<()> {

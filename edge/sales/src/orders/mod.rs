@@ -8,10 +8,14 @@ mod booking_routes;
 pub mod bookings;
 pub mod cancellation;
 mod change;
+pub mod contacts;
 pub(crate) mod deadlines;
+pub(crate) mod direct;
 pub mod events;
+mod exchange;
 mod follow;
 mod forgotten_hold;
+pub mod holders;
 pub mod issues;
 pub mod jobs;
 pub mod legacy;
@@ -22,14 +26,19 @@ mod order;
 mod order_routes;
 mod payment_routes;
 mod payment_sync;
+pub(crate) mod places;
+mod purchase;
 pub mod reconcile;
-mod reference;
-mod refunds;
+pub mod reference;
+pub mod refunds;
+pub mod reminders;
+mod repayment;
 pub mod restore;
 pub mod retention;
+pub(crate) mod returns;
 pub mod ride;
 mod rows;
-mod saga;
+pub(crate) mod saga;
 mod settlement;
 pub mod sync;
 pub mod tickets;
@@ -40,14 +49,14 @@ use base::error::Result;
 use base::jobs::{Policy, timers};
 use base::service::ErasureBlocker;
 use base::store::Table;
-use base::time::Time;
 
-use self::jobs::{ConfirmBooking, FollowBooking, ReleaseSeats};
+use self::jobs::{ConfirmBooking, ReleaseSeats};
 use crate::app::{App, Service, Tasks};
 use crate::payments::webhook;
 
 pub use self::order::Order;
-pub use self::rows::{get, of};
+pub use self::purchase::Purchase;
+pub use self::rows::{by_reference, get, of};
 pub use self::views::BookingView;
 
 pub const SERVICE: Service = Service {
@@ -59,6 +68,7 @@ pub const SERVICE: Service = Service {
     direct_routes: || booking_routes::confirm_route().merge(webhook::routes()),
     tasks,
     personal: PERSONAL_DATA,
+    erase_at_once: &[contacts::ERASE, holders::ERASE],
     erasure_blockers: &[LIVE_BOOKINGS],
     ..Service::NONE
 };
@@ -75,6 +85,8 @@ const LIVE_BOOKINGS: ErasureBlocker = ErasureBlocker {
 
 /// Bookings and payments are accounting records, so they outlast the erasure of their user.
 const PERSONAL_DATA: &[Table] = &[
+    contacts::TABLE,
+    holders::TABLE,
     Table {
         name: "bookings",
         key: "id",
@@ -102,8 +114,8 @@ Table { name: "tickets", export: Some("SELECT id, seat, zone, passenger, price, 
             WHERE order_id IN (SELECT id FROM orders WHERE user_id = $1)"), ..Table::NONE },
 Table { name: "check_ins", export: Some("SELECT id, booking_id, checked_in_at FROM tickets WHERE checked_in_at IS NOT NULL
             AND order_id IN (SELECT id FROM orders WHERE user_id = $1) ORDER BY id"), ..Table::NONE },
-Table { name: "refunds", export: Some("SELECT id, payment_id, booking_id, amount, reason, state, created_at FROM refunds
-            WHERE order_id IN (SELECT id FROM orders WHERE user_id = $1)"), ..Table::NONE },
+Table { name: "refunds", export: Some("SELECT id, payment_id, booking_id, kind, amount, fee, reason, state, created_at
+            FROM refunds WHERE order_id IN (SELECT id FROM orders WHERE user_id = $1)"), ..Table::NONE },
 ];
 
 fn tasks(tasks: &mut Tasks<'_>) {
@@ -113,11 +125,10 @@ fn tasks(tasks: &mut Tasks<'_>) {
         saga::confirm_and_verify(&app, id).await
     });
     tasks.jobs(cluster, async |app: App, ReleaseSeats(id)| saga::release_seats(&app, id).await);
-    tasks.jobs(cluster, async |app: App, job: FollowBooking| {
-        sync::run(&app, job.booking, job.ended_at_ms.and_then(Time::from_wire)).await.map(drop)
-    });
+    tasks.jobs(cluster, places::follow);
     tasks.jobs(Policy::LONG, sync::show);
     restore::tasks(tasks);
+    reminders::tasks(tasks);
     tasks.every("reconciliation", 1000, reconcile_if_due);
 }
 

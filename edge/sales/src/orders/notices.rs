@@ -1,18 +1,21 @@
 //! What a buyer is told about a booking, and the template variables for it.
 
+use base::time::Time;
 use identity::message::Message;
 use serde_json::json;
 
 use super::Order;
 use super::bookings::Booking;
-use super::cancellation::ensure_returnable;
+use super::returns::Returned;
 use super::ride::{Call, Ride};
+use super::tickets::{self, Ticket, TicketState};
 
 pub(super) enum Notice {
     Confirmed,
     Changed { former: Box<Ride>, former_seats: Vec<String>, swapped: bool },
     Cancelled { whole_trip: bool, explanation: Option<String> },
     Voided { seats: Vec<String>, quantity: u32, amount: i64, reason: &'static str },
+    Returned { tickets: Vec<Ticket>, returned: Returned, exchanged: bool },
     RefundDelayed { reason: String, disputed: bool },
     Refunded { amount: i64, earlier: i64, reason: String },
 }
@@ -45,7 +48,7 @@ impl Notice {
                 .value("retimed", !former.has_times_of(ride))
                 .value("relocated", former.venue != ride.venue)
                 .value("former_venue", former.venue)
-                .value("returnable", ensure_returnable(order, booking).is_ok())
+                .value("returnable", is_fully_refundable(order, booking))
                 .value("swapped", swapped),
             Self::Cancelled { whole_trip, explanation } => message("trip_cancelled")
                 .value("whole_trip", whole_trip)
@@ -57,6 +60,12 @@ impl Notice {
                 .value("quantity", quantity)
                 .value("refund", amount)
                 .value("reason", reason),
+            Self::Returned { tickets, returned, exchanged } => message("tickets_returned")
+                .value("seats", tickets::seats(&tickets))
+                .value("quantity", tickets.len())
+                .value("refund", returned.refund)
+                .value("fee", returned.fee)
+                .value("exchanged", exchanged),
             Self::RefundDelayed { reason, disputed } => {
                 message("refund_delayed").value("reason", reason).value("disputed", disputed)
             }
@@ -66,4 +75,10 @@ impl Notice {
                 .value("reason", reason),
         }
     }
+}
+
+fn is_fully_refundable(order: &Order, booking: &Booking) -> bool {
+    booking.refund_policy.unwrap_or_default().refunds_in_full()
+        && !booking.ride.has_started(Time::now())
+        && order.tickets_of(booking.id).all(|ticket| ticket.state != TicketState::Used)
 }

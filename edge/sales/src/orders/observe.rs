@@ -6,6 +6,7 @@ use client_sdk::TripView;
 use client_sdk::pb::{self, HoldState};
 use unicode_normalization::UnicodeNormalization as _;
 
+use super::Order;
 use super::bookings::{Booking, BookingStatus};
 use super::follow::{Hold, Observation, Place};
 use super::ride::Ride;
@@ -70,6 +71,7 @@ impl Read {
     pub(super) async fn observe(
         &self,
         app: &App,
+        order: &Order,
         booking: &Booking,
         ended_at: Option<Time>,
     ) -> Result<Observation> {
@@ -87,7 +89,10 @@ impl Read {
                 let legs = hold.legs.unwrap_or_default();
                 let (from_stop, to_stop) = (legs.from as u16, legs.to as u16);
                 ride = Ride::new(show, from_stop, to_stop, &app.config);
-                if hold.seats.len() < booking.seats.len() {
+                // A returned seat that is not free yet can hide a cancellation from the count.
+                let may_be_hidden = order.tickets_of(booking.id).any(|ticket| ticket.is_void())
+                    && booking.seats.iter().any(|seat| !hold.seats.contains(seat));
+                if hold.seats.len() < booking.seats.len() || may_be_hidden {
                     cancelled_seats = cancellations(app, show, booking, hold).await?;
                 }
                 Hold::Live { places: places(app, show, hold).await?, from_stop, to_stop }

@@ -1,6 +1,6 @@
-//! An order: the bookings that one payment pays for, with their tickets and money.
+//! An order: the bookings of one checkout and of its exchanges, with their tickets and money.
 
-use base::error::{Code, Error, Result};
+use base::error::{Error, Result};
 use client_sdk::ids::HoldId;
 
 use super::bookings::{Booking, BookingStatus};
@@ -15,7 +15,7 @@ use crate::payments::records::Payment;
 pub struct Order {
     /// `None` while the order is only a reservation.
     pub reference: Option<String>,
-    /// At least one, in travel order.
+    /// At least one, in travel order. Exchanges follow, oldest first.
     pub bookings: Vec<Booking>,
     /// Issued when the order is confirmed. Those of one booking are sorted by number.
     pub tickets: Vec<Ticket>,
@@ -43,8 +43,10 @@ impl Order {
         &self.first().user_id
     }
 
+    /// Counts either the old or the new tickets of an exchange.
     pub fn amount(&self) -> i64 {
-        self.bookings.iter().map(|booking| booking.amount).sum()
+        let counts = |booking: &&Booking| !booking.is_open_exchange() && !booking.was_exchanged();
+        self.bookings.iter().filter(counts).map(|booking| booking.amount).sum()
     }
 
     /// The status of the bookings that have not ended, if there are any.
@@ -65,12 +67,6 @@ impl Order {
         self.payments.iter().find(|payment| payment.id == id)
     }
 
-    /// Whether the buyer has places for this payment.
-    pub(super) fn is_paid_by(&self, id: PaymentId) -> bool {
-        let booking = self.representative();
-        booking.payment_id == Some(id) && !booking.is_unpaid() && !booking.has_ended()
-    }
-
     pub(super) fn payment_mut(&mut self, id: PaymentId) -> Option<&mut Payment> {
         self.payments.iter_mut().find(|payment| payment.id == id)
     }
@@ -82,11 +78,9 @@ impl Order {
         } else if booking.is_unpaid() || booking.has_ended() {
             return booking;
         }
-        for refund in &self.refunds {
-            if (refund.booking_id, Some(refund.payment_id)) == (booking.id, booking.payment_id) {
-                booking.quantity += refund.quantity;
-                booking.amount += refund.amount;
-            }
+        for refund in self.refunds_for(booking.id) {
+            booking.quantity += refund.quantity;
+            booking.amount += refund.price();
         }
         booking
     }
@@ -117,17 +111,24 @@ impl Order {
 
     /// A neighbour of this booking in the journey that no longer connects with it.
     pub(super) fn missed_connection(&self, id: HoldId) -> Option<&Booking> {
-        self.affected(None).windows(2).find_map(|pair| {
-            let own = pair.iter().position(|booking| booking.id == id)?;
-            (pair[1].ride.starts_at? < pair[0].ride.ends_at?).then_some(pair[1 - own])
-        })
+        let own = self.booking(id).ok().filter(|booking| !booking.has_ended())?;
+        let mut others = self.affected(None);
+        others.retain(|booking| !booking.is_open_exchange());
+        others.sort_by_key(|booking| self.position(booking));
+        let position = self.position(own);
+        let before = others.iter().copied().rfind(|it| self.position(it) < position);
+        let after = others.iter().copied().find(|it| self.position(it) > position);
+        let overlap = |first: &Booking, second: &Booking| {
+            second.ride.starts_at.zip(first.ride.ends_at).is_some_and(|(start, end)| start < end)
+        };
+        before.filter(|it| overlap(it, own)).or(after.filter(|it| overlap(own, it)))
     }
 
-    pub(super) fn ensure_payable(&self) -> Result<()> {
-        self.representative().ensure_live()?;
-        if self.representative().is_unpaid() {
-            return Ok(());
+    /// The booking's place in the journey. An exchange takes that of its old tickets.
+    fn position(&self, booking: &Booking) -> Option<usize> {
+        match &booking.exchange {
+            Some(exchange) => self.position(self.booking(exchange.from).ok()?),
+            None => self.bookings.iter().position(|it| it.id == booking.id),
         }
-        Err(Code::CONFLICT.error("the booking is paid already"))
     }
 }

@@ -55,9 +55,13 @@ async fn create_payment(
     Json(body): Json<PaymentRequest>,
 ) -> Result<Created<Payment>> {
     let booking = bookings::get_if(&app.store, &body.booking_id, |owner| user.id == owner).await?;
+    let purchase = booking.purchase();
     let order = deadlines::current_order(&app, booking).await?;
+    if order.first().is_unpaid() && order.amount() == 0 {
+        return super::direct::pay_nothing(&app, &order).await.map(Created);
+    }
     let span = spans::start_payment(order.first().traceparent.as_deref());
-    saga::start_payment(&app, order).instrument(span).await.map(Created)
+    saga::start_payment(&app, order, purchase).instrument(span).await.map(Created)
 }
 
 /// Start paying for a reservation (alias of /api/v1/payments)
@@ -82,7 +86,7 @@ async fn get_payment(
     Ok(get_if(&app, &id, |owner| user.is_admin_or(owner)).await?.0.into())
 }
 
-/// Refund a payment in full and cancel its bookings
+/// Refund a payment under the refund policy and cancel its bookings
 #[utoipa::path(post, path = "/api/v1/payments/{id}/refund", security(("token" = [])),
     responses((status = 200, body = Data<Payment>)))]
 async fn refund_payment(
@@ -97,7 +101,7 @@ async fn refund_payment(
     }
     let order = orders::of(&app.store, booking).await?;
     if order.is_paid_by(payment.id) {
-        cancel_as(&app, &user, &order, None).await?;
+        cancel_as(&app, &user, &order, order.purchase_of(payment.id).booking()).await?;
     }
     Ok(payments::get(&app.store.reader, payment.id).await?.into())
 }

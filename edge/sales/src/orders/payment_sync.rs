@@ -68,7 +68,7 @@ async fn run(app: App, id: PaymentId, job: Job) -> Result<Progress> {
 pub(super) async fn sync_payment(app: &App, id: PaymentId) -> Result<()> {
     let Some(synced) = Box::pin(read(app, id)).await? else { return Ok(()) };
     let Synced { order, payment, statement: Statement { intent, .. } } = synced;
-    if intent.is_payable() && !order.representative().is_unpaid() {
+    if intent.is_payable() && !order.lead(order.purchase_of(id)).is_unpaid() {
         Provider::of(app, &payment)?.cancel(&intent.id).await?;
         Box::pin(read(app, id)).await?;
     }

@@ -12,9 +12,10 @@ use client_sdk::pb::HoldState;
 use serde::Serialize;
 
 use super::bookings::BookingStatus;
+use super::change::{Change, Effect};
 use super::issues::{self, IssueKind};
 use super::sync::{self, Synced};
-use super::{saga, unknown};
+use super::{locked, saga, unknown};
 use crate::app::App;
 use crate::catalog::shows::TripState;
 use crate::orders;
@@ -194,6 +195,11 @@ async fn against_cluster(app: &App, id: HoldId) -> Result<Finding> {
             Finding::Repaired("ended but still sold in the cluster; seats released")
         }
         Some(hold) if booking.matches(hold) => Finding::Consistent,
+        Some(hold) if booking.surplus(hold) > 0 => {
+            let release = |it: &mut Change| it.effects.push(Effect::ReleaseSurplus(id));
+            locked::update(app, booking.order_id(), release).await?;
+            Finding::Repaired("returned places still sold in the cluster; release started")
+        }
         _ if !is_sold || ride.is_over(now) || is_removed && ride.has_started(now) => {
             Finding::Consistent
         }

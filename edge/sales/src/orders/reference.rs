@@ -8,7 +8,7 @@ pub(super) fn random() -> String {
 }
 
 /// Ignores case and separators, and reads letters that look like digits as those digits.
-pub(super) fn normalize(typed: &str) -> String {
+pub fn normalize(typed: &str) -> String {
     let digits = typed.chars().filter(char::is_ascii_alphanumeric);
     let mut reference = String::from_iter(digits.map(|digit| match digit.to_ascii_uppercase() {
         'O' => '0',

@@ -1,6 +1,6 @@
 //! Reads, locks and writes an order's rows.
 
-use base::error::{Error, Result};
+use base::error::{Code, Error, Result};
 use base::store::{Connection, Store, Transaction, sql};
 
 use super::bookings::{self, Booking, BookingStatus};
@@ -24,7 +24,7 @@ pub async fn of(store: &Store, booking: Booking) -> Result<Order> {
     get(store, booking.order_id()).await
 }
 
-pub(super) async fn by_reference(store: &Store, typed: &str) -> Result<OrderId> {
+pub async fn by_reference(store: &Store, typed: &str) -> Result<OrderId> {
     let select = sql!("SELECT id FROM orders WHERE reference = $1", reference::normalize(typed));
     let found = select.optional::<(String,)>(&store.reader).await?;
     found.ok_or_else(|| Error::not_found("order"))?.0.parse()
@@ -36,7 +36,10 @@ async fn read(db: &mut Connection, id: OrderId) -> Result<Order> {
     if order.bookings.is_empty() || order.id() != id {
         return Err(Error::not_found("order"));
     }
-    order.bookings.sort_by_cached_key(|booking| id.bookings().position(|id| id == booking.id));
+    order.bookings.sort_by_cached_key(|booking| {
+        let exchange = booking.exchange.as_ref().map(|exchange| exchange.number);
+        (exchange, id.bookings().position(|id| id == booking.id))
+    });
     // Most of an order's lists are empty, and counting them here saves a round trip for each.
     let select = "SELECT reference, (SELECT COUNT(*) FROM tickets WHERE order_id = $1),
             (SELECT COUNT(*) FROM payments WHERE booking_id = $1),
@@ -80,6 +83,17 @@ pub(super) async fn lock(tx: &mut Transaction, id: OrderId) -> Result<Order> {
         }
     }
     Err(Error::not_found("order"))
+}
+
+/// Locks a reservation of one booking, and deletes its order's row so that it can join another.
+pub(super) async fn take_reservation(tx: &mut Transaction, id: OrderId) -> Result<Booking> {
+    let mut order = lock(tx, id).await?;
+    order.first().ensure_live()?;
+    if order.status() != BookingStatus::Reserved {
+        return Err(Code::CONFLICT.error("the new places are being bought separately"));
+    }
+    sql!("DELETE FROM orders WHERE id = $1", id).execute(&mut **tx).await?;
+    Ok(order.bookings.swap_remove(0))
 }
 
 /// Writes the rows that differ from `stored`.

@@ -3,19 +3,19 @@
 
 use std::time::Duration;
 
-use base::crash;
-use base::error::Result;
+use base::error::{Code, Result};
 use base::jobs::Payload as _;
 use base::time::Time;
+use base::{crash, ids};
 use client_sdk::ids::{Fence, HoldId, TripId};
 use client_sdk::pb::{self, HoldState, LatePolicy};
 use client_sdk::{BeginPayment, Cancel, Confirm, Release, new_command_id};
 
-use super::bookings::{self, Booking, BookingStatus};
+use super::bookings::{self, Booking};
 use super::locked::{self, Locked};
 pub(super) use super::payment_sync::sync_payment;
 use super::sync::{self, Synced};
-use super::{Order, forgotten_hold};
+use super::{Order, Purchase, forgotten_hold};
 use crate::app::App;
 use crate::catalog::events::Status;
 use crate::catalog::shows;
@@ -27,24 +27,33 @@ use crate::payments::{Provider, WatchPayment, amounts, records as payments};
 /// The shortest payment window that the cluster accepts.
 const MIN_WINDOW_MS: u64 = 1000;
 
-/// Returns the order's open payment, starting a new attempt if there is none.
-pub(super) async fn start_payment(app: &App, mut order: Order) -> Result<Payment> {
-    order.ensure_payable()?;
+/// Returns the purchase's open payment, starting a new attempt if there is none.
+pub(super) async fn start_payment(
+    app: &App,
+    mut order: Order,
+    purchase: Purchase,
+) -> Result<Payment> {
+    order.ensure_payable(purchase)?;
+    if order.amount_due(purchase) == 0 {
+        return Err(Code::CONFLICT.error("nothing is due; confirm the booking"));
+    }
     let provider = Provider::current(app)?;
-    amounts::check_order(&app.config, &order.first().currency, order.amount())?;
+    amounts::check_order(&app.config, &order.first().currency, order.amount_due(purchase))?;
     let has = |it: &Payment, status| it.status == status && it.provider == provider.name();
     // The buyer may have tried again on a declined intent, and its event may not have arrived.
-    if let Some(declined) = order.payments.last().filter(|it| has(it, PaymentStatus::Failed)) {
+    let last = order.payments.iter().rfind(|payment| order.purchase_of(payment.id) == purchase);
+    if let Some(declined) = last.filter(|it| has(it, PaymentStatus::Failed)) {
         sync_payment(app, declined.id).await?;
         order = super::get(&app.store, order.id()).await?;
-        order.ensure_payable()?;
+        order.ensure_payable(purchase)?;
     }
-    let current = order.first().payment_id.and_then(|id| order.payment(id));
+    let current = order.lead(purchase).payment_id.and_then(|id| order.payment(id));
     let pending = current.filter(|it| has(it, PaymentStatus::Pending)).cloned();
     let payment = match pending {
         Some(payment) => payment,
         None => {
-            new_attempt(app, &order, order.payments.last().map_or(1, |it| it.attempt + 1)).await?
+            let number = order.payments.last().map_or(1, |it| it.attempt + 1);
+            new_attempt(app, &order, purchase, number).await?
         }
     };
     if payment.transaction_id.is_some() {
@@ -62,22 +71,25 @@ pub(super) async fn start_payment(app: &App, mut order: Order) -> Result<Payment
     crash::point("intent_created");
     let payment = payments::attach(&app.store, payment.id, &intent).await?;
     // A cancellation during the call found no intent to cancel.
-    if bookings::get(&app.store, order.first().id).await?.has_ended() {
+    if bookings::get(&app.store, order.lead(purchase).id).await?.has_ended() {
         WatchPayment(payment.id).job(&payment.tenant_id).unique().submit(&app.store).await?;
         return Err(bookings::cancelled());
     }
     Ok(payment)
 }
 
-async fn new_attempt(app: &App, order: &Order, number: u32) -> Result<Payment> {
+async fn new_attempt(app: &App, order: &Order, purchase: Purchase, number: u32) -> Result<Payment> {
     let mut expires_at = Time(i64::MAX);
-    for booking in &order.bookings {
+    for booking in order.bookings_of(purchase) {
         expires_at = expires_at.min(begin_payment(app, booking).await?);
         crash::point("payment_begun");
     }
     let mut locked = Locked::begin(app, order.id()).await?;
-    locked.change.start_payment(number, Provider::current(app)?.name(), expires_at);
-    locked.change.order.ensure_payable()?;
+    locked.change.start_payment(purchase, number, Provider::current(app)?.name(), expires_at);
+    locked.change.order.ensure_payable(purchase)?;
+    if locked.change.order.purchase_of(order.id().payment(number)) != purchase {
+        return Err(Code::CONFLICT.error("another payment of this order has just begun; try again"));
+    }
     locked.commit().await?;
     crash::point("payment_recorded");
     payments::get(&app.store.reader, order.id().payment(number)).await
@@ -103,21 +115,33 @@ async fn begin_payment(app: &App, booking: &Booking) -> Result<Time> {
     }
 }
 
-/// Screens a paid order and confirms its holds one by one. If one is lost, the order ends, which
-/// cancels those that were confirmed and refunds the payment.
-pub(super) async fn confirm_order(app: &App, id: OrderId) -> Result<()> {
+/// Confirms what is paid of the order.
+pub(crate) async fn confirm_order(app: &App, id: OrderId) -> Result<()> {
     let order = super::get(&app.store, id).await?;
-    if order.status() != BookingStatus::Confirming || !app.hooks()?.screen(&order).await? {
+    for purchase in order.confirming() {
+        Box::pin(confirm_purchase(app, &order, purchase)).await?;
+    }
+    Ok(())
+}
+
+/// Screens a new order and confirms the holds one by one. If one is lost, the purchase ends, which
+/// cancels those that were confirmed and refunds the payment.
+async fn confirm_purchase(app: &App, order: &Order, purchase: Purchase) -> Result<()> {
+    if purchase == Purchase::Original && !app.hooks()?.screen(order).await? {
         return Ok(());
     }
     crash::point("order_screened");
     let mut sold = true;
-    for booking in &order.bookings {
+    for booking in order.bookings_of(purchase) {
         sold = sold && confirm_seats(app, booking).await?;
     }
-    let mut locked = Locked::begin(app, id).await?;
-    let under_review = app.hooks()?.is_under_review(&mut locked.tx, id).await?;
-    locked.change.seats_decided(sold, under_review);
+    if let Some(exchange) = &order.lead(purchase).exchange {
+        // The old places may have been cancelled or transferred outside the shop.
+        sync::try_now(app, order.booking(exchange.from)?).await?;
+    }
+    let mut locked = Locked::begin(app, order.id()).await?;
+    let under_review = app.hooks()?.is_under_review(&mut locked.tx, order.id()).await?;
+    locked.change.seats_decided(purchase, sold, under_review);
     locked.commit().await?;
     crash::point("booking_confirmed");
     Ok(())
@@ -142,8 +166,9 @@ async fn confirm_seats(app: &App, booking: &Booking) -> Result<bool> {
     // Not cached: another process may just have taken the show off sale.
     let show = shows::get(&app.store, &booking.show_id).await?;
     let trip = &show.trip_id;
-    let late =
-        if show.sells_from(booking.from_stop) { LatePolicy::Reacquire } else { LatePolicy::Refuse };
+    // An exchange that has expired must not outlast the deadline of the refund policy.
+    let may_retake = show.sells_from(booking.from_stop) && booking.exchange.is_none();
+    let late = if may_retake { LatePolicy::Reacquire } else { LatePolicy::Refuse };
     if late == LatePolicy::Reacquire && booking.expires_at.has_passed() {
         Box::pin(forgotten_hold::retake(app, booking)).await?;
     }
@@ -177,23 +202,31 @@ pub(super) async fn release_hold(
     hold: &pb::GetHoldResponse,
 ) -> Result<()> {
     let (cluster, id) = (&app.cluster, HoldId::from_slice(&hold.hold_id)?);
-    let cancel = || Cancel { id: Some(new_command_id()), ..Cancel::all(trip, id) };
     let freed = match hold.state() {
         HoldState::Held | HoldState::Paying => {
             cluster.call(trip, |client| client.release(Release::new(trip, id))).await.map(drop)
         }
         HoldState::Confirmed => {
-            let fenced = cancel().fence(Fence::new(hold.fence));
-            match cluster.call(trip, |client| client.cancel(fenced)).await {
-                // The fence needs cluster version 4.
-                Err(error) if error.status() < 500 && !error.is(pb::Code::HoldFenced) => {
-                    cluster.call(trip, |client| client.cancel(cancel())).await.map(drop)
-                }
-                result => result.map(drop),
-            }
+            let cancel = Cancel { id: Some(new_command_id()), ..Cancel::all(trip, id) };
+            cancel_fenced(app, cancel, hold.fence).await
         }
         _ => Ok(()),
     };
     // 410: the hold ended after it was read.
     freed.or_else(|error| if error.status() == 410 { Ok(()) } else { Err(error) })
+}
+
+pub(super) async fn cancel_fenced(app: &App, cancel: Cancel, fence: u64) -> Result<()> {
+    use pb::Code::{HoldFenced, IdReused, InvalidQuantity, NotInHold};
+    let (trip, fenced) = (cancel.trip.clone(), cancel.clone().fence(Fence::new(fence)));
+    let Err(error) = app.cluster.call(&trip, |client| client.cancel(fenced)).await else {
+        return Ok(());
+    };
+    let has_changed = [HoldFenced, IdReused, InvalidQuantity, NotInHold].map(|code| error.is(code));
+    if error.status() >= 500 || has_changed.contains(&true) {
+        return Err(error);
+    }
+    // The fence needs cluster version 4.
+    let id = cancel.id.map(|id| ids::derive(&["unfenced", &id.to_string()]));
+    app.cluster.call(&trip, |client| client.cancel(Cancel { id, ..cancel })).await.map(drop)
 }

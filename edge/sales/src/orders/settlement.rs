@@ -3,12 +3,13 @@
 
 use base::time::Time;
 
+use super::Order;
 use super::bookings::Booking;
 use super::change::{CANCELLED, Change, Effect};
 use super::events::EventKind;
 use super::issues::IssueKind;
 use super::notices::Notice;
-use super::refunds::{Refund, RefundState};
+use super::refunds::{Refund, RefundKind, RefundState};
 use crate::ids::PaymentId;
 use crate::payments::records::{Payment, PaymentStatus};
 use crate::payments::statement::{IntentState, Statement};
@@ -33,8 +34,9 @@ impl Change {
             IntentState::Cancelled => self.payment_failed(id, "The payment was cancelled."),
         }
         // The checkout then shows this attempt, and starts no other.
-        if is_delayed && self.order.first().is_unpaid() {
-            self.attach(id);
+        let purchase = self.order.purchase_of(id);
+        if is_delayed && self.order.lead(purchase).is_unpaid() {
+            self.attach(purchase, id);
         }
         let poll = self.order.payment(id).and_then(|payment| next_poll(payment, self.now));
         self.effects.extend(poll.map(|at| Effect::WatchPayment(id, at)));
@@ -68,7 +70,8 @@ impl Change {
         self.payment_captured(id, objection);
         // The shop's own refund ends no other ticket, even if it takes the last of the money.
         if read.kept() == 0 && new.unrequested() > old.unrequested() && self.order.is_paid_by(id) {
-            self.cancel(None, if new.charged_back > 0 { CHARGED_BACK } else { CANCELLED });
+            let reason = if new.charged_back > 0 { CHARGED_BACK } else { CANCELLED };
+            self.cancel(self.order.purchase_of(id).booking(), reason);
         }
         self.settle(&before);
     }
@@ -82,7 +85,8 @@ impl Change {
         let other_returns = (payment.settled().returned() - payment.refunded_amount).max(0);
         if other_returns != payment.other_returns {
             let amount = other_returns - payment.other_returns;
-            let part = Booking { quantity: 0, amount, ..self.order.first().clone() };
+            let paid_for = self.order.bookings_of(self.order.purchase_of(payment.id))[0];
+            let part = Booking { quantity: 0, amount, ..paid_for.clone() };
             self.log(EventKind::OtherReturn, &part);
             payment.other_returns = other_returns;
         }
@@ -117,6 +121,7 @@ impl Change {
     /// Takes first the refunds whose transaction has failed, and then the newest.
     fn reopen_refunds(&mut self, payment: &mut Payment, covered: i64) {
         let mut done = self.refunds_in(payment.id, RefundState::Refunded);
+        done.retain(|&index| self.order.refunds[index].amount > 0);
         done.sort_by_key(|&index| {
             let id = self.order.refunds[index].transaction_id.as_ref();
             payment.provider_refunds.iter().any(|it| Some(&it.id) == id && it.has_failed())
@@ -157,13 +162,11 @@ impl Change {
     }
 
     fn update_statuses(&mut self, payment: &mut Payment) {
-        let refunds = self.order.refunds.iter().filter(|refund| refund.payment_id == payment.id);
-        for booking in &mut self.order.bookings {
-            if booking.payment_id == Some(payment.id) && booking.refund_status.is_some() {
-                let own = refunds.clone().filter(|refund| refund.booking_id == booking.id);
-                booking.refund_status = Some(status_of(own));
-            }
+        for booking in self.order.bookings.clone() {
+            let refund_status = booking.refund_status.map(|_| self.order.refund_status(&booking));
+            self.replace(Booking { refund_status, ..booking });
         }
+        let refunds = self.order.refunds.iter().filter(|refund| refund.payment_id == payment.id);
         if matches!(payment.status, PaymentStatus::Refunding | PaymentStatus::Refunded) {
             payment.status = status_of(refunds);
         }
@@ -176,10 +179,23 @@ impl Change {
     }
 
     fn log_refund(&mut self, index: usize, sign: i64) {
-        let Refund { booking_id, quantity, amount, .. } = self.order.refunds[index];
+        let Refund { booking_id, quantity, amount, kind, .. } = self.order.refunds[index];
+        let kind =
+            if kind == RefundKind::Goodwill { EventKind::OtherReturn } else { EventKind::Refunded };
         if let Ok(booking) = self.order.booking(booking_id).cloned() {
-            self.log(EventKind::Refunded, &Booking { quantity, amount: sign * amount, ..booking });
+            self.log(kind, &Booking { quantity, amount: sign * amount, ..booking });
         }
+    }
+}
+
+impl Order {
+    /// Of a booking that has ended after it was paid.
+    pub(super) fn refund_status(&self, booking: &Booking) -> PaymentStatus {
+        let refunds = self.refunds_for(booking.id);
+        if booking.amount > 0 && refunds.iter().all(|refund| refund.amount == 0) {
+            return PaymentStatus::Success;
+        }
+        status_of(refunds.into_iter())
     }
 }
 

@@ -43,7 +43,7 @@ async fn until_unchanged(app: &App, id: HoldId, ended_at: Option<Time>) -> Resul
         let order = super::of(&app.store, bookings::get(&app.store, id).await?).await?;
         let booking = order.booking(id)?.clone();
         let read = Read::new(app, &booking).await?;
-        let seen = read.observe(app, &booking, ended_at).await?;
+        let seen = read.observe(app, &order, &booking, ended_at).await?;
         let mut trial = Change::new(order.clone(), Time::now());
         trial.follow(id, &seen);
         if trial.order == order {
@@ -116,7 +116,7 @@ pub(super) async fn ensure_places(app: &App, id: HoldId) -> Result<Booking> {
         HoldState::Cancelled | HoldState::Released => Err(bookings::cancelled()),
         // A payment that is being confirmed can still take the seats back.
         HoldState::Expired if booking.is_unpaid() => Err(bookings::expired()),
-        _ if booking.matches(&hold) => Ok(booking),
+        _ if booking.matches(&hold) || booking.surplus(&hold) > 0 => Ok(booking),
         _ => Err(Code::SUPERSEDED.error("the booking was changed outside the shop")),
     }
 }
@@ -126,7 +126,7 @@ impl Order {
     pub async fn ensure_places(&mut self, app: &App) -> Result<()> {
         self.representative().ensure_live()?;
         for booking in &mut self.bookings {
-            if !booking.has_ended() {
+            if !booking.has_ended() && !booking.is_open_exchange() {
                 *booking = ensure_places(app, booking.id).await?;
             }
         }

@@ -24,7 +24,7 @@ pub const MAX_CODES: usize = 100;
 pub enum TicketState {
     Valid,
     Used,
-    /// Its price is refunded.
+    /// It was refunded or exchanged.
     Void,
 }
 text_enum!(TicketState);
@@ -93,6 +93,14 @@ pub(super) fn issue(booking: &Booking) -> Vec<Ticket> {
     tickets.collect()
 }
 
+pub(super) fn total(tickets: &[Ticket]) -> i64 {
+    tickets.iter().map(|ticket| ticket.price).sum()
+}
+
+pub(crate) fn seats(tickets: &[Ticket]) -> Vec<String> {
+    tickets.iter().filter_map(|ticket| ticket.seat.clone()).collect()
+}
+
 /// The reverse of [`issue`]: gives the booking the places and prices of these tickets.
 pub(super) fn summarize(booking: &mut Booking, tickets: &[Ticket]) {
     let runs =
@@ -101,7 +109,7 @@ pub(super) fn summarize(booking: &mut Booking, tickets: &[Ticket]) {
         let Ticket { passenger, zone, price, .. } = run[0].clone();
         Fare { passenger, zone, quantity: run.len() as u32, price }
     })));
-    booking.seats = tickets.iter().filter_map(|ticket| ticket.seat.clone()).collect();
+    booking.seats = seats(tickets);
     let zone = tickets.first().map(|ticket| &ticket.zone);
     booking.zone = zone.filter(|zone| tickets.iter().all(|it| it.zone == **zone)).cloned();
     (booking.quantity, booking.amount) = (booking.fares.quantity(), booking.fares.total());

@@ -7,9 +7,11 @@ use utoipa::ToSchema;
 
 use super::Order;
 use super::bookings::{Booking, BookingStatus};
+use super::exchange::Exchange;
 use crate::app::App;
+use crate::catalog::refund_policy::RefundPolicy;
 use crate::catalog::shows::Show;
-use crate::payments::records::PaymentStatus;
+use crate::payments::records::{PaymentMethod, PaymentStatus};
 use crate::pricing::Fares;
 
 #[derive(Serialize, ToSchema)]
@@ -17,7 +19,7 @@ use crate::pricing::Fares;
 pub struct BookingView {
     /// Also the id of the hold in the cluster.
     pub id: String,
-    /// The journey that the booking is part of.
+    /// The order's id, if the booking is part of a journey or is an exchange.
     journey_id: Option<String>,
     /// The short name of the order. Null until a payment starts.
     order_reference: Option<String>,
@@ -49,8 +51,41 @@ pub struct BookingView {
     payment_id: Option<String>,
     /// Of this booking's share of the payment.
     payment_status: Option<PaymentStatus>,
+    pub payment_method: Option<PaymentMethod>,
     /// Why the booking was cancelled or lost its seats.
     end_reason: Option<String>,
+    /// Fixed at the reservation. Null is a full refund and a free exchange until the start.
+    refund_policy: Option<RefundPolicy>,
+    /// Set if the booking replaces tickets of another one.
+    exchange: Option<ExchangeView>,
+}
+
+/// Amounts are in minor units.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Exchange)]
+struct ExchangeView {
+    from_booking_id: String,
+    /// The old tickets, in the order of the new ones.
+    tickets: Vec<String>,
+    /// The part of the old price that the seller keeps.
+    fee: i64,
+    /// The part of the new price that the old tickets cover.
+    credit: i64,
+    /// The rest of the new price.
+    amount_due: i64,
+    /// What goes back of the old price.
+    refund: i64,
+    /// Until then the old tickets are valid.
+    completed: bool,
+}
+
+impl From<&Exchange> for ExchangeView {
+    fn from(exchange: &Exchange) -> Self {
+        let Exchange { from, fee, credit, amount_due, refund, completed, .. } = *exchange;
+        let tickets = exchange.old_tickets().map(|id| id.to_string()).collect();
+        let from_booking_id = from.to_string();
+        Self { from_booking_id, tickets, fee, credit, amount_due, refund, completed }
+    }
 }
 
 impl Booking {
@@ -100,7 +135,10 @@ impl Order {
             created_at: booking.created_at,
             payment_id: booking.payment_id.map(|id| id.to_string()),
             payment_status: booking.refund_status.or(payment.map(|payment| payment.status)),
+            payment_method: payment.map(|payment| payment.method),
             end_reason: booking.end_reason.clone(),
+            refund_policy: booking.refund_policy,
+            exchange: booking.exchange.as_ref().map(ExchangeView::from),
         }
     }
 }

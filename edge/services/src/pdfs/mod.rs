@@ -3,6 +3,7 @@
 //! No copy can be out of date: a stored PDF is named by a hash of its content, and a download that
 //! finds none renders it.
 
+mod qr_codes;
 mod render;
 mod routes;
 mod storage;
@@ -58,7 +59,7 @@ impl Pdfs {
         storage::File::new(content, &self.fonts.fingerprint)
     }
 
-    async fn render(&self, content: Content) -> Result<Bytes> {
+    pub(crate) async fn render(&self, content: Content) -> Result<Bytes> {
         let permit = self.renders.clone().acquire_owned().await;
         let fonts = self.fonts.clone();
         let render = move || {

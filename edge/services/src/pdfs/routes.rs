@@ -18,7 +18,7 @@ use super::storage::{DISPOSITION, Download, MEDIA_TYPE};
 use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(download_tickets))
+    Routes::new().routes(routes!(download_tickets)).merge(super::qr_codes::routes())
 }
 
 #[derive(Deserialize, IntoParams)]

@@ -1,0 +1,272 @@
+//! Starting an exchange, and settling it at the counter.
+//!
+//! The new places are first an ordinary reservation of the buyer, which then joins the order. After
+//! a crash in between, a retry with the same key continues; otherwise the reservation expires.
+
+use axum::response::{IntoResponse as _, Response};
+use base::error::{Code, Error, Result};
+use base::http::{Created, IdempotencyKey, mark_replayed};
+use base::store::columns::to_json;
+use base::time::Time;
+use base::{crash, ids};
+use client_sdk::ids::HoldId;
+use client_sdk::new_command_id;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use utoipa::ToSchema;
+
+use super::agent::Agent;
+use super::alternatives;
+use crate::admission::gate::{self, Access};
+use crate::admission::items::{Item, ReserveRequest};
+use crate::admission::{reserve, staff};
+use crate::app::App;
+use crate::ids::OrderId;
+use crate::orders::bookings::{self, Booking, BookingStatus};
+use crate::orders::locked::Locked;
+use crate::orders::tickets::{self, Ticket};
+use crate::orders::{BookingView, Order, Purchase, cancellation, deadlines, direct, places, saga};
+use crate::payments::amounts;
+use crate::payments::records::PaymentMethod;
+
+const NOT_EXCHANGED: &str = "the exchange was cancelled";
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ExchangeRequest {
+    /// The ids of the tickets to replace.
+    tickets: Vec<String>,
+    /// It can be the booking's own, for a place in another zone.
+    show_id: String,
+    /// One per ticket. Without any, the best free places of `zone` are taken.
+    #[serde(default)]
+    seats: Vec<String>,
+    /// The default is the zone of the first ticket.
+    zone: Option<String>,
+    /// As for a reservation.
+    #[serde(default)]
+    wheelchair: bool,
+    /// Exchanges without a fee, also after the deadline. Needs `pricing`.
+    #[serde(default)]
+    override_policy: bool,
+}
+
+struct Attempt<'a> {
+    app: &'a App,
+    agent: Agent<'a>,
+    request: ExchangeRequest,
+    fingerprint: String,
+    /// Of the new booking.
+    id: HoldId,
+}
+
+/// A repeated key gets the exchange in its present state.
+#[base::boxed]
+pub(super) async fn start<'a>(
+    app: &'a App,
+    agent: Agent<'a>,
+    old: &str,
+    key: IdempotencyKey,
+    request: ExchangeRequest,
+) -> Result<Response> {
+    let (order, old) = agent.current(app, old).await?;
+    let key = key.command_id(&agent.user().id).unwrap_or_else(new_command_id);
+    // The buyer is part of the id, so that a reused key cannot reach another buyer's reservation.
+    let id = ids::derive(&["exchange", &key.to_string(), &old.user_id]).into();
+    let attempt = Attempt { app, agent, fingerprint: ids::hash(to_json(&request)), request, id };
+    if let Some(response) = attempt.replay().await? {
+        return Ok(response);
+    }
+    match Box::pin(attempt.run(&order, &old)).await {
+        Ok(()) => {
+            Ok(Created(bookings::get(&app.store, id).await?.view(app).await?).into_response())
+        }
+        // A concurrent request with the same key may have been first.
+        Err(error) => attempt.replay().await?.ok_or(error),
+    }
+}
+
+impl Attempt<'_> {
+    async fn replay(&self) -> Result<Option<Response>> {
+        let booking = match bookings::get(&self.app.store, self.id).await {
+            Err(error) if error.status() == 404 => return Ok(None),
+            booking => booking?,
+        };
+        let Some(exchange) = &booking.exchange else { return Ok(None) };
+        if exchange.fingerprint != self.fingerprint {
+            return Err(Error::key_reused());
+        }
+        booking.ensure_live()?;
+        Ok(Some(mark_replayed(Created(booking.view(self.app).await?))))
+    }
+
+    async fn run(&self, order: &Order, old: &Booking) -> Result<()> {
+        let Self { app, agent, request, id, .. } = self;
+        let conditions = agent.conditions(app, old, request.override_policy)?;
+        let tickets = order.select_tickets(old, &request.tickets)?;
+        order.check_exchange(&tickets, conditions, Time::now())?;
+        Box::pin(self.reserve(old, &tickets)).await?;
+        crash::point("exchange_held");
+        let joined = Box::pin(self.join(old)).await;
+        if joined.as_ref().is_err_and(|error| error.status() < 500) {
+            let new = bookings::get(&app.store, *id).await?;
+            if new.exchange.is_none() && new.status == BookingStatus::Reserved {
+                cancellation::end_booking(app, *id, NOT_EXCHANGED).await?;
+            }
+        }
+        joined
+    }
+
+    async fn reserve(&self, old: &Booking, tickets: &[Ticket]) -> Result<()> {
+        let (app, ExchangeRequest { show_id, seats, zone, wheelchair, .. }) =
+            (self.app, &self.request);
+        if !seats.is_empty() && seats.len() != tickets.len() {
+            return Err(Error::invalid("seats", "must name one seat per ticket"));
+        }
+        let show = app.shows.published(show_id).await?;
+        let (from, to) = alternatives::stops(old, &*app.shows.get(&old.show_id).await?, &show)?;
+        let same_zone = show.terms.zones.iter().find(|zone| zone.name == tickets[0].zone);
+        let same_zone = same_zone.filter(|_| seats.is_empty()).map(|zone| zone.name.clone());
+        let request = ReserveRequest {
+            seats: seats.clone(),
+            zone: zone.clone().or(same_zone),
+            passengers: tickets.iter().map(|ticket| ticket.passenger).collect(),
+            from_stop: Some(from),
+            to_stop: Some(to),
+            wheelchair: *wheelchair,
+            ..ReserveRequest::default()
+        };
+        let Agent::Buyer(_, queue) = self.agent else {
+            let mut item = Item::for_staff(app, show, request)?;
+            item.method = PaymentMethod::Cash;
+            return staff::place(app, &old.user_id, &item, self.id).await.map(drop);
+        };
+        let items = [Item::new(show, request)?];
+        let admitted = gate::admit(app, &old.user_id, &items, Access::Pass(queue)).await?;
+        reserve::place(app, admitted, Some(self.id)).await.map(drop)
+    }
+
+    /// Checks the tickets again under the order's lock.
+    async fn join(&self, old: &Booking) -> Result<()> {
+        let Self { app, agent, request, fingerprint, id } = self;
+        let mut locked = Locked::begin(app, old.order_id()).await?;
+        let new = locked.take_reservation(OrderId::of_first_booking(*id)).await?;
+        let change = &mut locked.change;
+        let old = change.order.booking(old.id)?.clone();
+        let tickets = change.order.select_tickets(&old, &request.tickets)?;
+        let conditions = agent.conditions(app, &old, request.override_policy)?;
+        change.start_exchange(&old, &tickets, new, conditions, fingerprint.clone())?;
+        let due = change.order.amount_due(Purchase::Exchange(*id));
+        // The buyer has no way to pay less than the provider's minimum.
+        if agent.is_buyer() && amounts::check_minimum(&app.config, &old.currency, due).is_err() {
+            change.waive_difference(*id)?;
+        }
+        let details = json!({"seats": tickets::seats(&tickets), "quantity": tickets.len(),
+            "override_policy": request.override_policy});
+        agent.commit(locked, &old, "order.exchange", details).await?;
+        crash::point("exchange_recorded");
+        Ok(())
+    }
+}
+
+#[derive(Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = ExchangeSettlement)]
+enum Settlement {
+    /// The member of staff has taken the amount in cash.
+    Cash,
+    /// The new tickets get cheaper by that amount. Needs `pricing`.
+    Waive,
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ExchangeCompletion {
+    /// Required if an amount is due.
+    settlement: Option<Settlement>,
+}
+
+async fn find(app: &App, agent: Agent<'_>, id: &str) -> Result<Booking> {
+    let booking = agent.booking(app, id).await?;
+    if booking.exchange.is_some() { Ok(booking) } else { Err(Error::not_found("exchange")) }
+}
+
+/// Repeating it takes no second payment.
+#[base::boxed]
+pub(super) async fn complete<'a>(
+    app: &'a App,
+    agent: Agent<'a>,
+    id: &str,
+    request: ExchangeCompletion,
+) -> Result<BookingView> {
+    let booking = find(app, agent, id).await?;
+    deadlines::current_order(app, booking.clone()).await?;
+    Box::pin(settle(app, agent, &booking, request.settlement)).await?;
+    saga::confirm_order(app, booking.order_id()).await?;
+    let booking = bookings::get(&app.store, booking.id).await?;
+    booking.ensure_live()?;
+    booking.view(app).await
+}
+
+async fn settle(
+    app: &App,
+    agent: Agent<'_>,
+    booking: &Booking,
+    settlement: Option<Settlement>,
+) -> Result<()> {
+    let (mut locked, purchase) =
+        (Locked::begin(app, booking.order_id()).await?, booking.purchase());
+    let order = &locked.change.order;
+    let present = order.lead(purchase);
+    present.ensure_live()?;
+    let due = order.amount_due(purchase);
+    if !present.is_unpaid() {
+        let payment = order.payments.iter().find(|it| Some(it.id) == present.payment_id);
+        let is_online = payment.is_some_and(|payment| payment.method == PaymentMethod::Online);
+        if due > 0 && is_online && settlement.is_some() {
+            return Err(Code::CONFLICT.error("the buyer has already paid the difference online"));
+        }
+        return Ok(());
+    }
+    match (settlement, agent) {
+        _ if due == 0 => {}
+        (Some(Settlement::Waive), _) => {
+            agent.ensure_may_override()?;
+            locked.change.waive_difference(booking.id)?;
+        }
+        (Some(Settlement::Cash), Agent::Staff(member)) => {
+            direct::pay_at_counter(&mut locked, member, purchase, PaymentMethod::Cash).await?;
+        }
+        (Some(Settlement::Cash), _) => {
+            return Err(Error::invalid("settlement", "only an organisation can take cash"));
+        }
+        (None, _) => {
+            return Err(Error::invalid("settlement", "is required while an amount is due"));
+        }
+    }
+    locked.change.accept_if_covered(booking.id);
+    let details = json!({"amount": due, "currency": booking.currency, "settlement": settlement});
+    agent.commit(locked, booking, "order.exchange_complete", details).await?;
+    crash::point("exchange_accepted");
+    Ok(())
+}
+
+/// Frees the new places. The old tickets stay valid.
+#[base::boxed]
+pub(super) async fn cancel<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result<BookingView> {
+    let booking = find(app, agent, id).await?;
+    if booking.is_open_exchange() && booking.has_ended() {
+        return booking.view(app).await;
+    }
+    let mut locked = Locked::begin(app, booking.order_id()).await?;
+    if !locked.change.order.booking(booking.id)?.is_open_exchange() {
+        return Err(
+            Code::CONFLICT.error("the exchange is complete; return the new tickets instead")
+        );
+    }
+    locked.change.cancel(Some(booking.id), NOT_EXCHANGED);
+    let ended = locked.change.order.booking(booking.id)?.clone();
+    agent.commit(locked, &ended, "order.exchange_cancel", json!({})).await?;
+    places::release_early(app, &ended).await;
+    ended.view(app).await
+}

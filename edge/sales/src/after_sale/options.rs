@@ -1,0 +1,59 @@
+//! What can be done with a booking's tickets at present, and at what fee.
+
+use base::error::Result;
+use base::time::Time;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use super::agent::Agent;
+use super::seat_changes;
+use crate::app::App;
+use crate::orders::tickets::Ticket;
+use crate::orders::{self, holders};
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct BookingOptions {
+    /// For returns and exchanges.
+    deadline: Option<Time>,
+    /// Whether the user may override the policy, waive a difference and refund an amount.
+    may_override: bool,
+    /// What the seller still has of the order's money. No refund exceeds it.
+    refundable_amount: i64,
+    /// Those that are not void.
+    tickets: Vec<TicketOptions>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct TicketOptions {
+    ticket: Ticket,
+    holder: String,
+    return_fee: i64,
+    /// Why the ticket cannot be returned. Null if it can, as for the other two.
+    return_refusal: Option<String>,
+    exchange_refusal: Option<String>,
+    seat_change_refusal: Option<String>,
+}
+
+#[base::boxed]
+pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result<BookingOptions> {
+    let stored = agent.booking(app, id).await?;
+    let order = orders::get(&app.store, stored.order_id()).await?;
+    let holders = holders::of_order(&app.store, order.id()).await?;
+    let (booking, now) = (order.booking(stored.id)?, Time::now());
+    let conditions = agent.conditions(app, booking, false)?;
+    let refusal = |checked: Result<()>| checked.err().map(|error| error.message);
+    let options = |ticket: Ticket| TicketOptions {
+        holder: holders.get(ticket.id).to_owned(),
+        return_fee: conditions.return_fee(&ticket),
+        return_refusal: refusal(conditions.check_return(&ticket, now)),
+        exchange_refusal: refusal(conditions.check_exchange(&ticket, now)),
+        seat_change_refusal: refusal(seat_changes::check(app, agent, booking, &ticket).map(drop)),
+        ticket,
+    };
+    Ok(BookingOptions {
+        deadline: conditions.deadline(),
+        may_override: agent.ensure_may_override().is_ok(),
+        refundable_amount: order.refundable(&booking.tenant_id),
+        tickets: order.live_tickets(booking).into_iter().map(options).collect(),
+    })
+}

@@ -1,0 +1,90 @@
+//! Returning tickets, and refunding an amount.
+
+use base::crash;
+use base::error::{Code, Error, Result};
+use base::money;
+use base::store::created;
+use serde::Deserialize;
+use serde_json::json;
+use utoipa::ToSchema;
+
+use super::agent::Agent;
+use crate::app::App;
+use crate::orders::locked::Locked;
+use crate::orders::{BookingView, places, tickets};
+use crate::payments::amounts::Chargeable;
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ReturnRequest {
+    /// Ticket ids. Those that were refunded earlier are skipped, so a retry is safe.
+    tickets: Vec<String>,
+    /// Refunds the whole price, also after the deadline or a check-in. Needs `pricing`.
+    #[serde(default)]
+    override_policy: bool,
+}
+
+/// The tickets are void before their places are freed, so a place never has two valid tickets.
+#[base::boxed]
+pub(super) async fn return_tickets<'a>(
+    app: &'a App,
+    agent: Agent<'a>,
+    id: &str,
+    request: ReturnRequest,
+) -> Result<BookingView> {
+    let (order, booking) = agent.current(app, id).await?;
+    let mut locked = Locked::begin(app, order.id()).await?;
+    let order = &locked.change.order;
+    let booking = order.booking(booking.id)?.clone();
+    let conditions = agent.conditions(app, &booking, request.override_policy)?;
+    let mut chosen = order.select_tickets(&booking, &request.tickets)?;
+    if chosen.iter().any(|ticket| ticket.is_void() && order.was_replaced(ticket.id)) {
+        return Err(Code::CONFLICT.error("the ticket was exchanged; return the new one"));
+    }
+    chosen.retain(|ticket| !ticket.is_void());
+    if chosen.is_empty() {
+        drop(locked);
+        return booking.view(app).await;
+    }
+    let returned = locked.change.return_tickets(&booking, &chosen, conditions)?;
+    let rest = locked.change.order.booking(booking.id)?.clone();
+    let details = json!({"seats": tickets::seats(&chosen), "quantity": chosen.len(),
+        "amount": returned.refund, "fee": returned.fee, "currency": booking.currency,
+        "override_policy": request.override_policy});
+    agent.commit(locked, &booking, "order.return", details).await?;
+    crash::point("return_recorded");
+    places::release_early(app, &rest).await;
+    rest.view(app).await
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct GoodwillRequest {
+    /// In minor units.
+    #[schema(minimum = 1)]
+    amount: i64,
+}
+
+#[base::boxed]
+pub(super) async fn grant_goodwill<'a>(
+    app: &'a App,
+    agent: Agent<'a>,
+    id: &str,
+    request: GoodwillRequest,
+) -> Result<BookingView> {
+    let (booking, amount) = (agent.booking(app, id).await?, request.amount);
+    let rounded = Chargeable::or_any(&app.config, &booking.currency).round(amount);
+    if amount > 0 && rounded != amount {
+        let nearest = money::format(rounded, &booking.currency)?;
+        let reason = format!("the payment provider cannot refund this amount; try {nearest}");
+        return Err(Error::invalid("amount", reason));
+    }
+    let mut locked = Locked::begin(app, booking.order_id()).await?;
+    let refund = booking.order_id().refund(locked.change.order.refunds.len());
+    created::once(&mut locked.tx, &booking.tenant_id, &refund.to_string()).await?;
+    locked.change.grant_goodwill(booking.id, amount)?;
+    let details = json!({"amount": amount, "currency": booking.currency});
+    agent.commit(locked, &booking, "order.refund", details).await?;
+    crash::point("goodwill_recorded");
+    booking.view(app).await
+}

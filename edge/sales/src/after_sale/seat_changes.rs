@@ -1,0 +1,95 @@
+//! Moving a ticket to another seat of its zone, which is free of charge.
+
+use base::error::{Code, Error, Result};
+use base::time::Time;
+use identity::audit;
+use serde::Deserialize;
+use serde_json::json;
+use unicode_normalization::UnicodeNormalization as _;
+use utoipa::ToSchema;
+
+use super::agent::Agent;
+use crate::admission::gate::{self, Access};
+use crate::admission::items::{Item, ReserveRequest};
+use crate::app::App;
+use crate::orders::bookings::Booking;
+use crate::orders::returns::Conditions;
+use crate::orders::tickets::Ticket;
+use crate::orders::{BookingView, places};
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SeatChangeRequest {
+    ticket: String,
+    /// A free seat in the ticket's zone.
+    seat: String,
+}
+
+/// Returns the present seat. Staff can also move a passenger that is on board.
+pub(super) fn check<'a>(
+    app: &App,
+    agent: Agent<'_>,
+    booking: &Booking,
+    ticket: &'a Ticket,
+) -> Result<&'a str> {
+    if ticket.is_void() {
+        return Err(Code::CONFLICT.error("the ticket is no longer valid"));
+    } else if agent.is_buyer() {
+        Conditions::new(&app.config, booking, false).check_unused(
+            ticket,
+            Time::now(),
+            "changed",
+        )?;
+    } else if booking.ride.is_over(Time::now()) {
+        return Err(Code::FORBIDDEN.error("a ticket cannot be changed after its end time"));
+    }
+    ticket.seat.as_deref().ok_or_else(|| Code::CONFLICT.error("the ticket has no numbered seat"))
+}
+
+#[base::boxed]
+pub(super) async fn run<'a>(
+    app: &'a App,
+    agent: Agent<'a>,
+    id: &str,
+    request: SeatChangeRequest,
+) -> Result<BookingView> {
+    let (order, booking) = agent.current(app, id).await?;
+    let ticket = order.select_tickets(&booking, &[request.ticket])?.remove(0);
+    let (present, wanted) = (check(app, agent, &booking, &ticket)?, request.seat);
+    // A retry after a crash finds the ticket on its new seat, and still owes the audit entry.
+    if !present.nfc().eq(wanted.nfc()) {
+        let zone = admit(app, agent, &booking, &wanted).await?;
+        if zone.as_ref() != Some(&ticket.zone) {
+            let reason = format!("is not in {}; exchange the ticket instead", ticket.zone);
+            return Err(Error::invalid("seat", reason));
+        }
+        places::swap(app, &booking, present, &wanted).await?;
+    }
+    if let Some(actor) = agent.actor(&booking) {
+        let (subject, details) = (order.id().to_string(), json!({"seats": [present, wanted]}));
+        audit::submit(&app.store, actor, "order.change_seat", &subject, details).await?;
+    }
+    booking.view(app).await
+}
+
+/// Checks that the agent could reserve the seat now, and returns its zone.
+async fn admit(
+    app: &App,
+    agent: Agent<'_>,
+    booking: &Booking,
+    seat: &str,
+) -> Result<Option<String>> {
+    let request = ReserveRequest {
+        seats: vec![seat.to_owned()],
+        from_stop: Some(booking.from_stop),
+        to_stop: Some(booking.to_stop),
+        ..ReserveRequest::default()
+    };
+    let show = app.shows.get(&booking.show_id).await?;
+    let (items, access) = match agent {
+        Agent::Buyer(_, queue) => ([Item::new(show, request)?], Access::Pass(queue)),
+        _ => ([Item::for_staff(app, show, request)?], Access::Staff),
+    };
+    gate::admit(app, &booking.user_id, &items, access).await?;
+    Ok(items[0].quote(app, false).await?.zone)
+}

@@ -1,0 +1,92 @@
+//! Changes single places of a confirmed booking in the cluster.
+
+use base::error::{Code, Result};
+use base::time::Time;
+use base::{crash, ids};
+use client_sdk::ids::{Fence, HoldId};
+use client_sdk::{Cancel, Swap, new_command_id};
+use unicode_normalization::UnicodeNormalization as _;
+
+use super::bookings::{self, Booking};
+use super::jobs::FollowBooking;
+use super::saga;
+use super::sync::{self, Synced};
+use crate::app::App;
+
+/// After a refusal the hold is read again, because another request has changed it.
+const ATTEMPTS: u32 = 3;
+
+/// The job for one booking. Those that report lost places can run side by side, so they leave the
+/// release to the unique job that a return enqueues.
+pub(super) async fn follow(app: App, job: FollowBooking) -> Result<()> {
+    match job.ended_at_ms {
+        Some(ms) => sync::run(&app, job.booking, Time::from_wire(ms)).await.map(drop),
+        None => release_surplus(&app, job.booking).await,
+    }
+}
+
+/// Frees places that were given up, ahead of the job that does so in any case.
+pub(crate) async fn release_early(app: &App, booking: &Booking) {
+    let released = if booking.has_ended() {
+        Box::pin(saga::release_seats(app, booking.id)).await
+    } else if booking.seats.is_empty() {
+        // Two concurrent cancels by quantity could both apply.
+        Ok(())
+    } else {
+        Box::pin(release_surplus(app, booking.id)).await
+    };
+    if let Err(error) = released {
+        tracing::warn!(booking = %booking.id, %error, "seats will be released later");
+    }
+}
+
+/// Cancels the places of the hold that have no live ticket.
+async fn release_surplus(app: &App, id: HoldId) -> Result<()> {
+    for _ in 1..ATTEMPTS {
+        match try_release(app, id).await {
+            Err(error) if error.status() < 500 => {}
+            result => return result,
+        }
+    }
+    try_release(app, id).await
+}
+
+async fn try_release(app: &App, id: HoldId) -> Result<()> {
+    // The booking is read before the hold and only ever shrinks, so no live place counts as surplus.
+    let Synced { booking, read, .. } = sync::run(app, id, None).await?;
+    let hold = read.live_hold(&booking).filter(|_| !read.is_replaced(&booking));
+    let Some(hold) = hold.filter(|hold| booking.surplus(hold) > 0) else { return Ok(()) };
+    let (trip, surplus) = (&read.show.trip_id, booking.surplus(hold));
+    let mut cancel = Cancel::all(trip, id);
+    if hold.seats.is_empty() {
+        // An attempt whose outcome is unknown has the same id as its retry.
+        let state = format!("{id} {} {}", hold.fence, hold.quantity);
+        (cancel.id, cancel.quantity) = (Some(ids::derive(&["surplus", &state])), surplus);
+    } else {
+        let is_spare = |seat: &&String| !booking.seats.iter().any(|it| it.nfc().eq(seat.nfc()));
+        cancel.seats = hold.seats.iter().filter(is_spare).take(surplus as usize).cloned().collect();
+        cancel.id = Some(new_command_id());
+    }
+    saga::cancel_fenced(app, cancel, hold.fence).await?;
+    crash::point("surplus_released");
+    Ok(())
+}
+
+/// Swaps a seat in one command, unless the booking has changed since it was read. Its ticket then
+/// follows, as it does a swap by any other client.
+#[base::boxed]
+pub(crate) async fn swap(app: &App, known: &Booking, give: &str, take: &str) -> Result<()> {
+    let Synced { booking, read, .. } = sync::run(app, known.id, None).await?;
+    booking.ensure_live()?;
+    let hold =
+        read.live_hold(&booking).filter(|it| booking.owns(it) && !read.is_replaced(&booking));
+    let fence = Fence::new(hold.ok_or_else(bookings::cancelled)?.fence);
+    if booking.seats != known.seats {
+        return Err(Code::CONFLICT.error("the booking's seats have just changed; try again"));
+    }
+    let trip = &read.show.trip_id;
+    let swap = Swap { fence: Some(fence), ..Swap::new(trip, booking.id, [give], [take]) };
+    app.cluster.call(trip, |client| client.swap(swap)).await?;
+    crash::point("seat_swapped");
+    sync::run(app, booking.id, None).await.map(drop)
+}
