@@ -1,38 +1,42 @@
 // What became of an order that is no longer awaiting payment.
 
-import { hasPassed } from "../api/clock.js";
-import { userCommand } from "../api/session.js";
 import { h } from "../ui/dom.js";
-import { button, confirmButton, linkButton } from "../ui/form.js";
+import { button, linkButton } from "../ui/form.js";
 import { money } from "../ui/format.js";
 import { statusCard } from "../ui/layout.js";
-import { endReason, totalOf } from "./ticket.js";
+import { endReason } from "./ticket.js";
 
 /** @import { Journey } from "../api/types.js" */
-/** @import { ViewContext } from "../ui/polled-view.js" */
+/** @typedef {import("#api").Schema<"Order">} Order */
 
-/** @param {Journey} order @param {ViewContext} context */
-export function outcomeCard(order, context) {
-  const [first] = order.bookings;
-  const again = first.journey_id
-    ? linkButton("Find other trips", "#/")
-    : linkButton("Choose seats again", `#/shows/${first.show_id}`);
-  switch (order.status) {
+/** @param {Journey} purchase @param {Order} order */
+export function outcomeCard({ bookings, status }, order) {
+  const [first] = bookings;
+  const again =
+    bookings.length > 1
+      ? linkButton("Find other trips", "#/")
+      : linkButton("Choose seats again", `#/shows/${first.show_id}`);
+  switch (status) {
     case "confirmed":
-      return confirmedCard(order, context);
+      return confirmedCard(order);
     case "review":
       return statusCard(
         "clock",
         "Your order is being checked",
         "We have received your payment and your seats are secured. We will e-mail you the tickets" +
           " once the order is approved, or refund you in full.",
-        cancelButton(order, context),
       );
     case "cancelled": {
       // The reasons of a journey's bookings can differ; their summaries show them.
-      const reason = first.journey_id ? "" : endReason(first);
-      const refund = refundText(order) ?? "The seats have been released.";
-      return statusCard("refund", "Booking cancelled", `${reason} ${refund}`.trim(), again);
+      const reason = bookings.length > 1 ? "" : endReason(first);
+      const refund = refundText(order) || "The seats have been released.";
+      return statusCard(
+        "refund",
+        "Booking cancelled",
+        `${reason} ${refund}`.trim(),
+        again,
+        order.tickets.length > 0 && receiptLink(order),
+      );
     }
     case "expired":
       return statusCard("clock", "Reservation expired", expiryText(order), again);
@@ -45,35 +49,30 @@ export function outcomeCard(order, context) {
   }
 }
 
-/** @param {Journey} order @param {ViewContext} context */
-function confirmedCard(order, context) {
+/** @param {Order} order */
+function receiptLink({ id }) {
+  return linkButton("Receipt", `#/receipts/${id}`, "secondary");
+}
+
+/** @param {Order} order */
+function confirmedCard(order) {
   const refund = refundText(order);
   return statusCard(
     "check",
     "Booking confirmed",
     "Thank you! Your tickets are saved under My bookings.",
-    refund && h("p", "notice info", `Part of this journey was cancelled. ${refund}`),
+    refund && h("p", "notice info", refund),
     h(
       "div",
       "actions",
       linkButton("Find more tickets", "#/", "secondary"),
+      receiptLink(order),
       button("Print confirmation", () => print()),
     ),
-    cancelButton(order, context),
   );
 }
 
-/** @param {Journey} order @param {ViewContext} context */
-function cancelButton({ id, bookings, currency, status }, { reload }) {
-  const live = bookings.filter((booking) => booking.status === status);
-  if (live.some(({ departs_at }) => hasPassed(departs_at))) return null;
-  const cancel = () => userCommand(`/journeys/${id}/cancel`).then(reload);
-  const consequence = `Your tickets go back on sale and we refund ${money(totalOf(live), currency)}.`;
-  const label = live.length > 1 ? "Cancel all trips and refund" : "Cancel and refund";
-  return confirmButton(label, consequence, cancel);
-}
-
-/** @param {Journey} order */
+/** @param {Order} order */
 function expiryText(order) {
   const refund = refundText(order);
   if (refund) return `The seats were no longer available when your payment arrived. ${refund}`;
@@ -82,10 +81,20 @@ function expiryText(order) {
     : "The time ran out and the seats were released. You have not been charged.";
 }
 
-/** @param {Journey} order */
-function refundText({ bookings, currency }) {
-  const refunds = bookings.filter(({ payment_status }) => payment_status?.startsWith("refund"));
-  if (!refunds.length) return null;
-  const done = refunds.every(({ payment_status }) => payment_status === "refunded");
-  return `We ${done ? "have refunded" : "are refunding"} ${money(totalOf(refunds), currency)}.`;
+/** Empty if no money goes back and no fee was kept. @param {Order} order */
+function refundText({ bookings: [{ currency }], payments, refunds }) {
+  const totals = { refunded: 0, due: 0, withheld: 0, cash: 0, fees: 0 };
+  for (const { state, amount, fee, payment_id } of refunds) {
+    const isCash = payments.some(({ id, method }) => id === payment_id && method === "cash");
+    totals[state === "due" && isCash ? "cash" : state] += amount;
+    totals.fees += fee;
+  }
+  const { refunded, due, cash, fees } = totals;
+  const sentences = [
+    refunded && `We have refunded ${money(refunded, currency)}.`,
+    due && `We are refunding ${money(due, currency)}.`,
+    cash && `You can collect ${money(cash, currency)} at the counter.`,
+    fees && `Fees of ${money(fees, currency)} were kept.`,
+  ];
+  return sentences.filter(Boolean).join(" ");
 }

@@ -1,5 +1,6 @@
 // The checkout of an unpaid order: review, payment, and another attempt after a decline.
 
+import { policyNotes } from "../after-sale/policy.js";
 import { ignoring } from "../api/http.js";
 import { currentUser, userCommand } from "../api/session.js";
 import { shop } from "../api/shop.js";
@@ -8,7 +9,6 @@ import { h } from "../ui/dom.js";
 import { alertBox } from "../ui/errors.js";
 import { confirmButton, form, submitButton } from "../ui/form.js";
 import { count, joined, money } from "../ui/format.js";
-import { iconNote } from "../ui/icons.js";
 import { priceChangeNotice } from "./quoted.js";
 import { sandboxForm } from "./sandbox.js";
 import { stripeForm } from "./stripe.js";
@@ -29,15 +29,16 @@ export function paymentCard(order, payment, context) {
     order.expires_at && countdown("Reserved for you", order.expires_at, context.signal),
     priceChangeNotice(order),
     paymentStep(order, payment, context),
-    iconNote("refund", "Full refund until the start time."),
+    policyNotes(order.bookings),
     h("hr"),
     confirmButton("Cancel reservation", "Your tickets go back on sale.", release),
   );
 }
 
 /** @param {Journey} order @param {Payment | null} payment @param {ViewContext} context */
-function paymentStep({ id, bookings, amount, currency }, payment, { reload, signal }) {
-  if (!shop.payment_provider) return alertBox("This shop is not accepting payments at the moment.");
+export function paymentStep({ id, bookings, amount, currency }, payment, { reload, signal }) {
+  if (amount > 0 && !shop.payment_provider)
+    return alertBox("This shop is not accepting payments at the moment.");
   if (payment?.delayed_since) {
     const text =
       "Your bank is processing the payment, which can take days. If the reservation has run out by" +
@@ -67,12 +68,16 @@ function paymentStep({ id, bookings, amount, currency }, payment, { reload, sign
   const account = h("dl", {}, h("dt", {}, "Booking as"), h("dd", {}, address));
   const price = h("strong", {}, money(amount, currency));
   const tickets = bookings.reduce((sum, { quantity }) => sum + quantity, 0);
-  const size = joined(
-    bookings.length > 1 && count(bookings.length, "trip"),
-    count(tickets, "ticket"),
-  );
+  const size = bookings[0].exchange
+    ? "To pay"
+    : joined(bookings.length > 1 && count(bookings.length, "trip"), count(tickets, "ticket"));
   const total = h("p", "spread total", size, price);
-  return form(start, account, total, submitButton("Continue to payment"));
+  return form(
+    start,
+    account,
+    total,
+    submitButton(amount > 0 ? "Continue to payment" : "Get free tickets"),
+  );
 }
 
 /** @param {string} current */

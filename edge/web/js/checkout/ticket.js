@@ -19,8 +19,18 @@ const BADGES = {
 };
 
 /** @param {Booking} booking */
-export function statusBadge({ status, payment_status }) {
-  const refund = payment_status === "refunding" || payment_status === "refunded";
+export function wasExchanged({ end_reason }) {
+  return end_reason === "the tickets were exchanged";
+}
+
+/** @param {Booking} booking */
+export function statusBadge(booking) {
+  const { status, payment_status, amount, exchange } = booking;
+  if (wasExchanged(booking)) return h("span", "badge neutral", "Exchanged");
+  if (exchange && status === "reserved") return h("span", "badge warning", "Exchange to confirm");
+  // Tickets stay valid when staff refund their price as goodwill.
+  const isOver = status !== "confirmed" && amount > 0;
+  const refund = isOver && (payment_status === "refunding" || payment_status === "refunded");
   const [label, tone] = BADGES[refund ? payment_status : status];
   return h("span", `badge ${tone}`, label);
 }
@@ -71,9 +81,14 @@ export function ticket(booking, payment, part, ...actions) {
     ["Tickets", ...fareLines(booking)],
     ["Seats", booking.seats.join(", ")],
     ["Cancelled", part && endReason(booking)],
-    ["Payment", !part && payment?.provider === "sandbox" && "Sandbox (no money is moved)"],
+    [
+      "Payment",
+      !part &&
+        payment?.method === "online" &&
+        payment.provider === "sandbox" &&
+        "Sandbox (no money is moved)",
+    ],
     ["Order reference", booking.order_reference && h("code", {}, booking.order_reference)],
-    ["Booking", h("code", {}, booking.id)],
   ];
   const rows = facts.map(
     ([term, ...values]) => values[0] && h("div", {}, h("dt", {}, term), h("dd", {}, ...values)),
@@ -90,7 +105,7 @@ export function ticket(booking, payment, part, ...actions) {
       h("p", {}, placeOf(booking)),
     ),
     h("dl", "stack", ...rows),
-    h("p", "spread total", part ? "This trip" : "Total", price),
+    h("p", "spread total", part && !event_id ? "This trip" : "Total", price),
     actions.some(Boolean) && h("footer", "stack", ...actions),
   );
 }

@@ -1,81 +1,128 @@
-// A booking, with the rest of its journey: the checkout while it is unpaid, and its outcome after.
+// A booking, with the rest of its order: the checkout while it is unpaid, and its tickets after.
 
-import { hasPassed } from "../api/clock.js";
-import { userCommand, userRequest } from "../api/session.js";
+import { BUYER } from "../after-sale/agent.js";
+import { changeButtons } from "../after-sale/buttons.js";
+import { exchangeCard, isUnpaid, openExchangeOf } from "../after-sale/exchange-card.js";
+import { policyNotes } from "../after-sale/policy.js";
+import { cancelButton } from "../after-sale/returns.js";
+import { userRequest } from "../api/session.js";
 import { outcomeCard } from "../checkout/outcome.js";
 import { paymentCard } from "../checkout/payment.js";
-import { ticket } from "../checkout/ticket.js";
+import { qrTickets } from "../checkout/qr-tickets.js";
+import { ticket, totalOf, wasExchanged } from "../checkout/ticket.js";
+import { passengerNames } from "../orders/names.js";
 import { ticketActions } from "../tickets/actions.js";
 import { h } from "../ui/dom.js";
-import { confirmButton } from "../ui/form.js";
-import { money } from "../ui/format.js";
 import { backLink } from "../ui/layout.js";
 import { polledView } from "../ui/polled-view.js";
 
-/** @import { Booking, Journey, Payment } from "../api/types.js" */
+/** @import { Booking, Journey } from "../api/types.js" */
 /** @import { ViewContext } from "../ui/polled-view.js" */
+/** @typedef {import("#api").Schema<"Order">} Order */
 
 /** @param {import("../router.js").PageContext} context */
 export async function bookingPage({ id, signal }) {
+  const booking = (await userRequest("GET", `/bookings/${id}`)).data;
   const view = await polledView(
     {
-      load: orderLoader(id),
-      key: (state) => JSON.stringify(state),
-      isSettled: ({ order }) => order.bookings.every(isSettled),
-      render: ({ order, payment }, context) => {
-        const unpaid = ["reserved", "paying"].includes(order.status);
-        const card = unpaid ? paymentCard(order, payment, context) : outcomeCard(order, context);
-        const tickets = order.bookings.map((booking, index) => {
-          const part = booking.journey_id && `Trip ${index + 1} of ${order.bookings.length}`;
-          return ticket(booking, payment, part, ...bookingActions(order, booking, context));
-        });
-        return h("div", "checkout", card, h("div", "stack", ...tickets));
-      },
+      load: async () => (await userRequest("GET", `/orders/${booking.journey_id ?? id}`)).data,
+      key: (order) => JSON.stringify(order),
+      isSettled,
+      render: (order, context) => render(order, purchaseOf(order, booking.id), context),
     },
     signal,
   );
   return h("div", "container page medium stack", backLink("My bookings", "#/bookings"), view);
 }
 
-/** @param {Journey} order @param {Booking} booking @param {ViewContext} context */
-function bookingActions(order, booking, { reload }) {
-  if (booking.status !== "confirmed") return [];
-  const { id, amount, currency, departs_at } = booking;
-  const hasOthers = order.bookings.some((other) => other.id !== id && other.status === "confirmed");
-  const cancel = () => userCommand(`/bookings/${id}/cancel`).then(reload);
-  const consequence = `We refund ${money(amount, currency)}. Your other trips stay booked.`;
+/**
+ * What the page shows: an exchange by itself until it is complete, and otherwise the whole order.
+ * @param {Order} order
+ * @param {string} id
+ * @returns {Journey}
+ */
+function purchaseOf(order, id) {
+  const open = order.bookings.find((booking) => booking.id === id && openExchangeOf(booking));
+  if (open?.exchange) return { ...open, amount: open.exchange.amount_due, bookings: [open] };
+  const bookings = order.bookings.filter((it) => !openExchangeOf(it) && !wasExchanged(it));
+  const lead = bookings.find(({ status }) => status === order.status) ?? bookings[0];
+  return { ...lead, id: order.id, amount: totalOf(bookings), bookings };
+}
+
+/** @param {Order} order @param {Journey} purchase @param {ViewContext} context */
+function render(order, purchase, context) {
+  const { bookings } = purchase;
+  const payment = order.payments.find(({ id }) => id === purchase.payment_id) ?? null;
+  const exchange = openExchangeOf(bookings[0]);
+  const confirmed = bookings.filter(({ status }) => status === "confirmed");
+  const card = exchange
+    ? exchangeCard(purchase, exchange, payment, context)
+    : isUnpaid(purchase)
+      ? paymentCard(purchase, payment, context)
+      : outcomeCard(purchase, order);
+  const summaries = bookings.map((booking, index) => {
+    const part = bookings.length > 1 ? `${noun(booking)} ${index + 1} of ${bookings.length}` : null;
+    const actions = confirmed.includes(booking) ? bookingActions(booking, confirmed, context) : [];
+    return ticket(booking, payment, part, ...actions);
+  });
+  return h(
+    "div",
+    "checkout",
+    h(
+      "div",
+      "stack",
+      ...(exchange ? [] : exchangeNotices(order)),
+      card,
+      ...confirmed.map(qrTickets),
+    ),
+    h("div", "stack", ...summaries, cancelAll(purchase, context)),
+  );
+}
+
+/** @param {Booking} booking */
+function noun({ event_id }) {
+  return event_id ? "Booking" : "Trip";
+}
+
+/** @param {Order} order */
+function exchangeNotices({ bookings }) {
+  return bookings
+    .filter((it) => openExchangeOf(it) && isUnpaid(it))
+    .map(({ id }) => {
+      const link = h("a", { href: `#/bookings/${id}` }, "Go to the exchange");
+      return h("p", "notice info", "An exchange is not complete yet. ", link);
+    });
+}
+
+/** @param {Booking} booking @param {Booking[]} confirmed @param {ViewContext} context */
+function bookingActions(booking, confirmed, { reload }) {
+  const label = `Cancel this ${noun(booking).toLowerCase()}`;
   return [
+    policyNotes([booking]),
     ticketActions(booking),
-    hasOthers && !hasPassed(departs_at) && confirmButton("Cancel this trip", consequence, cancel),
+    passengerNames(booking),
+    ...changeButtons(BUYER, booking, reload),
+    confirmed.length > 1 &&
+      cancelButton(label, `/bookings/${booking.id}/cancel`, [booking], reload),
   ];
 }
 
-/**
- * Reads the order, and its payment only when that may have changed.
- * @param {string} id
- */
-function orderLoader(id) {
-  /** @type {Payment | null} */
-  let payment = null;
-  return async () => {
-    const order = (await userRequest("GET", `/journeys/${id}`)).data;
-    const current =
-      payment?.transaction_id &&
-      payment.id === order.payment_id &&
-      order.bookings.some(({ payment_status }) => payment_status === payment?.status);
-    if (order.payment_id && !current) {
-      payment = (await userRequest("GET", `/payments/${order.payment_id}`)).data;
-    }
-    return { order, payment };
-  };
+/** @param {Journey} purchase @param {ViewContext} context */
+function cancelAll({ id, bookings }, { reload }) {
+  const live = bookings.filter(({ status }) => status === "confirmed" || status === "review");
+  if (live.length === 0) return null;
+  const all = live.length > 1 ? ` all ${noun(live[0]).toLowerCase()}s` : "";
+  return cancelButton(`Cancel${all} and refund`, `/journeys/${id}/cancel`, live, reload);
 }
 
 /**
  * An expired booking can still change while its payment is open.
- * @param {Booking} booking
+ * @param {Order} order
  */
-function isSettled({ status, payment_status }) {
-  if (payment_status === "refunding") return false;
-  if (status === "expired") return payment_status !== "pending";
-  return status === "confirmed" || status === "cancelled";
+function isSettled({ bookings, refunds }) {
+  const isFinal = (/** @type {Booking} */ { status, payment_status }) =>
+    status === "expired"
+      ? payment_status !== "pending"
+      : ["confirmed", "cancelled"].includes(status);
+  return bookings.every(isFinal) && refunds.every(({ state }) => state !== "due");
 }

@@ -32,7 +32,7 @@ function listing(booking) {
     timeOfDay(booking.departs_at, booking.time_zones[0]),
     count(booking.quantity, "ticket"),
     booking.seats.join(", ") || booking.zone,
-    booking.journey_id && "part of a journey",
+    booking.exchange ? "exchange" : booking.journey_id && "part of a journey",
   );
   return h(
     "li",

@@ -1,0 +1,87 @@
+// An exchange that is not complete: what it costs, its payment, or why it failed.
+
+import { ignoring } from "../api/http.js";
+import { userCommand } from "../api/session.js";
+import { paymentStep } from "../checkout/payment.js";
+import { countdown } from "../ui/countdown.js";
+import { h } from "../ui/dom.js";
+import { sentence } from "../ui/errors.js";
+import { form, linkButton, submitButton } from "../ui/form.js";
+import { money } from "../ui/format.js";
+import { statusCard } from "../ui/layout.js";
+
+/** @import { Booking, Journey, Payment } from "../api/types.js" */
+/** @typedef {import("#api").Schema<"Exchange">} Exchange */
+
+/** Undefined unless the booking is an exchange without tickets. @param {Booking} booking */
+export function openExchangeOf({ exchange }) {
+  return exchange?.completed === false ? exchange : undefined;
+}
+
+/** @param {{status: string}} booking */
+export function isUnpaid({ status }) {
+  return status === "reserved" || status === "paying";
+}
+
+/** @param {Booking} booking @param {Exchange} exchange */
+export function settlementLines({ amount, currency }, { fee, credit, refund, amount_due }) {
+  /** @param {string} label @param {number} value */
+  const line = (label, value) => h("li", "spread", h("span", {}, label), money(value, currency));
+  const result = money(refund || amount_due, currency);
+  return h(
+    "ul",
+    {},
+    line("New tickets", amount),
+    line("Old tickets", 0 - (credit + fee + refund)),
+    fee > 0 && line("Fee", fee),
+    h(
+      "li",
+      "spread",
+      h("strong", {}, refund > 0 ? "Refund" : "Difference"),
+      h("strong", {}, result),
+    ),
+  );
+}
+
+/**
+ * @param {Journey} purchase
+ * @param {Exchange} exchange
+ * @param {Payment | null} payment
+ * @param {import("../ui/polled-view.js").ViewContext} context
+ */
+export function exchangeCard(purchase, exchange, payment, context) {
+  const [booking] = purchase.bookings;
+  const old = `#/bookings/${exchange.from_booking_id}`;
+  if (booking.status === "confirming") {
+    return statusCard("clock", "Confirming your exchange", "This page updates by itself.");
+  }
+  if (!isUnpaid(booking)) {
+    const reason = sentence(booking.end_reason ?? "the time ran out");
+    const refund = payment ? " Any payment for the exchange is refunded." : "";
+    return statusCard(
+      "clock",
+      "Tickets not exchanged",
+      reason + refund,
+      linkButton("Back to your booking", old),
+    );
+  }
+  // These refusals are outcomes, which the reloaded booking shows.
+  const outcomes = ignoring("RESERVATION_EXPIRED", "BOOKING_CANCELLED");
+  const confirm = () =>
+    userCommand(`/bookings/${booking.id}/confirm`).catch(outcomes).then(context.reload);
+  const cancel = () =>
+    userCommand(`/exchanges/${booking.id}/cancel`).then(() => location.assign(old));
+  return h(
+    "div",
+    "card stack",
+    h("h1", {}, "Review your exchange"),
+    h("p", "muted", "Your old tickets stay valid until the new ones are issued."),
+    booking.expires_at && countdown("Reserved for you", booking.expires_at, context.signal),
+    settlementLines(booking, exchange),
+    exchange.amount_due > 0
+      ? paymentStep(purchase, payment, context)
+      : form(confirm, submitButton("Confirm exchange")),
+    h("hr"),
+    form(cancel, h("button", "button quiet", "Keep the old tickets")),
+  );
+}

@@ -1,0 +1,131 @@
+// The dialog that reserves new places in exchange for tickets.
+
+import { fieldRow, openDialog, select } from "../console/ui.js";
+import { fill, h } from "../ui/dom.js";
+import { alertBox, describeError } from "../ui/errors.js";
+import { labelled, submitButton } from "../ui/form.js";
+import { count, dateAndTime, dayBounds, joined } from "../ui/format.js";
+import { keysByBody } from "./agent.js";
+import { placeChoice } from "./place-choice.js";
+import { policyNotes } from "./policy.js";
+import { ticketChoice } from "./ticket-choice.js";
+
+/** @import { Booking } from "../api/types.js" */
+/** @import { Subject } from "./agent.js" */
+/** @import { PlaceChoice } from "./place-choice.js" */
+/** @typedef {import("#api").Schema<"ExchangeAlternative">} Alternative */
+
+/** @param {Subject} subject @param {(replacement: Booking) => unknown} done */
+export async function openExchange(subject, done) {
+  const { agent, booking } = subject;
+  const [choice, keyOf] = [ticketChoice(subject, "exchange_refusal"), keysByBody()];
+  const [area, problem] = [h("div", "stack place-choice"), alertBox()];
+  /** @type {PlaceChoice | undefined} */
+  let places;
+  let loads = 0;
+
+  /** @param {Alternative | undefined} ride */
+  async function showPlaces(ride) {
+    const own = ++loads;
+    places = undefined;
+    fill(area);
+    if (!ride) return;
+    const loaded = await placeChoice(agent, ride, () => choice.chosen().length, "Or choose seats");
+    if (own !== loads) return;
+    places = loaded;
+    fill(area, zoneField(loaded, booking), loaded.element);
+  }
+
+  /** @param {Record<string, string>} values */
+  async function submit({ zone }) {
+    const tickets = choice.body();
+    if (!places) throw new Error("Choose what to exchange the tickets to.");
+    const {
+      choice: { seats },
+      availability: { show, source },
+    } = places.selection;
+    if (seats.length > 0 && seats.length !== tickets.tickets.length) {
+      throw new Error(
+        `Choose ${count(tickets.tickets.length, "seat")}, or none for the best available.`,
+      );
+    }
+    const wanted = seats.length > 0 ? { seats } : { zone };
+    const body = {
+      ...tickets,
+      ...wanted,
+      show_id: show.id,
+      wheelchair: Boolean(source.wheelchair),
+    };
+    const options = { body, key: keyOf(body), headers: places.headers };
+    const { data } = await agent
+      .request("POST", `${agent.root}/bookings/${booking.id}/exchanges`, options)
+      .catch(places.refuse);
+    await done(data);
+  }
+
+  openDialog("Exchange tickets", submitButton("Review exchange"), submit, [
+    policyNotes([booking]),
+    choice.element,
+    await rideFields(subject, showPlaces, problem),
+    problem,
+    area,
+  ]);
+}
+
+/**
+ * @param {Subject} subject
+ * @param {(ride: Alternative | undefined) => Promise<void>} onChoose
+ * @param {HTMLElement} problem
+ */
+async function rideFields({ agent, booking }, onChoose, problem) {
+  const [day, list] = [h("input", { name: "day", type: "date" }), h("select", { name: "show_id" })];
+  /** @type {Alternative[]} */
+  let rides = [];
+  const choose = () => onChoose(rides.find(({ show_id }) => show_id === list.value));
+
+  async function search() {
+    const typed = day.value;
+    // A year that is still being typed is in the past.
+    const isAhead = Date.parse(typed) > 0;
+    const query = isAhead ? `starts_after=${dayBounds(typed, booking.time_zones[0])[0]}` : "";
+    const { data } = await agent.request(
+      "GET",
+      `${agent.root}/bookings/${booking.id}/alternatives?${query}`,
+    );
+    if (typed !== day.value) return;
+    rides = data;
+    const options = rides.map(({ show_id, departs_at, time_zone, title }) => {
+      const note = show_id === booking.show_id ? "as booked" : title !== booking.title && title;
+      return h("option", { value: show_id }, joined(dateAndTime(departs_at, time_zone), note));
+    });
+    fill(
+      list,
+      h("option", { value: "" }, rides.length ? "Choose…" : "Nothing is on sale"),
+      ...options,
+    );
+    await choose();
+  }
+
+  /** @param {() => Promise<void>} action */
+  const reporting = (action) => () =>
+    action().then(
+      () => fill(problem),
+      (error) => fill(problem, describeError(error)),
+    );
+  day.addEventListener("change", reporting(search));
+  list.addEventListener("change", reporting(choose));
+  await search();
+  return fieldRow(
+    labelled("On or after (optional)", day),
+    labelled(booking.event_id ? "New show" : "New departure", list),
+  );
+}
+
+/** @param {PlaceChoice} places @param {Booking} booking */
+function zoneField({ selection: { availability } }, booking) {
+  const zones = availability.map.zones.map(({ name }) => ({
+    value: name,
+    label: joined(name, availability.priceText(name), `${availability.free(name)} left`),
+  }));
+  return select("Best available in", { name: "zone", value: booking.zone }, zones);
+}

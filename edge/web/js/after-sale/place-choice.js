@@ -1,0 +1,56 @@
+// The seat map inside a dialog.
+
+import { hasCode, request } from "../api/http.js";
+import { queuePlace } from "../api/queue.js";
+import { Availability } from "../show/availability.js";
+import { seatPicker } from "../show/seat-picker.js";
+import { Selection } from "../show/selection.js";
+import { generalSale } from "../show/source.js";
+import { wheelchairOption } from "../show/wheelchair.js";
+import { h } from "../ui/dom.js";
+import { BUYER } from "./agent.js";
+
+/** @typedef {Awaited<ReturnType<typeof placeChoice>>} PlaceChoice */
+
+/**
+ * @param {import("./agent.js").Agent} agent
+ * @param {{show_id: string, from_stop: number, to_stop: number}} ride
+ * @param {() => number} wanted With more seats than this, the earliest choice is dropped.
+ * @param {string} title
+ */
+export async function placeChoice(agent, { show_id, from_stop, to_stop }, wanted, title) {
+  const show = (await request("GET", `/shows/${show_id}`)).data;
+  const availability = await Availability.load(show, { from_stop, to_stop });
+  const mustQueue = agent === BUYER && show.waiting_room_active;
+  const pass = mustQueue ? (await queuePlace(show_id))?.queue_token : null;
+  const selection = new Selection(availability, [], "replacement");
+  selection.clear();
+  selection.subscribe(() => {
+    if (selection.size > Math.max(1, wanted())) selection.toggleSeat(selection.choice.seats[0]);
+  });
+  const left = new AbortController();
+  addEventListener("hashchange", () => left.abort(), { once: true });
+  const queue = h("a", { href: `#/queue/${show_id}` }, "Join the waiting room");
+  return {
+    selection,
+    headers: pass ? { "Queue-Token": pass } : undefined,
+    element: h(
+      "div",
+      "stack place-choice",
+      mustQueue &&
+        !pass &&
+        h("p", "notice warning", queue, " first, and come back here when it is your turn."),
+      wheelchairOption(availability, (needed) => availability.setSource(generalSale(needed))),
+      availability.map.seats.length > 0 && seatPicker(selection, h("span"), left.signal, { title }),
+    ),
+    /**
+     * Shows the seats that were taken meanwhile, and throws the refusal.
+     * @param {unknown} error
+     * @returns {Promise<never>}
+     */
+    async refuse(error) {
+      if (hasCode(error, "SEAT_TAKEN")) await availability.setLegs(availability.legs);
+      throw error;
+    },
+  };
+}

@@ -1,0 +1,43 @@
+// A refund policy in words.
+
+import { h } from "../ui/dom.js";
+import { count, money } from "../ui/format.js";
+import { iconNote } from "../ui/icons.js";
+
+/** @import { Booking, Show } from "../api/types.js" */
+
+/** @type {[string, number][]} */
+export const UNITS = [
+  ["day", 1440],
+  ["hour", 60],
+  ["minute", 1],
+];
+
+/** The largest unit in which the time is a whole number. @param {number} minutes */
+export function unitOf(minutes) {
+  return UNITS.find(([, size]) => minutes % size === 0) ?? UNITS[0];
+}
+
+/** @param {Booking | Show} subject */
+export function policyText({ refund_policy: policy, currency }) {
+  if (!policy) return "Full refund until the start time.";
+  const { refundable, exchangeable, deadline_minutes: minutes, fee, fee_percent } = policy;
+  if (!refundable && !exchangeable) return "No refund and no exchange.";
+  const [unit, size] = unitOf(minutes);
+  const until = `until ${minutes ? `${count(minutes / size, unit)} before ` : ""}the start time`;
+  const fees = [fee && money(fee, currency), fee_percent && `${fee_percent}%`].filter(Boolean);
+  const refund = fees.length
+    ? `Refund ${until}, less ${fees.join(" and ")} per ticket.`
+    : `Full refund ${until}.`;
+  const cost = policy.exchange_fee ? `${money(policy.exchange_fee, currency)} per ticket and ` : "";
+  const exchange = `Exchange ${refundable ? "until then" : until} for ${cost}any higher fare.`;
+  return `${refundable ? refund : "No refund."} ${exchangeable ? exchange : "No exchange."}`;
+}
+
+/** One line, or one per trip if their policies differ. @param {(Booking | Show)[]} subjects */
+export function policyNotes(subjects) {
+  const texts = subjects.map(policyText);
+  if (new Set(texts).size === 1) return iconNote("refund", texts[0]);
+  const notes = subjects.map(({ title }, index) => iconNote("refund", `${title}: ${texts[index]}`));
+  return h("div", "stack", ...notes);
+}

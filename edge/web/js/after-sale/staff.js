@@ -1,0 +1,102 @@
+// What staff can do with the tickets on the console's order page.
+
+import { staffCommand, staffRequest } from "../console/api.js";
+import { openDialog, panel } from "../console/ui.js";
+import { amountField, readAmount } from "../ui/amount.js";
+import { h } from "../ui/dom.js";
+import { form, submitButton } from "../ui/form.js";
+import { count, dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
+import { STAFF, keysByBody } from "./agent.js";
+import { changeButton, changeButtons } from "./buttons.js";
+import { isUnpaid, openExchangeOf, settlementLines } from "./exchange-card.js";
+import { policyText } from "./policy.js";
+
+/** @import { Booking } from "../api/types.js" */
+
+/** @param {{bookings: Booking[], tickets: {id: string}[]}} order @param {() => unknown} reload */
+export function staffActions({ bookings, tickets }, reload) {
+  const ticketed = bookings.filter(({ id }) => tickets.some((it) => it.id.startsWith(id)));
+  if (ticketed.length === 0) return null;
+  const confirmed = ticketed.filter(({ status }) => status === "confirmed");
+  // A fee can still be given back after the last ticket was returned.
+  const rows = (confirmed.length > 0 ? confirmed : ticketed.slice(-1)).map((booking) =>
+    h(
+      "div",
+      { class: "stack", role: "group", "aria-label": describe(booking) },
+      h("div", {}, h("p", {}, describe(booking)), h("small", {}, policyText(booking))),
+      h(
+        "div",
+        "toolbar",
+        ...(confirmed.length > 0 ? changeButtons(STAFF, booking, reload) : []),
+        changeButton(STAFF, booking, "Refund an amount", (it) => openGoodwill(it, reload)),
+      ),
+    ),
+  );
+  const open = bookings.filter(isUnpaid).map((booking) => exchangePanel(booking, reload));
+  return h("div", "stack", ...open, panel("Change or refund", ...rows));
+}
+
+/** @param {Booking} booking */
+function describe({ title, departs_at, time_zones, seats, quantity }) {
+  return joined(
+    title,
+    dateAndTime(departs_at, time_zones[0]),
+    seats.join(", ") || count(quantity, "ticket"),
+  );
+}
+
+/** @param {import("./agent.js").Subject} subject @param {() => unknown} done */
+function openGoodwill({ booking: { id, currency }, options }, done) {
+  if (!options.may_override) throw new Error("Only an owner or a manager can refund an amount.");
+  if (options.refundable_amount === 0) throw new Error("Nothing is left to refund.");
+  const keyOf = keysByBody();
+  /** @param {Record<string, string>} values */
+  const submit = async (values) => {
+    const body = { amount: readAmount(values.amount, currency) };
+    await staffRequest("POST", `/operator/bookings/${id}/refunds`, { body, key: keyOf(body) });
+    await done();
+  };
+  const hint = `At most ${money(options.refundable_amount, currency)}. The tickets stay as they are.`;
+  openDialog("Refund an amount", submitButton("Send refund", "destructive"), submit, [
+    amountField("Amount", { name: "amount", currency }, hint),
+  ]);
+}
+
+/** @param {Booking} booking @param {() => unknown} reload */
+function exchangePanel(booking, reload) {
+  const exchange = openExchangeOf(booking);
+  if (!exchange) return null;
+  const { id, currency, expires_at, time_zones } = booking;
+  const isDue = exchange.amount_due > 0;
+  /** @param {Record<string, string>} values */
+  const submit = async ({ action }) => {
+    const settlement = action === "waive" ? "waive" : "cash";
+    if (action === "cancel") await staffCommand(`/operator/exchanges/${id}/cancel`);
+    else await staffCommand(`/operator/exchanges/${id}/complete`, isDue ? { settlement } : {});
+    await reload();
+  };
+  /** @param {string} value @param {string} kind @param {string} label */
+  const action = (value, kind, label) =>
+    h("button", { class: `button ${kind}`, name: "action", value }, label);
+  const held = `The new places are held until ${timeOfDay(expires_at, time_zones[0])}.`;
+  const online = isDue ? " The buyer can also pay on the booking page." : "";
+  return panel(
+    "Exchange to complete",
+    h("div", {}, h("p", {}, describe(booking)), h("small", {}, held + online)),
+    settlementLines(booking, exchange),
+    form(
+      submit,
+      h(
+        "div",
+        "toolbar",
+        action(
+          "cash",
+          "primary",
+          isDue ? `Take ${money(exchange.amount_due, currency)} in cash` : "Confirm exchange",
+        ),
+        isDue && action("waive", "secondary", "Waive the difference"),
+        action("cancel", "quiet", "Keep the old tickets"),
+      ),
+    ),
+  );
+}
