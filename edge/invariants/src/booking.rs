@@ -25,6 +25,19 @@ pub struct Booking {
     pub amount: i64,
     pub payment_id: Option<String>,
     end_reason: Option<String>,
+    pub refund_policy: Option<serde_json::Value>,
+    pub exchange: Option<Exchange>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct Exchange {
+    pub from_booking_id: String,
+    pub tickets: Vec<String>,
+    pub fee: i64,
+    pub credit: i64,
+    pub amount_due: i64,
+    pub refund: i64,
+    pub completed: bool,
 }
 
 fn unix_ms<'de, D: Deserializer<'de>>(value: D) -> Result<i64, D::Error> {

@@ -3,10 +3,11 @@
 //! The checks are pure functions of what the public APIs return. This crate is internal to the
 //! edge's model test and the chaos harness, and has no stable API.
 
+pub mod after_sale;
 mod booking;
 pub mod money;
 pub mod places;
 
-pub use booking::{Booking, Fare, Ticket};
+pub use booking::{Booking, Exchange, Fare, Ticket};
 pub use money::Ledger;
 pub use places::{Hold, Ride};

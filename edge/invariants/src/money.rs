@@ -3,7 +3,7 @@
 use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 
-use crate::{Booking, Fare, Ticket};
+use crate::{Booking, Fare, Ticket, after_sale};
 
 /// An order's money at the payment provider, in minor units.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -23,6 +23,10 @@ pub struct Records {
     other_returns: i64,
     /// Refunds that are due or withheld.
     unsent: i64,
+    /// Fees, less the goodwill that no later refund has made up for.
+    kept_besides: i64,
+    /// Goodwill from staff that has arrived.
+    goodwill_sent: i64,
 }
 
 impl Ledger {
@@ -43,6 +47,7 @@ impl Ledger {
             paid_manually: sum(rows(&order["payments"]), "paid_manually"),
             other_returns: sum(rows(&order["payments"]), "other_returns"),
             unsent: sum(rows(&order["refunds"]).filter(|it| it["state"] != "refunded"), "amount"),
+            ..self.records
         };
         // A refund that has partly arrived is still unsent, and that part is another return.
         let explained = self.unrequested + records.unsent;
@@ -50,26 +55,40 @@ impl Ledger {
         Ok(Self { records, ..self })
     }
 
-    /// What the buyer has got back for places.
+    /// For an order that had a fee, an exchange or goodwill from staff. Takes the response of
+    /// `GET /orders/{id}`, and the `goodwill` that staff are known to have granted.
+    pub fn with_adjustments(mut self, order: &Value, goodwill: i64) -> Result<Self> {
+        after_sale::check(order)?;
+        let granted = || rows(&order["refunds"]).filter(|it| it["kind"] == "goodwill");
+        let [fees, offsets] = ["fee", "goodwill_offset"].map(|it| sum(rows(&order["refunds"]), it));
+        let is_known = sum(granted(), "amount") == goodwill && offsets <= goodwill;
+        ensure!(is_known, "the goodwill must be {goodwill} in {order}");
+        self.records.kept_besides = fees + offsets - goodwill;
+        self.records.goodwill_sent =
+            sum(granted().filter(|it| it["state"] == "refunded"), "amount");
+        Ok(self)
+    }
+
+    /// What the buyer has got back for places, and as goodwill from staff.
     #[must_use]
     pub fn for_places(self) -> i64 {
         self.refunded + self.records.paid_manually - self.records.other_returns
     }
 
     fn for_tickets(self) -> i64 {
-        self.captured - self.for_places() - self.records.unsent
+        self.captured - self.for_places() - self.records.unsent - self.records.kept_besides
     }
 }
 
-fn rows(list: &Value) -> impl Iterator<Item = &Value> {
+pub(crate) fn rows(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
 }
 
-fn sum<'a>(rows: impl Iterator<Item = &'a Value>, field: &str) -> i64 {
+pub(crate) fn sum<'a>(rows: impl Iterator<Item = &'a Value>, field: &str) -> i64 {
     rows.filter_map(|row| row[field].as_i64()).sum()
 }
 
-/// The shop keeps exactly the price of an order's confirmed bookings.
+/// The shop keeps exactly the price of an order's confirmed bookings, and its fees.
 pub fn order_balances(ledger: Ledger, bookings: &[&Booking]) -> Result<()> {
     let sold: i64 = bookings.iter().filter(|it| it.is_confirmed()).map(|it| it.amount).sum();
     ensure!(ledger.for_tickets() == sold, "{ledger:?} for {bookings:?}");
@@ -95,7 +114,7 @@ pub fn tickets_keep_their_price(
 pub fn order_rows_balance(ledger: Ledger, order: &Value) -> Result<()> {
     let live = rows(&order["tickets"]).filter(|ticket| ticket["state"] != "void");
     let balances = sum(live, "price") == ledger.for_tickets()
-        && sum(rows(&order["refunds"]), "amount") == ledger.captured - ledger.for_tickets()
+        && sum(rows(&order["refunds"]), "amount") == ledger.for_places() + ledger.records.unsent
         && sum(rows(&order["payments"]), "refunded_amount") == ledger.for_places();
     ensure!(balances && order["reference"].is_string(), "{ledger:?} for {order}");
     Ok(())
@@ -108,8 +127,8 @@ pub fn report_balances(report: &Value, ledgers: &[Ledger], confirmed: &[&Booking
     let net = |name: &str| figure(name) - figure(&format!("cancelled_{name}"));
     let expected: [i64; 5] = [
         ledgers.iter().map(|ledger| ledger.captured).sum(),
-        ledgers.iter().map(|ledger| ledger.for_places()).sum(),
-        ledgers.iter().map(|ledger| ledger.records.other_returns).sum(),
+        ledgers.iter().map(|it| it.for_places() - it.records.goodwill_sent).sum(),
+        ledgers.iter().map(|it| it.records.other_returns + it.records.goodwill_sent).sum(),
         confirmed.iter().map(|booking| booking.amount).sum(),
         confirmed.iter().map(|booking| i64::from(booking.quantity)).sum(),
     ];

@@ -1,9 +1,11 @@
 //! Single situations with their exact results.
 
 mod admission;
+mod after_sale;
 mod finished_rides;
 mod outside_changes;
 mod payments;
+mod reminders;
 mod trip_changes;
 
 use anyhow::Result;

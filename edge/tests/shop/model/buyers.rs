@@ -13,7 +13,7 @@ use crate::app::http::Refusal;
 use crate::app::org::Show;
 use crate::app::until;
 
-const SEATS: [&str; 6] = ["1A", "1B", "2A", "2B", "3A", "3B"];
+pub(super) const SEATS: [&str; 6] = ["1A", "1B", "2A", "2B", "3A", "3B"];
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum BuyerAction {
@@ -74,14 +74,14 @@ pub(super) enum Payment {
     Confirmed,
 }
 
-fn party() -> impl Strategy<Value = Party> {
+pub(super) fn party() -> impl Strategy<Value = Party> {
     let named = (0..SEATS.len()).prop_map(Places::SeatsFrom);
     let places = prop_oneof![named, Just(Places::BestSeats), Just(Places::Standing)];
     (0..2_usize, trip(), 1..=3_usize, places, select(vec![(0, 2), (0, 2), (0, 1), (1, 2)]))
         .prop_map(|(buyer, trip, size, places, stops)| Party { buyer, trip, size, places, stops })
 }
 
-fn payment() -> impl Strategy<Value = Payment> {
+pub(super) fn payment() -> impl Strategy<Value = Payment> {
     use Payment::*;
     select(vec![
         Unpaid, Started, Started, Declined, Captured, Captured, Confirmed, Confirmed, Confirmed,
@@ -189,7 +189,7 @@ impl BuyerAction {
 }
 
 impl Party {
-    fn request(self, show: &Show) -> Value {
+    pub(super) fn request(self, show: &Show) -> Value {
         let (passengers, (from, to)) = (&["adult", "child", "senior"][..self.size], self.stops);
         let mut request =
             json!({"show_id": show.id, "passengers": passengers, "from_stop": from, "to_stop": to});

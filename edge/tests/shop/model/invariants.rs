@@ -5,7 +5,7 @@ use shop_invariants::places;
 
 use super::observation::{Observation, Sale};
 use super::world::{LIMITS, World};
-use super::{check_in, money};
+use super::{check_in, counter, money, seller};
 
 /// Hold expiry and abandoned requests are not jobs, so this one can take longer. The others get no
 /// second attempt: reading a booking updates it, which would hide a missing job.
@@ -26,6 +26,10 @@ pub(super) async fn check_round(world: &World<'_>, now: &Observation) -> Result<
 pub(super) async fn check_end(world: &mut World<'_>) -> Result<()> {
     money::order_rows_balance(world).await.context("tickets and refunds add up to the payments")?;
     money::reports_balance(world).await.context("money adds up in reports")?;
+    seller::breakdowns_balance(world).await.context("shows and routes add up to the report")?;
+    seller::receipts_balance(world).await.context("receipts equal payments less refunds")?;
+    counter::totals_balance(world).await.context("the counter's totals equal its cash")?;
+    counter::lists_have_all_tickets(world).await.context("passenger lists have all tickets")?;
     check_in::earlier_trips_are_refused(world).await.context("tickets keep their incarnation")?;
     check_in::valid_tickets_are_admitted(world).await.context("valid tickets are admitted")
 }
@@ -81,7 +85,9 @@ fn changes_were_announced(world: &World<'_>, now: &Observation) -> Result<()> {
         let was = &old.booking;
         let new = now.sale(&was.id).with_context(|| format!("{was:?} is gone"))?;
         let is = &new.booking;
-        let may_lose = announced.places.get(&was.id).copied().unwrap_or(0);
+        ensure!(was.refund_policy == is.refund_policy, "the policy of {was:?} changed");
+        let exchanged = now.exchanged(&was.id) - world.before.exchanged(&was.id);
+        let may_lose = announced.places.get(&was.id).copied().unwrap_or(0) + exchanged;
         // A delay can resume a finished ride, which then follows earlier changes in the cluster.
         let is_retimed = announced.retimed.contains(&old.trip);
         let is_resumed = is_retimed && was.arrives_at <= now.time_ms;

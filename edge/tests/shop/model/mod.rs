@@ -3,17 +3,21 @@
 //! To add an action, give it a variant, a weight and a match arm in its actor's module. If it may
 //! end or retime bookings, it says so in `World::announced`.
 
+mod after_sale;
 mod bank;
 mod buyers;
 mod check_in;
+mod counter;
 mod gateway;
 mod invariants;
 mod money;
 mod observation;
 mod regressions;
 mod runner;
+mod seller;
 mod staff;
 mod steps;
+mod support;
 mod world;
 
 use std::collections::BTreeMap;

@@ -7,6 +7,7 @@ use client_sdk::ids::TripId;
 use client_sdk::{TripView, pb};
 use shop_invariants::{Hold, Ride};
 
+use super::counter;
 use super::world::World;
 use crate::app::buyer::{Booking, Ticket};
 use crate::app::database::Ledger;
@@ -60,10 +61,21 @@ impl Observation {
         now.sales.sort_by_key(|sale| (sale.booking.created_at, sale.trip));
         for (order, payments) in &world.payments {
             let mut ledger = world.app.database.ledger(payments).await?;
-            if world.bank_orders.contains(order) {
+            if let Some(all) =
+                counter::ledger(world, order, ledger).await.context("cash adds up")?
+            {
+                ledger = all;
+            } else if world.bank_orders.contains(order) {
                 let view = world.app.admin.get(&format!("orders/{order}")).await?.ok()?;
                 let issues = world.org.staff.get("operator/payment-issues").await?.ok()?;
                 ledger = ledger.with_records(&view, &issues).context("owed money is shown")?;
+            }
+            let goodwill = world.goodwill.get(order).copied().unwrap_or(0);
+            let is_plain = |it: &Booking| it.refund_policy.is_none() && it.exchange.is_none();
+            if goodwill > 0 || !now.order(order).all(|sale| is_plain(&sale.booking)) {
+                let view = world.app.admin.get(&format!("orders/{order}")).await?.ok()?;
+                let adjusted = ledger.with_adjustments(&view, goodwill);
+                ledger = adjusted.context("fees and exchanges add up")?;
             }
             now.ledgers.insert(order.clone(), ledger);
         }
@@ -110,6 +122,13 @@ impl Observation {
 
     pub(super) fn sale(&self, id: &str) -> Option<&Sale> {
         self.sales.iter().find(|sale| sale.booking.id == id)
+    }
+
+    /// How many of the booking's tickets have been replaced by others.
+    pub(super) fn exchanged(&self, id: &str) -> u32 {
+        let all = self.sales.iter().filter_map(|sale| sale.booking.exchange.as_ref());
+        let done = all.filter(|exchange| exchange.completed && exchange.from_booking_id == id);
+        done.map(|exchange| exchange.tickets.len() as u32).sum()
     }
 
     pub(super) fn confirmed(&self) -> impl Iterator<Item = &Sale> {

@@ -111,7 +111,7 @@ impl StaffAction {
 
 /// A route and its schedule.
 pub(super) struct Timetable {
-    route_path: String,
+    pub(super) route_path: String,
     schedule_path: String,
     schedule: Value,
 }

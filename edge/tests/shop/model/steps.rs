@@ -5,10 +5,14 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::{Config, RngSeed, TestRunner};
 
+use super::after_sale::{self, AfterSaleAction};
 use super::bank::{self, BankAction};
 use super::buyers::{self, BuyerAction};
+use super::counter::{self, CounterAction};
 use super::gateway::{self, GatewayAction};
+use super::seller::{self, SellerAction};
 use super::staff::{self, StaffAction};
+use super::support::{self, SupportAction};
 
 /// The day and time of each round. They are fixed so that scenarios can share a clock, and are at
 /// least five minutes from any departure, arrival or expiry.
@@ -36,6 +40,10 @@ pub(super) enum Action {
     Staff(StaffAction),
     Gateway(GatewayAction),
     Bank(BankAction),
+    Counter(CounterAction),
+    Seller(SellerAction),
+    AfterSale(AfterSaleAction),
+    Support(SupportAction),
 }
 
 impl Action {
@@ -61,7 +69,11 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
         5 => buyers::actions().prop_map(Action::Buyer),
         3 => staff::actions().prop_map(Action::Staff),
         3 => gateway::actions().prop_map(Action::Gateway),
+        5 => after_sale::actions().prop_map(Action::AfterSale),
+        3 => counter::actions().prop_map(Action::Counter),
         3 => bank::actions().prop_map(Action::Bank),
+        1 => seller::actions().prop_map(Action::Seller),
+        1 => support::actions().prop_map(Action::Support),
     ];
     let opening = buyers::opening().prop_map(|both| both.map(|it| (0, Action::Buyer(it))).to_vec());
     // Few rounds with many actions each provoke races.
@@ -71,6 +83,10 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
         TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
     let (mut steps, rounds, actions) =
         strategy.new_tree(&mut runner).expect("no strategy filters").current();
+    if seed.is_multiple_of(3) {
+        // A policy applies only to later reservations.
+        steps.insert(0, (0, Action::AfterSale(AfterSaleAction::SetPolicy { refundable: true })));
+    }
     steps.extend(rounds.into_iter().cycle().zip(actions));
     steps.sort_by_key(|step| step.0);
     steps

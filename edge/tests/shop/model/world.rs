@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result};
 use serde_json::{Value, json};
 use shop_invariants::places::Limits;
 
+use super::counter::Cash;
 use super::invariants;
 use super::observation::{Observation, Sale};
 use super::staff::Timetable;
@@ -28,7 +29,9 @@ pub(super) struct World<'a> {
     pub(super) org: Org,
     pub(super) timetable: Timetable,
     pub(super) shows: Vec<Show>,
-    pub(super) buyers: [Buyer; 2],
+    /// Two accounts, and then the guests.
+    pub(super) buyers: Vec<Buyer>,
+    pub(super) cash: Cash,
     /// The state at the last check.
     pub(super) before: Observation,
     /// The bookings of `before`, and those that responses have shown since.
@@ -39,6 +42,8 @@ pub(super) struct World<'a> {
     pub(super) payments: BTreeMap<String, Vec<String>>,
     /// The orders that had an event at the provider. All others must be settled in full.
     pub(super) bank_orders: BTreeSet<String>,
+    /// What staff have refunded as goodwill, by order.
+    pub(super) goodwill: BTreeMap<String, i64>,
     /// The trip of each hold that belongs to a customer of the gateway.
     pub(super) foreign_holds: BTreeMap<String, usize>,
     /// Trips that were deleted or archived at any time.
@@ -93,12 +98,14 @@ impl<'a> World<'a> {
             org,
             timetable,
             shows,
-            buyers: [app.buyer().await?, app.buyer().await?],
+            buyers: vec![app.buyer().await?, app.buyer().await?],
+            cash: Cash::default(),
             before: Observation::default(),
             sales: Vec::new(),
             keyed_request: None,
             payments: BTreeMap::new(),
             bank_orders: BTreeSet::new(),
+            goodwill: BTreeMap::new(),
             foreign_holds: BTreeMap::new(),
             removed: BTreeSet::new(),
             admitted: BTreeMap::new(),
@@ -111,6 +118,10 @@ impl<'a> World<'a> {
         let result = match action {
             Action::Buyer(action) => Box::pin(action.apply(self)).await,
             Action::Staff(action) => Box::pin(action.apply(self)).await,
+            Action::Support(action) => Box::pin(action.apply(self)).await,
+            Action::AfterSale(action) => Box::pin(action.apply(self)).await,
+            Action::Seller(action) => Box::pin(action.apply(self)).await,
+            Action::Counter(action) => Box::pin(action.apply(self)).await,
             Action::Bank(action) => Box::pin(action.apply(self)).await,
             Action::Gateway(action) => Box::pin(action.apply(self)).await,
         };

@@ -1,0 +1,53 @@
+"""Access rules of refund policies, returns, seat changes and exchanges."""
+
+from functools import cached_property
+
+from harness.client import ok
+from harness.routes import ADMIN, OWNER, RIVAL, Rule, can
+from harness.rules import fleet, tickets
+
+
+class Resources(tickets.Resources, fleet.Resources):
+    def ticket(self) -> str:
+        return self.tickets["tickets"][0]["id"]
+
+    def ticketed_show(self) -> str:
+        return ok(self.owner.get(f"bookings/{self.ticketed_booking()}"))["show_id"]
+
+    @cached_property
+    def replacement(self) -> dict:
+        body = {"tickets": [self.ticket()], "show_id": self.ticketed_show()}
+        return ok(self.owner.post(f"bookings/{self.ticketed_booking()}/exchanges", **body), 201)
+
+    def exchange(self) -> str:
+        return self.replacement["id"]
+
+
+BOOKING = "bookings/{ticketed_booking}"
+TICKETS = {"tickets": lambda resources: [resources.ticket()]}
+CATALOG = can("catalog") - RIVAL
+
+
+def shared(prefix: str, allowed: set) -> list[Rule]:
+    path = prefix + BOOKING
+    return [
+        Rule(f"GET {path}/options", allowed),
+        Rule(f"GET {path}/alternatives", allowed),
+        Rule(f"POST {path}/returns", allowed, TICKETS),
+        Rule(f"POST {path}/seat-changes", allowed, {"ticket": "{ticket}", "seat": "2B"}),
+        Rule(f"POST {path}/exchanges", allowed, TICKETS | {"show_id": "{ticketed_show}"}),
+        Rule(f"POST {prefix}exchanges/{{exchange}}/cancel", allowed),
+    ]
+
+
+RULES = [
+    *shared("", OWNER | ADMIN),
+    *shared("operator/", CATALOG),
+    Rule(f"GET {BOOKING}/qr-codes", OWNER | ADMIN),
+    Rule(f"POST operator/{BOOKING}/refunds", can("pricing") - RIVAL, {"amount": 100}),
+    Rule("POST operator/exchanges/{exchange}/complete", CATALOG, {"settlement": "cash"}),
+    Rule("GET catalog/events/{own_event}/refund-policy", can("view") - RIVAL),
+    Rule("PUT catalog/events/{own_event}/refund-policy", CATALOG, {"fee": 200}),
+    Rule("GET operator/schedules/{schedule}/refund-policy", can("view") - RIVAL),
+    Rule("PUT operator/schedules/{schedule}/refund-policy", CATALOG, {"fee": 200}),
+]

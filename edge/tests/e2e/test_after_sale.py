@@ -1,0 +1,169 @@
+"""Returns, seat changes and exchanges across crashes and a restore, against the Stripe emulator."""
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+from httpx import Response
+
+from harness.client import invalid, ok, refused
+from harness.crashes import crash_at, recover, stopped_at
+from harness.order import await_saga
+from harness.restore import await_followed, await_reconciled, restore_cluster
+from harness.shop import Shop, User, address
+from harness.tickets import org_show
+from harness.waiting import until_equal
+
+FARE = 1500
+SAGA = {"step_timeout_ms": 3000, "max_retries": 6}
+
+
+@pytest.fixture(scope="module", params=["sqlite", "postgres"])
+def backend(request: pytest.FixtureRequest) -> str:
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def shop(run_cluster: Callable, run_shop: Callable, backend: str) -> Iterator[Shop]:
+    with run_cluster() as cluster, run_shop(backend, cluster=cluster, saga=SAGA) as shop:
+        yield shop
+        await_saga(shop)
+        assert shop.cli("saga", "reconcile")["repaired"] == []
+
+
+class Sale:
+    """Three confirmed tickets on a trip of the shared organisation."""
+
+    def __init__(self, shop: Shop, user: User | None = None, **places: object) -> None:
+        self.shop, self.show, self.user = shop, org_show(shop), user or shop.user()
+        booking = ok(self.user.reserve(self.show, **places or {"seats": ["1A", "1B", "1C"]}), 201)
+        self.id, self.payment = booking["id"], self.capture(booking)
+        self.path = f"bookings/{self.id}"
+        ok(self.confirm(booking))
+
+    def capture(self, booking: dict) -> dict:
+        payment = ok(self.user.pay(booking), 201)
+        self.shop.stripe.capture(payment)
+        return payment
+
+    def confirm(self, booking: dict) -> Response:
+        return self.user.post(f"bookings/{booking['id']}/confirm")
+
+    def give_back(self, number: int) -> Response:
+        return self.user.post(f"{self.path}/returns", tickets=[f"{self.id}.{number}"])
+
+    def move(self, number: int, seat: str) -> Response:
+        return self.user.post(f"{self.path}/seat-changes", ticket=f"{self.id}.{number}", seat=seat)
+
+    def exchange(self, number: int, show: dict) -> Response:
+        body = {"tickets": [f"{self.id}.{number}"], "show_id": show["id"], "seats": ["5A"]}
+        return self.user.keyed("exchange").post(f"{self.path}/exchanges", **body)
+
+    def assert_left(self, seats: list[str], refunded: int) -> None:
+        self.shop.await_taken(self.show, dict.fromkeys(seats, "sold"))
+        until_equal(lambda: ok(self.user.get(self.path))["seats"], seats)
+        await_saga(self.shop)
+        assert sum(self.shop.stripe.refunds(self.payment)) == refunded
+
+
+def show_at(shop: Shop, price: int) -> dict:
+    return org_show(shop, prices=[{"amount": price}])
+
+
+def test_a_return_survives_a_crash_and_outside_changes_before_its_seat_is_free(shop: Shop) -> None:
+    sale = Sale(shop)
+    with stopped_at(shop, "return_recorded"):
+        sale.give_back(1)
+    shop.cluster.cli("cancel", sale.show["trip_id"], sale.id, "1B")
+    shop.cluster.cli("swap", sale.show["trip_id"], sale.id, "--give", "1C", "--take", "4D")
+    recover(shop)
+    ok(sale.give_back(1))
+    sale.assert_left(["4D"], 2 * FARE)
+    assert [it["id"] for it in ok(sale.user.get(f"{sale.path}/tickets"))["tickets"]] == [
+        f"{sale.id}.3"
+    ]
+
+
+def test_a_standing_place_is_freed_once(shop: Shop) -> None:
+    sale = Sale(shop, zone="Floor", quantity=3)
+    with crash_at(shop, "surplus_released"):
+        sale.give_back(2)
+    sale.assert_left([], FARE)
+    assert shop.inventory(sale.show).totals()["sold"] == 2
+
+
+def test_a_ticket_follows_its_seat_after_a_crash(shop: Shop) -> None:
+    sale = Sale(shop)
+    assert invalid(sale.move(1, "9A"))["field"] == "seat"
+    with crash_at(shop, "seat_swapped"):
+        sale.move(1, "3A")
+    sale.assert_left(["3A", "1B", "1C"], 0)
+    assert ok(sale.move(1, "3A"))["seats"] == ["3A", "1B", "1C"]
+
+
+def test_a_retry_sends_no_second_goodwill(shop: Shop) -> None:
+    sale, staff = Sale(shop), shop.shared_org.owner.keyed()
+    with crash_at(shop, "goodwill_recorded"):
+        staff.post(f"operator/{sale.path}/refunds", amount=700)
+    # Lets the crashed request's claim on its key expire.
+    shop.db.query("DELETE FROM idempotency_keys")
+    refused(staff.post(f"operator/{sale.path}/refunds", amount=700), 409, "CONFLICT")
+    sale.assert_left(["1A", "1B", "1C"], 700)
+
+
+def test_an_exchange_that_crashes_at_every_step_happens_once(shop: Shop) -> None:
+    sale, later = Sale(shop), show_at(shop, FARE + 500)
+    for point in ("exchange_held", "exchange_recorded"):
+        with crash_at(shop, point):
+            sale.exchange(2, later)
+        sale.assert_left(["1A", "1B", "1C"], 0)
+    new = ok(sale.exchange(2, later), 201)
+    surcharge = sale.capture(new)
+    with stopped_at(shop, "seats_confirmed"):
+        sale.confirm(new)
+    states = shop.db.query("SELECT state FROM tickets WHERE order_id = ?", sale.id)
+    assert [ticket["state"] for ticket in states] == ["valid"] * 3
+    recover(shop)
+    sale.assert_left(["1A", "1C"], 0)
+    assert shop.inventory(later).taken() == {"5A": "sold"}
+    assert (shop.stripe.intent(surcharge)["amount"], shop.stripe.refunds(surcharge)) == (500, [])
+
+
+def test_cash_for_an_exchange_is_recorded_once(shop: Shop) -> None:
+    sale, staff = Sale(shop), shop.shared_org.staff("dispatcher")
+    new = ok(sale.exchange(1, show_at(shop, FARE + 500)), 201)
+    path = f"operator/exchanges/{new['id']}/complete"
+    refused(staff.post(path, settlement="waive"), 403, "FORBIDDEN")
+    overriding = {"tickets": [f"{sale.id}.2"], "override_policy": True}
+    refused(staff.post(f"operator/{sale.path}/returns", **overriding), 403, "FORBIDDEN")
+    with crash_at(shop, "exchange_accepted"):
+        staff.post(path, settlement="cash")
+    sale.assert_left(["1B", "1C"], 0)
+    assert ok(staff.post(path, settlement="cash"))["status"] == "confirmed"
+    entries = shop.db.query("SELECT amount FROM counter_entries WHERE order_id = ?", sale.id)
+    assert [entry["amount"] for entry in entries] == [500]
+
+
+def test_a_guest_is_not_charged_less_than_the_providers_minimum(shop: Shop) -> None:
+    ok(shop.shared_org.owner.put("orgs/current", guest_checkout=True))
+    later = show_at(shop, FARE + 30)
+    guest = shop.public.post("auth/guests", show_id=later["id"], email=address(), full_name="Guest")
+    sale = Sale(shop, shop.signed_in(ok(guest, 201)))
+    assert later["id"] in [it["show_id"] for it in ok(sale.user.get(f"{sale.path}/alternatives"))]
+    assert ok(sale.confirm(ok(sale.exchange(1, later), 201)))["amount"] == FARE
+    ok(sale.give_back(2))
+    sale.assert_left(["1C"], FARE)
+
+
+def test_a_restored_cluster_gets_the_changes_again(shop: Shop, tmp_path: Path) -> None:
+    sale, later = Sale(shop), show_at(shop, FARE - 400)
+    shop.cluster.cli("backup", "create", tmp_path / "backup")
+    ok(sale.give_back(1))
+    ok(sale.confirm(ok(sale.exchange(2, later), 201)))
+    ok(sale.move(3, "6A"))
+    sale.assert_left(["6A"], FARE + 400)
+    await_followed(shop)
+    restore_cluster(shop.cluster, tmp_path / "backup")
+    await_reconciled(shop)
+    sale.assert_left(["6A"], FARE + 400)
+    assert shop.inventory(later).taken() == {"5A": "sold"}
