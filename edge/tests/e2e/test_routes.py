@@ -89,8 +89,6 @@ def unchanged(resources):
         tables = resources.shop.db.dump()
         for show in tables["shows"]:
             del show["revision"]
-        for booking in tables["bookings"]:
-            del booking["reminded_until"]
         for entry in tables["waitlist_entries"]:
             del entry["check_at"]
         return {name: tables[name] for name in tables.keys() - VOLATILE}, seat_map
