@@ -30,6 +30,7 @@ pub(crate) const SERVICE: Service = Service {
 
 /// Amounts are in minor units, and include the tax.
 #[derive(Serialize, ToSchema)]
+#[schema(as = OrderReceipt)]
 struct Receipt {
     reference: String,
     organisation_id: String,

@@ -140,7 +140,7 @@ class FareEditor {
 
   /** @param {RouteStop} from @param {RouteStop} to @param {string | null} zone */
   #field(from, to, zone) {
-    const [pair, currency] = [{ from: from.id, to: to.id, zone }, this.#currency];
+    const [pair, currency] = [{ from: from.id ?? "", to: to.id ?? "", zone }, this.#currency];
     const amount = this.#fares.get(keyOf(pair))?.amount;
     const element = amountField(`To ${to.name}`, {
       name: "fare",

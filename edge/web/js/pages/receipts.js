@@ -8,7 +8,7 @@ import { dateAndTime, joined, money } from "../ui/format.js";
 import { backLink } from "../ui/layout.js";
 
 /** @import { PageContext } from "../router.js" */
-/** @typedef {import("#api").Schema<"Receipt">} Receipt */
+/** @typedef {import("#api").Schema<"OrderReceipt">} Receipt */
 
 /** @param {PageContext} context */
 export async function receiptsPage({ id }) {
