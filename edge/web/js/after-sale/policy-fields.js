@@ -34,7 +34,8 @@ export class PolicyFields {
 
   /** @param {Policy} stored @param {string} currency */
   constructor(stored, currency) {
-    [this.#stored, this.#currency] = [stored, currency];
+    this.#stored = stored;
+    this.#currency = currency;
     const [, size] = unitOf(stored.deadline_minutes || 60);
     const units = UNITS.map(([unit, value]) => ({
       value: `${value}`,
