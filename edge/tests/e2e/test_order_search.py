@@ -160,7 +160,8 @@ def test_names_and_addresses_are_exported_as_text_and_erased(shop: Shop) -> None
 def test_crashes_lose_no_message_and_leave_no_half_correction(
     new_shop: Callable[..., Shop], backend: str
 ) -> None:
-    shop = new_shop(backend, **SETTINGS, saga={"step_timeout_ms": 5000})
+    reminding = {"reminder_hours": 24}
+    shop = new_shop(backend, **SETTINGS, notifications=reminding, saga={"step_timeout_ms": 5000})
     org = shop.shared_org
     purchase = Purchase(shop, org_show(shop, org, stops=stops(48, 49, 50)), "1A")
     path = f"operator/orders/{purchase.id}"
@@ -174,6 +175,8 @@ def test_crashes_lose_no_message_and_leave_no_half_correction(
         org.owner.post(f"{path}/resend")
     ok(shop.inventory(purchase.show).post("update", stops=stops(5, 6, 7)))
     shop.mail.wait(purchase.user.email, 3)
+    # A poll that is still skipping the recent booking would undo the update below.
+    until(lambda: shop.db.query("SELECT id FROM bookings WHERE reminded_until > 0"))
     with crash_at(shop, "reminder_queued"):
         # Makes it a booking from long ago.
         update = "UPDATE bookings SET created_at = 1, reminded_until = 0 WHERE id = ?"

@@ -162,8 +162,9 @@ class Shop:
             "payments": {"provider": "stripe"},
             "stripe": self.stripe.settings,
             "orgs": {"self_service": True, "default_plan": "unlimited"},
-            # A second rendering of every PDF would slow all tests down.
-            "notifications": {"attach_tickets": False},
+            # A second rendering of every PDF would slow all tests down, and reminders update
+            # bookings while tests compare them.
+            "notifications": {"attach_tickets": False, "reminder_hours": 0},
             "saga": {"retry_delay_ms": 100},
             "email": {"from": "shop@example.com", "smtp_url": self.mail.url, "per_second": 1000},
             "sms": twilio | {"api_url": self.sms.url, "per_second": 1000},
