@@ -2,8 +2,10 @@
 
 import { hasCode, ignoring } from "../api/http.js";
 import { currentUser, userRequest } from "../api/session.js";
+import { sections as counter } from "../counter/console.js";
 import { sections as fleet } from "../fleet/console.js";
 import { sections as fraud } from "../fraud/console.js";
+import { sections as orders } from "../orders/console.js";
 import { ADMIN_PAGES } from "../orgs/admin.js";
 import { sections as orgs } from "../orgs/console.js";
 import { capitalised } from "../orgs/roles.js";
@@ -36,8 +38,10 @@ import { select } from "./ui.js";
 
 const SECTIONS = [
   ...fleet,
+  ...orders,
   ...pricing,
   ...waitlist,
+  ...counter,
   ...tickets,
   ...fraud,
   ...payments,

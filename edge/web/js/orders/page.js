@@ -44,7 +44,7 @@ export async function orderPage({ id, org }) {
   );
 }
 
-/** @param {Order} order @param {Schema<"OrderCorrection">} correction */
+/** @param {Order} order @param {Partial<Schema<"OrderCorrection">>} correction */
 function correct({ id }, correction) {
   return staffCommand(`/operator/orders/${id}/correct`, correction).then(reloadPage);
 }

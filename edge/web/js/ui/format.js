@@ -73,22 +73,22 @@ export function duration(start, end) {
 }
 
 /**
- * The instants at which a day starts and ends in the shop.
+ * The instants at which a day starts and ends.
  * @param {string} date YYYY-MM-DD
  */
-export function dayBounds(date) {
+export function dayBounds(date, timeZone = shop.time_zone) {
   return [Date.parse(date), Date.parse(date) + DAY_MS].map((midnight) => {
     // The offset can change around midnight, so the offsets before and after are both tried.
-    const starts = [-DAY_MS, DAY_MS].map((shift) => midnight - utcOffsetMs(midnight + shift));
-    const valid = starts.filter((start) => start + utcOffsetMs(start) >= midnight);
+    const starts = [-DAY_MS, DAY_MS].map((shift) => midnight - utcOffsetMs(midnight + shift, timeZone));
+    const valid = starts.filter((start) => start + utcOffsetMs(start, timeZone) >= midnight);
     return new Date(Math.min(...valid)).toISOString();
   });
 }
 
-/** @param {number} instant */
-function utcOffsetMs(instant) {
+/** @param {number} instant @param {string} timeZone */
+function utcOffsetMs(instant, timeZone) {
   const text = new Date(instant).toLocaleString("en", {
-    timeZone: shop.time_zone,
+    timeZone,
     timeZoneName: "longOffset",
   });
   return -Date.parse(`1970-01-01T00:00${/[+-]\d\d:\d\d/.exec(text)?.[0] ?? "Z"}`);
