@@ -19,6 +19,8 @@ fn a_stop_closes_at_its_departure_and_later_ones_stay_open() {
             trip.now_ms += 1;
             trip.refuses(hold(places), "SALE_CLOSED");
             trip.refuses(best(1, Attributes::NONE), "SALE_CLOSED");
+            trip.ok(with(hold("3B"), |options| options.after_departure = true));
+            trip.refuses(hold(places), "SALE_CLOSED");
             trip.ok(hold_on(places, 1, 2));
             trip.ok(confirm(in_time));
             trip.ok(rules(|_, _| {}));

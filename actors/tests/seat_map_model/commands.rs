@@ -14,7 +14,7 @@ use proto::ids::{Timestamp, ZoneNo};
 use seatgrid_actors::seat_map::*;
 
 use crate::fit::{fit, with_conditions};
-use crate::manage_commands::{all_options, manage};
+use crate::manage_commands::{after_departure, all_options, manage};
 
 /// When the trip is opened, in log time.
 pub(crate) const START_MS: u64 = 1_000_000;
@@ -84,7 +84,7 @@ impl Step {
                     command.id = command_id(u128::from(index) * 100 + place);
                 }
                 fit(&mut command.body, self.luck.rotate_left(place as u32), map, sent);
-                self.complete(command, map, v3);
+                self.complete(command, map, version);
                 if let Some(earlier) =
                     sent.iter().rev().nth(back).filter(|earlier| can_be_part(earlier))
                     && self.luck % 8 == 4 + place as u32
@@ -95,7 +95,7 @@ impl Step {
         } else {
             fit(&mut command.body, self.luck, map, sent);
         }
-        self.complete(&mut command, map, v3);
+        self.complete(&mut command, map, version);
         if version >= ClusterVersion::V4 && self.luck >> 22 & 3 == 0 {
             command.body = with_conditions(&command.body, self.luck, map);
         }
@@ -103,14 +103,18 @@ impl Step {
     }
 
     /// Derives the id and adds the options. An unknown channel is usually left out.
-    fn complete(&self, command: &mut Command, map: &SeatMap, v3: bool) {
+    fn complete(&self, command: &mut Command, map: &SeatMap, version: ClusterVersion) {
         command.id =
             derived_id::of(&command.body).filter(|_| self.without_id).unwrap_or(command.id);
         let name = &self.options.channel;
         let is_known = name.is_empty() || map.channels().any(|(channel, _)| channel.name == *name);
-        if v3
+        let mut options = self.options.clone();
+        if version >= ClusterVersion::V4 && self.luck >> 19 & 7 == 0 {
+            options = after_departure(options);
+        }
+        if version >= ClusterVersion::V3
             && (is_known || self.luck >> 28 == 0)
-            && let Ok(body) = command.body.clone().with_options(self.options.clone())
+            && let Ok(body) = command.body.clone().with_options(options)
         {
             command.body = body;
         }

@@ -22,12 +22,17 @@ pub(crate) fn all_options() -> [HoldOptions; 4] {
     })
 }
 
+pub(crate) fn after_departure(mut options: HoldOptions) -> HoldOptions {
+    options.after_departure = true;
+    options
+}
+
 pub(crate) fn options_of(body: &CommandBody) -> HoldOptions {
     let has = |options: &HoldOptions| {
         let with = body.base().clone().with_options(options.clone());
         with.and_then(|with| with.with_conditions(body.conditions().clone())).as_ref() == Ok(body)
     };
-    all_options().into_iter().find(has).unwrap()
+    all_options().into_iter().chain(all_options().map(after_departure)).find(has).unwrap()
 }
 
 pub(crate) fn manage() -> impl Strategy<Value = Manage> {

@@ -58,7 +58,7 @@ impl Model {
         let departed = self.open.stops[usize::from(legs.from())].departs_at <= Some(self.at);
         check_ttl(ttl_ms, rules.ttl_min_ms, rules.ttl_max_ms)?;
         if self.closed
-            || departed && self.policy.close_at_departure
+            || departed && self.policy.close_at_departure && !self.options.after_departure
             || rules.sale_closes_at.is_some_and(|closes| self.at >= closes)
         {
             return Err(Refusal::SaleClosed);

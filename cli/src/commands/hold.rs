@@ -48,6 +48,9 @@ pub(crate) struct Args {
     /// Restricted seats that the buyer may take.
     #[arg(long, value_enum, value_delimiter = ',', value_name = "KIND,…")]
     entitled: Vec<Entitlement>,
+    /// Sell to a latecomer, even if the trip closes at departure.
+    #[arg(long)]
+    after_departure: bool,
     /// Time to live. Default: the trip's default.
     #[arg(long, value_parser = value::positive_duration)]
     ttl: Option<Duration>,
@@ -129,6 +132,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         .between(args.ride.from.unwrap_or_default(), args.ride.to.unwrap_or_default())
         .reference(args.reference.unwrap_or_default())
         .channel(args.channel.unwrap_or_default())
+        .after_departure(args.after_departure)
         .entitlements(Entitlement::mask(&args.entitled));
     let (held, status) = send(&client, Some(id.into()), request).await?;
     context.print(&HeldView::new(held, status))

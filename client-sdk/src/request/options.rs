@@ -95,6 +95,13 @@ impl HoldWith {
         self
     }
 
+    /// Exempts the hold from the rule `close_at_departure`. Needs cluster version 4.
+    #[must_use]
+    pub fn after_departure(mut self, allowed: bool) -> Self {
+        set!(self.after_departure = allowed);
+        self
+    }
+
     /// The seats requested by name.
     pub(crate) fn seats(&self) -> Vec<String> {
         if let Command::Hold(hold) = &self.command { hold.seats.clone() } else { Vec::new() }

@@ -97,7 +97,7 @@ fn hold(r: pb::HoldRequest) -> Result<Command, Problem> {
     new_hold(
         &r.hold_id,
         CommandBody::Hold(body),
-        (r.reference, r.channel, r.entitlements),
+        (r.reference, r.channel, r.entitlements, r.after_departure),
         stops(r.from_stop, r.to_stop),
     )
 }
@@ -117,7 +117,7 @@ fn hold_best(r: pb::HoldBestRequest) -> Result<Command, Problem> {
     new_hold(
         &r.hold_id,
         CommandBody::HoldBest(body),
-        (r.reference, r.channel, r.entitlements),
+        (r.reference, r.channel, r.entitlements, r.after_departure),
         stops(r.from_stop, r.to_stop),
     )
 }
@@ -133,7 +133,7 @@ fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<Command, Problem> {
     new_hold(
         &r.hold_id,
         CommandBody::HoldQuantity(body),
-        (r.reference, r.channel, 0),
+        (r.reference, r.channel, 0, r.after_departure),
         stops(r.from_stop, r.to_stop),
     )
 }
@@ -141,11 +141,11 @@ fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<Command, Problem> {
 fn new_hold(
     id: &[u8],
     body: CommandBody,
-    fields: (String, String, u32),
+    fields: (String, String, u32, bool),
     stops: Conditions,
 ) -> Result<Command, Problem> {
     let mut options = HoldOptions::default();
-    (options.reference, options.channel, options.entitlements) = fields;
+    (options.reference, options.channel, options.entitlements, options.after_departure) = fields;
     let body = body
         .with_options(options)
         .and_then(|body| body.with_conditions(stops))

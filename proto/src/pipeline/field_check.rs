@@ -24,7 +24,7 @@ check_fields! {
 
     // `SeatHold` and `HoldEnd`.
     HoldRequest { trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms }
-        prost_only { seats, reference, channel, entitlements, from_stop, to_stop };
+        prost_only { seats, reference, channel, entitlements, from_stop, to_stop, after_departure };
     ConfirmRequest { trip_id, hold_id, command_id, fence, late };
     ReleaseRequest { trip_id, hold_id, command_id };
     Legs { from, to };

@@ -50,7 +50,9 @@ pub(super) fn check(
     let terms = &map.terms;
     if map.closed
         || terms.sale_closes_at <= at
-        || map.policy.close_at_departure && has_departed(map, at, request.legs)
+        || map.policy.close_at_departure
+            && !request.options.after_departure
+            && has_departed(map, at, request.legs)
     {
         return Err(Refusal::SaleClosed);
     }

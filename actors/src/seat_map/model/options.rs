@@ -24,11 +24,18 @@ pub struct HoldOptions {
     /// Bits of the restricted attributes that the buyer is entitled to.
     #[prost(uint32, tag = "3")]
     pub entitlements: u32,
+    /// Whether the hold is exempt from the rule `close_at_departure`.
+    #[prost(bool, tag = "4")]
+    pub after_departure: bool,
 }
 
 impl HoldOptions {
-    pub(crate) const NONE: &Self =
-        &Self { reference: String::new(), channel: String::new(), entitlements: 0 };
+    pub(crate) const NONE: &Self = &Self {
+        reference: String::new(),
+        channel: String::new(),
+        entitlements: 0,
+        after_departure: false,
+    };
 
     /// Whether no field is set.
     pub fn is_empty(&self) -> bool {
@@ -37,8 +44,10 @@ impl HoldOptions {
 
     /// The lowest cluster version that knows every field that is set.
     pub(super) fn min_version(&self) -> ClusterVersion {
-        let Self { reference: _, channel, entitlements } = self;
-        if channel.is_empty() && *entitlements == 0 {
+        let Self { reference: _, channel, entitlements, after_departure } = self;
+        if *after_departure {
+            ClusterVersion::V4
+        } else if channel.is_empty() && *entitlements == 0 {
             ClusterVersion::V2
         } else {
             ClusterVersion::V3
@@ -47,7 +56,7 @@ impl HoldOptions {
 
     /// Checks the lengths and characters of the texts.
     pub fn validate(&self) -> Result<(), InvalidOption> {
-        let Self { reference, channel, entitlements: _ } = self;
+        let Self { reference, channel, entitlements: _, after_departure: _ } = self;
         InvalidOption::check_text("reference", reference, MAX_REFERENCE_BYTES)?;
         InvalidOption::check_text("channel", channel, MAX_CHANNEL_NAME_BYTES)
     }

@@ -99,6 +99,7 @@ const update = {
 };
 const newHold = {
   ...named("tripId", "holdId", "buyerId", "ttlMs", "reference", "channel", "fromStop", "toStop"),
+  afterDeparture: flag,
   legs,
 };
 

@@ -236,6 +236,7 @@ function setHoldFields(
   wire.ttlMs = wirePositiveMs("ttlMs", request.ttlMs);
   wire.reference = wireText("reference", request.reference);
   wire.channel = wireText("channel", request.channel);
+  wire.afterDeparture = request.afterDeparture ?? false;
   return request.holdId === undefined ? id : formatId(wire.holdId);
 }
 

@@ -39,6 +39,8 @@ export interface NewHold {
   reference?: string;
   /** Sells from this channel's allocation instead of general sale. */
   channel?: string;
+  /** Exempts a hold, but not a waitlist entry, from `closeAtDeparture`. Needs cluster version 4. */
+  afterDeparture?: boolean;
 }
 
 export type HoldRequest = NewHold & {

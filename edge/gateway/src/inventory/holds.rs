@@ -38,6 +38,9 @@ pub struct HoldRequest {
     pub channel: Option<String>,
     #[serde(default)]
     pub entitlements: Vec<Entitlement>,
+    /// Exempts the hold from the rule `close_at_departure`.
+    #[serde(default)]
+    pub after_departure: bool,
     pub ttl_ms: Option<u64>,
     pub from_stop: Option<u16>,
     pub to_stop: Option<u16>,
@@ -79,6 +82,7 @@ impl HoldRequest {
                     ttl_ms,
                     reference,
                     channel,
+                    after_departure: self.after_departure,
                     entitlements,
                 }))
             }
@@ -95,6 +99,7 @@ impl HoldRequest {
                     ttl_ms,
                     reference,
                     channel,
+                    after_departure: self.after_departure,
                 }))
             }
             Some(quantity) if seats.is_empty() => Ok(Command::HoldBest(pb::HoldBestRequest {
@@ -113,6 +118,7 @@ impl HoldRequest {
                 ttl_ms,
                 reference,
                 channel,
+                after_departure: self.after_departure,
                 entitlements,
             })),
             _ => Err(Error::invalid("seats", "give either seats, or a quantity and its zone")),

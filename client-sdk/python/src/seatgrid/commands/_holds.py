@@ -39,6 +39,7 @@ def hold(
     to_stop: str = "",
     reference: str = "",
     channel: str = "",
+    after_departure: bool = False,
     entitlements: Attribute = Attribute.NONE,
     hold_id: Id | None = None,
 ) -> Command[Held]:
@@ -59,6 +60,7 @@ def hold(
         to_stop=to_stop,
         reference=reference,
         channel=channel,
+        after_departure=after_departure,
         entitlements=entitlements,
     )
     return _new_hold(request, pb.PipelineCommand(hold=request), key, hold_id is None)
@@ -81,6 +83,7 @@ def hold_best(
     to_stop: str = "",
     reference: str = "",
     channel: str = "",
+    after_departure: bool = False,
     entitlements: Attribute = Attribute.NONE,
     hold_id: Id | None = None,
 ) -> Command[Held]:
@@ -102,6 +105,7 @@ def hold_best(
         to_stop=to_stop,
         reference=reference,
         channel=channel,
+        after_departure=after_departure,
         entitlements=entitlements,
     )
     return _new_hold(request, pb.PipelineCommand(hold_best=request), key, hold_id is None)
@@ -120,6 +124,7 @@ def hold_quantity(
     to_stop: str = "",
     reference: str = "",
     channel: str = "",
+    after_departure: bool = False,
     hold_id: Id | None = None,
 ) -> Command[Held]:
     """Holds places in a general-admission zone."""
@@ -136,6 +141,7 @@ def hold_quantity(
         to_stop=to_stop,
         reference=reference,
         channel=channel,
+        after_departure=after_departure,
     )
     return _new_hold(request, pb.PipelineCommand(hold_quantity=request), key, hold_id is None)
 
