@@ -6,9 +6,11 @@ import pytest
 
 from harness import stripe_types
 from harness.client import ok, refused
+from harness.counter import sold, totals
 from harness.order import Order, await_idle
 from harness.payments import announce, await_issue, balance, issues, platform, resolve
 from harness.restore import await_followed, await_reconciled, copy_sqlite, restore_cluster
+from harness.shop import stops
 from harness.tickets import org_show
 from harness.waiting import until, until_equal
 
@@ -44,6 +46,32 @@ def test_every_payment_ends_in_a_booking_or_a_refund_after_a_cluster_restore(sho
     cancelled.assert_refunded()
     assert ok(kept.user.get(kept.path))["title"] == "Renamed"
     assert shop.cli("saga", "reconcile", "--after-restore")["repaired"] == []
+
+
+def test_cash_sales_and_their_changes_survive_a_restore(run_cluster, run_shop, tmp_path):
+    with run_cluster() as cluster, run_shop(cluster=cluster, payments=None) as shop:
+        org = shop.org()
+        show, departed = org_show(shop, org), org_show(shop, org, stops=stops(-1, 1, 2))
+        order = sold(org.owner, show, "1A", "2A", "3A")["id"]
+        cluster.cli("backup", "create", tmp_path / "backup")
+        path = f"operator/bookings/{order}"
+        ok(org.owner.post(f"{path}/returns", tickets=[f"{order}.1"]))
+        ok(org.owner.post(f"{path}/seat-changes", ticket=f"{order}.2", seat="4A"))
+        request = {"tickets": [f"{order}.3"], "show_id": departed["id"], "seats": ["5A"]}
+        new = ok(org.owner.post(f"{path}/exchanges", **request), 201)["id"]
+        ok(org.owner.post(f"operator/exchanges/{new}/complete", settlement="cash"))
+        sold(org.owner, show, "1A")
+        await_idle(shop)
+        takings = totals(org.owner)
+        shop.edge.kill()
+        restore_cluster(cluster, tmp_path / "backup")
+
+        assert shop.cli("saga", "reconcile", "--after-restore")["unresolved"] == []
+        shop.edge.start()
+        shop.await_taken(show, {"1A": "sold", "4A": "sold"})
+        shop.await_taken(departed, {"5A": "sold"})
+        assert totals(org.owner) == takings
+        assert shop.cli("saga", "reconcile") == {"checked": 2, "repaired": [], "unresolved": []}
 
 
 def test_a_payment_that_the_restored_database_lacks_is_refunded_on_request(shop):

@@ -49,7 +49,7 @@ impl Change {
         provider: Option<ProviderName>,
     ) -> Option<Payment> {
         let attempt = self.order.payments.last().map_or(1, |payment| payment.attempt + 1);
-        // Clients expect a provider, and reconciliation selects the payments to check by it.
+        // Clients expect a provider.
         self.start_payment(purchase, attempt, provider.unwrap_or(ProviderName::Sandbox), Time(0));
         let id = self.order.id().payment(attempt);
         let seller = self.order.lead(purchase).tenant_id.clone();

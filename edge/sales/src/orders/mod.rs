@@ -134,7 +134,7 @@ fn tasks(tasks: &mut Tasks<'_>) {
 
 async fn reconcile_if_due(app: App) -> Result<()> {
     let interval_s = app.config.saga.reconcile_interval_s.get();
-    if app.provider.is_some() && timers::claim(&app.store, "reconcile", interval_s).await? {
+    if timers::claim(&app.store, "reconcile", interval_s).await? {
         reconcile::run(&app).await?.log();
     }
     Ok(())

@@ -81,16 +81,16 @@ pub async fn run(app: &App) -> Result<Reconciliation> {
 
 /// Adds the findings about recent payments to `report`.
 pub async fn extend(app: &App, mut report: Reconciliation) -> Result<Reconciliation> {
-    let provider = Provider::current(app)?;
+    let provider = app.provider.as_ref().map(|it| it.name().to_string()).unwrap_or_default();
     let since = Time::now().minus_s(app.config.saga.reconcile_window_s);
-    let activity = provider.activity(since).await?;
+    let activity = unknown::recent(app).await?;
     against_returns(app, &activity, &mut report).await?;
     let states: HashMap<_, _> = activity.intents.iter().map(|it| (&it.id, &it.state)).collect();
-    let select = "SELECT * FROM payments WHERE provider = $1 AND (created_at, id) > ($2, $3)
-        ORDER BY created_at, id LIMIT 500";
+    let select = "SELECT * FROM payments WHERE (provider = $1 OR method <> 'online')
+        AND (created_at, id) > ($2, $3) ORDER BY created_at, id LIMIT 500";
     let mut after = (since, String::new());
     loop {
-        let page = sql!(select, provider.name(), after.0, after.1);
+        let page = sql!(select, provider, after.0, after.1);
         let page: Vec<Payment> = page.all(&app.store.reader).await?;
         let Some(last) = page.last() else { break };
         after = (last.created_at, last.id.to_string());

@@ -109,8 +109,9 @@ pub(super) async fn send_back(app: &App, intent: &str) -> Result<()> {
     Ok(())
 }
 
-async fn recent(app: &App) -> Result<Activity> {
-    Provider::current(app)?.activity(Time::now().minus_s(app.config.saga.reconcile_window_s)).await
+pub(super) async fn recent(app: &App) -> Result<Activity> {
+    let Some(provider) = &app.provider else { return Ok(Activity::default()) };
+    provider.activity(Time::now().minus_s(app.config.saga.reconcile_window_s)).await
 }
 
 /// Includes older payments that have an open issue or a failed refund, but no dismissed ones.
