@@ -17,7 +17,7 @@ use super::events::EventKind;
 use super::notices::Notice;
 use super::refunds::RefundKind;
 use super::repayment::Retained;
-use super::returns::{Conditions, Returned};
+use super::returns::Conditions;
 use super::tickets::{self, Ticket, TicketState};
 use super::{Order, Purchase};
 use crate::ids::TicketId;
@@ -196,8 +196,7 @@ impl Change {
         let refund = self.give_up(&old, &tickets, retained, EXCHANGED);
         (exchange.refund, exchange.completed) = (refund, true);
         new.payment_id = new.payment_id.or(old.payment_id);
-        let notice =
-            Notice::Returned { tickets, returned: Returned { refund, fee }, exchanged: true };
+        let notice = Notice::Returned { tickets, fee, exchanged: true };
         self.effects.extend([Effect::CopyHolders(new.id), Effect::Announce(old.id, notice)]);
         self.log(EventKind::Exchanged, &Booking { quantity: new.quantity, amount: -credit, ..old });
         self.log(EventKind::Exchanged, &Booking { amount: credit, ..new.clone() });

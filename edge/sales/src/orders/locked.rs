@@ -11,6 +11,7 @@ use identity::orgs::usage::{self, Meter};
 use super::bookings::Booking;
 use super::change::{Change, Effect};
 use super::jobs::{ConfirmBooking, FollowBooking, RefundPayment, ReleaseSeats, RenderTicket};
+use super::refunds::Refund;
 use super::{Order, events, holders, rows};
 use crate::app::App;
 use crate::ids::OrderId;
@@ -40,7 +41,7 @@ impl<'a> Locked<'a> {
         let Self { app, mut tx, change: Change { order, effects, events, .. }, stored } = self;
         rows::save(&mut tx, &stored, &order).await?;
         for effect in effects {
-            record(app, &mut tx, &order, effect).await?;
+            record(app, &mut tx, &order, &order.refunds[stored.refunds.len()..], effect).await?;
         }
         events::append(&mut tx, events).await?;
         app.store.commit_jobs(tx).await
@@ -59,7 +60,13 @@ pub(super) async fn update(
 }
 
 #[base::boxed]
-async fn record(app: &App, tx: &mut Transaction, order: &Order, effect: Effect) -> Result<()> {
+async fn record(
+    app: &App,
+    tx: &mut Transaction,
+    order: &Order,
+    new_refunds: &[Refund],
+    effect: Effect,
+) -> Result<()> {
     let tenant = &order.first().tenant_id;
     let job = match effect {
         Effect::ConfirmSeats => ConfirmBooking(order.id()).job(tenant),
@@ -74,7 +81,10 @@ async fn record(app: &App, tx: &mut Transaction, order: &Order, effect: Effect) 
         // Two refunds of one payment must not reach the provider at the same time.
         Effect::Refund(payment) => RefundPayment(payment).job(tenant).unique(),
         Effect::Announce(booking, notice) => {
-            return notice.message(order, order.booking(booking)?).enqueue(app, tx).await;
+            return notice
+                .message(order, order.booking(booking)?, new_refunds)
+                .enqueue(app, tx)
+                .await;
         }
         Effect::MeterSale => return meter(tx, order).await,
         Effect::WithdrawReviews => return app.hooks()?.withdrawn(tx, order.id()).await,

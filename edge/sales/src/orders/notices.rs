@@ -6,33 +6,43 @@ use serde_json::json;
 
 use super::Order;
 use super::bookings::Booking;
-use super::returns::Returned;
+use super::refunds::Refund;
 use super::ride::{Call, Ride};
 use super::tickets::{self, Ticket, TicketState};
+use crate::payments::records::PaymentMethod;
 
 pub(super) enum Notice {
     Confirmed,
     Changed { former: Box<Ride>, former_seats: Vec<String>, swapped: bool },
     Cancelled { whole_trip: bool, explanation: Option<String> },
-    Voided { seats: Vec<String>, quantity: u32, amount: i64, reason: &'static str },
-    Returned { tickets: Vec<Ticket>, returned: Returned, exchanged: bool },
+    Voided { seats: Vec<String>, quantity: u32, reason: &'static str },
+    Returned { tickets: Vec<Ticket>, fee: i64, exchanged: bool },
     RefundDelayed { reason: String, disputed: bool },
-    Refunded { amount: i64, earlier: i64, reason: String },
+    Refunded { amount: i64, earlier: i64, reason: String, method: PaymentMethod },
 }
 
 impl Notice {
     pub(super) fn voided(places: &Booking, reason: &'static str) -> Self {
-        let (seats, quantity, amount) = (places.seats.clone(), places.quantity, places.amount);
-        Self::Voided { seats, quantity, amount, reason }
+        Self::Voided { seats: places.seats.clone(), quantity: places.quantity, reason }
     }
 
-    pub(super) fn message(self, order: &Order, booking: &Booking) -> Message {
+    /// `refunds` are those that the same change has made.
+    pub(super) fn message(self, order: &Order, booking: &Booking, refunds: &[Refund]) -> Message {
         let ride = &booking.ride;
         let message = |template| {
             Message::to_user(template, &booking.user_id)
                 .tenant(&booking.tenant_id)
                 .booking(booking.id)
                 .value("missed_connection", order.missed_connection(booking.id).map(|it| &it.ride))
+        };
+        let with_refund = |template| {
+            let own = || refunds.iter().filter(|refund| refund.booking_id == booking.id);
+            let is_cash = |refund: &&Refund| {
+                order.payment(refund.payment_id).is_some_and(|it| it.method == PaymentMethod::Cash)
+            };
+            message(template)
+                .value("refund", own().map(|it| it.amount).sum::<i64>())
+                .value("cash", own().filter(is_cash).map(|it| it.amount).sum::<i64>())
         };
         let call = |new: &Call, old: &Call| {
             let Call { name, time, time_zone } = new;
@@ -50,27 +60,26 @@ impl Notice {
                 .value("former_venue", former.venue)
                 .value("returnable", is_fully_refundable(order, booking))
                 .value("swapped", swapped),
-            Self::Cancelled { whole_trip, explanation } => message("trip_cancelled")
+            Self::Cancelled { whole_trip, explanation } => with_refund("trip_cancelled")
                 .value("whole_trip", whole_trip)
                 .value("explanation", explanation)
                 .value("departure", ride.origin.time)
                 .value("time_zone", &ride.origin.time_zone),
-            Self::Voided { seats, quantity, amount, reason } => message("tickets_voided")
+            Self::Voided { seats, quantity, reason } => with_refund("tickets_voided")
                 .value("seats", seats)
                 .value("quantity", quantity)
-                .value("refund", amount)
                 .value("reason", reason),
-            Self::Returned { tickets, returned, exchanged } => message("tickets_returned")
+            Self::Returned { tickets, fee, exchanged } => with_refund("tickets_returned")
                 .value("seats", tickets::seats(&tickets))
                 .value("quantity", tickets.len())
-                .value("refund", returned.refund)
-                .value("fee", returned.fee)
+                .value("fee", fee)
                 .value("exchanged", exchanged),
             Self::RefundDelayed { reason, disputed } => {
                 message("refund_delayed").value("reason", reason).value("disputed", disputed)
             }
-            Self::Refunded { amount, earlier, reason } => message("payment_refunded")
+            Self::Refunded { amount, earlier, reason, method } => message("payment_refunded")
                 .value("refund", amount)
+                .value("cash", if method == PaymentMethod::Cash { amount } else { 0 })
                 .value("earlier", earlier)
                 .value("reason", reason),
         }

@@ -138,7 +138,7 @@ impl Change {
         let returned = Returned { refund, fee };
         // Otherwise the message about the provider's refund says it all.
         if !is_whole || fee > 0 || refund == 0 || self.order.cash_owed(&booking.tenant_id) > 0 {
-            let notice = Notice::Returned { tickets: tickets.to_vec(), returned, exchanged: false };
+            let notice = Notice::Returned { tickets: tickets.to_vec(), fee, exchanged: false };
             self.effects.push(Effect::Announce(booking.id, notice));
         }
         self.end_stale_exchanges();

@@ -155,7 +155,12 @@ impl Change {
             payment.refunded_amount += refund.amount;
             (refund.state, refund.returned_earlier) = (RefundState::Refunded, earlier);
             refund.transaction_id = transaction.map(|it| it.id.clone());
-            let notice = Notice::Refunded { amount, earlier, reason: refund.reason.clone() };
+            let notice = Notice::Refunded {
+                amount,
+                earlier,
+                reason: refund.reason.clone(),
+                method: payment.method,
+            };
             self.effects.push(Effect::Announce(refund.booking_id, notice));
             self.log_refund(index, 1);
         }
