@@ -98,7 +98,8 @@ impl Limits {
     /// Checks one buyer's bookings at the organisation.
     pub fn check<'a>(self, bookings: impl Iterator<Item = &'a Booking>, now_ms: i64) -> Result<()> {
         let (mut unpaid, mut paid) = (0, 0);
-        for booking in bookings {
+        // An exchange adds no tickets.
+        for booking in bookings.filter(|booking| booking.exchange.is_none()) {
             if booking.awaits_payment() {
                 unpaid += booking.quantity;
             } else if booking.created_at > now_ms - DAY_MS {

@@ -7,7 +7,6 @@ use base::error::{Error, Result};
 use crate::admission::limits::OverLimit;
 use crate::admission::load::Load;
 use crate::admission::queue::ReserveQueue;
-use crate::admission::staff::StaffSales;
 use crate::admission::writer::BookingWriter;
 use crate::catalog::cache::ShowCache;
 use crate::guests::GuestCheckout;
@@ -43,7 +42,6 @@ pub struct Services {
     pub reserve_queue: ReserveQueue,
     pub over_limit: OverLimit,
     pub load: Load,
-    pub staff_sales: StaffSales,
     pub(crate) guest_checkout: GuestCheckout,
     pub pricing: Pricing,
     pub provider: Option<Provider>,
@@ -65,7 +63,6 @@ impl Services {
             reserve_queue: ReserveQueue::spawn(config, store.clone()),
             over_limit: OverLimit::default(),
             load: Load::default(),
-            staff_sales: StaffSales::default(),
             guest_checkout: GuestCheckout::default(),
             pricing: Pricing::new(store),
             provider: Provider::new(config, store)?,

@@ -58,8 +58,6 @@ pub enum JobKind {
     Redeliver,
     /// Reads a payment that no buyer waits for, and cancels an intent that is no longer needed.
     WatchPayment,
-    /// Restores the rule `close_at_departure` after a sale to a latecomer.
-    CloseLateSale,
 }
 text_enum!(JobKind);
 

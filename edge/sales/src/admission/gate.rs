@@ -40,8 +40,8 @@ pub async fn admit<'a>(
     access: Access<'_>,
 ) -> Result<Admitted<'a>> {
     if let Access::Pass(headers) = access {
-        for Item { show, .. } in items {
-            if let Some(seller) = guests::seller(user) {
+        for Item { show, replaces, .. } in items {
+            if let Some(seller) = guests::seller(user).filter(|_| !replaces) {
                 app.guest_checkout.admit(&app.store, seller, show).await?;
             }
             if show.needs_pass() {

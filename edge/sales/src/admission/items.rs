@@ -66,6 +66,9 @@ pub struct Item {
     pub(crate) channel: Option<String>,
     /// Staff can choose another than `Online`.
     pub(crate) method: PaymentMethod,
+    /// Whether the places replace tickets that the buyer has from this seller.
+    pub(crate) replaces: bool,
+    after_departure: bool,
 }
 
 pub struct Quote {
@@ -88,9 +91,11 @@ impl Item {
 
     /// Staff also sell to latecomers, until the ride or show is over.
     pub(crate) fn for_staff(app: &App, show: Arc<Show>, request: ReserveRequest) -> Result<Self> {
-        Self::checked(show, request, |show, legs| {
+        let item = Self::checked(show, request, |show, legs| {
             Ride::new(show, legs.from(), legs.to(), &app.config).is_over(Time::now())
-        })
+        })?;
+        // Also before the departure, so that a later retry is the same command.
+        Ok(Self { after_departure: true, ..item })
     }
 
     fn checked(
@@ -127,7 +132,16 @@ impl Item {
         if request.wheelchair && request.quantity.is_some_and(|quantity| quantity > 1) {
             return Err(Error::invalid("seats", "must be named for a party with a wheelchair"));
         }
-        Ok(Self { show, legs, request, tickets, channel: None, method: PaymentMethod::Online })
+        Ok(Self {
+            show,
+            legs,
+            request,
+            tickets,
+            channel: None,
+            method: PaymentMethod::Online,
+            replaces: false,
+            after_departure: false,
+        })
     }
 
     /// The price does not depend on whether the cluster has granted the hold already.
@@ -189,6 +203,7 @@ impl Item {
             from_stop: Some(self.legs.from()),
             to_stop: Some(self.legs.to()),
             channel: self.channel.clone(),
+            after_departure: self.after_departure,
             ..HoldRequest::default()
         };
         if self.request.wheelchair {

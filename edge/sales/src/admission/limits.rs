@@ -115,7 +115,10 @@ pub(super) async fn demands(app: &App, items: &[Item]) -> Result<Vec<Demand>> {
     let mut demands = Vec::<Demand>::new();
     for item in items {
         let (tenant, tickets) = (item.show.tenant_id.as_str(), item.tickets);
-        let limits = app.hooks()?.buyer_limits(tenant).await?;
+        let mut limits = app.hooks()?.buyer_limits(tenant).await?;
+        if item.replaces {
+            limits.tickets_per_day = None;
+        }
         if let Some(known) = demands.iter_mut().find(|demand| demand.tenant == tenant) {
             known.tickets += i64::from(tickets);
         } else if limits != BuyerLimits::default() {

@@ -16,11 +16,9 @@ pub mod pass;
 pub mod queue;
 pub(crate) mod reserve;
 pub(crate) mod reserve_routes;
-pub(crate) mod staff;
 mod surplus;
 pub(crate) mod writer;
 
-use base::jobs::Policy;
 use base::store::Table;
 
 use crate::app::Service;
@@ -29,10 +27,7 @@ pub const SERVICE: Service = Service {
     routes: queue::routes,
     // A stored response could promise seats that were cancelled since.
     direct_routes: reserve_routes::routes,
-    tasks: |tasks| {
-        tasks.jobs(queue::worker::POLICY, queue::worker::run);
-        tasks.jobs(Policy::UNTIL_DONE, staff::close);
-    },
+    tasks: |tasks| tasks.jobs(queue::worker::POLICY, queue::worker::run),
     expired: &["DELETE FROM reservation_requests WHERE created_at < $1 AND status <> 'queued'"],
     personal: &[Table {
         name: "reservation_requests",

@@ -13,12 +13,16 @@ use identity::auth::{Admin, Principal, SignedIn};
 use identity::orgs::{self, Member, Permission, Staff};
 use serde_json::Value;
 
+use crate::admission::gate::Access;
+use crate::admission::items::{Item, ReserveRequest};
 use crate::admission::pass::QueueHeaders;
 use crate::app::App;
+use crate::catalog::shows::Show;
 use crate::orders::bookings::{self, Booking};
 use crate::orders::locked::Locked;
 use crate::orders::returns::Conditions;
 use crate::orders::{self, Order, sync};
+use crate::payments::records::PaymentMethod;
 
 #[derive(Clone, Copy)]
 pub(super) enum Agent<'a> {
@@ -104,6 +108,23 @@ impl<'a> Agent<'a> {
         let order = orders::get(&app.store, stored.order_id()).await?;
         let booking = order.booking(stored.id)?.clone();
         Ok((order, booking))
+    }
+
+    /// The request for places that replace tickets, and how it passes the waiting room.
+    pub(super) fn replacement(
+        self,
+        app: &App,
+        show: Arc<Show>,
+        request: ReserveRequest,
+    ) -> Result<([Item; 1], Access<'a>)> {
+        let (mut item, access, method) = match self {
+            Self::Buyer(_, queue) => {
+                (Item::new(show, request)?, Access::Pass(queue), PaymentMethod::Online)
+            }
+            _ => (Item::for_staff(app, show, request)?, Access::Staff, PaymentMethod::Cash),
+        };
+        (item.replaces, item.method) = (true, method);
+        Ok(([item], access))
     }
 
     /// Giving up money that the seller is entitled to needs the permission `pricing`.

@@ -17,9 +17,10 @@ use utoipa::ToSchema;
 
 use super::agent::Agent;
 use super::alternatives;
-use crate::admission::gate::{self, Access};
-use crate::admission::items::{Item, ReserveRequest};
-use crate::admission::{reserve, staff};
+use super::options::needs_wheelchair;
+use crate::admission::gate;
+use crate::admission::items::ReserveRequest;
+use crate::admission::reserve;
 use crate::app::App;
 use crate::ids::OrderId;
 use crate::orders::bookings::{self, Booking, BookingStatus};
@@ -43,9 +44,8 @@ pub(super) struct ExchangeRequest {
     seats: Vec<String>,
     /// The default is the zone of the first ticket.
     zone: Option<String>,
-    /// As for a reservation.
-    #[serde(default)]
-    wheelchair: bool,
+    /// As for a reservation. The default is the old booking's.
+    wheelchair: Option<bool>,
     /// Exchanges without a fee, also after the deadline. Needs `pricing`.
     #[serde(default)]
     override_policy: bool,
@@ -127,22 +127,18 @@ impl Attempt<'_> {
         let (from, to) = alternatives::stops(old, &*app.shows.get(&old.show_id).await?, &show)?;
         let same_zone = show.terms.zones.iter().find(|zone| zone.name == tickets[0].zone);
         let same_zone = same_zone.filter(|_| seats.is_empty()).map(|zone| zone.name.clone());
+        let wheelchair = wheelchair.unwrap_or(needs_wheelchair(app, old).await?);
         let request = ReserveRequest {
             seats: seats.clone(),
             zone: zone.clone().or(same_zone),
             passengers: tickets.iter().map(|ticket| ticket.passenger).collect(),
             from_stop: Some(from),
             to_stop: Some(to),
-            wheelchair: *wheelchair,
+            wheelchair,
             ..ReserveRequest::default()
         };
-        let Agent::Buyer(_, queue) = self.agent else {
-            let mut item = Item::for_staff(app, show, request)?;
-            item.method = PaymentMethod::Cash;
-            return staff::place(app, &old.user_id, &item, self.id).await.map(drop);
-        };
-        let items = [Item::new(show, request)?];
-        let admitted = gate::admit(app, &old.user_id, &items, Access::Pass(queue)).await?;
+        let (items, access) = self.agent.replacement(app, show, request)?;
+        let admitted = gate::admit(app, &old.user_id, &items, access).await?;
         reserve::place(app, admitted, Some(self.id)).await.map(drop)
     }
 

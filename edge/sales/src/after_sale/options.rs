@@ -2,12 +2,14 @@
 
 use base::error::Result;
 use base::time::Time;
+use gateway::inventory::views::Entitlement;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::agent::Agent;
 use super::seat_changes;
 use crate::app::App;
+use crate::orders::bookings::Booking;
 use crate::orders::tickets::Ticket;
 use crate::orders::{self, holders};
 
@@ -19,6 +21,8 @@ pub(super) struct BookingOptions {
     may_override: bool,
     /// What the seller still has of the order's money. No refund exceeds it.
     refundable_amount: i64,
+    /// Whether the booking has stated the need for a wheelchair place. Null if that is unknown.
+    wheelchair: Option<bool>,
     /// Those that are not void.
     tickets: Vec<TicketOptions>,
 }
@@ -40,6 +44,7 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
     let order = orders::get(&app.store, stored.order_id()).await?;
     let holders = holders::of_order(&app.store, order.id()).await?;
     let (booking, now) = (order.booking(stored.id)?, Time::now());
+    let wheelchair = needs_wheelchair(app, booking).await.ok();
     let conditions = agent.conditions(app, booking, false)?;
     let refusal = |checked: Result<()>| checked.err().map(|error| error.message);
     let options = |ticket: Ticket| TicketOptions {
@@ -54,6 +59,15 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
         deadline: conditions.deadline(),
         may_override: agent.ensure_may_override().is_ok(),
         refundable_amount: order.refundable(&booking.tenant_id),
+        wheelchair,
         tickets: order.live_tickets(booking).into_iter().map(options).collect(),
     })
+}
+
+/// The cluster's hold stores the need.
+#[base::boxed]
+pub(super) async fn needs_wheelchair(app: &App, booking: &Booking) -> Result<bool> {
+    let show = app.shows.get(&booking.show_id).await?;
+    let hold = app.cluster.find_hold(&show.trip_id, booking.id).await?;
+    Ok(hold.is_some_and(|it| it.entitlements & Entitlement::to_wire(Entitlement::WHEELCHAIR) != 0))
 }

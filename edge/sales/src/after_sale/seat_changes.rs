@@ -9,8 +9,8 @@ use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
 use super::agent::Agent;
-use crate::admission::gate::{self, Access};
-use crate::admission::items::{Item, ReserveRequest};
+use crate::admission::gate;
+use crate::admission::items::ReserveRequest;
 use crate::app::App;
 use crate::orders::bookings::Booking;
 use crate::orders::returns::Conditions;
@@ -86,10 +86,7 @@ async fn admit(
         ..ReserveRequest::default()
     };
     let show = app.shows.get(&booking.show_id).await?;
-    let (items, access) = match agent {
-        Agent::Buyer(_, queue) => ([Item::new(show, request)?], Access::Pass(queue)),
-        _ => ([Item::for_staff(app, show, request)?], Access::Staff),
-    };
+    let (items, access) = agent.replacement(app, show, request)?;
     gate::admit(app, &booking.user_id, &items, access).await?;
     Ok(items[0].quote(app, false).await?.zone)
 }

@@ -16,8 +16,9 @@ use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
+use crate::admission::gate::{self, Access};
 use crate::admission::items::{Item, ReserveRequest};
-use crate::admission::staff;
+use crate::admission::reserve::place;
 use crate::app::{App, Routes};
 use crate::catalog::shows;
 use crate::ids::OrderId;
@@ -99,9 +100,10 @@ async fn reserve(app: &App, staff: &Member, id: HoldId, body: &CounterSaleReques
     }
     let name = validate::line("full_name", &body.full_name, 0..=200)?;
     let email = body.email.as_deref().map(validate::email).transpose()?;
-    let item = checked_item(app, staff, body).await?;
+    let items = [checked_item(app, staff, body).await?];
     guests::create(&app.store, &customer, &name, email.as_deref()).await?;
-    staff::place(app, &customer, &item, id).await?;
+    let admitted = gate::admit(app, &customer, &items, Access::Staff).await?;
+    place(app, admitted, Some(id)).await?;
     crash::point("counter_sale_reserved");
     Ok(())
 }

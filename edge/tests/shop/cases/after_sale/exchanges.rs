@@ -17,6 +17,7 @@ fn an_exchange_replaces_its_tickets_or_changes_nothing() -> Result<()> {
         Box::pin(a_used_ticket_is_not_replaced(app)).await?;
         Box::pin(a_chargeback_voids_the_new_tickets(app)).await?;
         Box::pin(staff_settle_in_cash_or_waive(app)).await?;
+        Box::pin(messages_name_each_part_of_a_refund(app)).await?;
         a_late_surcharge_is_refunded(app).await
     })
 }
@@ -28,6 +29,7 @@ fn terms(new: &Booking) -> Result<[i64; 3]> {
 
 async fn a_surcharge_is_paid_and_refunded_separately(app: &TestApp) -> Result<()> {
     let Theatre { org, usual, dear, .. } = Theatre::open(app, fees()).await?;
+    org.set_limits(json!({"tickets_per_day": 2})).await?;
     let order = Purchase::new(app, usual.seats(&["1A", "1B"])).await?;
     let names = json!({"names": [{"ticket_id": order.tickets[1].id, "name": "Second Guest"}]});
     order.buyer.http.put(&format!("bookings/{}/names", order.booking.id), names).await?.ok()?;
@@ -113,6 +115,21 @@ async fn a_chargeback_voids_the_new_tickets(app: &TestApp) -> Result<()> {
     }
     assert_eq!(order.money().await?, [(2000, 2000), (1000, 1000)]);
     assert!(app.holds(&dear).await?.is_empty());
+    Ok(())
+}
+
+async fn messages_name_each_part_of_a_refund(app: &TestApp) -> Result<()> {
+    let theatre = Theatre::open(app, json!({})).await?;
+    let order = Purchase::new(app, theatre.usual.seats(&["1A"])).await?;
+    theatre.act(&order.booking.id, "refunds", json!({"amount": 300})).await?.ok()?;
+    let new = order.exchange(&[1], &theatre.dear).await?.id;
+    let path = format!("operator/exchanges/{new}/complete");
+    theatre.org.staff.post(&path, json!({"settlement": "cash"})).await?.ok()?;
+    app.gateway.post(&theatre.dear.hold(&new, "cancel"), json!({})).await?.ok()?;
+    app.settle().await?;
+    let mail = app.mail(&order.buyer)?.concat();
+    let parts = "10.00 EUR back in cash from the operator's staff, and 17.00 EUR through";
+    assert!(mail.contains(parts) && !mail.contains("paid back in cash"), "{mail}");
     Ok(())
 }
 
