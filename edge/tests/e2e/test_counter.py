@@ -112,6 +112,7 @@ def test_a_guest_gets_free_tickets_and_returns_through_the_link(shop: Shop) -> N
     ok(org.owner.post(f"operator/orders/{order}/correct", email=corrected))
     assert org.owner.post(f"operator/orders/{order}/resend").is_success
     invalid(shop.public.post("auth/guests/resume", **mistyped))
+    assert guest.get(f"bookings/{order}").status_code == 401
     link = guest_link(shop, corrected)
     guest = shop.public.bearer(ok(shop.public.post("auth/guests/resume", **link))["access_token"])
     assert ok(guest.post(f"bookings/{order}/cancel"))["payment_status"] == "refunded"
@@ -175,6 +176,16 @@ def test_the_list_has_every_passenger_and_each_is_admitted_once(shop: Shop) -> N
         (1, "1B", False, True),
     ]
 
+    later = org_show(
+        shop,
+        prices=FREE,
+        layout=LAYOUT | {"marks": {"accessible": ["7A"]}},
+        stops=stops(58, 59, 60),
+    )
+    assert ok(buyer.get(f"bookings/{booking['id']}/options"))["wheelchair"]
+    exchange = {"tickets": [f"{booking['id']}.1"], "show_id": later["id"]}
+    assert ok(buyer.post(f"bookings/{booking['id']}/exchanges", **exchange), 201)["seats"] == ["7A"]
+
     [found] = ok(staff.get("operator/passengers", q="muller zoe", show_id=show["id"]))
     assert ok(staff.get("operator/passengers", q=reference.lower())) == [found]
     assert ok(shop.org().owner.get("operator/passengers", q=reference)) == []
@@ -193,10 +204,10 @@ def test_the_list_has_every_passenger_and_each_is_admitted_once(shop: Shop) -> N
 def test_a_late_sale_and_its_payout_count_once_across_crashes(shop: Shop) -> None:
     org = shop.org()
     show, staff = org_show(shop, org, stops=stops(-1, 1, 2)), org.owner.keyed("sale")
-    for point in ("late_sale_opened", "counter_sale_reserved", "direct_payment_recorded"):
+    for point in ("hold_granted", "counter_sale_reserved", "direct_payment_recorded"):
         with crash_at(shop, point):
             sell(staff, show, "1A")
-        until(lambda: ok(shop.inventory(show).get("seats"))["rules"]["close_at_departure"])
+        refused(shop.inventory(show).post("holds", seats=["2A"]), 403, "SALE_CLOSED")
     shop.await_taken(show, {"1A": "sold"})
     order = sold(staff, show, "1A")["id"]
     ok(shop.admin.post(f"bookings/{order}/cancel"))

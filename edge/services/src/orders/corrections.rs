@@ -9,8 +9,8 @@ use base::jobs::Payload as _;
 use base::store::sql;
 use base::{crash, validate};
 use identity::accounts::users;
-use identity::audit;
 use identity::message::{Message, sends_email};
+use identity::{audit, auth};
 use sales::ids::TicketId;
 use sales::orders::bookings::{Booking, BookingStatus};
 use sales::orders::jobs::RenderTicket;
@@ -80,7 +80,11 @@ async fn correct_order(
         audit::record(&mut locked.tx, seller.actor(), action, &subject, details).await?;
     }
     crash::point("order_corrected");
-    locked.commit().await.map(|()| Empty {}.into())
+    locked.commit().await?;
+    if body.email.is_some() {
+        app.auth.credentials.reload().await?;
+    }
+    Ok(Empty {}.into())
 }
 
 /// Locks the booking's order. Refuses an erased buyer's, since no job would erase the new data.
@@ -96,6 +100,10 @@ pub(super) async fn lock<'a>(app: &'a App, booking: &Booking) -> Result<Locked<'
 async fn readdress(app: &App, locked: &mut Locked<'_>, own: &Booking, typed: &str) -> Result<()> {
     let email = validate::email(typed)?;
     let user = users::read(&app.store, &mut *locked.tx, &own.user_id).await?;
+    if user.is_guest {
+        // A link that went to the wrong address may have started a session.
+        auth::revoke_access(&mut locked.tx, &user.id).await?;
+    }
     match user.email {
         Some(account) if account == email => contacts::remove(&mut locked.tx, own).await,
         None if !user.is_guest => {

@@ -82,6 +82,23 @@ pub(super) fn actions() -> impl Strategy<Value = AfterSaleAction> {
     ]
 }
 
+/// Consecutive actions on a paid booking, which independent draws rarely produce.
+pub(super) fn sequence() -> impl Strategy<Value = [AfterSaleAction; 4]> {
+    use AfterSaleAction::*;
+    let price = select(vec!["price + 400", "price * 2", "price / 2", "0"]);
+    let ending = select(vec![CompleteAndReturn { nth: 0 }, CancelExchange { nth: 0 }]);
+    let exchange = (choice(), 0..2_usize, any::<bool>(), buyers::payment());
+    (price, 0..SEATS.len(), exchange, ending).prop_map(|(price, seat, exchange, ending)| {
+        let (choice, trip, standing, payment) = exchange;
+        [
+            ChangeSeat { choice, seat },
+            SetPrice(price),
+            Exchange { choice, trip, standing, payment },
+            ending,
+        ]
+    })
+}
+
 impl AfterSaleAction {
     pub(super) async fn apply(self, world: &mut World<'_>) -> Result<()> {
         let staff = world.org.staff.clone();

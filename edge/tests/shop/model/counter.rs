@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::buyers::{self, BuyerAction, Party, Payment, SEATS};
 use super::check_in;
 use super::steps::{pick, trip};
+use super::support::readdress_guest;
 use super::world::{Skipped, World};
 use crate::app::buyer::Booking;
 use crate::app::clock::date;
@@ -106,7 +107,11 @@ async fn sell(world: &mut World<'_>, places: Value, method: &str) -> Result<()> 
     world.cash.taken.insert(booking.id.clone(), booking.amount);
     world.cash.tickets += i64::from(booking.quantity);
     world.payments.insert(booking.id.clone(), Vec::new());
-    world.buyers.push(world.app.guest_from_mail(&email, &booking.id).await?);
+    let mut guest = world.app.guest_from_mail(&email, &booking.id).await?;
+    if booking.quantity == 3 {
+        guest = readdress_guest(world, guest, &booking.id).await?;
+    }
+    world.buyers.push(guest);
     world.record(world.buyers.len() - 1, booking).map(drop)
 }
 

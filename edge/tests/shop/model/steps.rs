@@ -7,7 +7,7 @@ use proptest::test_runner::{Config, RngSeed, TestRunner};
 
 use super::after_sale::{self, AfterSaleAction};
 use super::bank::{self, BankAction};
-use super::buyers::{self, BuyerAction};
+use super::buyers::{self, BuyerAction, Payment};
 use super::counter::{self, CounterAction};
 use super::gateway::{self, GatewayAction};
 use super::seller::{self, SellerAction};
@@ -78,14 +78,21 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
     let opening = buyers::opening().prop_map(|both| both.map(|it| (0, Action::Buyer(it))).to_vec());
     // Few rounds with many actions each provoke races.
     let rounds = vec(0..ROUNDS.len(), 2..6);
-    let strategy = (opening, rounds, vec(action, 10..24));
+    let strategy = (opening, rounds, vec(action, 10..24), buyers::party(), after_sale::sequence());
     let mut runner =
         TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
-    let (mut steps, rounds, actions) =
+    let (mut steps, rounds, actions, party, changes) =
         strategy.new_tree(&mut runner).expect("no strategy filters").current();
     if seed.is_multiple_of(3) {
         // A policy applies only to later reservations.
         steps.insert(0, (0, Action::AfterSale(AfterSaleAction::SetPolicy { refundable: true })));
+    }
+    if seed.is_multiple_of(2) {
+        steps.insert(
+            steps.len() - 2,
+            (0, Action::Buyer(BuyerAction::Reserve(party, Payment::Confirmed))),
+        );
+        steps.extend(changes.map(|change| (0, Action::AfterSale(change))));
     }
     steps.extend(rounds.into_iter().cycle().zip(actions));
     steps.sort_by_key(|step| step.0);

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::observation::Sale;
 use super::steps::pick;
 use super::world::{Skipped, World};
-use crate::app::buyer::Booking;
+use crate::app::buyer::{Booking, Buyer};
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum SupportAction {
@@ -48,6 +48,8 @@ impl SupportAction {
                 let query = format!("q={name}&show_id={}", world.shows[sale.trip].id);
                 ensure_found(world, &sale, &query).await
             }
+            // A guest then needs a new link, which `readdress_guest` covers.
+            Self::Readdress { .. } if buyer.id.starts_with("guest.") => None.context(Skipped),
             Self::Readdress { .. } => {
                 let email = buyer.second_address();
                 staff.post(&path("correct"), json!({"email": email})).await?.ok()?;
@@ -56,6 +58,16 @@ impl SupportAction {
             Self::Resend { .. } => staff.post(&path("resend"), json!({})).await?.ok().map(drop),
         }
     }
+}
+
+/// Returns the guest with the session from the link to the corrected address.
+pub(super) async fn readdress_guest(world: &World<'_>, guest: Buyer, order: &str) -> Result<Buyer> {
+    let (staff, email) = (&world.org.staff, guest.second_address());
+    staff.post(&format!("operator/orders/{order}/correct"), json!({"email": email})).await?.ok()?;
+    ensure!(!guest.http.get("bookings").await?.is_ok(), "the earlier session still works");
+    // If the trip was just cancelled, that message has the link.
+    staff.post(&format!("operator/orders/{order}/resend"), json!({})).await?;
+    world.app.guest_from_mail(&email, order).await
 }
 
 async fn ensure_found(world: &World<'_>, sale: &Sale, query: &str) -> Result<()> {
