@@ -111,7 +111,7 @@ class Requests:
         await self.create("operator/buses", plate="B 1", layout=LAYOUT)
         await self.create("operator/schedules", first_day=day(3), last_day=day(25), **self.line())
         trip = await self.post("catalog/trips", date=day(2), **self.line())
-        self.ids |= dict.fromkeys(["shows", "waitlists", "seat-maps", "boarding"], trip["id"])
+        self.ids |= dict.fromkeys(["shows", "waitlists", "seat-maps", "boarding"], str(trip["id"]))
         seats = await self.send("GET", f"shows/{trip['id']}/availability")
         self.ids["layouts"] = seats["data"]["layout_id"]
         self.ids["trips"] = quote(trip["trip_id"], safe="")

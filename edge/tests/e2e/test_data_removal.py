@@ -23,6 +23,7 @@ def test_an_audit_entrys_origin_is_encrypted_exported_and_erased(
 
     ok(user.post("auth/me/erase", password=PASSWORD), 202)
     erased = entry | dict.fromkeys(["user_name", "client_address", "user_agent"])
+    del erased["labels"][user.id]
     assert ok(org.owner.get("orgs/audit", user_id=user.id)) == [erased]
     assert client not in shop.admin.get("admin/audit").text
     assert ok(org.owner.get("orgs/audit/verify"))["intact"]

@@ -22,7 +22,13 @@ class Database:
         return [row["name"] for row in self.query(self.TABLES) if "_sqlx" not in row["name"]]
 
     def dump(self):
-        return {name: self.query(f"SELECT * FROM {name} ORDER BY 1, 2") for name in self.tables()}
+        with self.connect() as connection:
+            return {
+                name: [
+                    dict(row) for row in connection.execute(f"SELECT * FROM {name} ORDER BY 1, 2")
+                ]
+                for name in self.tables()
+            }
 
 
 class Sqlite(Database):
@@ -32,9 +38,13 @@ class Sqlite(Database):
         self.path = path
         self.url = f"sqlite://{path}"
 
+    def connect(self):
+        connection = sqlite3.connect(self.path, DEADLINE_S, isolation_level=None)
+        connection.row_factory = sqlite3.Row
+        return closing(connection)
+
     def query(self, sql, *values):
-        with closing(sqlite3.connect(self.path, DEADLINE_S, isolation_level=None)) as connection:
-            connection.row_factory = sqlite3.Row
+        with self.connect() as connection:
             return [dict(row) for row in connection.execute(sql, values)]
 
     def script(self, sql):
@@ -49,8 +59,11 @@ class Postgres(Database):
         self.port, self.name = port, name
         self.url = f"postgres://postgres@127.0.0.1:{port}/{name}"
 
+    def connect(self):
+        return psycopg.connect(self.url, autocommit=True, row_factory=dict_row)
+
     def query(self, sql, *values):
-        with psycopg.connect(self.url, autocommit=True, row_factory=dict_row) as connection:
+        with self.connect() as connection:
             cursor = connection.execute(sql.replace("?", "%s"), values or None)
             return cursor.fetchall() if cursor.description else []
 
