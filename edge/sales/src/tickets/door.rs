@@ -161,7 +161,7 @@ impl Check<'_> {
         let claims = content::claims(&self.app.config, order, booking, &self.show);
         let present =
             claims.into_iter().find(|(claims, _)| is_in_group || claims.n == self.id.number);
-        let message = "the ticket was cancelled and refunded";
+        let message = "the ticket was cancelled, returned or exchanged";
         match (present.filter(|_| self.show.trip_state != TripState::Cancelled), &self.scanned) {
             (Some((claims, first)), _) => Ok((claims, first.clone())),
             (None, Some(code)) => {

@@ -70,6 +70,7 @@ async fn read(store: &Store, selection: &Selection) -> Result<Vec<Line>> {
         "SELECT o.reference, b.created_at, u.full_name AS buyer, b.ride, b.currency, t.id, t.seat,
             t.zone, t.passenger, t.state, t.checked_in_at, t.price,
             (SELECT name FROM ticket_names WHERE id = t.id) AS name,
+            (SELECT event_id FROM shows WHERE id = b.show_id) AS event_id,
             (SELECT method FROM payments WHERE id = b.payment_id) AS method,
             COALESCE((SELECT email FROM order_contacts
                 WHERE order_id = o.id AND tenant_id = b.tenant_id), u.email) AS email
@@ -106,23 +107,25 @@ struct Line {
     price: i64,
     currency: String,
     method: String,
+    event_id: Option<String>,
 }
 row!(Line: id, reference, created_at, buyer, email, ride, name, seat, zone, passenger, state,
-    checked_in_at, price, currency, method);
+    checked_in_at, price, currency, method, event_id);
 
 impl Line {
     fn write(self, csv: &mut Csv, store: &Store, zone: &TimeZone) -> Result<()> {
         let (vault, Ride { title, origin, destination, .. }) = (&store.vault, self.ride);
         let (buyer, name) = (vault.open(&self.buyer)?, vault.open_optional(self.name)?);
         let price = money::format(self.price, &self.currency)?;
+        let stop = |name| Cell::Text(if self.event_id.is_none() { name } else { "" });
         csv.row([
             Cell::Text(&self.reference),
             time(Some(self.created_at), zone),
             Cell::Text(&buyer),
             Cell::Text(&vault.open_optional(self.email)?.unwrap_or_default()),
             Cell::Text(&title),
-            Cell::Text(&origin.name),
-            Cell::Text(&destination.name),
+            stop(origin.name.as_str()),
+            stop(destination.name.as_str()),
             time(origin.time, &origin.zone()),
             Cell::Text(name.as_ref().unwrap_or(&buyer)),
             Cell::Text(&self.seat.unwrap_or_default()),

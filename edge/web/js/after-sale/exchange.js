@@ -30,7 +30,12 @@ export async function openExchange(subject, done) {
     places = undefined;
     fill(area);
     if (!ride) return;
-    const loaded = await placeChoice(agent, ride, () => choice.chosen().length, "Or choose seats");
+    const loaded = await placeChoice(
+      subject,
+      ride,
+      () => choice.chosen().length,
+      "Or choose seats",
+    );
     if (own !== loads) return;
     places = loaded;
     fill(area, zoneField(loaded, booking), loaded.element);

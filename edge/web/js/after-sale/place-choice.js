@@ -13,14 +13,23 @@ import { BUYER } from "./agent.js";
 /** @typedef {Awaited<ReturnType<typeof placeChoice>>} PlaceChoice */
 
 /**
- * @param {import("./agent.js").Agent} agent
+ * @param {import("./agent.js").Subject} subject
  * @param {{show_id: string, from_stop: number, to_stop: number}} ride
  * @param {() => number} wanted With more seats than this, the earliest choice is dropped.
  * @param {string} title
  */
-export async function placeChoice(agent, { show_id, from_stop, to_stop }, wanted, title) {
+export async function placeChoice(
+  { agent, options },
+  { show_id, from_stop, to_stop },
+  wanted,
+  title,
+) {
   const show = (await request("GET", `/shows/${show_id}`)).data;
-  const availability = await Availability.load(show, { from_stop, to_stop });
+  const availability = await Availability.load(
+    show,
+    { from_stop, to_stop },
+    generalSale(Boolean(options.wheelchair)),
+  );
   const mustQueue = agent === BUYER && show.waiting_room_active;
   const pass = mustQueue ? (await queuePlace(show_id))?.queue_token : null;
   const selection = new Selection(availability, [], "replacement");

@@ -60,7 +60,8 @@ export class PolicyFields {
       h(
         "small",
         {},
-        "Buyers see it before they pay. Tickets that are sold keep their policy. Fees are per ticket.",
+        "Buyers see it before they pay. Tickets that are sold keep their policy. Fees are per ticket. ",
+        "The percentage also applies to the saving from a cheaper exchange.",
       ),
       h(
         "div",

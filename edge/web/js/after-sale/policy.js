@@ -30,7 +30,9 @@ export function policyText({ refund_policy: policy, currency }) {
     ? `Refund ${until}, less ${fees.join(" and ")} per ticket.`
     : `Full refund ${until}.`;
   const cost = policy.exchange_fee ? `${money(policy.exchange_fee, currency)} per ticket and ` : "";
-  const exchange = `Exchange ${refundable ? "until then" : until} for ${cost}any higher fare.`;
+  const kept = refundable ? fee_percent && `${fee_percent}% of a saving` : "A saving";
+  const saving = kept ? ` ${kept} is not refunded.` : "";
+  const exchange = `Exchange ${refundable ? "until then" : until} for ${cost}any higher fare.${saving}`;
   return `${refundable ? refund : "No refund."} ${exchangeable ? exchange : "No exchange."}`;
 }
 

@@ -24,11 +24,13 @@ export function policyAllows({ departs_at, refund_policy: policy }, right) {
 function quote({ options }, tickets, isFree) {
   const fee = isFree ? 0 : tickets.reduce((sum, it) => sum + it.return_fee, 0);
   const price = tickets.reduce((sum, it) => sum + it.ticket.price, 0);
-  return { fee, refund: Math.min(price - fee, options.refundable_amount) };
+  const refund = Math.min(price - fee, options.refundable_amount);
+  return { fee, refund, isCapped: refund < price - fee };
 }
 
-/** @param {{refund: number, fee: number}} amounts @param {string} currency */
-function refundText({ refund, fee }, currency) {
+/** @param {{refund: number, fee: number, isCapped?: boolean}} amounts @param {string} currency */
+function refundText({ refund, fee, isCapped }, currency) {
+  if (isCapped) return `${money(refund, currency)}, which is all that earlier refunds have left`;
   return `${money(refund, currency)}${fee > 0 ? `, after a fee of ${money(fee, currency)}` : ""}`;
 }
 

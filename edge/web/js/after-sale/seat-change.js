@@ -9,13 +9,15 @@ import { placeChoice } from "./place-choice.js";
 import { ticketName } from "./ticket-choice.js";
 
 /** @param {import("./agent.js").Subject} subject @param {() => unknown} done */
-export async function openSeatChange({ agent, booking, options: { tickets } }, done) {
+export async function openSeatChange(subject, done) {
+  const { agent, booking } = subject;
+  const { tickets } = subject.options;
   const movable = tickets.filter((it) => !it.seat_change_refusal);
   if (movable.length === 0) {
     throw new Error(sentence(tickets[0]?.seat_change_refusal ?? "the booking has no valid ticket"));
   }
   const { selection, headers, element, refuse } = await placeChoice(
-    agent,
+    subject,
     booking,
     () => 1,
     "New seat",

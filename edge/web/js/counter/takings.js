@@ -16,7 +16,7 @@ export async function takingsPage({ org, query }) {
   const to = query.get("to") ?? from;
   const filters = h(
     "div",
-    "filters days",
+    "filters period",
     field("First day", { name: "from", type: "date", required: true, value: from }),
     field("Last day", { name: "to", type: "date", required: true, value: to }),
     submitButton("Show", "secondary"),

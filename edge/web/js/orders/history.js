@@ -18,6 +18,12 @@ const EVENTS = {
   other_return: "Goodwill or chargeback",
 };
 
+/** @type {Record<string, string>} */
+const MESSAGES = {
+  tickets_returned: "tickets returned or exchanged",
+  trip_changed: "seats or trip changed",
+};
+
 /** @param {Schema<"SoldOrder">} order @param {Entry[]} entries @param {string} timeZone */
 export function historyPanel({ bookings }, entries, timeZone) {
   /** @param {Entry} entry */
@@ -51,7 +57,7 @@ function describe({ source, kind, details }, currency, timeZone) {
   const { status, quantity, amount } =
     /** @type {{status?: string, quantity?: number, amount?: number}} */ (details);
   if (source === "email" || source === "sms") {
-    return [`${source === "sms" ? "SMS" : "E-mail"} ${status}: ${words(kind)}`];
+    return [`${source === "sms" ? "SMS" : "E-mail"} ${status}: ${MESSAGES[kind] ?? words(kind)}`];
   }
   if (source === "event") {
     const title = kind === "refunded" && Number(amount) < 0 ? "Refund failed" : EVENTS[kind];

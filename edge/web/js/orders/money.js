@@ -54,8 +54,12 @@ function paymentRow({ created_at, method, status, amount }) {
 function refundRow({ created_at, reason, fee, state, amount }, currency) {
   return {
     at: created_at,
-    item: withNote("Refund", capitalised(reason), fee > 0 && `Fee kept: ${money(fee, currency)}`),
-    state: badge(capitalised(state), state === "due" ? "warning" : "neutral"),
+    item: withNote(
+      amount ? "Refund" : "Fee",
+      capitalised(reason),
+      fee > 0 && `Fee kept: ${money(fee, currency)}`,
+    ),
+    state: badge(amount ? capitalised(state) : "Kept", state === "due" ? "warning" : "neutral"),
     amount: amount && -amount,
   };
 }

@@ -19,7 +19,7 @@ const NOUNS = {
 };
 const OPAQUE_ID = /^([\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}(\.\S+)?|[\da-f]{32,})$/;
 const INSTANT = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
-const AMOUNTS = ["amount", "fee", "per_leg", "price"];
+const AMOUNTS = ["amount", "fee", "exchange_fee", "per_leg", "price"];
 const MAX_ITEMS = 12;
 
 /** @param {string} name */
@@ -63,7 +63,7 @@ export function detailLines(details, context) {
   return Object.entries(fields).flatMap(([name, value]) => {
     if (name === "currency" && "amount" in fields) return [];
     const text = valueText(name, value, { ...context, currency });
-    return text ? [`${words(name.replace(/(?<!tax)_(id|ms|s)$/, ""))}: ${text}`] : [];
+    return text ? [`${words(name.replace(/(?<!tax)_(id|ms|s|minutes)$/, ""))}: ${text}`] : [];
   });
 }
 
@@ -88,6 +88,8 @@ function numberText(name, value, { currency = "" }) {
   if (AMOUNTS.includes(name)) {
     return /^[A-Z]{3}$/.test(currency) ? money(value, currency) : `${value} minor units`;
   }
+  if (name.endsWith("_stop")) return `no. ${value + 1}`;
+  if (name.endsWith("_minutes")) return value % 60 ? `${value} min` : `${value / 60} h`;
   if (!/_m?s$/.test(name)) return `${value}`;
   const seconds = name.endsWith("_ms") ? value / 1000 : value;
   return seconds % 60 ? `${seconds} s` : `${seconds / 60} min`;

@@ -79,7 +79,9 @@ export function duration(start, end) {
 export function dayBounds(date, timeZone = shop.time_zone) {
   return [Date.parse(date), Date.parse(date) + DAY_MS].map((midnight) => {
     // The offset can change around midnight, so the offsets before and after are both tried.
-    const starts = [-DAY_MS, DAY_MS].map((shift) => midnight - utcOffsetMs(midnight + shift, timeZone));
+    const starts = [-DAY_MS, DAY_MS].map(
+      (shift) => midnight - utcOffsetMs(midnight + shift, timeZone),
+    );
     const valid = starts.filter((start) => start + utcOffsetMs(start, timeZone) >= midnight);
     return new Date(Math.min(...valid)).toISOString();
   });
