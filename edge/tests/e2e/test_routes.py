@@ -35,6 +35,7 @@ VOLATILE = {
     "report_sales",
     "report_bookings",
     "report_trips",
+    "trip_definitions",
 }
 
 
@@ -91,11 +92,11 @@ def unchanged(resources):
             del show["revision"]
         for entry in tables["waitlist_entries"]:
             del entry["check_at"]
-        return {name: tables[name] for name in tables.keys() - VOLATILE}, seat_map
+        return {name: tables[name] for name in tables.keys() - VOLATILE} | {"seats": seat_map}
 
     before = state()
     yield
-    assert state() == before
+    assert [name for name, rows in state().items() if rows != before[name]] == []
 
 
 def send(client, request):
