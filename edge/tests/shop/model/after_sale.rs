@@ -140,6 +140,11 @@ impl AfterSaleAction {
                     let completed = waive(world, &new).await?.parse()?;
                     return world.record(new.buyer, completed).map(drop);
                 }
+                if choice.agent == Agent::Staff
+                    && matches!(payment, Payment::Captured | Payment::Confirmed)
+                {
+                    return take_cash(world, &new).await;
+                }
                 pay(world, &new, payment).await?;
             }
             Self::CompleteAndReturn { nth } => complete_and_return(world, nth).await?,
@@ -197,6 +202,14 @@ fn open_exchange(world: &World<'_>, nth: usize) -> Result<Sale> {
 async fn waive(world: &World<'_>, new: &Sale) -> Result<Reply> {
     let path = format!("operator/exchanges/{}/complete", new.booking.id);
     world.org.staff.post(&path, json!({"settlement": "waive"})).await
+}
+
+async fn take_cash(world: &mut World<'_>, new: &Sale) -> Result<()> {
+    let due = new.booking.exchange.as_ref().context("no exchange")?.amount_due;
+    let path = format!("operator/exchanges/{}/complete", new.booking.id);
+    let done = world.org.staff.post(&path, json!({"settlement": "cash"})).await?.parse()?;
+    *world.cash.taken.entry(new.booking.order_id().to_owned()).or_default() += due;
+    world.record(new.buyer, done).map(drop)
 }
 
 async fn pay(world: &mut World<'_>, new: &Sale, payment: Payment) -> Result<()> {

@@ -44,13 +44,14 @@ pub(super) enum Restriction {
     Block,
     Channel,
     Pause,
+    Wheelchair,
 }
 
 /// What the responses have told staff to take and to hand back.
 #[derive(Default)]
 pub(super) struct Cash {
     /// By order.
-    taken: BTreeMap<String, i64>,
+    pub(super) taken: BTreeMap<String, i64>,
     paid_back: BTreeMap<String, i64>,
     tickets: i64,
 }
@@ -62,6 +63,7 @@ pub(super) fn actions() -> impl Strategy<Value = CounterAction> {
         Restriction::Block,
         Restriction::Channel,
         Restriction::Pause,
+        Restriction::Wheelchair,
     ]);
     prop_oneof![
         5 => (buyers::party(), rarely(), rarely())
@@ -150,9 +152,16 @@ async fn restrict(world: &World<'_>, trip: usize, seat: &str, by: Restriction) -
         Restriction::Block => staff.post(&path("blocks"), seats.clone()).await?,
         Restriction::Channel => staff.put(&path("channels/agent"), seats.clone()).await?,
         Restriction::Pause => staff.put(&path("sale"), json!({"paused": true})).await?,
+        Restriction::Wheelchair => {
+            staff.put(&path("wheelchair-places"), json!({"kept": true})).await?
+        }
     };
     let made = reply.ok()?;
-    let held = world.app.gateway.post(&show.inventory("/holds"), seats).await?;
+    let wanted = match by {
+        Restriction::Wheelchair => json!({"quantity": 1, "require": ["accessible"]}),
+        _ => seats,
+    };
+    let held = world.app.gateway.post(&show.inventory("/holds"), wanted).await?;
     ensure!(!held.is_ok(), "{seat} was held in spite of {by:?}");
     let reply = match by {
         Restriction::Block => {
@@ -161,20 +170,26 @@ async fn restrict(world: &World<'_>, trip: usize, seat: &str, by: Restriction) -
         }
         Restriction::Channel => staff.delete(&path("channels/agent")).await?,
         Restriction::Pause => staff.put(&path("sale"), json!({"paused": false})).await?,
+        Restriction::Wheelchair => {
+            staff.put(&path("wheelchair-places"), json!({"kept": false})).await?
+        }
     };
     reply.ok().map(drop)
 }
 
-/// The `online` money of a counter order together with its cash. `None` for any other order.
+/// The `online` money of an order together with its cash. `None` if staff took none.
 pub(super) async fn ledger(world: &World<'_>, id: &str, online: Ledger) -> Result<Option<Ledger>> {
     let Some(taken) = world.cash.taken.get(id) else { return Ok(None) };
     let staff = &world.org.staff;
     let order = staff.get(&format!("orders/{id}")).await?.ok()?;
-    let (cash, paid_back) = (&order["payments"][0], world.cash.paid_back.get(id).unwrap_or(&0));
-    ensure!(cash["paid_manually"] == *paid_back, "{paid_back} was paid back for {order}");
+    let payments = order["payments"].as_array().context("no payments")?;
+    let cash = || payments.iter().filter(|it| it["method"] != "online");
+    let paid_back = *world.cash.paid_back.get(id).unwrap_or(&0);
+    let recorded: i64 = cash().filter_map(|it| it["paid_manually"].as_i64()).sum();
+    ensure!(recorded == paid_back, "{paid_back} was paid back for {order}");
     let mut shown: Vec<Value> = staff.get("operator/payment-issues").await?.parse()?;
     if staff.get(PAYOUTS).await?.parse::<Vec<Value>>()?.iter().any(|it| it["order_id"] == id) {
-        shown.push(json!({"payment_id": cash["id"]}));
+        shown.extend(cash().map(|it| json!({"payment_id": it["id"]})));
     }
     Ledger { captured: online.captured + taken, ..online }
         .with_records(&order, &json!(shown))

@@ -122,7 +122,9 @@ impl Timetable {
             {"name": "Hills"}, {"name": "Market", "minutes": 60}, {"name": "Central", "minutes": 120},
         ]});
         let route = org.staff.post("operator/routes", route).await?.text("id")?;
-        let bus = add_bus(app, org, layout(1..=3, 3)).await?;
+        let mut seats = layout(1..=3, 3);
+        seats["marks"] = json!({"accessible": ["3B"]});
+        let bus = add_bus(app, org, seats).await?;
         let schedule = json!({
             "route_id": route, "bus_id": bus, "prices": prices(),
             "departure": "08:00", "first_day": date(1), "last_day": date(2),
