@@ -97,17 +97,19 @@ pub struct Limits {
 impl Limits {
     /// Checks one buyer's bookings at the organisation.
     pub fn check<'a>(self, bookings: impl Iterator<Item = &'a Booking>, now_ms: i64) -> Result<()> {
-        let (mut unpaid, mut paid) = (0, 0);
-        // An exchange adds no tickets.
-        for booking in bookings.filter(|booking| booking.exchange.is_none()) {
+        let (mut unpaid, mut today) = (0, 0);
+        for booking in bookings {
+            // An exchange adds no tickets, but its unpaid places count like any others.
+            let is_new = booking.exchange.is_none();
             if booking.awaits_payment() {
                 unpaid += booking.quantity;
-            } else if booking.created_at > now_ms - DAY_MS {
-                paid += booking.paid_places();
+                today += if is_new { booking.quantity } else { 0 };
+            } else if is_new && booking.created_at > now_ms - DAY_MS {
+                today += booking.paid_places();
             }
         }
-        let is_within = unpaid <= self.unpaid_tickets && unpaid + paid <= self.tickets_per_day;
-        ensure!(is_within, "a buyer has {unpaid} unpaid and {paid} paid tickets");
+        let is_within = unpaid <= self.unpaid_tickets && today <= self.tickets_per_day;
+        ensure!(is_within, "a buyer has {unpaid} unpaid tickets, and {today} from the last day");
         Ok(())
     }
 }

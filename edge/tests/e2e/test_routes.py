@@ -35,7 +35,6 @@ VOLATILE = {
     "report_sales",
     "report_bookings",
     "report_trips",
-    "trip_definitions",
 }
 
 
