@@ -127,7 +127,10 @@ impl Attempt<'_> {
         let (from, to) = alternatives::stops(old, &*app.shows.get(&old.show_id).await?, &show)?;
         let same_zone = show.terms.zones.iter().find(|zone| zone.name == tickets[0].zone);
         let same_zone = same_zone.filter(|_| seats.is_empty()).map(|zone| zone.name.clone());
-        let wheelchair = wheelchair.unwrap_or(needs_wheelchair(app, old).await?);
+        let wheelchair = match *wheelchair {
+            Some(stated) => stated,
+            None => needs_wheelchair(app, old).await?,
+        };
         let request = ReserveRequest {
             seats: seats.clone(),
             zone: zone.clone().or(same_zone),
