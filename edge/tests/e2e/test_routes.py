@@ -10,6 +10,7 @@ import schemathesis
 from harness.client import invalid, ok, refused
 from harness.order import await_idle
 from harness.receivers import WebhookReceiver
+from harness.restore import await_followed, show_per_shard
 from harness.routes import (
     OWNER,
     PERMISSIONS,
@@ -79,8 +80,13 @@ def callers(shop):
     } | {f"{s} key": shop.public.bearer(shop.api_key(s)) for s in ("read", "book", "manage")}
 
 
+@pytest.fixture(scope="module")
+def markers(shop):
+    return show_per_shard(shop)
+
+
 @contextmanager
-def unchanged(resources):
+def unchanged(resources, markers):
     def state():
         await_idle(resources.shop)
         running = "SELECT id FROM imports WHERE state IN ('previewing', 'applying')"
@@ -93,6 +99,7 @@ def unchanged(resources):
             del entry["check_at"]
         return {name: tables[name] for name in tables.keys() - VOLATILE} | {"seats": seat_map}
 
+    await_followed(resources.shop, markers)
     before = state()
     yield
     assert [name for name, rows in state().items() if rows != before[name]] == []
@@ -157,11 +164,11 @@ def test_operation_ids_are_unique(documented):
 
 
 @for_rules([rule for rule in RULES if rule.allowed != PUBLIC])
-def test_denied_callers(shop, callers, documented, rule):
+def test_denied_callers(shop, markers, callers, documented, rule):
     assert documented[rule.key]["security"]
     resources = rule.resources(shop, callers["owner"], callers["owner"])
     request = rule.request(resources)
-    with unchanged(resources):
+    with unchanged(resources, markers):
         for name in sorted(PUBLIC - rule.allowed):
             response = send(callers[name], request)
             assert response.is_client_error, f"{name} is allowed"
@@ -188,7 +195,7 @@ def test_allowed_callers(shop, callers, documented, schema, rule):
 
 
 @for_rules([rule for rule in RULES if rule.fields and not (rule.upload or "GET " in rule.route)])
-def test_malformed_bodies_change_nothing(shop, callers, rule):
+def test_malformed_bodies_change_nothing(shop, markers, callers, rule):
     caller = callers[min(rule.allowed)]
     resources = rule.resources(shop, callers["owner"], caller)
     method, path, fields = rule.request(resources).values()
@@ -197,7 +204,7 @@ def test_malformed_bodies_change_nothing(shop, callers, rule):
     def send_body(content, media_type="application/json"):
         return caller.header("Content-Type", media_type).request(method, path, content=content)
 
-    with unchanged(resources):
+    with unchanged(resources, markers):
         for content in (valid[:-1], valid + "x", "[]", "null", b"\xff\xfe", '{"a":' * 1500):
             invalid(send_body(content))
         for name in [*fields, "unknown_field"]:

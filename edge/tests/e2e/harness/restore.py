@@ -41,14 +41,21 @@ def shard_of(trip: Trip) -> int:
     return ok(trip.gateway.get("trips", prefix=trip.id))[0]["shard"]
 
 
-def await_followed(shop: Shop) -> None:
-    """Waits until the shop has seen every change so far, by making a last one on each shard."""
-    shards: set[int] = set()
-    while len(shards) < len(ok(shop.gateway.get("feed"))):
+def show_per_shard(shop: Shop) -> list[dict]:
+    shows: dict[int, dict] = {}
+    while len(shows) < len(ok(shop.gateway.get("feed"))):
         show = shop.show()
-        shards.add(shard_of(shop.inventory(show)))
-        # A later batch proves that the first one has been followed to its end.
-        for title in ("First", "Second"):
+        shows[shard_of(shop.inventory(show))] = show
+    return list(shows.values())
+
+
+def await_followed(shop: Shop, shows: list[dict] | None = None) -> None:
+    """Waits until the shop has seen every change so far, by making a last one on each shard."""
+    shows = shows or show_per_shard(shop)
+    # A later batch proves that the first one has been followed to its end.
+    for title in ("First", "Second"):
+        for show in shows:
             ok(shop.inventory(show).post("update", title=title))
+        for show in shows:
             sql = "SELECT 1 FROM shows WHERE id = ? AND title = ?"
             until(partial(shop.db.query, sql, show["id"], title))

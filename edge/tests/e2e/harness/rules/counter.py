@@ -1,6 +1,5 @@
 """Access rules of the counter, guests, the staff's seat maps and passenger lists."""
 
-from collections.abc import Callable
 from functools import cached_property
 
 from harness import routes
@@ -8,7 +7,6 @@ from harness.client import ok
 from harness.counter import Json, sold
 from harness.routes import PUBLIC, RIVAL, Rule, can
 from harness.tickets import org_show
-from harness.waiting import until
 
 
 class Resources(routes.Resources):
@@ -22,20 +20,6 @@ class Resources(routes.Resources):
 
     def show(self) -> str:
         return self.own_show["id"]
-
-    def block(self) -> str:
-        return self.followed(super().block)
-
-    def channel(self) -> str:
-        return self.followed(super().channel)
-
-    def followed(self, change: Callable[[], str]) -> str:
-        """Changes the trip, and waits until the shop has stored its new definition."""
-        select = "SELECT definition FROM trip_definitions WHERE show_id = ?"
-        before = until(lambda: self.shop.db.query(select, self.show()))
-        result = change()
-        until(lambda: self.shop.db.query(select, self.show()) != before)
-        return result
 
     def places(self) -> Json:
         return {"show_id": self.show(), "seats": ["1A"]}
