@@ -23,7 +23,10 @@ pub(super) async fn run(node: NodeState, mut host: HostHandle) {
         let revision = *host.revision.borrow_and_update();
         let local = node.shards.local();
         let number = |shard: &LocalShard| shard.handle.shard().get();
-        let recovering = local.iter().filter(|shard| !shard.replica.may_vote());
+        // A replica of a new group cannot start an election before it has the membership entry.
+        let recovering = local
+            .iter()
+            .filter(|shard| !shard.replica.may_vote() || shard.replica.status().voters.is_empty());
         let report = Report {
             node: node.id,
             revision,
