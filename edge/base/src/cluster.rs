@@ -173,6 +173,34 @@ impl Cluster {
         breaker.call(Box::pin(call(client)).err_into()).await
     }
 
+    /// Like [`Self::call`], for a bundle or season. Runs as a tenant only if all trips are its own.
+    /// There is no circuit breaker, because the failure of one shard must not open another's.
+    pub async fn call_on_all<'a, T, F>(
+        &'a self,
+        trips: &[TripId],
+        call: impl FnOnce(&'a Client) -> F,
+    ) -> Result<T>
+    where
+        F: Future<Output = Result<T, client_sdk::Error>>,
+    {
+        Ok(Box::pin(call(self.client_for_all(trips).await?)).await?)
+    }
+
+    async fn client_for_all(&self, trips: &[TripId]) -> Result<&Client> {
+        if let Ok(history) = RECONCILED_HISTORY.try_with(|history| *history) {
+            return Ok(self.in_history(history));
+        }
+        let mut first_history = None;
+        for trip in trips {
+            // If the history changes meanwhile, the call fails.
+            first_history.get_or_insert(self.admit(trip).await?);
+        }
+        let mut orgs = trips.iter().map(tenant::of_trip);
+        let shared = orgs.next().filter(|&first| orgs.all(|org| org == first));
+        let owner = shared.and_then(|org| self.tenant(org)).unwrap_or(self);
+        Ok(owner.in_history(first_history.unwrap_or_else(|| self.history())))
+    }
+
     async fn route(&self, trip: &TripId) -> Result<(&Client, &Breaker)> {
         let (owner, history) = match RECONCILED_HISTORY.try_with(|history| *history) {
             Ok(history) => (self, history),

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use client_sdk::code::meaning;
+use client_sdk::ids::TripId;
 use client_sdk::{Refusal, pb};
 use serde_json::{Map, Value, json};
 
@@ -159,10 +160,19 @@ impl Error {
         self.status() >= 503 && !self.is(pb::Code::Overloaded)
     }
 
-    fn with_refusal(mut self, refusal: Refusal) -> Self {
-        if let Some(field) = refusal.field {
+    /// Names the field at fault, and the trip of a bundle or season.
+    fn with_source(mut self, field: Option<String>, trip: Option<TripId>) -> Self {
+        if let Some(field) = field {
             self = self.detail("field", field);
         }
+        if let Some(trip) = trip {
+            self = self.detail("trip_id", trip.as_str());
+        }
+        self
+    }
+
+    fn with_refusal(mut self, refusal: Refusal) -> Self {
+        self = self.with_source(refusal.field, refusal.trip);
         if refusal.requested > 0 {
             self =
                 self.detail("requested", refusal.requested).detail("available", refusal.available);
@@ -179,6 +189,12 @@ impl Error {
         if let Some(fence) = refusal.fence {
             self = self.detail("fence", fence.get());
         }
+        if self.is(pb::Code::ClassClosed) {
+            self = self.detail("next_class", refusal.next_class);
+        }
+        if self.is(pb::Code::SelectionRule) || !refusal.blocking.is_empty() {
+            self = self.detail("alternatives", refusal.alternatives);
+        }
         if refusal.blocking.is_empty() {
             return self;
         }
@@ -188,7 +204,6 @@ impl Error {
             json!({"seat": seat.seat, "state": state, "from_stop": legs.from, "to_stop": legs.to})
         });
         self.detail("blocking", Value::from_iter(blocking))
-            .detail("alternatives", refusal.alternatives)
     }
 }
 
@@ -211,8 +226,10 @@ impl From<client_sdk::Error> for Error {
                 Self::unavailable("the seat inventory", error)
             }
             Refused(refusal) => code.error(&refusal.message).with_refusal(*refusal),
-            Invalid(invalid) if invalid.field.is_empty() => code.error(invalid.message),
-            Invalid(invalid) => code.error(invalid.message).detail("field", invalid.field),
+            Invalid(invalid) => {
+                let field = Some(invalid.field).filter(|field| !field.is_empty());
+                code.error(invalid.message).with_source(field, invalid.trip)
+            }
             Overloaded { retry_after, message, .. } => Self::overloaded()
                 .caused_by(message)
                 .detail("retry_after_s", retry_after.as_secs() + 1),

@@ -23,7 +23,7 @@ CHECKS = [
 # Streams never end, and logging out would leave the remaining requests unauthenticated.
 EXCLUDED = "/(changes|logout)$"
 HOLDS = "^/api/v1/(holds|trips/.+/(holds|blocks|batch))"
-INVENTORY = [HOLDS, f"^(?!{HOLDS})/api/v1/trips", "^/api/v1/(feed|check-ins)"]
+INVENTORY = [HOLDS, f"^(?!{HOLDS})/api/v1/trips", "^/api/v1/(feed|check-ins|bundles|seasons)"]
 CATALOG = "^/api/v1/(events|shows|search)"
 FLEET = "^/api/v1/(catalog|operator/(buses|layouts|routes|schedules|imports))"
 STAFF = [FLEET, f"^(?!{FLEET})/api/v1/(operator|orgs)"]

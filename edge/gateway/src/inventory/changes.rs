@@ -7,7 +7,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::definition::TripDefinition;
-use super::views::{Places, id_text, non_empty};
+use super::views::{HoldLinks, Places, id_text, non_empty};
 
 #[derive(Serialize, ToSchema)]
 pub(crate) struct Change {
@@ -78,6 +78,8 @@ pub(crate) struct FeedChange {
     pub change: Change,
     reference: Option<String>,
     channel: Option<String>,
+    #[serde(flatten)]
+    links: HoldLinks,
     /// For `opened` and `updated`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub definition: Option<TripDefinition>,
@@ -89,6 +91,7 @@ pub(crate) struct FeedChange {
 impl FeedChange {
     pub(crate) fn new(shard: u32, record: pb::FeedChange) -> Self {
         let change = record.change.unwrap_or_default();
+        let bundle_id = (!record.bundle_trip_id.is_empty()).then_some(&change.hold_id[..]);
         Self {
             id: format!("{shard}-{}-{}", record.offset, change.at_ms),
             shard,
@@ -97,6 +100,7 @@ impl FeedChange {
             change: Change::new(&change, record.seat_names),
             reference: non_empty(&record.reference),
             channel: non_empty(&record.channel),
+            links: HoldLinks::new(&record.fare_class, &record.split_of, bundle_id),
             definition: record.definition.map(|definition| (*definition).into()),
             definition_omitted: None,
         }

@@ -67,14 +67,14 @@ pub(super) enum Action {
 #[serde(deny_unknown_fields)]
 pub(super) struct ExtendRequest {
     /// New lifetime from now. Defaults to the trip's.
-    ttl_ms: Option<u64>,
+    pub(super) ttl_ms: Option<u64>,
 }
 
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct BeginPaymentRequest {
     /// Defaults to the trip's longest payment window.
-    window_ms: Option<u64>,
+    pub(super) window_ms: Option<u64>,
 }
 
 #[derive(Default, Deserialize, ToSchema)]
@@ -182,6 +182,7 @@ impl Action {
     pub(super) fn scope(&self) -> Scope {
         match self {
             Self::Block { .. } | Self::Unblock { .. } | Self::Sale { .. } => Scope::Manage,
+            Self::Hold { body, .. } => body.scope(),
             _ => Scope::Book,
         }
     }
@@ -201,10 +202,7 @@ impl Action {
         let trip_id = trip.as_str().to_owned();
         Ok(match self {
             Self::Hold { id, body } => {
-                let standing = match &body.zone {
-                    Some(zone) => Box::pin(app.trips.is_general_admission(trip, zone)).await?,
-                    None => false,
-                };
+                let standing = body.is_standing(app, trip).await?;
                 body.into_command(trip, chosen(id)?, standing)?
             }
             Self::Extend { id, body } => {

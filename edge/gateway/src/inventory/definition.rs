@@ -6,6 +6,7 @@ use client_sdk::{layout_seats, pb};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::classes::ClassDefinition;
 use super::views::{Channel, Rules, Seat, Stop, non_empty};
 
 /// Owners keep their seat names. Their stops and general-admission zones follow the mappings.
@@ -26,6 +27,8 @@ pub(crate) struct TripDefinition {
     zone_mapping: BTreeMap<String, String>,
     /// The channels that were created or replaced. One without seats and zone was removed.
     channels: Vec<Channel>,
+    /// All fare classes.
+    classes: Vec<ClassDefinition>,
 }
 
 impl TripDefinition {
@@ -47,6 +50,7 @@ impl From<pb::TripDefinition> for TripDefinition {
             stop_mapping: trip.stop_mapping.into_iter().map(|new| new.try_into().ok()).collect(),
             zone_mapping: zone_names(trip.zone_mapping),
             channels: trip.channels.iter().map(Channel::from).collect(),
+            classes: trip.classes.iter().map(ClassDefinition::from).collect(),
         }
     }
 }

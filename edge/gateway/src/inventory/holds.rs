@@ -4,12 +4,15 @@ use base::error::{Error, Result};
 use bytes::Bytes;
 use client_sdk::ids::{HoldId, Legs, TripId};
 use client_sdk::layout::Attribute;
+use client_sdk::pb::bundle_part::Hold;
 use client_sdk::pb::pipeline_command::Command;
 use client_sdk::{attribute_bits, pb};
+use identity::auth::api_keys::Scope;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
 use super::views::Entitlement;
+use crate::app::App;
 
 /// Named seats, or a quantity for the cluster to choose.
 #[derive(Default, Deserialize, ToSchema)]
@@ -41,6 +44,17 @@ pub struct HoldRequest {
     /// Exempts the hold from the rule `close_at_departure`.
     #[serde(default)]
     pub after_departure: bool,
+    /// Counts the places against this fare class.
+    pub fare_class: Option<String>,
+    /// Takes the cheapest class that has the places on every leg.
+    #[serde(default)]
+    pub cheapest_class: bool,
+    /// Skips the selection rules, and the limit and window of `fare_class`. Needs `manage`.
+    #[serde(default)]
+    pub override_rules: bool,
+    /// Allows seat changes if no seats are free for the whole ride.
+    #[serde(default)]
+    pub split_seats: bool,
     pub ttl_ms: Option<u64>,
     pub from_stop: Option<u16>,
     pub to_stop: Option<u16>,
@@ -53,74 +67,83 @@ pub struct HoldRequest {
 impl HoldRequest {
     /// `standing` says whether `zone` is a general-admission zone.
     pub fn into_command(self, trip: &TripId, id: HoldId, standing: bool) -> Result<Command> {
-        let (trip_id, hold_id) = (trip.as_str().to_owned(), wire_id(id));
-        let (buyer_id, ttl_ms) = (self.buyer_id.unwrap_or_default(), self.ttl_ms.unwrap_or(0));
-        let reference = self.reference.unwrap_or_default();
-        let channel = self.channel.unwrap_or_default();
-        let entitlements = Entitlement::to_wire(&self.entitlements);
+        Ok(match self.into_wire(trip, wire_id(id), standing)? {
+            Hold::Seats(hold) => Command::Hold(hold),
+            Hold::Best(hold) => Command::HoldBest(hold),
+            Hold::Quantity(hold) => Command::HoldQuantity(hold),
+        })
+    }
+
+    /// The same request as a part of a bundle.
+    pub fn into_part(self, trip: &TripId, standing: bool) -> Result<pb::BundlePart> {
+        Ok(pb::BundlePart { hold: Some(self.into_wire(trip, Bytes::new(), standing)?) })
+    }
+
+    pub(super) fn scope(&self) -> Scope {
+        if self.override_rules { Scope::Manage } else { Scope::Book }
+    }
+
+    pub(super) async fn is_standing(&self, app: &App, trip: &TripId) -> Result<bool> {
+        match &self.zone {
+            Some(zone) => Box::pin(app.trips.is_general_admission(trip, zone)).await,
+            None => Ok(false),
+        }
+    }
+
+    fn into_wire(self, trip: &TripId, hold_id: Bytes, standing: bool) -> Result<Hold> {
         let legs = wire_legs(self.from_stop, self.to_stop)?;
-        let [from_stop, to_stop] = [self.origin, self.destination].map(Option::unwrap_or_default);
+        let entitlements = Entitlement::to_wire(&self.entitlements);
         let require = attributes("require", &self.require)?;
         let avoid = attributes("avoid", &self.avoid)?;
         let prefer = attributes("prefer", &self.prefer)?;
-        let (seats, zone, adjacent) = (self.seats, self.zone.unwrap_or_default(), self.adjacent);
-        if (standing || !seats.is_empty()) && (adjacent || require | avoid | prefer != 0) {
+        let Self { seats, adjacent, split_seats, .. } = self;
+        let zone = self.zone.unwrap_or_default();
+        let is_chosen = !standing && seats.is_empty();
+        if !is_chosen && (adjacent || require | avoid | prefer != 0) {
             return Err(Error::invalid("seats", "preferences need a quantity of numbered seats"));
+        }
+        if !is_chosen && split_seats {
+            return Err(Error::invalid("split_seats", "needs a quantity of numbered seats"));
+        }
+        // Adds the fields that all three messages have.
+        macro_rules! request {
+            ($message:ident { $($fields:tt)* }) => {
+                pb::$message {
+                    trip_id: trip.as_str().to_owned(),
+                    hold_id,
+                    buyer_id: self.buyer_id.unwrap_or_default(),
+                    legs,
+                    from_stop: self.origin.unwrap_or_default(),
+                    to_stop: self.destination.unwrap_or_default(),
+                    ttl_ms: self.ttl_ms.unwrap_or(0),
+                    reference: self.reference.unwrap_or_default(),
+                    channel: self.channel.unwrap_or_default(),
+                    after_departure: self.after_departure,
+                    fare_class: self.fare_class.unwrap_or_default(),
+                    cheapest_class: self.cheapest_class,
+                    override_rules: self.override_rules,
+                    $($fields)*
+                }
+            };
         }
         match self.quantity {
             None if !seats.is_empty() && zone.is_empty() => {
                 let seat_numbers = Vec::new();
-                Ok(Command::Hold(pb::HoldRequest {
-                    trip_id,
-                    hold_id,
-                    buyer_id,
-                    seats,
-                    seat_numbers,
-                    legs,
-                    from_stop,
-                    to_stop,
-                    ttl_ms,
-                    reference,
-                    channel,
-                    after_departure: self.after_departure,
-                    entitlements,
-                }))
+                Ok(Hold::Seats(request!(HoldRequest { seats, seat_numbers, entitlements })))
             }
-            Some(quantity) if seats.is_empty() && standing => {
-                Ok(Command::HoldQuantity(pb::HoldQuantityRequest {
-                    trip_id,
-                    hold_id,
-                    buyer_id,
-                    zone,
-                    quantity,
-                    legs,
-                    from_stop,
-                    to_stop,
-                    ttl_ms,
-                    reference,
-                    channel,
-                    after_departure: self.after_departure,
-                }))
-            }
-            Some(quantity) if seats.is_empty() => Ok(Command::HoldBest(pb::HoldBestRequest {
-                trip_id,
-                hold_id,
-                buyer_id,
+            Some(quantity) if is_chosen => Ok(Hold::Best(request!(HoldBestRequest {
                 quantity,
                 zone,
                 require,
                 avoid,
                 prefer,
                 adjacent,
-                legs,
-                from_stop,
-                to_stop,
-                ttl_ms,
-                reference,
-                channel,
-                after_departure: self.after_departure,
                 entitlements,
-            })),
+                split_seats
+            }))),
+            Some(quantity) if seats.is_empty() => {
+                Ok(Hold::Quantity(request!(HoldQuantityRequest { zone, quantity })))
+            }
             _ => Err(Error::invalid("seats", "give either seats, or a quantity and its zone")),
         }
     }

@@ -13,7 +13,7 @@ use client_sdk::{CancelTrip, Client, DeleteTrip, SetChannel, Transfer, new_comma
 use identity::audit::{self, Actor};
 use identity::auth::api_keys::ApiKey;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
@@ -65,20 +65,42 @@ impl Management {
     where
         F: Future<Output = Result<pb::Receipt, client_sdk::Error>>,
     {
+        self.run_with_details(action, json!({}), command).await
+    }
+
+    /// Adds the fields of `details` to the audit entry.
+    pub(super) async fn run_with_details<'a, F>(
+        &'a self,
+        action: &str,
+        mut details: Value,
+        command: impl FnOnce(&'a Client) -> F,
+    ) -> Result<Outcome<TripReceipt>>
+    where
+        F: Future<Output = Result<pb::Receipt, client_sdk::Error>>,
+    {
         let pb::Receipt { replayed, version, moved, ended, .. } =
             self.app.cluster.call(&self.trip, command).await?;
         self.app.trips.record_update(&self.trip).await;
         if !replayed {
-            let actor = Actor::user(tenant::of_trip(&self.trip), &self.api_key.id);
-            let details = json!({"moved": moved, "ended": ended});
-            let recorded =
-                audit::submit(&self.app.store, actor, action, self.trip.as_str(), details);
-            // The command has run, and the inventory API works without the database.
-            if let Err(error) = recorded.await {
-                tracing::error!(action, trip = %self.trip, %error, "cannot write the audit log");
-            }
+            (details["moved"], details["ended"]) = (moved.into(), ended.into());
+            record(&self.app, &self.api_key, action, &self.trip, details).await;
         }
         Ok(Outcome::new(replayed, TripReceipt { replayed, version, moved, ended }))
+    }
+}
+
+/// Writes to the audit log of the organisation that `subject`, a trip or season, belongs to.
+pub(super) async fn record(
+    app: &App,
+    key: &ApiKey,
+    action: &str,
+    subject: &TripId,
+    details: Value,
+) {
+    let actor = Actor::user(tenant::of_trip(subject), &key.id);
+    // The command has run, and the inventory API works without the database.
+    if let Err(error) = audit::submit(&app.store, actor, action, subject.as_str(), details).await {
+        tracing::error!(action, trip = %subject, %error, "cannot write the audit log");
     }
 }
 

@@ -1,8 +1,12 @@
 //! The inventory API: the cluster's commands and reads as REST, for gateways.
 
 mod access;
+mod bundle_routes;
+mod bundles;
 pub mod cache;
 pub(crate) mod changes;
+mod class_routes;
+pub mod classes;
 mod command_routes;
 mod commands;
 pub(crate) mod definition;
@@ -17,6 +21,7 @@ mod owner_routes;
 mod plan;
 mod read_routes;
 mod receipt;
+mod season_routes;
 pub mod seat_map;
 mod update_routes;
 pub mod views;
@@ -40,6 +45,9 @@ fn routes() -> Routes {
         .merge(hold_routes::routes())
         .merge(owner_routes::routes())
         .merge(management_routes::routes())
+        .merge(class_routes::routes())
+        .merge(bundle_routes::routes())
+        .merge(season_routes::routes())
         .merge(update_routes::routes())
         .merge(manifest::routes())
         .merge(feed_routes::routes())

@@ -12,7 +12,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::holds::granted_seats;
-use super::views::{Places, id_text, state_word};
+use super::views::{Places, SeatSegment, id_text, non_empty, state_word};
 
 /// The response to a command. A replay is marked with a header.
 pub(super) struct Outcome<T> {
@@ -58,6 +58,9 @@ pub(super) struct Receipt {
     /// The seats of a new hold; empty for general admission.
     #[serde(skip_serializing_if = "Option::is_none")]
     seats: Option<Vec<String>>,
+    /// The class that a new hold counts against.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fare_class: Option<String>,
     /// The present places. If a new hold or a confirm has none, they are those that were granted.
     #[serde(skip_serializing_if = "Option::is_none")]
     places: Option<HoldPlaces>,
@@ -84,6 +87,9 @@ struct HoldPlaces {
     places: Places,
     /// A trip update or a swap has given the hold other places than it was granted.
     moved: bool,
+    /// All segments of a split booking. `seats` and the stops are those of the first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    segments: Option<Vec<SeatSegment>>,
 }
 
 impl HoldPlaces {
@@ -91,6 +97,7 @@ impl HoldPlaces {
         Self {
             places: Places::new(now.seats.clone(), &now.zone, now.quantity, now.legs),
             moved: now.moved,
+            segments: SeatSegment::all(&now.segments),
         }
     }
 
@@ -121,6 +128,7 @@ impl Receipt {
         match (command, reply) {
             (command, Reply::Held(held)) => {
                 receipt.seats = Some(granted_seats(command, held.seats));
+                receipt.fare_class = non_empty(&held.fare_class);
                 receipt.fence = Some(held.fence);
                 receipt.expires_at = Time::from_wire(held.expires_at_ms);
             }
@@ -182,16 +190,8 @@ impl Receipt {
 
     /// The status of a command that gives places to a hold.
     fn of_grant(replayed: bool, state: HoldState, superseded: bool) -> Self {
-        let (code, change) = match state {
-            HoldState::Cancelled => (Code::BOOKING_CANCELLED, "been cancelled"),
-            HoldState::Expired => (Code::RESERVATION_EXPIRED, "expired"),
-            HoldState::Released => (pb::Code::HoldReleased.into(), "been released"),
-            HoldState::Unspecified => (pb::Code::HoldLost.into(), "ended"),
-            _ => (Code::SUPERSEDED, "changed"),
-        };
-        let error = || code.error(format!("this ran earlier, but the hold has {change} since"));
         Self {
-            error: superseded.then(error),
+            error: superseded.then(|| superseded_error("hold", state)),
             ..Self::with_status(replayed, Some(state), superseded)
         }
     }
@@ -201,7 +201,24 @@ impl Receipt {
         let Some(error) = self.error.take() else { return Ok(Outcome::new(self.replayed, self)) };
         // The details of a partly cancelled hold keep their released fields.
         self.places.take_if(|places| !places.moved);
-        let details = serde_json::to_value(self).and_then(serde_json::from_value);
-        Err(error.with_details(details.map_err(Error::internal)?))
+        Err(with_result(error, &self))
     }
+}
+
+/// The error for a replay of a grant whose hold or bundle has changed and is now in `state`.
+pub(super) fn superseded_error(noun: &str, state: HoldState) -> Error {
+    let (code, change) = match state {
+        HoldState::Cancelled => (Code::BOOKING_CANCELLED, "been cancelled"),
+        HoldState::Expired => (Code::RESERVATION_EXPIRED, "expired"),
+        HoldState::Released => (pb::Code::HoldReleased.into(), "been released"),
+        HoldState::Unspecified => (pb::Code::HoldLost.into(), "ended"),
+        _ => (Code::SUPERSEDED, "changed"),
+    };
+    code.error(format!("this ran earlier, but the {noun} has {change} since"))
+}
+
+/// Makes the fields of `result` the details of `error`.
+pub(super) fn with_result(error: Error, result: &impl Serialize) -> Error {
+    let details = serde_json::to_value(result).and_then(serde_json::from_value);
+    details.map_or_else(Error::internal, |details| error.with_details(details))
 }

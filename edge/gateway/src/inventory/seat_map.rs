@@ -45,6 +45,9 @@ pub struct LayoutSeat {
     place: u32,
     /// Lower ranks are chosen first.
     rank: Option<u32>,
+    /// Seats with the same number form a unit, such as a table or compartment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unit: Option<u32>,
     attributes: Vec<&'static str>,
 }
 
@@ -56,6 +59,7 @@ pub(super) fn layout(trip: &pb::GetTripResponse) -> Vec<LayoutSeat> {
         row: seat.row,
         place: seat.place,
         rank: (seat.rank > 0).then_some(seat.rank),
+        unit: (seat.unit > 0).then_some(seat.unit),
         attributes: attribute_names(seat.attributes),
     }))
 }
@@ -70,6 +74,10 @@ pub(super) fn layout_id(trip: &pb::GetTripResponse) -> String {
         hasher.update(numbers.map(u32::to_le_bytes).as_flattened());
         hasher.update(seat.name.as_bytes());
         hasher.update(seat.zone.as_bytes());
+        // A layout without units has the same id in processes of earlier releases.
+        if seat.unit > 0 {
+            hasher.update(&seat.unit.to_le_bytes());
+        }
     }
     format!("{:016x}", hasher.digest())
 }

@@ -144,11 +144,16 @@ pub(super) enum LatePolicy {
 
 impl LatePolicy {
     pub(super) fn to_wire(policy: Option<Self>) -> i32 {
-        i32::from(match policy {
-            None => pb::LatePolicy::Unspecified,
-            Some(Self::Refuse) => pb::LatePolicy::Refuse,
-            Some(Self::Reacquire) => pb::LatePolicy::Reacquire,
-        })
+        policy.map(pb::LatePolicy::from).unwrap_or_default().into()
+    }
+}
+
+impl From<LatePolicy> for pb::LatePolicy {
+    fn from(policy: LatePolicy) -> Self {
+        match policy {
+            LatePolicy::Refuse => Self::Refuse,
+            LatePolicy::Reacquire => Self::Reacquire,
+        }
     }
 }
 
@@ -202,6 +207,10 @@ pub(super) struct Rules {
     companion_needs_accessible: bool,
     /// Archives the trip this long after its last stop.
     archive_after_ms: u64,
+    /// Sells the seats of a unit, such as a table, only all together.
+    whole_units: bool,
+    /// Refuses a choice that isolates a free seat if another choice would not.
+    no_single_gaps: bool,
 }
 
 impl From<pb::SaleRules> for Rules {
@@ -223,6 +232,8 @@ impl From<pb::SaleRules> for Rules {
             close_offset_ms: rules.close_offset_ms,
             companion_needs_accessible: rules.companion_needs_accessible,
             archive_after_ms: rules.archive_after_ms,
+            whole_units: rules.whole_units,
+            no_single_gaps: rules.no_single_gaps,
         }
     }
 }
@@ -245,6 +256,8 @@ impl From<Rules> for pb::SaleRules {
             close_offset_ms: rules.close_offset_ms,
             companion_needs_accessible: rules.companion_needs_accessible,
             archive_after_ms: rules.archive_after_ms,
+            whole_units: rules.whole_units,
+            no_single_gaps: rules.no_single_gaps,
         }
     }
 }
@@ -285,6 +298,9 @@ pub(super) struct Seat {
     place: u32,
     /// Lower ranks are chosen first.
     rank: Option<u32>,
+    /// Seats with the same number form a unit, such as a table or compartment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unit: Option<u32>,
     attributes: Vec<&'static str>,
 }
 
@@ -298,6 +314,7 @@ impl From<&pb::SeatInfo> for Seat {
             row: seat.row,
             place: seat.place,
             rank: (seat.rank > 0).then_some(seat.rank),
+            unit: (seat.unit > 0).then_some(seat.unit),
             attributes: attribute_names(seat.attributes),
         }
     }
@@ -379,14 +396,22 @@ pub(super) struct Hold {
     fence: u64,
     granted_at: Option<Time>,
     expires_at: Option<Time>,
+    #[serde(flatten)]
+    links: HoldLinks,
+    /// All segments of a split booking. `seats` and the stops are those of the first.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    segments: Option<Vec<SeatSegment>>,
 }
 
 impl From<pb::GetHoldResponse> for Hold {
     fn from(hold: pb::GetHoldResponse) -> Self {
         use pb::HoldState::{Expired, Held, Paying};
         let expires = matches!(hold.state(), Held | Paying | Expired);
+        let bundle_id = (!hold.bundle_trip_id.is_empty()).then_some(&hold.hold_id[..]);
         Self {
             state: state_word(hold.state()).unwrap_or_else(|| "blocked".into()),
+            links: HoldLinks::new(&hold.fare_class, &hold.split_of, bundle_id),
+            segments: SeatSegment::all(&hold.segments),
             trip_id: hold.trip_id,
             hold_id: id_text(&hold.hold_id).unwrap_or_default(),
             buyer_id: non_empty(&hold.buyer_id),
@@ -401,6 +426,52 @@ impl From<pb::GetHoldResponse> for Hold {
             granted_at: Time::from_wire(hold.granted_at_ms),
             expires_at: Time::from_wire(hold.expires_at_ms).filter(|_| expires),
         }
+    }
+}
+
+/// The class, split booking and bundle that a hold belongs to.
+#[derive(Serialize, ToSchema)]
+pub(super) struct HoldLinks {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fare_class: Option<String>,
+    /// For a later segment of a split booking: the id of the booking.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    split_of: Option<String>,
+    /// For a part of a bundle. Equal to `hold_id`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bundle_id: Option<String>,
+}
+
+impl HoldLinks {
+    /// The bundle's lead trip is left out, because it can be another organisation's.
+    pub(super) fn new(fare_class: &str, split_of: &[u8], bundle_id: Option<&[u8]>) -> Self {
+        Self {
+            fare_class: non_empty(fare_class),
+            split_of: id_text(split_of),
+            bundle_id: bundle_id.and_then(id_text),
+        }
+    }
+}
+
+/// The seats of a split booking between two changes.
+#[derive(Serialize, ToSchema)]
+pub(super) struct SeatSegment {
+    /// The segment's id in lists and in the feed.
+    hold_id: String,
+    seats: Vec<String>,
+    #[serde(flatten)]
+    stops: Stops,
+}
+
+impl SeatSegment {
+    /// `None` unless the booking is split.
+    pub(super) fn all(segments: &[pb::SeatSegment]) -> Option<Vec<Self>> {
+        let view = |segment: &pb::SeatSegment| Self {
+            hold_id: id_text(&segment.hold_id).unwrap_or_default(),
+            seats: segment.seats.clone(),
+            stops: segment.legs.into(),
+        };
+        (!segments.is_empty()).then(|| segments.iter().map(view).collect())
     }
 }
 

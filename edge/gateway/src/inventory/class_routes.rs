@@ -1,0 +1,120 @@
+//! Routes that list and change a trip's fare classes.
+
+use axum::extract::State;
+use base::error::{Error, Result};
+use base::http::{Data, Json, Path, Query};
+use base::time::Time;
+use client_sdk::SetClass;
+use client_sdk::ids::Timestamp;
+use identity::auth::Reader;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::json;
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::routes;
+
+use super::cache::{Audience, Detail, ReadQuery};
+use super::classes::ClassAvailability;
+use super::holds::legs;
+use super::management_routes::{Management, TripReceipt};
+use super::receipt::Outcome;
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_trip_classes))
+        .routes(routes!(put_trip_class, delete_trip_class))
+}
+
+/// List a trip's fare classes by zone, cheapest first
+#[utoipa::path(get, path = "/api/v1/trips/{trip}/classes", security(("api_key" = ["read"])),
+    params(ReadQuery), responses((status = 200, body = Data<Vec<ClassAvailability>>)))]
+async fn list_trip_classes(
+    State(app): State<App>,
+    _: Reader,
+    Path(trip): Path<String>,
+    Query(query): Query<ReadQuery>,
+) -> Result<Data<Vec<ClassAvailability>>> {
+    let read = app.trips.get(&trip.parse()?, query, Detail::Totals, Audience::Gateway).await?;
+    Ok(Vec::from_iter(read.trip.classes.iter().map(ClassAvailability::from)).into())
+}
+
+/// Absent fields keep their value. A new class has no limit and no window, and ranks last.
+#[derive(Default, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+#[schema(example = json!({"limit": 10}))]
+struct TripClassRequest {
+    /// Selects the class's entry for one zone. Without it, all zones count together.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    zone: Option<String>,
+    /// Places per leg. Null removes the limits of all legs.
+    #[serde(deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<u32>)]
+    limit: Option<Option<u32>>,
+    /// With `to_stop`: applies `limit` only to these legs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    from_stop: Option<u16>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    to_stop: Option<u16>,
+    /// Lower is cheaper.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rank: Option<u32>,
+    /// May also use the unsold places of the zone's cheaper nested classes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    nested: Option<bool>,
+    /// The start of the sale window. Null removes it.
+    #[serde(deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Time>)]
+    opens_at: Option<Option<Time>>,
+    /// The exclusive end of the sale window. Null removes it.
+    #[serde(deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Time>)]
+    closes_at: Option<Option<Time>>,
+}
+
+/// Tells null from an absent field.
+fn present<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
+    T::deserialize(from).map(Some)
+}
+
+/// Create or change a fare class
+#[utoipa::path(put, path = "/api/v1/trips/{trip}/classes/{class}",
+    security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
+async fn put_trip_class(
+    call: Management,
+    Path((_trip, name)): Path<(String, String)>,
+    Json(body): Json<TripClassRequest>,
+) -> Result<Outcome<TripReceipt>> {
+    let mut details = json!(body);
+    details["class"] = name.as_str().into();
+    let mut set = SetClass::new(&call.trip, name).id(call.id).zone(body.zone.unwrap_or_default());
+    (set.limit, set.unlimited) = (body.limit.flatten(), body.limit == Some(None));
+    set.legs = legs(body.from_stop, body.to_stop)?;
+    if set.legs.is_some() && set.limit.is_none() {
+        return Err(Error::invalid("limit", "must be a number if stops are given"));
+    }
+    let bound = |time| Timestamp::from_unix_ms(Time::to_wire(time));
+    (set.opens_at, set.closes_at) = (body.opens_at.map(bound), body.closes_at.map(bound));
+    (set.rank, set.nested) = (body.rank, body.nested);
+    call.run_with_details("class.set", details, |client| client.set_class(set)).await
+}
+
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+struct ClassZone {
+    /// Selects the class's entry for one zone.
+    zone: Option<String>,
+}
+
+/// Remove a fare class, keeping its holds and bookings
+#[utoipa::path(delete, path = "/api/v1/trips/{trip}/classes/{class}", params(ClassZone),
+    security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
+async fn delete_trip_class(
+    call: Management,
+    Path((_trip, name)): Path<(String, String)>,
+    Query(query): Query<ClassZone>,
+) -> Result<Outcome<TripReceipt>> {
+    let zone = query.zone;
+    let details = json!({"class": name, "zone": zone});
+    let remove = SetClass::remove(&call.trip, name).id(call.id).zone(zone.unwrap_or_default());
+    call.run_with_details("class.remove", details, |client| client.set_class(remove)).await
+}
