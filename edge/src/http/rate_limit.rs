@@ -95,7 +95,14 @@ impl RateLimits {
             ("/queue/status" | "/reservation-requests/{id}", id) => (&self.queue, id),
             (_, id)
                 if matches!(caller, Caller::Key(_))
-                    && under(&["/trips", "/holds", "/feed", "/check-ins"]) =>
+                    && under(&[
+                        "/trips",
+                        "/holds",
+                        "/bundles",
+                        "/seasons",
+                        "/feed",
+                        "/check-ins",
+                    ]) =>
             {
                 (&self.gateway, id)
             }
