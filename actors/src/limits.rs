@@ -183,6 +183,9 @@ pub const AUDITS_KEPT: usize = 8;
 /// Maximum violations reported per audit.
 pub const MAX_VIOLATIONS: usize = 100;
 
+/// Maximum stalled parts of bundles that wait for the node to take them.
+pub(crate) const MAX_STALLED_PARTS: usize = 1_024;
+
 const _: () = {
     assert!(MAX_ENTRY_COMMANDS <= MAX_COMMANDS_PER_ENTRY);
     assert!(MAX_ENTRY_COMMANDS <= MAX_WAITING_COMMANDS);

@@ -110,6 +110,9 @@ table! {
     GroupFenced          "GROUP_FENCED"           Aborted            409 Later  Caller;
     MembershipRefused    "MEMBERSHIP_REFUSED"     FailedPrecondition 409 Never  Caller;
     WaitlistFull         "WAITLIST_FULL"          FailedPrecondition 409 Later  Buyer;
+    ClassClosed          "CLASS_CLOSED"           FailedPrecondition 409 Later  Buyer;
+    SelectionRule        "SELECTION_RULE"         FailedPrecondition 409 Never  Buyer;
+    NotSupported         "NOT_SUPPORTED"          FailedPrecondition 409 Never  Caller;
     InvalidArgument      "INVALID_ARGUMENT"       InvalidArgument    400 Never  Caller;
     InvalidLegs          "INVALID_LEGS"           InvalidArgument    400 Never  Caller;
     InvalidTtl           "INVALID_TTL"            InvalidArgument    400 Never  Caller;
@@ -119,6 +122,8 @@ table! {
     DuplicateSeat        "DUPLICATE_SEAT"         InvalidArgument    400 Never  Caller;
     BatchInvalid         "BATCH_INVALID"          InvalidArgument    400 Never  Caller;
     TooLarge             "TOO_LARGE"              InvalidArgument    413 Never  Caller;
+    UnknownClass         "UNKNOWN_CLASS"          NotFound           404 Never  Caller;
+    UnknownSeason        "UNKNOWN_SEASON"         NotFound           404 Never  Caller;
     Overloaded           "OVERLOADED"             ResourceExhausted  503 SameId Caller;
     NotLeader            "NOT_LEADER"             Unavailable        503 SameId Caller;
     Unavailable          "UNAVAILABLE"            Unavailable        503 SameId Caller;

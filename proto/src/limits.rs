@@ -13,7 +13,7 @@ pub const MAX_PEER_MESSAGE_BYTES: usize = 64 << 20;
 /// Maximum decoded size of all repeated fields in one message.
 ///
 /// A factor of eight covers realistic requests: a one-letter seat name takes 3 bytes encoded and 24
-/// decoded, whereas an empty command takes 2 and up to 300. Vectors start with capacity 4 and
+/// decoded, whereas an empty command takes 2 and up to 400. Vectors start with capacity 4 and
 /// double, so decoding allocates at most about four times this limit.
 pub const MAX_DECODED_LIST_BYTES: usize = 8 * MAX_REQUEST_BYTES;
 
@@ -22,6 +22,9 @@ pub const PIPELINE_WINDOW: usize = 8_192;
 
 /// Maximum commands in an atomic batch.
 pub const MAX_BATCH_COMMANDS: usize = 64;
+
+/// Maximum trips in a bundle or season.
+pub const MAX_BUNDLE_TRIPS: usize = 64;
 
 /// Maximum trips per page of `ListTrips`.
 pub const MAX_PAGE_SIZE: u32 = 1_000;

@@ -97,6 +97,11 @@ impl Problem {
         if !self.alternatives.is_empty() {
             put("alternatives", self.alternatives.join(","));
         }
+        for (key, value) in [("next_class", &self.next_class), ("trip_id", &self.trip_id)] {
+            if !value.is_empty() {
+                put(key, value.clone());
+            }
+        }
         if self.fence > 0 {
             put("fence", self.fence.to_string());
         }

@@ -2,7 +2,9 @@
 
 use crate::ids::LogPosition;
 use crate::seat_map::codec::{self, Layouts, Resolver};
-use crate::seat_map::{ChangeDetail, Channel, Open, SeatMap, TripDetails, TripPolicy, ZoneMapping};
+use crate::seat_map::{
+    ChangeDetail, Channel, FareClass, Open, SeatMap, TripDetails, TripPolicy, ZoneMapping,
+};
 
 /// A trip after it was opened or updated.
 #[derive(Clone, Debug, PartialEq)]
@@ -24,6 +26,8 @@ pub struct Definition {
     pub zone_mapping: ZoneMapping,
     /// The channels that were set. One without places was removed.
     pub channels: Vec<Channel>,
+    /// All fare classes.
+    pub classes: Vec<FareClass>,
 }
 
 /// The layout is stored by digest. A shard keeps every layout.
@@ -39,6 +43,8 @@ pub(super) struct StoredDefinition {
     opened_at: u64,
     #[prost(message, repeated, tag = "5")]
     channels: Vec<Channel>,
+    #[prost(message, repeated, tag = "6")]
+    classes: Vec<FareClass>,
 }
 
 impl StoredDefinition {
@@ -49,6 +55,7 @@ impl StoredDefinition {
             details: map.trip_details().clone(),
             opened_at: map.opened_at().packed(),
             channels,
+            classes: map.class_specs(),
         }
     }
 
@@ -70,6 +77,7 @@ impl StoredDefinition {
             stop_mapping,
             zone_mapping,
             channels: self.channels,
+            classes: self.classes,
         })
     }
 }

@@ -325,7 +325,10 @@ pub(super) fn decided(
         .then(|| if replayed { map.definition_at(position) } else { map.trip() }.layout.clone());
     let needs_status = replayed
         || match outcome {
-            Ok(Reply::Held(_)) => command.body.names_stops(),
+            Ok(Reply::Held(_)) => {
+                let options = command.body.options();
+                command.body.names_stops() || options.wants_class() || options.split_seats
+            }
             Ok(Reply::Confirmed { hold, .. }) => map.may_have_moved(hold),
             Ok(
                 Reply::Extended { .. }

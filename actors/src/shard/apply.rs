@@ -198,10 +198,15 @@ impl Shard {
                     None
                 };
                 let answer = wanted.then(|| decided(trip.map(), origin, command, outcome));
+                let stalled = if context.own { trip.map().stalled_parts() } else { &[] }.to_vec();
                 let retired = if trip.map().is_removed() { trip.map_mut().retire() } else { None };
                 let has = Load::of(trip.map());
                 self.directory.load_changed(had, has);
                 self.emit_changes(context, number);
+                if !stalled.is_empty() {
+                    let trip = &self.directory.cells()[number as usize].id;
+                    self.signals.stalled.report(trip, &stalled);
+                }
                 match managed {
                     Some((receipt, true)) => {
                         let until = context.at.plus_ms(context.settings.idempotency_window_ms);

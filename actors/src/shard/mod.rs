@@ -26,6 +26,7 @@ mod reply_batch;
 mod retention;
 mod scheduler;
 mod snapshot;
+mod stalled;
 mod tenants;
 mod tick;
 mod trace;

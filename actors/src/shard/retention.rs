@@ -46,6 +46,7 @@ pub(crate) struct Signals {
     pub(super) wants_snapshot: AtomicBool,
     pub(super) feed_end: watch::Sender<u64>,
     pub(super) feed_readers: Semaphore,
+    pub(super) stalled: super::stalled::StalledParts,
 }
 
 impl Default for Signals {
@@ -54,6 +55,7 @@ impl Default for Signals {
             wants_snapshot: AtomicBool::new(false),
             feed_end: watch::Sender::new(0),
             feed_readers: Semaphore::new(FEED_READERS),
+            stalled: Default::default(),
         }
     }
 }

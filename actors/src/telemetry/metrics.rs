@@ -33,9 +33,11 @@ const COMMANDS: [&str; KINDS] = [
     "transfer",
     "join_waitlist",
     "leave_waitlist",
+    "set_class",
+    "bundle_step",
     "unknown",
 ];
-const KINDS: usize = 27;
+const KINDS: usize = 29;
 
 /// The names of the `Inventory` commands.
 pub const NAMES: &[&str] = COMMANDS.split_at(16).0;
@@ -80,6 +82,8 @@ pub(crate) fn kind(body: &CommandBody) -> usize {
             Manage::Transfer(_) => 23,
             Manage::JoinWaitlist(_) => 24,
             Manage::LeaveWaitlist(_) => 25,
+            Manage::SetClass(_) => 26,
+            Manage::Bundle(_) => 27,
         },
         CommandBody::WithOptions(with) => kind(&with.base),
     }

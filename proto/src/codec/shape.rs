@@ -88,7 +88,7 @@ const _: () = {
     let command = size_of::<pb::PipelineCommand>();
     // Exceeding the window must fail individual commands, not the whole stream.
     assert!(4 * PIPELINE_WINDOW * command <= MAX_DECODED_LIST_BYTES);
-    assert!(command < 300, "inventory.proto documents this bound");
+    assert!(command < 400, "inventory.proto documents this bound");
     assert!(size_of::<u64>() <= LARGEST_ELEMENT_BYTES / MIN_ELEMENT_WIRE_BYTES, "packed numbers");
 };
 

@@ -23,8 +23,10 @@ check_fields! {
     PipelineCommand { tag, command, timeout_ms, resent } prost_only { traceparent };
 
     // `SeatHold` and `HoldEnd`.
-    HoldRequest { trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms }
-        prost_only { seats, reference, channel, entitlements, from_stop, to_stop, after_departure };
+    HoldRequest { trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms } prost_only {
+        seats, reference, channel, entitlements, from_stop, to_stop, after_departure, fare_class,
+        cheapest_class, override_rules
+    };
     ConfirmRequest { trip_id, hold_id, command_id, fence, late };
     ReleaseRequest { trip_id, hold_id, command_id };
     Legs { from, to };
@@ -32,12 +34,13 @@ check_fields! {
     // `ReplyWriter`.
     PipelineReply { tag, reply };
     HoldResponse { fence, expires_at_ms, position, state }
-        prost_only { seats, replayed, superseded, places };
+        prost_only { seats, replayed, superseded, places, fare_class };
     ConfirmResponse { position, reacquired, fence, state }
         prost_only { replayed, superseded, places };
     ReleaseResponse { position, state } prost_only { replayed };
     Problem { code, blocking, retry_at_ms, alternatives, position } prost_only {
-        message, field, retry_after_ms, leader, fence, requested, available, replayed
+        message, field, retry_after_ms, leader, fence, requested, available, replayed, next_class,
+        trip_id
     };
     BlockingSeat { seat, legs, state };
     Position { shard, index };

@@ -3,6 +3,7 @@
 use mutants::{Mutant, planted};
 use proto::ids::{CommandId, HoldId};
 
+use super::segments;
 use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::{
     BatchFault, Check, Command, CommandBody, Outcome, Refusal, Reply, hold_of,
@@ -56,6 +57,7 @@ pub(super) fn apply(
 fn affected(map: &SeatMap, commands: &[Command]) -> Vec<HoldId> {
     let (mut ids, mut expires_all) = (Vec::new(), false);
     for Command { id, body } in commands {
+        ids.extend(segments::later_ids(map, body));
         if let CommandBody::ExpireNow(expire) = body {
             ids.extend(expire.hold);
             expires_all |= expire.hold.is_none();

@@ -52,6 +52,10 @@ pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, id: HoldId, block: &Bl
         extra: Some(Box::new(Extra { note: block.note.clone(), ..Extra::default() })),
     };
     map.admit(ctx, new, ChangeKind::Blocked);
+    if map.policy.whole_units {
+        // A smaller unit may now fit a waiting party.
+        map.schedule_waitlist_scan();
+    }
     Ok(Reply::Blocked { block: id, count })
 }
 

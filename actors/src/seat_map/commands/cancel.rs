@@ -2,7 +2,7 @@
 
 use proto::ids::{Fence, Timestamp};
 
-use super::{confirm, lookup};
+use super::{bundle, confirm, lookup};
 use crate::seat_map::model::{
     Cancel, ChangeKind, Conditions, HoldState, Outcome, Part, Places, Record, Refusal, Reply,
 };
@@ -22,7 +22,7 @@ pub(super) fn check(
             Ok((found.slot, part_of(&found.record, &cancel.part)?))
         }
         HoldState::Expired => Err(lookup::expired(map, at, &found.record)),
-        _ => Err(Refusal::HoldNotConfirmed),
+        _ => bundle::check_unpinned(&found.record).and(Err(Refusal::HoldNotConfirmed)),
     }
 }
 

@@ -159,6 +159,11 @@ impl Piece {
     }
 }
 
+/// The attributes that disqualify a seat. Restricted seats go only to a party that asks for them.
+pub(super) fn barred(best: &HoldBest) -> Attributes {
+    Attributes::KEPT.without(best.required | best.wanted) | best.avoided
+}
+
 /// One search in one zone.
 pub(super) struct Search<'a> {
     pub(super) map: &'a SeatMap,
@@ -182,9 +187,7 @@ impl<'a> Search<'a> {
         zone: ZoneNo,
         allowed: &'a dyn Fn(SeatNo) -> bool,
     ) -> Self {
-        let kept = Attributes::KEPT.without(best.required | best.wanted);
-        let legs = best.legs.legs();
-        let barred = kept | best.avoided;
+        let (legs, barred) = (best.legs.legs(), barred(best));
         let first_fit = map.search_work.side_by_side >= MAX_SEARCH_WORK && map.is_v4();
         Self { map, allowed, best, zone, legs, barred, chosen: Vec::new(), first_fit }
     }

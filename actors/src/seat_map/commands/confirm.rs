@@ -1,13 +1,13 @@
 //! Confirm: turns a hold into a booking, applying the late policy if it has expired.
 
-use mutants::{Mutant, planted};
+use mutants::{InventoryMutant, Mutant, planted};
 use proto::ids::{Fence, HoldId, Timestamp};
 
 use super::channel::Access;
-use super::{conflicts, entitlement, grant, lookup};
+use super::{conflicts, entitlement, fares, grant, lookup};
 use crate::seat_map::model::{
     ChangeKind, Confirm, HoldState, LatePolicy, Lateness, NONE, Outcome, Places, Record, Refusal,
-    Reply, Winners,
+    RejectionCode, Reply, Winners,
 };
 use crate::seat_map::state::registry::Found;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -24,14 +24,39 @@ pub(super) fn check(
     if state == HoldState::Sold {
         return Err(Refusal::HoldConfirmed { fence: found.record.fence });
     }
+    if found.record.bundle().is_some() {
+        let cause = "the hold is a part of a bundle; confirm the bundle";
+        return Err(RejectionCode::NotSupported.because(cause));
+    }
     check_fence(&found.record, confirm.fence)?;
+    check_expiry(map, at, (&found, state), confirm.late)
+}
+
+/// Like [`check`], for a part of a bundle that is not confirmed.
+pub(super) fn check_part(
+    map: &SeatMap,
+    at: Timestamp,
+    hold: HoldId,
+    late: LatePolicy,
+) -> Result<(u32, Lateness), Refusal> {
+    let (found, state) = lookup::find(map, at, hold)?;
+    check_expiry(map, at, (&found, state), Some(late))
+}
+
+#[inline]
+fn check_expiry(
+    map: &SeatMap,
+    at: Timestamp,
+    (found, state): (&Found<'_>, HoldState),
+    late: Option<LatePolicy>,
+) -> Result<(u32, Lateness), Refusal> {
     match state {
-        HoldState::Expired if confirm.late != Some(LatePolicy::Reacquire) => {
+        HoldState::Expired if late != Some(LatePolicy::Reacquire) => {
             Err(lookup::expired(map, at, &found.record))
         }
         HoldState::Expired => {
             if !planted(Mutant::TakesBackBlindly) {
-                check_still_free(map, at, &found)?;
+                check_still_free(map, at, found)?;
             }
             Ok((found.slot, Lateness::Reacquired))
         }
@@ -41,19 +66,32 @@ pub(super) fn check(
 
 /// Books the hold's places.
 pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, confirm: &Confirm) -> Outcome {
-    let (slot, late) = check(map, ctx.at, confirm)?;
+    let checked = check(map, ctx.at, confirm)?;
+    Ok(book(map, ctx, confirm.hold, checked))
+}
+
+/// Books a hold that has passed every check.
+#[inline]
+pub(super) fn book(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    hold: HoldId,
+    (slot, late): (u32, Lateness),
+) -> Reply {
     let (slot, kind) = match late {
         Lateness::InTime => {
             map.deadlines.remove(slot);
             (slot, ChangeKind::Confirmed)
         }
-        Lateness::Reacquired => (reacquire(map, ctx, confirm.hold), ChangeKind::Reacquired),
+        Lateness::Reacquired => {
+            (reacquire(map, ctx, hold, HoldState::Sold), ChangeKind::Reacquired)
+        }
     };
     let record = map.registry.record(slot);
     let (fence, places) = (record.fence, record.places.clone());
     map.record_change(ctx.at, ctx.pos, kind, slot, places);
     map.reclass(slot, HoldState::Sold);
-    Ok(Reply::Confirmed { hold: confirm.hold, fence, late })
+    Reply::Confirmed { hold, fence, late }
 }
 
 /// Refuses a fence that differs from the hold's current one.
@@ -79,7 +117,8 @@ fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(
         });
     };
     let swept = found.slot == NONE;
-    if map.terms.max_seats_per_buyer != 0 && !record.buyer.is_anonymous() && swept {
+    let is_first = !record.is_continuation();
+    if map.terms.max_seats_per_buyer != 0 && !record.buyer.is_anonymous() && swept && is_first {
         grant::check_buyer(map, &record.buyer, record.places.count())?;
     }
     let winners = match &record.places {
@@ -88,7 +127,12 @@ fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(
     };
 
     let is_allowed = || {
-        grant::check_records(map)?;
+        if is_first {
+            grant::check_records(map)?;
+        }
+        if !InventoryMutant::ReacquiresOverClassLimit.is_planted() {
+            fares::check_record(map, record, &record.places, &Places::none())?;
+        }
         grant::check_stops(map, record.legs)?;
         Access::of(map, at, record).check(&record.places, record.legs)?;
         entitlement::check_record(map, record, record.places.seats())
@@ -101,12 +145,17 @@ fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(
 }
 
 /// Reacquires an expired hold's places under a new fence. Returns its slot.
-fn reacquire(map: &mut SeatMap, ctx: ApplyContext, hold: HoldId) -> u32 {
+pub(super) fn reacquire(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    hold: HoldId,
+    state: HoldState,
+) -> u32 {
     let found = map.registry.find_hold(hold, ctx.at).and_then(|found| map.renumber(&found.record));
     let slot = map.registry.revive(found.expect("the hold was checked"));
     let record = map.registry.record_mut(slot);
     record.keep_first_grant();
-    record.state = HoldState::Sold;
+    record.state = state;
     if !planted(Mutant::KeepsTheOldFence) {
         record.fence = ctx.pos.into();
     }

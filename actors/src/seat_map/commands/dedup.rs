@@ -13,8 +13,8 @@ use crate::seat_map::codec::values::history;
 use crate::seat_map::codec::values::stored_outcome::StoredOutcome;
 use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
 use crate::seat_map::model::{
-    Command, CommandBody, Manage, Open, Outcome, Record, Refusal, Reply, TripDetails, TripPolicy,
-    derived_id, hold_of,
+    Command, CommandBody, Manage, Open, Outcome, Record, Refusal, RejectionCode, Reply,
+    TripDetails, TripPolicy, derived_id, hold_of,
 };
 use crate::seat_map::state::registry::Stored;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -114,6 +114,7 @@ impl SeatMap {
     pub(super) fn remember(&mut self, ctx: ApplyContext, command: &Command, outcome: &Outcome) {
         let skip = match outcome {
             Ok(reply) => matches!(reply, Reply::Held(_) | Reply::Blocked { .. }),
+            Err(refusal) if refusal.rejection_code() == Some(RejectionCode::Pinned) => true,
             Err(refusal) => self.is_v3() && is_temporary(command, refusal),
         };
         if skip || planted(Mutant::ForgetsAnswers) {

@@ -7,8 +7,9 @@ use mutants::{Mutant, planted};
 use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
 
 use super::{
-    batch, block, cancel, canonical, channel, confirm, dedup, expire, extend, hold, hold_best,
-    hold_quantity, lifecycle, offer, payment, release, sales, swap, transfer, update, waitlist,
+    batch, block, bundle, cancel, canonical, channel, confirm, dedup, expire, extend, fare_class,
+    hold, hold_best, hold_quantity, lifecycle, offer, payment, release, sales, segments, swap,
+    transfer, update, waitlist,
 };
 use crate::seat_map::codec::values::fingerprint;
 use crate::seat_map::model::bounds::check_batch_shape;
@@ -65,7 +66,7 @@ impl SeatMap {
     /// state. A confirm that lost its seats is always proposed: its refusal leads to a refund, so
     /// it must be logged.
     pub fn check(&self, at: Timestamp, command: &Command) -> Check {
-        if command.body.is_upkeep() {
+        if !command.body.is_deduplicated() {
             return Check::Propose;
         }
         if let Some((position, outcome)) = self.known(at, command)
@@ -97,12 +98,12 @@ impl SeatMap {
         let at = at.max(self.clock);
         self.clock = at;
         (self.position, self.decided_at) = (pos, pos);
-        self.replayed = false;
+        (self.replayed, self.has_stalled) = (false, false);
         expire::credit_outage(self);
         self.swept = expire::sweep(self, at, pos);
         let ctx = ApplyContext { at, pos, fingerprint: 0 };
         offer::scan_if_due(self, ctx);
-        let outcome = if command.body.is_upkeep() {
+        let outcome = if !command.body.is_deduplicated() {
             self.decide(ctx, command.id.into(), &command.body)
         } else if again {
             self.to_canonical(command)
@@ -139,13 +140,36 @@ impl SeatMap {
         id: CommandId,
         body: &CommandBody,
     ) -> Result<(), Refusal> {
+        let later = self.later_segments(at, body)?;
+        if later.is_empty() {
+            return self.refuse_one(at, id, body);
+        }
+        [body].into_iter().chain(&later).try_for_each(|body| match body.manage() {
+            Some(Manage::Transfer(transfer)) => transfer::check(self, at, transfer).map(drop),
+            _ => self.refuse_one(at, id, body),
+        })
+    }
+
+    #[inline]
+    fn later_segments(
+        &self,
+        at: Timestamp,
+        body: &CommandBody,
+    ) -> Result<Vec<CommandBody>, Refusal> {
+        if self.has_splits { segments::later_commands(self, at, body) } else { Ok(Vec::new()) }
+    }
+
+    #[inline]
+    fn refuse_one(&self, at: Timestamp, id: CommandId, body: &CommandBody) -> Result<(), Refusal> {
         let options = body.options();
         match body.base() {
             CommandBody::Open(_) => Err(Refusal::TripExists),
             CommandBody::Hold(hold) => {
                 hold::check(self, at, hold.seats.numbers(), &hold::request(hold, options))
             }
-            CommandBody::HoldBest(best) => hold_best::check(self, at, best, options).map(drop),
+            CommandBody::HoldBest(best) => {
+                hold_best::check(self, at, best, (options, body.conditions())).map(drop)
+            }
             CommandBody::HoldQuantity(hold) => {
                 hold_quantity::check(self, at, hold, options).map(drop)
             }
@@ -200,13 +224,33 @@ impl SeatMap {
         outcome
     }
 
-    /// Dispatches a new command to its handler.
+    /// Runs a new command, on every segment if it is for a split booking.
+    #[inline]
     fn decide(&mut self, ctx: ApplyContext, id: HoldId, body: &CommandBody) -> Outcome {
+        let later = self.later_segments(ctx.at, body)?;
+        if !later.is_empty() {
+            self.refuse(ctx.at, id.into(), body)?;
+        }
+        let mut outcome = self.decide_one(ctx, id, body);
+        for body in &later {
+            // Segments share no leg, so one cannot change the checks of another.
+            let reply = self.decide_one(ctx, id, body).expect("every segment was checked");
+            if matches!(reply, Reply::Managed(_)) {
+                outcome = Ok(reply);
+            }
+        }
+        outcome
+    }
+
+    /// Dispatches a command to its handler.
+    fn decide_one(&mut self, ctx: ApplyContext, id: HoldId, body: &CommandBody) -> Outcome {
         let options = body.options();
         match body.base() {
             CommandBody::Open(_) => Err(Refusal::TripExists),
             CommandBody::Hold(hold) => hold::apply(self, ctx, id, hold, options),
-            CommandBody::HoldBest(best) => hold_best::apply(self, ctx, id, best, options),
+            CommandBody::HoldBest(best) => {
+                hold_best::apply(self, ctx, id, best, (options, body.conditions()))
+            }
             CommandBody::HoldQuantity(hold) => hold_quantity::apply(self, ctx, id, hold, options),
             CommandBody::Extend(extend) => extend::apply(self, ctx, extend),
             CommandBody::BeginPayment(payment) => payment::apply(self, ctx, payment),
@@ -242,13 +286,15 @@ impl SeatMap {
         match manage {
             Manage::Open(..) | Manage::OpenDetailed(..) => Err(Refusal::TripExists),
             Manage::Update(update) => update::apply(self, ctx, update),
-            Manage::CancelTrip => Ok(lifecycle::cancel(self, ctx)),
+            Manage::CancelTrip => lifecycle::cancel(self, ctx),
             Manage::CancelTripIf(guard) => {
-                lifecycle::check_guard(self, *guard).map(|()| lifecycle::cancel(self, ctx))
+                lifecycle::check_guard(self, *guard).and_then(|()| lifecycle::cancel(self, ctx))
             }
             Manage::Delete { archive, force } => lifecycle::delete(self, ctx, *archive, *force),
             Manage::ArchiveIfDue => lifecycle::archive_if_due(self, ctx),
             Manage::SetChannel(spec) => channel::set(self, ctx, spec),
+            Manage::SetClass(update) => fare_class::set(self, ctx, update),
+            Manage::Bundle(step) => bundle::apply(self, ctx, step),
             Manage::Transfer(transfer) => transfer::apply(self, ctx, transfer),
             Manage::JoinWaitlist(join) => waitlist::join(self, ctx, id, join),
             Manage::LeaveWaitlist(hold) => waitlist::leave(self, ctx, *hold),

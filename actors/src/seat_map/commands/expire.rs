@@ -4,7 +4,7 @@ use mutants::{Mutant, planted};
 use proto::ids::{LogPosition, Timestamp};
 use smallvec::SmallVec;
 
-use super::lookup;
+use super::{bundle, lookup};
 use crate::seat_map::model::{ChangeKind, ExpireNow, HoldState, Outcome, Refusal, Reply};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -31,6 +31,7 @@ fn sweep_due(map: &mut SeatMap, at: Timestamp, pos: LogPosition) -> u32 {
         let record = map.registry.record(slot);
         (record.deadline, record.fence, record.id)
     });
+    due.retain(|slot| !bundle::postpone_if_pinned(map, at, *slot));
     for &slot in &due {
         map.finish((at, pos), slot, HoldState::Expired, ChangeKind::Expired);
     }

@@ -3,6 +3,7 @@
 use mutants::{Mutant, planted};
 use proto::ids::{BuyerId, HoldId, Legs, Timestamp};
 
+use super::fares::Fares;
 use crate::seat_map::model::limits::{MAX_RECORDS, MAX_SEATS_PER_HOLD};
 use crate::seat_map::model::{
     ChangeKind, Extra, Grant, HoldOptions, HoldState, Outcome, Places, Refusal, RejectionCode,
@@ -48,12 +49,7 @@ pub(super) fn check(
     }
     check_ttl(map, request.ttl_ms)?;
     let terms = &map.terms;
-    if map.closed
-        || terms.sale_closes_at <= at
-        || map.policy.close_at_departure
-            && !request.options.after_departure
-            && has_departed(map, at, request.legs)
-    {
+    if is_closed(map, at, request.legs, request.options.after_departure) {
         return Err(Refusal::SaleClosed);
     }
     if terms.sale_opens_at > at {
@@ -68,6 +64,14 @@ pub(super) fn check(
     }
     check_buyer(map, request.buyer, request.quantity)?;
     check_records(map)
+}
+
+/// Whether the sale of a ride has ended for good.
+#[inline]
+pub(super) fn is_closed(map: &SeatMap, at: Timestamp, legs: Legs, after_departure: bool) -> bool {
+    map.closed
+        || map.terms.sale_closes_at <= at
+        || map.policy.close_at_departure && !after_departure && has_departed(map, at, legs)
 }
 
 /// Refuses another hold, booking or block on a trip that has [`MAX_RECORDS`].
@@ -148,10 +152,27 @@ pub(super) fn hold(
 ) -> Outcome {
     let ttl_ms = u32::try_from(request.ttl_ms).expect("a TTL is at most one day");
     let (buyer, legs, state) = (request.buyer, request.legs, HoldState::Held);
-    let extra = (!request.options.is_empty())
-        .then(|| Box::new(Extra { options: request.options.clone(), ..Extra::default() }));
+    let extra = (!request.options.is_empty()).then(|| {
+        Box::new(Extra { options: kept_options(map, ctx.at, request, &places), ..Extra::default() })
+    });
     let new = NewRecord { id, buyer, places: &places, legs, state, ttl_ms, extra };
     map.admit(ctx, new, ChangeKind::Held);
     let expires_at = ctx.at.plus_ms(request.ttl_ms);
     Ok(Reply::Held(Grant { hold: id, fence: ctx.pos.into(), expires_at, legs, places }))
+}
+
+/// The options that a hold of these places keeps: its class, and not how it was chosen.
+pub(super) fn kept_options(
+    map: &SeatMap,
+    at: Timestamp,
+    request: &GrantRequest<'_>,
+    places: &Places,
+) -> HoldOptions {
+    let mut options = request.options.clone();
+    if std::mem::take(&mut options.cheapest_class) {
+        let class = Fares::new(map, Some(at), None, request.legs).check(places);
+        class.expect("the places have passed every check").clone_into(&mut options.fare_class);
+    }
+    (options.override_rules, options.split_seats) = (false, false);
+    options
 }

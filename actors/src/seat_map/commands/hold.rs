@@ -3,13 +3,15 @@
 use proto::ids::{HoldId, Timestamp};
 
 use super::channel::Access;
+use super::fares::Fares;
 use super::grant::GrantRequest;
+use super::selection::Selection;
 use super::{conflicts, entitlement, grant};
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
 use crate::seat_map::model::{Hold, HoldOptions, Outcome, Places, Refusal, SeatList};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// Checks the seats, quantity, common hold rules and availability.
+/// Checks the seats, quantity, common hold rules, availability, selection rules and fare class.
 #[inline]
 pub(super) fn check(
     map: &SeatMap,
@@ -21,9 +23,14 @@ pub(super) fn check(
     grant::check_quantity(request.quantity, MAX_SEATS_PER_HOLD)?;
     grant::check(map, at, request)?;
     let access = Access::new(map, at, &request.options.channel)?;
+    let fares = Fares::of(map, at, request.options, request.legs)?;
     entitlement::check(map, request.into(), seats)?;
     conflicts::check_free(map, access, seats, request.legs)?;
-    access.check_seats(seats, &[], request.legs)
+    access.check_seats(seats, &[], request.legs)?;
+    if map.policy.has_selection_rules() {
+        Selection::new(map, access, request.options, request.legs).check(seats)?;
+    }
+    fares.map_or(Ok(()), |fares| fares.check(&Places::Seats(seats.clone())).map(drop))
 }
 
 /// Holds the seats.

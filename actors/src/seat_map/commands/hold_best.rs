@@ -1,24 +1,32 @@
 //! HoldBest: atomically holds the best available seats.
 
-use proto::ids::{HoldId, SeatNo, Timestamp, ZoneNo};
+use proto::ids::{HoldId, Legs, Timestamp, ZoneNo};
+use smallvec::{SmallVec, smallvec};
 
 use super::channel::Access;
-use super::choose::{Miss, Search};
+use super::fares::Fares;
 use super::grant::GrantRequest;
-use super::{choose, entitlement, grant, together};
+use super::seating::Seating;
+use super::selection::Selection;
+use super::{entitlement, grant, segments, split_ride, together};
 use crate::seat_map::model::limits::MAX_BEST_QUANTITY;
 use crate::seat_map::model::{
-    Adjacent, HoldBest, HoldOptions, Outcome, Places, Refusal, RejectionCode, SeatList,
+    Conditions, HoldBest, HoldOptions, Outcome, Places, Refusal, RejectionCode, SeatList,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
+
+/// The seats for each part of a ride. There are several only for split seats.
+pub(super) type Choice = SmallVec<[(Legs, SeatList); 1]>;
+
+type Zones = SmallVec<[ZoneNo; 8]>;
 
 /// Checks the zone, quantity and common hold rules. Returns the selected seats.
 pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
     best: &HoldBest,
-    options: &HoldOptions,
-) -> Result<SeatList, Refusal> {
+    (options, conditions): (&HoldOptions, &Conditions),
+) -> Result<Choice, Refusal> {
     let zone = best.zone.as_ref().map(|zone| zone.number());
     if let Some(zone) = zone {
         map.check_zone(zone)?;
@@ -27,19 +35,67 @@ pub(super) fn check(
         }
     }
     grant::check_quantity(best.quantity, MAX_BEST_QUANTITY)?;
+    if options.split_seats && options.bundle.is_some() {
+        return Err(RejectionCode::NotSupported.because("a part of a bundle cannot be split"));
+    }
     let request = request(best, options);
     grant::check(map, at, &request)?;
-    let (access, party) = (Access::new(map, at, &options.channel)?, (&request).into());
+    let access = Access::new(map, at, &options.channel)?;
+    let fares = Fares::of(map, at, options, request.legs)?;
     let missing = entitlement::missing(map, options.entitlements);
     if !best.required.shared_with(missing).is_empty() {
         return Err(RejectionCode::NotEntitled.because("the required seats need an entitlement"));
     }
     let best = &HoldBest { avoided: best.avoided | missing, ..best.clone() };
-    let seats = choose(map, best, zone, access, &|seat| access.allows(seat))?;
-    let Err(refusal) = entitlement::check(map, party, &seats) else { return Ok(seats) };
-    let companions = entitlement::Companions::new(map, party, &[]);
-    let allowed = |seat| access.allows(seat) && !companions.is_alone(seat);
-    choose(map, best, zone, access, &allowed).or(Err(refusal))
+    let rules = Selection::new(map, access, options, request.legs);
+    let seating = Seating { best, party: (&request).into(), rules, conditions };
+    let zones: Zones = map.layout().zones_to_search(zone).collect();
+    match fares {
+        Some(fares) => choose_by_class(seating, &fares, &zones, options.split_seats),
+        None => choose(seating, &[zones], options.split_seats),
+    }
+}
+
+/// Searches the zones in the order of their cheapest class.
+fn choose_by_class(
+    seating: Seating<'_>,
+    fares: &Fares<'_>,
+    zones: &[ZoneNo],
+    may_split: bool,
+) -> Result<Choice, Refusal> {
+    let (quantity, Selection { access, legs, .. }) = (seating.best.quantity, seating.rules);
+    let mut ranked: SmallVec<[_; 8]> =
+        zones.iter().map(|&zone| (fares.tier(zone, quantity), zone)).collect();
+    ranked.sort_unstable();
+    let (closed, open) = ranked.split_at(ranked.partition_point(|(tier, _)| tier.is_none()));
+    let zones_of = |part: &[(Option<u32>, ZoneNo)]| part.iter().map(|(_, zone)| *zone).collect();
+    let tiers: SmallVec<[Zones; 2]> = open.chunk_by(|a, b| a.0 == b.0).map(zones_of).collect();
+    choose(seating, &tiers, may_split).map_err(|refusal| {
+        let mut roomy: Zones = zones_of(closed);
+        roomy.retain(|zone| access.has(*zone, legs, quantity));
+        fares.refuse_zones(&roomy, quantity).unwrap_or(refusal)
+    })
+}
+
+/// Searches each group of zones in turn. Seats for the whole ride come before any split.
+fn choose(seating: Seating<'_>, tiers: &[Zones], may_split: bool) -> Result<Choice, Refusal> {
+    let mut first_refusal = None;
+    for zones in tiers {
+        match seating.find(zones) {
+            Ok(seats) => return Ok(smallvec![(seating.rules.legs, seats)]),
+            Err(refusal) => first_refusal = first_refusal.or(Some(refusal)),
+        }
+    }
+    let zones = tiers.iter().flatten().copied();
+    may_split.then(|| split_ride::find(seating, zones)).flatten().ok_or_else(|| {
+        let HoldBest { zone, quantity: requested, .. } = seating.best;
+        let zone = zone.as_ref().map(|zone| zone.number());
+        first_refusal.unwrap_or(Refusal::InsufficientStock {
+            zone,
+            requested: *requested,
+            available: 0,
+        })
+    })
 }
 
 /// Holds the seats chosen.
@@ -48,10 +104,13 @@ pub(super) fn apply(
     ctx: ApplyContext,
     id: HoldId,
     best: &HoldBest,
-    options: &HoldOptions,
+    (options, conditions): (&HoldOptions, &Conditions),
 ) -> Outcome {
-    let seats = check(map, ctx.at, best, options)?;
-    hold(map, ctx, id, (best, options), Places::Seats(seats))
+    let mut choice = check(map, ctx.at, best, (options, conditions))?;
+    if choice.len() > 1 {
+        return segments::hold(map, ctx, id, &request(best, options), choice);
+    }
+    hold(map, ctx, id, (best, options), Places::Seats(choice.remove(0).1))
 }
 
 /// Holds places that have passed every check, and counts their search.
@@ -65,65 +124,6 @@ pub(super) fn hold(
     let zone = best.zone.as_ref().map(|zone| zone.number());
     together::count_search(map, zone, places.seats());
     grant::hold(map, ctx, id, &request(best, options), places)
-}
-
-/// Searches the requested zone, or all numbered zones. Adjacent seats come first, then preferences
-/// and ranks, then the order of zones. Before cluster version 3 the first zone that fits is taken.
-fn choose(
-    map: &SeatMap,
-    best: &HoldBest,
-    zone: Option<ZoneNo>,
-    access: Access<'_>,
-    allowed: &dyn Fn(SeatNo) -> bool,
-) -> Result<SeatList, Refusal> {
-    let requested = best.quantity;
-    let mut nearest = Miss { available: 0, longest: 0 };
-    let (mut adjacent, mut roomy) = (Vec::new(), Vec::new());
-    for zone in map.layout().zones_to_search(zone) {
-        let (search, available) =
-            (Search::new(map, best, zone, allowed), access.available(zone, best.legs.legs()));
-        let found = if available < requested {
-            Err(Miss { available, longest: 0 })
-        } else {
-            choose::side_by_side(&search)
-        };
-        match found {
-            Ok(((unmet, rank, ..), seats))
-                if (unmet, rank) == (0, 0) || search.first_fit || !map.is_v3() =>
-            {
-                return Ok(seats);
-            }
-            Ok(((unmet, rank, ..), seats)) => adjacent.push(((unmet, rank), seats)),
-            Err(miss) => {
-                nearest.available = nearest.available.max(miss.available);
-                nearest.longest = nearest.longest.max(miss.longest);
-                roomy.extend((miss.available >= requested).then_some(search));
-            }
-        }
-    }
-    if let Some((_, seats)) = adjacent.into_iter().min_by_key(|(score, _)| *score) {
-        return Ok(seats);
-    }
-    if nearest.available < requested {
-        let available = nearest.available;
-        return Err(Refusal::InsufficientStock { zone, requested, available });
-    }
-    if best.adjacent == Adjacent::Required {
-        return Err(Refusal::NotAdjacent { requested, longest: nearest.longest });
-    }
-    let pieces = if map.is_v3() {
-        if together::is_over_limit(map) {
-            roomy.truncate(1);
-        }
-        roomy
-            .iter()
-            .filter_map(|search| together::closest(search, roomy.len()))
-            .min_by_key(|(cost, _)| cost.across_zones())
-            .map(|(_, seats)| seats)
-    } else {
-        roomy.into_iter().find_map(choose::in_pieces)
-    };
-    Ok(pieces.expect("a zone has enough seats, as counted above"))
 }
 
 pub(super) fn request<'a>(best: &'a HoldBest, options: &'a HoldOptions) -> GrantRequest<'a> {

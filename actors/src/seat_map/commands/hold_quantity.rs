@@ -3,6 +3,7 @@
 use proto::ids::{HoldId, Timestamp, ZoneNo};
 
 use super::channel::Access;
+use super::fares::Fares;
 use super::grant;
 use super::grant::GrantRequest;
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
@@ -21,8 +22,12 @@ pub(super) fn check(
     check_kind(map, zone)?;
     grant::check_quantity(request.quantity, MAX_SEATS_PER_HOLD)?;
     grant::check(map, at, &request)?;
-    Access::new(map, at, &options.channel)?.check_quantity(zone, request.legs, request.quantity)?;
-    Ok(Places::Quantity { zone, count: hold.quantity })
+    let access = Access::new(map, at, &options.channel)?;
+    let fares = Fares::of(map, at, options, request.legs)?;
+    access.check_quantity(zone, request.legs, request.quantity)?;
+    let places = Places::Quantity { zone, count: hold.quantity };
+    fares.map(|fares| fares.check(&places)).transpose()?;
+    Ok(places)
 }
 
 /// Holds the places.

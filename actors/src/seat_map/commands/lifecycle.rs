@@ -1,6 +1,6 @@
 //! CancelTrip, Delete and ArchiveIfDue: the end of a trip.
 
-use super::waitlist;
+use super::{bundle, waitlist};
 use crate::seat_map::model::{ChangeKind, HoldState, Receipt, Refusal, RejectionCode, TripGuard};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -21,14 +21,15 @@ pub(super) fn check_version(map: &SeatMap, expected: u64) -> Result<(), Refusal>
 }
 
 /// Closes the sale and ends every hold, booking, block and waitlist entry.
-pub(super) fn cancel(map: &mut SeatMap, ctx: ApplyContext) -> Receipt {
+pub(super) fn cancel(map: &mut SeatMap, ctx: ApplyContext) -> Result<Receipt, Refusal> {
+    check_unpinned(map)?;
     if !std::mem::replace(&mut map.closed, true) {
         map.record_trip_change(ctx.at, ctx.pos, ChangeKind::SalesClosed);
     }
     if !std::mem::replace(&mut map.cancelled, true) {
         map.record_trip_change(ctx.at, ctx.pos, ChangeKind::TripCancelled);
     }
-    end_all(map, ctx, false)
+    Ok(end_all(map, ctx, false))
 }
 
 /// Reports what is left and marks the trip for removal by its shard.
@@ -43,6 +44,7 @@ pub(super) fn delete(
         return Err(RejectionCode::BookingsAffected
             .because(format!("the trip still has holds or bookings ({standing})")));
     }
+    check_unpinned(map)?;
     let receipt = end_all(map, ctx, archive);
     map.record_trip_change(
         ctx.at,
@@ -60,6 +62,10 @@ pub(super) fn archive_if_due(map: &mut SeatMap, ctx: ApplyContext) -> Result<Rec
     } else {
         Ok(Receipt::default())
     }
+}
+
+fn check_unpinned(map: &SeatMap) -> Result<(), Refusal> {
+    bundle::check_all_unpinned(map.registry.records().map(|(_, record)| record))
 }
 
 fn end_all(map: &mut SeatMap, ctx: ApplyContext, archive: bool) -> Receipt {

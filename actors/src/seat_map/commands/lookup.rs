@@ -2,18 +2,18 @@
 
 use proto::ids::{HoldId, Timestamp};
 
-use super::conflicts;
+use super::{bundle, conflicts};
 use crate::seat_map::model::{HoldState, Record, Refusal};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::registry::Found;
 
-/// The slot of a hold that is neither finished nor confirmed.
+/// The slot of a hold that is not finished, confirmed or pinned.
 pub(super) fn live(map: &SeatMap, at: Timestamp, hold: HoldId) -> Result<u32, Refusal> {
     let (Found { slot, record }, state) = find(map, at, hold)?;
     match state {
         HoldState::Sold => Err(Refusal::HoldConfirmed { fence: record.fence }),
         HoldState::Expired => Err(expired(map, at, &record)),
-        _ => Ok(slot),
+        _ => bundle::check_unpinned(&record).map(|()| slot),
     }
 }
 

@@ -3,6 +3,7 @@
 
 mod batch;
 mod block;
+mod bundle;
 mod cancel;
 pub(super) mod canonical;
 mod channel;
@@ -15,6 +16,9 @@ mod dispatch;
 mod entitlement;
 mod expire;
 mod extend;
+mod fare_class;
+mod fares;
+mod gaps;
 mod grant;
 mod hold;
 mod hold_best;
@@ -33,12 +37,19 @@ mod reseat;
 mod reseat_party;
 mod ride;
 mod sales;
+mod seating;
+mod segments;
+mod selection;
 mod shortage;
+mod split_ride;
 mod status;
 mod swap;
 mod together;
 mod transfer;
+mod units;
 mod update;
 mod waitlist;
+mod whole_trip;
 
 pub use preview::{AllocationChange, Move, Retiming, UpdatePreview};
+pub use whole_trip::WholeTripAvailability;

@@ -15,7 +15,7 @@ use proto::ids::{BuyerId, LogPosition, Timestamp};
 use super::shortage::{self, Availability};
 use super::{entitlement, grant, hold_best, hold_quantity};
 use crate::seat_map::model::{
-    ChangeKind, HoldQuantity, Join, Places, Refusal, WaitlistEntry, ZoneKind,
+    ChangeKind, Conditions, HoldQuantity, Join, Places, Refusal, WaitlistEntry, ZoneKind,
 };
 use crate::seat_map::state::demand::{Demand, Shortage};
 use crate::seat_map::state::steps::step;
@@ -202,7 +202,8 @@ pub(super) fn find_places(map: &SeatMap, at: Timestamp, join: &Join) -> Result<P
         map.layout().zone(zone.number()).is_some_and(|zone| zone.kind != ZoneKind::Numbered)
     });
     let Some(zone) = general_admission else {
-        return hold_best::check(map, at, request, options).map(Places::Seats);
+        let mut choice = hold_best::check(map, at, request, (options, Conditions::NONE))?;
+        return Ok(Places::Seats(choice.remove(0).1));
     };
     let hold = HoldQuantity {
         buyer: request.buyer.clone(),
@@ -223,8 +224,8 @@ pub(super) fn make(map: &mut SeatMap, ctx: ApplyContext, entry: &WaitlistEntry, 
         .expect("the places have passed every check");
 }
 
-/// The first time after `at` at which a channel is released, or the sale opens or closes for any
-/// stop.
+/// The first time after `at` at which a channel is released, a fare class opens, or the sale opens
+/// or closes for any stop.
 pub(super) fn next_wake(map: &SeatMap, at: Timestamp) -> Option<Timestamp> {
     let rules = &map.open.rules;
     let releases =
@@ -232,5 +233,6 @@ pub(super) fn next_wake(map: &SeatMap, at: Timestamp) -> Option<Timestamp> {
     let window = [rules.sale_opens_at, rules.sale_closes_at].into_iter().flatten();
     let departures = (0..map.open.stops.len()).filter(|_| map.policy.close_at_departure);
     let departures = departures.filter_map(|stop| grant::closes_at(map, stop));
-    releases.chain(window).chain(departures).filter(|&time| time > at).min()
+    let classes = map.classes.iter().map(|class| Timestamp::from_unix_ms(class.spec.opens_at_ms));
+    releases.chain(classes).chain(window).chain(departures).filter(|&time| time > at).min()
 }

@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::preview::{AllocationChange, Retiming};
 use super::reseat::{self, Placed, Placement};
-use super::{match_stops, match_zones, reallocate};
+use super::{match_stops, match_zones, reallocate, segments};
 use crate::seat_map::codec::values::open::{self, Layouts};
 use crate::seat_map::codec::values::wire::{put_message, put_moment, put_places, put_text};
 use crate::seat_map::model::bounds::{check_update_details, unknown_zone};
@@ -73,13 +73,14 @@ impl Plan {
         let ends_all = map.is_v4()
             && archives_early(map, Route { stops: &open.stops, details: &details }, policy);
         let keeps_all = !ends_all && !is_revision && keeps_records(map, &open);
-        let placements = if ends_all {
+        let mut placements = if ends_all {
             map.live_slots().into_iter().map(|slot| (slot, Err(ARCHIVED))).collect()
         } else if keeps_all {
             Vec::new()
         } else {
             reseat::place_all(map, &open, policy, &replaced)?
         };
+        segments::end_together(map, &mut placements);
         let layouts = replaced.layouts(&open);
         // Rides can get longer when stops change their order.
         let changes_room = layouts.old != layouts.new
@@ -282,5 +283,6 @@ fn resize(layout: &Arc<Layout>, capacities: &[(Box<str>, u32)]) -> Result<Arc<La
         };
         *capacity = *new;
     }
-    Layout::ranked(spec, layout.ranks().to_vec()).map(Arc::new).map_err(invalid)
+    let resized = Layout::ranked(spec, layout.ranks().to_vec()).map_err(invalid)?;
+    resized.with_units(layout.units().to_vec()).map(Arc::new).map_err(invalid)
 }

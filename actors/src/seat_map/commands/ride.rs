@@ -16,7 +16,7 @@ pub(super) fn resolve_body(route: Route<'_>, body: &mut CommandBody) -> Result<(
             | CommandBody::HoldQuantity(HoldQuantity { legs, .. }) = &mut with.base
             {
                 resolve(route, &mut with.conditions, legs)?;
-                if with.options.is_empty() {
+                if with.options.is_empty() && with.conditions.unavailable.is_empty() {
                     *body = with.base.clone();
                 }
             }
@@ -51,7 +51,7 @@ pub(super) fn resolve(
             }
         }
     }
-    *conditions = Conditions::default();
+    (conditions.from_stop, conditions.to_stop) = Default::default();
     Ok(())
 }
 

@@ -8,6 +8,7 @@ use proto::ids::{Legs, SeatNo, Timestamp, ZoneNo};
 use super::channel::Access;
 use super::choose::Piece;
 use super::entitlement;
+use super::fares::Fares;
 use crate::collections::bitmap::{Bitmap, WORD};
 use crate::seat_map::model::{Attributes, Layout};
 use crate::seat_map::state::SeatMap;
@@ -24,6 +25,8 @@ pub(super) fn remaining(
 ) -> Option<Shortage> {
     step();
     let layout = map.layout();
+    let all_freed = freed;
+    let is_on_its_legs = || all_freed.iter().any(|freed| freed.legs.overlaps(need.legs));
     let mut freed = freed.iter().filter(|freed| {
         freed.legs.overlaps(need.legs)
             && need.zone.map_or(freed.seat.is_some(), |zone| zone == freed.zone)
@@ -36,6 +39,10 @@ pub(super) fn remaining(
     // Finding the channel is the slowest test, so it comes last.
     let access = || Access::or_general(map, at, &need.channel);
     match (*shortage)? {
+        // Places freed in another zone can also count towards the class.
+        Shortage::Class => {
+            (!is_on_its_legs() || is_class_closed(map, at, need)).then_some(Shortage::Class)
+        }
         Shortage::Stock => freed
             .all(|freed| !access().has(freed.zone, need.legs, need.quantity))
             .then_some(Shortage::Stock),
@@ -54,6 +61,15 @@ pub(super) fn remaining(
             (!freed.filter_map(|freed| freed.seat).any(completes_run)).then_some(Shortage::Run)
         }
     }
+}
+
+fn is_class_closed(map: &SeatMap, at: Timestamp, need: &Need) -> bool {
+    if !need.cheapest_class && need.fare_class.is_empty() {
+        return false;
+    }
+    let name = (!need.cheapest_class).then_some(need.fare_class.as_str());
+    let fares = Fares::new(map, Some(at), name, need.legs);
+    map.layout().zones_to_search(need.zone).all(|zone| fares.tier(zone, need.quantity).is_none())
 }
 
 fn barred(map: &SeatMap, need: &Need) -> Attributes {
@@ -95,16 +111,21 @@ impl Availability {
         {
             return Some(Shortage::Stock);
         }
+        if is_class_closed(map, at, need) {
+            return Some(Shortage::Class);
+        }
         if need.zone.is_some_and(|zone| !layout.is_numbered(zone)) {
             return None;
         }
         let area = self.0.entry(need.zone).or_insert_with(|| Area::new(layout, need.zone));
         let mut eligible = area.eligible(map, access, need);
-        if need.side_by_side {
+        // The seats of a unit count as adjacent, wherever they are.
+        let side_by_side = need.side_by_side && !map.policy.whole_units;
+        if side_by_side {
             eligible.keep_run_starts(need.quantity as usize);
         }
         let most = area.zones.iter().map(|words| eligible.count(words.clone())).max().unwrap_or(0);
-        if need.side_by_side {
+        if side_by_side {
             (most == 0).then_some(Shortage::Run)
         } else {
             (most < need.quantity).then(|| Shortage::Seats(need.quantity - most))

@@ -29,21 +29,24 @@ impl SeatMap {
         }
     }
 
-    /// False if a live hold is certain to have the places and legs that it was granted.
+    /// False if a live hold is certain to have exactly the places and legs of its grant.
     pub(crate) fn may_have_moved(&self, hold: HoldId) -> bool {
         self.registry.live_slot(hold).map(|slot| self.registry.record(slot)).is_some_and(|record| {
             record.extra.as_ref().is_some_and(|extra| extra.first.is_some())
+                || record.split().is_some()
                 || self.revisions.last().is_some_and(|old| old.until_position > record.decided_at())
         })
     }
 
     fn present_places(&self, record: &Record) -> Option<HoldPlaces> {
         let is_move = |item| matches!(item, Item::Step(step) if step.kind == ChangeKind::SwappedIn);
+        let has_moved = |record: &Record| history::items(&record.ext.history).any(is_move);
         record.state.counts_for_buyer().then(|| HoldPlaces {
             places: record.places.clone(),
             legs: record.legs,
             layout: Arc::clone(&self.open.layout),
-            moved: history::items(&record.ext.history).any(is_move),
+            moved: has_moved(record) || self.segment_records(record).any(|one| has_moved(&one)),
+            segments: self.segments_of(record),
         })
     }
 
@@ -75,6 +78,7 @@ impl SeatMap {
         let Some(hold) = created.or(offer).or(hold_of(&command.body)) else { return status };
         let found = self.registry.find_hold(hold, self.clock);
         status.state = found.as_ref().map(|found| found.record.state);
+        status.fare_class = found.as_ref().map_or("", |found| found.record.fare_class()).to_owned();
         // The two most frequent replies leave out what their caller already knows.
         let is_frequent = matches!(reply, Reply::Held(_) | Reply::Confirmed { .. });
         if !is_frequent || command.body.names_stops() || self.may_have_moved(hold) {
@@ -88,21 +92,28 @@ impl SeatMap {
         );
         status.superseded = !ended_it
             && original.is_some_and(|position| {
-                found.is_none_or(|found| has_changed(&found.record, reply, position))
+                found.is_none_or(|found| {
+                    let mut later = self.segment_records(&found.record).skip(1);
+                    has_changed(&found.record, reply, position)
+                        || later.any(|segment| has_lost_places(&segment, position))
+                })
             });
         status
     }
 }
 
-fn has_changed(record: &Record, reply: &Reply, since: LogPosition) -> bool {
+fn has_lost_places(record: &Record, since: LogPosition) -> bool {
     use ChangeKind::{Cancelled, SwappedOut, Transferred, Unblocked};
-    let is_later_loss = |item| match item {
+    history::items(&record.ext.history).any(|item| match item {
         Item::Step(step) => {
             step.pos > since
                 && matches!(step.kind, Cancelled | Unblocked | SwappedOut | Transferred)
         }
         Item::BuyerReplaced(_) | Item::Outcome(_) => false,
-    };
+    })
+}
+
+fn has_changed(record: &Record, reply: &Reply, since: LogPosition) -> bool {
     // Records from before cluster version 3 have no complete history.
     let differs = record.ext.version == 0
         && match reply {
@@ -116,7 +127,5 @@ fn has_changed(record: &Record, reply: &Reply, since: LogPosition) -> bool {
             | Reply::Unblocked { left, .. } => *left != record.places.count(),
             _ => false,
         };
-    record.state.class().is_none()
-        || differs
-        || history::items(&record.ext.history).any(is_later_loss)
+    record.state.class().is_none() || differs || has_lost_places(record, since)
 }

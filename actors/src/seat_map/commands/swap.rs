@@ -1,14 +1,15 @@
 //! Swap: change seats of a hold or booking in one step. The seats taken are a new grant, so the
 //! hold gets a new fence.
 
-use mutants::{Mutant, planted};
+use mutants::{InventoryMutant, Mutant, planted};
 use proto::ids::Timestamp;
 
 use super::channel::Access;
-use super::{cancel, confirm, conflicts, entitlement, lookup, transfer};
+use super::selection::Selection;
+use super::{bundle, cancel, confirm, conflicts, entitlement, fares, lookup, transfer};
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
 use crate::seat_map::model::{
-    ChangeKind, HoldState, Outcome, Part, Places, Refusal, Reply, SeatList, Swap,
+    ChangeKind, HoldOptions, HoldState, Outcome, Part, Places, Refusal, Reply, SeatList, Swap,
 };
 use crate::seat_map::state::registry::Found;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -31,16 +32,19 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, swap: &Swap) -> Result<u32, Re
     if state == HoldState::Expired {
         return Err(lookup::expired(map, at, &record));
     }
+    bundle::check_unpinned(&record)?;
     let given = cancel::part_of(&record, &Part::Seats(swap.give.clone()))?;
     transfer::check_history(&record)?;
     let access = Access::of(map, at, &record);
     conflicts::check_free(map, access, take, record.legs)?;
-    entitlement::check_record(
-        map,
-        &record,
-        record.places.without(&given).with(&Places::Seats(take.clone())).seats(),
-    )?;
+    let (kept, taken) = (record.places.without(&given), Places::Seats(take.clone()));
+    entitlement::check_record(map, &record, kept.with(&taken).seats())?;
     access.check_seats(take, give, record.legs)?;
+    if map.policy.has_selection_rules() && !InventoryMutant::SwapsPastSelectionRules.is_planted() {
+        let rules = Selection::new(map, access, HoldOptions::NONE, record.legs);
+        Selection { kept: kept.seats(), given: give, ..rules }.check(take)?;
+    }
+    fares::check_record(map, &record, &taken, &given)?;
     Ok(slot)
 }
 

@@ -15,7 +15,7 @@ use crate::seat_map::state::steps::step;
 
 /// The distance between rows, in places. It exceeds the width of a coach or compartment, so a party
 /// fills one row before it takes a second.
-const ROW_DISTANCE: usize = 8;
+pub(super) const ROW_DISTANCE: usize = 8;
 
 /// Runs that are tried as the centre, best first, over all zones. Bounds the search in a stadium.
 const MAX_CENTRES: usize = 1024;

@@ -1,7 +1,9 @@
 //! Transfer: gives a booking to another buyer. It is not a sale, so the sale may be closed.
 
+use proto::ids::Timestamp;
+
 use super::entitlement::{self, Party};
-use super::{confirm, grant, lookup};
+use super::{bundle, confirm, grant, lookup};
 use crate::seat_map::codec::values::history;
 use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
 use crate::seat_map::model::{
@@ -15,7 +17,7 @@ pub(super) fn apply(
     ctx: ApplyContext,
     transfer: &Transfer,
 ) -> Result<Receipt, Refusal> {
-    let slot = check(map, ctx, transfer)?;
+    let slot = check(map, ctx.at, transfer)?;
     let places = map.registry.record(slot).places.clone();
     map.free_places(slot, &places);
     let record = map.registry.record_mut(slot);
@@ -29,16 +31,16 @@ pub(super) fn apply(
     Ok(Receipt::default())
 }
 
-fn check(map: &SeatMap, ctx: ApplyContext, transfer: &Transfer) -> Result<u32, Refusal> {
-    let (Found { slot, record }, state) = lookup::find(map, ctx.at, transfer.hold)?;
+pub(super) fn check(map: &SeatMap, at: Timestamp, transfer: &Transfer) -> Result<u32, Refusal> {
+    let (Found { slot, record }, state) = lookup::find(map, at, transfer.hold)?;
     match state {
         HoldState::Sold => {}
-        HoldState::Expired => return Err(lookup::expired(map, ctx.at, &record)),
-        _ => return Err(Refusal::HoldNotConfirmed),
+        HoldState::Expired => return Err(lookup::expired(map, at, &record)),
+        _ => return bundle::check_unpinned(&record).and(Err(Refusal::HoldNotConfirmed)),
     }
     confirm::check_fence(&record, transfer.fence)?;
     check_history(&record)?;
-    if transfer.buyer != record.buyer {
+    if transfer.buyer != record.buyer && !record.is_continuation() {
         grant::check_buyer(map, &transfer.buyer, record.places.count())?;
     }
     let party = Party {

@@ -6,7 +6,7 @@ use proto::ids::Timestamp;
 
 use super::dedup::definition_fingerprint;
 use super::plan::Plan;
-use super::{channel, lifecycle, waitlist};
+use super::{bundle, channel, fare_class, lifecycle, waitlist};
 use crate::seat_map::model::{
     ChangeKind, Channel, Open, Receipt, Refusal, RejectionCode, Replaced, Update,
 };
@@ -59,7 +59,7 @@ pub(super) fn apply(
     (map.policy, map.trip_details) = (policy, details);
     map.redefine(open);
     if !keeps_all {
-        map.rebuild_indexes();
+        map.rebuild_indexes(fare_class::carry_over(map, &replaced, &map.open));
     }
     map.record_update(ctx, Some(replaced), channels);
     let receipt = Receipt { moved: moved.len() as u32, ended, ..Receipt::default() };
@@ -79,6 +79,8 @@ fn check(map: &SeatMap, update: &Update) -> Result<Plan, Refusal> {
     if !update.force {
         check_lossless(map, &plan)?;
     }
+    let ended = plan.placements.iter().filter(|(_, to)| to.is_err());
+    bundle::check_all_unpinned(ended.map(|(slot, _)| map.registry.record(*slot)))?;
     Ok(plan)
 }
 

@@ -9,8 +9,8 @@ use super::{grant, offer, release, ride};
 use crate::seat_map::codec::values::fingerprint;
 use crate::seat_map::model::limits::{MAX_WAITLIST_ENTRIES, MAX_WAITLIST_WORK};
 use crate::seat_map::model::{
-    ChangeKind, HoldBest, Join, Layout, Manage, Open, Places, Receipt, Refusal, RejectionCode,
-    Release, Replaced, Span, WaitlistEntry, ZoneRef,
+    ChangeKind, HoldBest, HoldOptions, Join, Layout, Manage, Open, Places, Receipt, Refusal,
+    RejectionCode, Release, Replaced, Span, WaitlistEntry, ZoneRef,
 };
 use crate::seat_map::state::revisions::map_legs;
 use crate::seat_map::state::waitlist::Waitlist;
@@ -36,12 +36,23 @@ pub(super) fn check_join(
     if has_joined(map, at, id, join)? {
         return Ok(Admission::Known);
     }
+    let HoldOptions { override_rules, split_seats, bundle, split, .. } = &join.options;
+    if *override_rules || *split_seats || bundle.is_some() || split.is_some() {
+        let cause = "a waiting party cannot override rules, ask for split seats or join a bundle";
+        return Err(RejectionCode::NotSupported.because(cause));
+    }
     let mut join = join.clone();
+    join.conditions.unavailable.clear();
     ride::resolve(map.route(), &mut join.conditions, &mut join.request.legs)?;
     map.canonical_best(&mut join.request)?;
     match offer::find_places(map, at, &join) {
         Ok(places) => return Ok(Admission::Offer(join, places)),
         Err(Refusal::InsufficientStock { .. } | Refusal::NotAdjacent { .. }) => {}
+        Err(refusal)
+            if matches!(
+                refusal.rejection_code(),
+                Some(RejectionCode::ClassClosed | RejectionCode::SelectionRule)
+            ) => {}
         Err(refusal) => return Err(refusal),
     }
     check_party_size(map.layout(), &join.request)?;

@@ -5,11 +5,13 @@
 
 use proto::ids::CommandId;
 
-use super::command::{Command, CommandBody, Part, Seats, Stock, ZoneRef};
+use super::arguments::{Part, Seats, Stock, ZoneRef};
+use super::bundle::BundleAction;
+use super::command::{Command, CommandBody};
 use super::details::check_details;
 use super::limits::{
-    MAX_BATCH, MAX_CHANNEL_NAME_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND,
-    MAX_ZONE_NAME_BYTES, MAX_ZONES,
+    MAX_BATCH, MAX_BUNDLE_FAILURE_BYTES, MAX_CHANNEL_NAME_BYTES, MAX_SEAT_NAME_BYTES,
+    MAX_SEATS_PER_COMMAND, MAX_ZONE_NAME_BYTES, MAX_ZONES,
 };
 use super::manage::{Channel, Manage, Update};
 use super::open::{check_stops, check_title};
@@ -66,11 +68,19 @@ fn check_manage(manage: &Manage) -> Result<(), Refusal> {
         Manage::Update(update) => check_update(update),
         Manage::SetChannel(channel) => check_channel(channel),
         Manage::JoinWaitlist(join) => {
-            let invalid =
-                |error: InvalidOption| RejectionCode::InvalidArgument.because(error.to_string());
-            join.options.validate().and(join.conditions.validate_stops()).map_err(invalid)?;
+            join.options
+                .validate()
+                .and(join.conditions.validate_stops())
+                .map_err(invalid_option)?;
             join.request.zone.as_ref().map_or(Ok(()), check_zone)
         }
+        Manage::SetClass(update) => update.validate().map_err(invalid_option),
+        Manage::Bundle(step) => match &step.action {
+            BundleAction::Abort { failure, .. } if failure.len() > MAX_BUNDLE_FAILURE_BYTES => {
+                Err(RejectionCode::InvalidArgument.because("the cause of the abort is too long"))
+            }
+            _ => Ok(()),
+        },
         Manage::CancelTrip
         | Manage::CancelTripIf(_)
         | Manage::Delete { .. }
@@ -78,6 +88,10 @@ fn check_manage(manage: &Manage) -> Result<(), Refusal> {
         | Manage::Transfer(_)
         | Manage::LeaveWaitlist(_) => Ok(()),
     }
+}
+
+pub(crate) fn invalid_option(error: InvalidOption) -> Refusal {
+    RejectionCode::InvalidArgument.because(error.to_string())
 }
 
 fn check_update(update: &Update) -> Result<(), Refusal> {
@@ -162,6 +176,12 @@ pub(crate) fn check_batch_shape(id: CommandId, commands: &[Command]) -> Result<(
         );
         if whole || command.body.is_upkeep() {
             return Err(Refusal::BatchInvalid(BatchFault::NotAllowed { place }));
+        }
+        let options = command.body.options();
+        if options.split_seats || options.bundle.is_some() {
+            let cause = "a batch cannot ask for split seats or hold a part of a bundle";
+            let refusal = Box::new(RejectionCode::NotSupported.because(cause));
+            return Err(Refusal::InBatch { place, refusal });
         }
         let earlier = &commands[..usize::from(place)];
         if command.id == id || earlier.iter().any(|other| other.id == command.id) {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 
-use super::command::Note;
+use super::arguments::Note;
 use super::details::TripDetails;
 use super::layout_match::{LayoutMatch, ZoneMapping};
 use super::manage::{Channel, TripPolicy};

@@ -2,20 +2,16 @@
 
 use std::sync::Arc;
 
-use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, Timestamp, ZoneNo};
+use proto::ids::{BuyerId, CommandId, Fence, HoldId, Timestamp};
 
+use super::arguments::{Adjacent, Note, Part, Seats, Span, Stock, ZoneRef};
 use super::attributes::Attributes;
 use super::conditions::Conditions;
 use super::details::TripDetails;
-use super::limits::MAX_NOTE_BYTES;
 use super::manage::{Manage, TripPolicy};
 use super::open::{LatePolicy, Open};
 use super::options::{HoldOptions, InvalidOption};
 use super::version::ClusterVersion;
-use crate::collections::InlineVec;
-
-/// A list of seats. Lists produced by the seat map are sorted and have no duplicates.
-pub type SeatList = InlineVec<SeatNo, 5>;
 
 /// A command with its idempotency key.
 #[derive(Clone, Debug, PartialEq)]
@@ -96,7 +92,11 @@ impl CommandBody {
         if !matches!(self, Self::Hold(_) | Self::HoldBest(_) | Self::HoldQuantity(_)) {
             return Err(InvalidOption { field: "options", reason: "apply only to holds".into() });
         }
-        options.validate()?;
+        if options.split_seats && !matches!(self, Self::HoldBest(_)) {
+            let reason = "applies only to best-available holds".into();
+            return Err(InvalidOption { field: "split_seats", reason });
+        }
+        options.validate_request()?;
         let conditions = Conditions::default();
         Ok(Self::WithOptions(Box::new(WithOptions { base: self, options, conditions })))
     }
@@ -106,9 +106,12 @@ impl CommandBody {
     pub fn with_conditions(self, conditions: Conditions) -> Result<Self, InvalidOption> {
         match self.base() {
             _ if conditions.is_empty() => return Ok(self),
-            Self::Hold(_) | Self::HoldBest(_) | Self::HoldQuantity(_) => {
-                conditions.validate_stops()?
+            Self::HoldBest(_) => conditions.validate_stops()?,
+            _ if !conditions.unavailable.is_empty() => {
+                let reason = "applies only to best-available holds".into();
+                return Err(InvalidOption { field: "unavailable", reason });
             }
+            Self::Hold(_) | Self::HoldQuantity(_) => conditions.validate_stops()?,
             Self::Cancel(_) if !conditions.names_stops() => {}
             _ => {
                 let reason = "do not apply to this command".into();
@@ -183,7 +186,7 @@ impl CommandBody {
         matches!(
             self.base(),
             Self::BeginPayment(_) | Self::Confirm(_) | Self::Release(_) | Self::Cancel(_)
-        )
+        ) || matches!(self.manage(), Some(Manage::Bundle(_)))
     }
 
     /// The lowest cluster version at which the command may be logged.
@@ -192,6 +195,7 @@ impl CommandBody {
             Self::Manage(manage) if manage.needs_v4() => ClusterVersion::V4,
             Self::WithOptions(with) if !with.conditions.is_empty() => ClusterVersion::V4,
             Self::Manage(_) => ClusterVersion::V3,
+            Self::Open(open) if open.layout.has_units() => ClusterVersion::V4,
             Self::Open(open) if open.layout.is_ranked() => ClusterVersion::V3,
             Self::Open(_)
             | Self::Hold(_)
@@ -222,6 +226,12 @@ impl CommandBody {
     pub fn is_upkeep(&self) -> bool {
         matches!(self, Self::Expire | Self::Forget { .. })
             || matches!(self.manage(), Some(Manage::ArchiveIfDue))
+    }
+
+    /// Whether a retry gets the first outcome. Other commands may safely run again.
+    #[inline]
+    pub fn is_deduplicated(&self) -> bool {
+        !self.is_upkeep() && !matches!(self.manage(), Some(Manage::Bundle(_)))
     }
 }
 
@@ -359,122 +369,6 @@ pub struct Unblock {
     pub block: HoldId,
     /// Which of its seats.
     pub part: Part,
-}
-
-/// Seats as a caller names them.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Seats {
-    /// By number: the canonical form, once sorted.
-    Numbers(SeatList),
-    /// By the names of the layout.
-    Names(Box<[Box<str>]>),
-}
-
-impl Seats {
-    /// The seats by number.
-    ///
-    /// # Panics
-    /// If the seats are given by name: the command is not in canonical form.
-    pub(crate) fn numbers(&self) -> &SeatList {
-        match self {
-            Self::Numbers(numbers) => numbers,
-            Self::Names(_) => panic!("seats have numbers in the canonical form"),
-        }
-    }
-}
-
-/// A zone as a caller names it.
-#[derive(Clone, Debug, PartialEq)]
-pub enum ZoneRef {
-    /// By number: the canonical form.
-    Number(ZoneNo),
-    /// By the name of the layout.
-    Name(Box<str>),
-}
-
-impl ZoneRef {
-    /// The zone by number.
-    ///
-    /// # Panics
-    /// If the zone is given by name: the command is not in canonical form.
-    pub(crate) fn number(&self) -> ZoneNo {
-        match self {
-            Self::Number(number) => *number,
-            Self::Name(_) => panic!("a zone has a number in the canonical form"),
-        }
-    }
-}
-
-/// Legs as a caller names them.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Span {
-    /// From the first stop to the last.
-    Whole,
-    /// These legs: the canonical form.
-    Legs(Legs),
-}
-
-impl Span {
-    /// The legs.
-    ///
-    /// # Panics
-    /// If the span is not resolved: the command is not in canonical form.
-    pub(crate) fn legs(self) -> Legs {
-        match self {
-            Self::Legs(legs) => legs,
-            Self::Whole => panic!("a span has legs in the canonical form"),
-        }
-    }
-}
-
-/// Whether chosen seats must be side by side: in one row without a gap or aisle between them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Adjacent {
-    /// Side by side or refused.
-    Required,
-    /// Side by side if possible, else as close together as possible.
-    Preferred,
-}
-
-/// Which part of a booking or block.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Part {
-    /// All that is left of it.
-    All,
-    /// These seats.
-    Seats(Seats),
-    /// A quantity of general-admission places.
-    Quantity(u32),
-}
-
-/// What to block.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Stock {
-    /// These seats.
-    Seats(Seats),
-    /// A quantity of general-admission places.
-    Quantity {
-        /// The zone.
-        zone: ZoneRef,
-        /// How many: at least 1.
-        count: u32,
-    },
-}
-
-/// A remark of at most [`MAX_NOTE_BYTES`] bytes.
-#[derive(Clone, Debug, PartialEq, Eq, Default)]
-pub struct Note(Box<str>);
-
-impl Note {
-    /// Creates a note, truncating long text at a character boundary.
-    pub fn new(text: &str) -> Self {
-        Self(text[..text.floor_char_boundary(MAX_NOTE_BYTES)].into())
-    }
-
-    /// The text.
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
 }
 
 /// The hold or block that a command is about.

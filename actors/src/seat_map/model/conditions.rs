@@ -1,9 +1,11 @@
 //! Optional fields that are checked when a command runs, and are not kept with its hold.
 
-use super::limits::MAX_STOP_NAME_BYTES;
+use proto::ids::SeatNo;
+
+use super::limits::{MAX_SEATS, MAX_STOP_NAME_BYTES};
 use super::options::InvalidOption;
 
-/// The stops of a hold, or the fence of a cancel. They need cluster version 4.
+/// The stops and excluded seats of a hold, or the fence of a cancel. They need cluster version 4.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 #[non_exhaustive]
 pub struct Conditions {
@@ -17,15 +19,29 @@ pub struct Conditions {
     /// The fence that the booking must have.
     #[prost(uint64, optional, tag = "3")]
     pub fence: Option<u64>,
+    /// The seats that a best-available hold must not choose: bit `n % 8` of byte `n / 8` for seat
+    /// `n`. They are not part of the fingerprint, so a retry may have others.
+    #[prost(bytes = "vec", tag = "4")]
+    pub unavailable: Vec<u8>,
 }
 
 impl Conditions {
-    pub(crate) const NONE: &Self =
-        &Self { from_stop: String::new(), to_stop: String::new(), fence: None };
+    pub(crate) const NONE: &Self = &Self {
+        from_stop: String::new(),
+        to_stop: String::new(),
+        fence: None,
+        unavailable: Vec::new(),
+    };
 
     /// Whether no field is set.
     pub fn is_empty(&self) -> bool {
-        !self.names_stops() && self.fence.is_none()
+        !self.names_stops() && self.fence.is_none() && self.unavailable.is_empty()
+    }
+
+    #[inline]
+    pub(crate) fn excludes(&self, seat: SeatNo) -> bool {
+        let byte = self.unavailable.get(seat.index() / 8);
+        byte.is_some_and(|byte| byte >> (seat.index() % 8) & 1 == 1)
     }
 
     pub(crate) fn names_stops(&self) -> bool {
@@ -34,7 +50,11 @@ impl Conditions {
 
     /// Checks the conditions of a hold or waitlist entry.
     pub(crate) fn validate_stops(&self) -> Result<(), InvalidOption> {
-        let Self { from_stop, to_stop, fence } = self;
+        let Self { from_stop, to_stop, fence, unavailable } = self;
+        if unavailable.len() > MAX_SEATS.div_ceil(8) {
+            let reason = "has more seats than any layout".into();
+            return Err(InvalidOption { field: "unavailable", reason });
+        }
         if fence.is_some() {
             return Err(InvalidOption { field: "fence", reason: "applies only to cancels".into() });
         }

@@ -15,6 +15,7 @@ enum Seed {
     Open,
     Variant,
     Join,
+    Segment,
 }
 
 /// The id of the command that opens `trip`.
@@ -25,6 +26,14 @@ pub fn of_open(trip: &str) -> CommandId {
 /// The id of the command that puts `hold` on the waitlist.
 pub fn of_join(hold: HoldId) -> CommandId {
     hash(hold.as_bytes(), Seed::Join)
+}
+
+/// The id of a segment of a split booking. The first has the id of the booking.
+pub fn of_segment(booking: HoldId, index: u32) -> HoldId {
+    match index {
+        0 => booking,
+        _ => hash(&[&booking.as_bytes()[..], &index.to_be_bytes()].concat(), Seed::Segment).into(),
+    }
 }
 
 /// The id of a payment, confirm, release or cancel. Other commands need their own.

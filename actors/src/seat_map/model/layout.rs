@@ -13,6 +13,8 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use super::attributes::Attributes;
 use super::layout_check;
 use super::layout_check::LayoutFault;
+use super::options::InvalidOption;
+use super::units::Units;
 
 /// An unvalidated layout, the input to [`Layout::new`].
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -135,6 +137,7 @@ pub struct Layout {
     zones_by_nfc: BTreeMap<String, ZoneNo>,
     /// Each seat's rank, or empty if none has one.
     ranks: Box<[u16]>,
+    units: Units,
     /// In order of rows and places, after those without a row.
     accessible: Box<[SeatNo]>,
     rows_ascend: bool,
@@ -207,7 +210,7 @@ impl Layout {
             zones_by_nfc.entry(zone.name.nfc().collect()).or_insert(number);
         }
         let digest = LayoutDigest([0; 16]);
-        let mut layout = Self {
+        let layout = Self {
             spec,
             places,
             zone_of,
@@ -217,18 +220,37 @@ impl Layout {
             zones_by_name,
             zones_by_nfc,
             ranks,
+            units: Units::default(),
             accessible,
             rows_ascend,
             digest,
         };
-        let mut bytes = Vec::new();
-        layout.write_canonical(&mut bytes);
-        layout.digest = LayoutDigest(xxh3_128(&bytes).to_be_bytes());
-        Ok(layout)
+        Ok(layout.with_digest())
     }
 
-    /// Appends the stored form. Ranks come first, after a 0 that cannot be a zone count.
+    /// Groups seats into units, such as tables or compartments. `units` has a number for each seat:
+    /// equal ones form a unit, and 0 is none. Units need cluster version 4.
+    pub fn with_units(mut self, units: Vec<u32>) -> Result<Self, InvalidOption> {
+        let had_units = self.has_units();
+        self.units = Units::new(self.seats(), units)?;
+        Ok(if had_units || self.has_units() { self.with_digest() } else { self })
+    }
+
+    fn with_digest(mut self) -> Self {
+        let mut bytes = Vec::new();
+        self.write_canonical(&mut bytes);
+        self.digest = LayoutDigest(xxh3_128(&bytes).to_be_bytes());
+        self
+    }
+
+    /// Appends the stored form. Ranks precede the zones, after a 0 that cannot be a zone count.
+    /// Units precede both, after a second 0 that cannot be a count of ranks.
     pub(crate) fn write_canonical(&self, out: &mut Vec<u8>) {
+        if self.has_units() {
+            out.extend_from_slice(&[0, 0]);
+            put_varint(self.units().len() as u64, out);
+            self.units().iter().for_each(|&unit| put_varint(unit.into(), out));
+        }
         if self.is_ranked() {
             out.push(0);
             put_varint(self.ranks.len() as u64, out);
@@ -244,6 +266,26 @@ impl Layout {
 
     pub(crate) fn is_ranked(&self) -> bool {
         !self.ranks.is_empty()
+    }
+
+    /// Each seat's unit or 0; empty if the layout has none.
+    pub fn units(&self) -> &[u32] {
+        &self.units.numbers
+    }
+
+    pub(crate) fn has_units(&self) -> bool {
+        !self.units().is_empty()
+    }
+
+    /// The seats of the seat's unit, ascending.
+    #[inline]
+    pub(crate) fn unit_of(&self, seat: SeatNo) -> Option<&[SeatNo]> {
+        self.units.of(seat)
+    }
+
+    /// The seats of each unit of the zone.
+    pub(crate) fn units_in(&self, zone: ZoneNo) -> impl Iterator<Item = &[SeatNo]> {
+        self.units.in_zone(zone)
     }
 
     pub(crate) fn accessible_seats(&self) -> &[SeatNo] {

@@ -117,6 +117,28 @@ pub const MAX_CHANNELS: usize = 32;
 /// Longest channel name, in bytes. Each hold of the channel stores it.
 pub const MAX_CHANNEL_NAME_BYTES: usize = 64;
 
+/// Maximum entries of fare classes per trip. A hold with a class is checked against each.
+pub const MAX_CLASSES: usize = 256;
+
+/// Maximum limits for single legs that can be set on a trip. The feed repeats them at each update.
+pub const MAX_LEG_LIMITS: usize = 4096;
+
+/// Longest name of a fare class, in bytes. Each hold of the class stores it.
+pub const MAX_CLASS_NAME_BYTES: usize = 32;
+
+/// Maximum seats of a table or compartment, and of the choice that a refusal offers instead.
+pub const MAX_UNIT_SEATS: usize = 32;
+
+/// Maximum segments of a split booking. Each takes a search.
+pub const MAX_SEGMENTS: usize = 8;
+
+/// How long a part of a bundle stays pinned before its shard asks for recovery, and the interval
+/// at which it asks again, in milliseconds. A confirm normally takes a few log entries.
+pub const PIN_CHECK_MS: u64 = 2000;
+
+/// Maximum size of the refusal that an aborted bundle keeps for retries.
+pub const MAX_BUNDLE_FAILURE_BYTES: usize = 2048;
+
 /// Maximum earlier definitions that a trip keeps for interpreting old records and retries.
 pub const MAX_REVISIONS: usize = 256;
 

@@ -5,11 +5,14 @@ use std::sync::Arc;
 use proto::ids::{BuyerId, Fence, HoldId};
 
 use super::attributes::Attributes;
+use super::bundle::BundleStep;
 use super::command::CommandBody;
 use super::details::{StopDetails, TripDetails};
+use super::fare_class::ClassUpdate;
 use super::layout::Layout;
 use super::layout_match::ZoneMapping;
 use super::open::{Open, Rules, Stop, TripFault};
+use super::version::ClusterVersion;
 use super::waitlist::Join;
 
 /// A management command. It cannot be part of a batch.
@@ -43,6 +46,10 @@ pub enum Manage {
     OpenDetailed(Arc<Open>, TripPolicy, Arc<TripDetails>),
     /// Like [`Manage::CancelTrip`], unless the trip has changed.
     CancelTripIf(TripGuard),
+    /// Create, change or remove a fare class.
+    SetClass(ClassUpdate),
+    /// Pin, commit, confirm or abort a part of a bundle. Not deduplicated.
+    Bundle(BundleStep),
 }
 
 impl Manage {
@@ -57,10 +64,13 @@ impl Manage {
     pub(super) fn needs_v4(&self) -> bool {
         match self {
             Self::OpenDetailed(..) | Self::CancelTripIf(_) => true,
+            Self::SetClass(_) | Self::Bundle(_) => true,
+            Self::Open(open, policy) => open.layout.has_units() || policy.has_selection_rules(),
             Self::Update(update) => update.needs_v4(),
-            Self::JoinWaitlist(join) => !join.conditions.is_empty(),
-            Self::Open(..)
-            | Self::CancelTrip
+            Self::JoinWaitlist(join) => {
+                !join.conditions.is_empty() || join.options.min_version() == ClusterVersion::V4
+            }
+            Self::CancelTrip
             | Self::Delete { .. }
             | Self::ArchiveIfDue
             | Self::SetChannel(_)
@@ -110,9 +120,20 @@ pub struct TripPolicy {
     /// An opaque tag for the origin of the trip. Only [`Update::source`] changes it.
     #[prost(fixed64, tag = "6")]
     pub source: u64,
+    /// Sell the seats of a [unit](Layout::with_units) only all together.
+    #[prost(bool, tag = "7")]
+    pub whole_units: bool,
+    /// Refuse a choice that isolates a free seat, if another choice would not.
+    #[prost(bool, tag = "8")]
+    pub no_single_gaps: bool,
 }
 
 impl TripPolicy {
+    #[inline]
+    pub(crate) fn has_selection_rules(&self) -> bool {
+        self.whole_units || self.no_single_gaps
+    }
+
     pub(crate) fn check(&self) -> Result<(), TripFault> {
         if !Attributes::KEPT.contains(Attributes::from_bits(self.entitlements)) {
             return Err(TripFault::Rule { rule: "entitlements" });
@@ -159,6 +180,8 @@ impl Update {
             || self.source_key.is_some()
             || !self.zone_mapping.is_empty()
             || self.if_plan.is_some()
+            || self.layout.as_ref().is_some_and(|layout| layout.has_units())
+            || self.rules.as_ref().is_some_and(|(_, policy)| policy.has_selection_rules())
     }
 }
 

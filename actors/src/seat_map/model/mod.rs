@@ -1,12 +1,15 @@
 //! Value types: commands, replies, refusals, layouts and sale rules.
 
+mod arguments;
 mod attributes;
 pub(super) mod bounds;
+mod bundle;
 mod change;
 mod command;
 mod conditions;
 pub mod derived_id;
 mod details;
+mod fare_class;
 mod layout;
 mod layout_check;
 mod layout_match;
@@ -18,21 +21,25 @@ mod record;
 mod refusal;
 mod refusal_text;
 mod reply;
+mod split;
+mod units;
 mod version;
 mod waitlist;
 
+pub use arguments::{Adjacent, Note, Part, SeatList, Seats, Span, Stock, ZoneRef};
 pub use attributes::Attributes;
+pub use bundle::{BundleAction, BundleMark, BundleStage, BundleStep};
 pub use change::{Change, ChangeKind, OwnerState};
 pub(crate) use change::{ChangeDetail, Replaced};
 pub(super) use command::hold_of;
 pub use command::{
-    Adjacent, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow, Extend, Hold,
-    HoldBest, HoldQuantity, Note, Part, Release, SeatList, Seats, Span, Stock, Swap, Unblock,
-    WithOptions, ZoneRef,
+    BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow, Extend, Hold, HoldBest,
+    HoldQuantity, Release, Swap, Unblock, WithOptions,
 };
 pub use conditions::Conditions;
 pub(super) use details::Route;
 pub use details::{StopDetails, TripDetails};
+pub use fare_class::{ClassUpdate, FareClass};
 pub use layout::{Layout, LayoutDigest, LayoutSpec, Place, SeatSpec, ZoneKind, ZoneSpec};
 pub(crate) use layout::{Segment, rank_cost};
 pub use layout_check::LayoutFault;
@@ -47,5 +54,7 @@ pub use refusal::{
     BatchFault, Blocking, CODES, Class, Refusal, Rejection, RejectionCode, SeatRef, Taken, Winners,
 };
 pub use reply::{Check, Grant, HoldPlaces, Lateness, Outcome, Places, Reply, ReplyStatus};
+pub use split::SeatSegment;
+pub(super) use split::Split;
 pub use version::{ClusterVersion, EntrySettings};
 pub use waitlist::{Join, WaitlistEntry};

@@ -5,7 +5,11 @@
 
 use std::fmt;
 
-use super::limits::MAX_CHANNEL_NAME_BYTES;
+use proto::ids::HoldId;
+
+use super::bundle::BundleMark;
+use super::limits::{MAX_CHANNEL_NAME_BYTES, MAX_CLASS_NAME_BYTES};
+use super::split::Split;
 use super::version::ClusterVersion;
 
 /// Fits the order ids of payment providers, and bounds the memory per hold.
@@ -27,6 +31,24 @@ pub struct HoldOptions {
     /// Whether the hold is exempt from the rule `close_at_departure`.
     #[prost(bool, tag = "4")]
     pub after_departure: bool,
+    /// The fare class that its places count against; empty for none.
+    #[prost(string, tag = "5")]
+    pub fare_class: String,
+    /// Requests the cheapest open class, which the granted hold then has as `fare_class`.
+    #[prost(bool, tag = "6")]
+    pub cheapest_class: bool,
+    /// Skips the selection rules, and every check of `fare_class`. It is not kept.
+    #[prost(bool, tag = "7")]
+    pub override_rules: bool,
+    /// Lets a best-available hold change seats on the way. It is not kept.
+    #[prost(bool, tag = "8")]
+    pub split_seats: bool,
+    /// Set for a part of a bundle.
+    #[prost(message, optional, boxed, tag = "9")]
+    pub bundle: Option<Box<BundleMark>>,
+    /// Set by the seat map for a segment of a split booking.
+    #[prost(message, optional, boxed, tag = "10")]
+    pub(crate) split: Option<Box<Split>>,
 }
 
 impl HoldOptions {
@@ -35,17 +57,46 @@ impl HoldOptions {
         channel: String::new(),
         entitlements: 0,
         after_departure: false,
+        fare_class: String::new(),
+        cheapest_class: false,
+        override_rules: false,
+        split_seats: false,
+        bundle: None,
+        split: None,
     };
 
     /// Whether no field is set.
     pub fn is_empty(&self) -> bool {
-        *self == Self::default()
+        self == Self::NONE
+    }
+
+    /// Whether it names a fare class or asks for the cheapest.
+    #[inline]
+    pub(crate) fn wants_class(&self) -> bool {
+        self.cheapest_class || !self.fare_class.is_empty()
+    }
+
+    /// For a later segment of a split booking, the id of the booking.
+    pub fn split_of(&self) -> Option<HoldId> {
+        self.split.as_ref().filter(|split| split.index > 0).map(|split| split.booking())
     }
 
     /// The lowest cluster version that knows every field that is set.
     pub(super) fn min_version(&self) -> ClusterVersion {
-        let Self { reference: _, channel, entitlements, after_departure } = self;
-        if *after_departure {
+        let Self {
+            reference: _,
+            channel,
+            entitlements,
+            after_departure,
+            fare_class: _,
+            cheapest_class: _,
+            override_rules,
+            split_seats,
+            bundle,
+            split: _,
+        } = self;
+        let has_flag = *after_departure || *override_rules || *split_seats;
+        if has_flag || self.wants_class() || bundle.is_some() {
             ClusterVersion::V4
         } else if channel.is_empty() && *entitlements == 0 {
             ClusterVersion::V2
@@ -54,11 +105,28 @@ impl HoldOptions {
         }
     }
 
-    /// Checks the lengths and characters of the texts.
+    /// Checks the lengths and characters of the texts, and that the fields agree.
     pub fn validate(&self) -> Result<(), InvalidOption> {
-        let Self { reference, channel, entitlements: _, after_departure: _ } = self;
-        InvalidOption::check_text("reference", reference, MAX_REFERENCE_BYTES)?;
-        InvalidOption::check_text("channel", channel, MAX_CHANNEL_NAME_BYTES)
+        InvalidOption::check_text("reference", &self.reference, MAX_REFERENCE_BYTES)?;
+        InvalidOption::check_text("channel", &self.channel, MAX_CHANNEL_NAME_BYTES)?;
+        InvalidOption::check_text("fare_class", &self.fare_class, MAX_CLASS_NAME_BYTES)?;
+        if self.cheapest_class && !self.fare_class.is_empty() {
+            let reason = "cannot be combined with fare_class".into();
+            return Err(InvalidOption { field: "cheapest_class", reason });
+        }
+        if self.split.as_ref().is_some_and(|split| !split.is_valid()) {
+            return Err(InvalidOption { field: "split", reason: "is malformed".into() });
+        }
+        self.bundle.as_ref().map_or(Ok(()), |mark| mark.validate())
+    }
+
+    /// Like [`HoldOptions::validate`], and refuses the fields that only the seat map sets.
+    pub(crate) fn validate_request(&self) -> Result<(), InvalidOption> {
+        if self.split.is_some() || self.bundle.as_ref().is_some_and(|mark| !mark.is_new()) {
+            let reason = "contain the state of an existing hold".into();
+            return Err(InvalidOption { field: "options", reason });
+        }
+        self.validate()
     }
 }
 

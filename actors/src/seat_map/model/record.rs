@@ -2,10 +2,12 @@
 
 use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 
-use super::command::Note;
+use super::arguments::Note;
+use super::bundle::{BundleMark, BundleStage};
 use super::options::HoldOptions;
 use super::refusal::Class;
 use super::reply::{Grant, Places, Reply};
+use super::split::Split;
 
 /// Sentinel for an absent slot or index.
 pub(crate) const NONE: u32 = u32::MAX;
@@ -120,13 +122,37 @@ impl Record {
     /// The state at `at`. An overdue hold counts as expired even before it is swept.
     #[inline]
     pub(crate) fn state_at(&self, at: Timestamp) -> HoldState {
-        if self.state.can_expire() && self.deadline <= at { HoldState::Expired } else { self.state }
+        if self.is_due(at) { HoldState::Expired } else { self.state }
     }
 
     /// Whether the hold has reached its deadline but has not been swept.
     #[inline]
     pub(crate) fn is_due(&self, at: Timestamp) -> bool {
-        self.state.can_expire() && self.deadline <= at
+        self.state.can_expire() && self.deadline <= at && !self.is_pinned()
+    }
+
+    /// Whether it is a part of a bundle that is being confirmed. At its deadline it does not expire,
+    /// but asks for recovery.
+    #[inline]
+    pub(crate) fn is_pinned(&self) -> bool {
+        self.state == HoldState::Paying
+            && self.bundle().is_some_and(|mark| mark.stage() != BundleStage::Open)
+    }
+
+    #[inline]
+    pub(crate) fn bundle(&self) -> Option<&BundleMark> {
+        self.extra.as_ref()?.options.bundle.as_deref()
+    }
+
+    #[inline]
+    pub(crate) fn split(&self) -> Option<&Split> {
+        self.extra.as_ref()?.options.split.as_deref()
+    }
+
+    /// Whether it is a later segment of a split booking, whose party the first one already counts.
+    #[inline]
+    pub(crate) fn is_continuation(&self) -> bool {
+        self.split().is_some_and(|split| split.index > 0)
     }
 
     /// The current grant.
@@ -176,6 +202,23 @@ impl Record {
     /// The optional fields, if any is set.
     pub(crate) fn options(&self) -> Option<&HoldOptions> {
         self.extra.as_ref().map(|extra| &extra.options).filter(|options| !options.is_empty())
+    }
+
+    /// The optional fields for a change record. Of a bundle they name only the lead trip.
+    #[inline]
+    pub(crate) fn reported_options(&self) -> Option<Box<HoldOptions>> {
+        let mut options = Box::new(self.options()?.clone());
+        if let Some(mark) = &mut options.bundle {
+            let lead_trip = std::mem::take(&mut mark.lead_trip);
+            **mark = BundleMark { lead_trip, ..BundleMark::default() };
+        }
+        Some(options)
+    }
+
+    /// The fare class; empty for none.
+    #[inline]
+    pub(crate) fn fare_class(&self) -> &str {
+        self.extra.as_ref().map_or("", |extra| &extra.options.fare_class)
     }
 
     /// The sales channel; empty for general sale.

@@ -177,7 +177,7 @@ pub enum Refusal {
     Rejected(Box<Rejection>),
 }
 
-/// A refusal by a channel, an entitlement rule or a management command.
+/// A refusal by a channel, a fare class, a sale rule or a management command.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 #[non_exhaustive]
 pub struct Rejection {
@@ -190,6 +190,30 @@ pub struct Rejection {
     /// When the cause ends, in Unix milliseconds; 0 if unknown.
     #[prost(uint64, tag = "3")]
     pub retry_at_ms: u64,
+    /// For [`RejectionCode::ClassClosed`]: the cheapest class that has the places, if any.
+    #[prost(string, tag = "4")]
+    pub next_class: String,
+    /// For [`RejectionCode::SelectionRule`]: the seats of the nearest valid choice, if any.
+    #[prost(string, repeated, tag = "5")]
+    pub alternatives: Vec<String>,
+    /// For [`RejectionCode::ClassClosed`]: the places that were requested.
+    #[prost(uint32, tag = "6")]
+    pub requested: u32,
+    /// For [`RejectionCode::ClassClosed`]: the places that the named class has left.
+    #[prost(uint32, tag = "7")]
+    pub available: u32,
+}
+
+impl Rejection {
+    pub(crate) fn new(code: RejectionCode, message: impl Into<String>) -> Self {
+        Self { code: code.into(), message: message.into(), ..Self::default() }
+    }
+}
+
+impl From<Rejection> for Refusal {
+    fn from(rejection: Rejection) -> Self {
+        Self::Rejected(Box::new(rejection))
+    }
 }
 
 /// The kind of a [`Rejection`].
@@ -212,6 +236,16 @@ pub enum RejectionCode {
     WaitlistFull = 6,
     /// The named stops do not identify one ride. Correct them, or give the legs.
     InvalidLegs = 7,
+    /// The fare class is sold out, outside its window or not sold in the zone. Take the next one.
+    ClassClosed = 8,
+    /// The trip has no such fare class. Correct the name.
+    UnknownClass = 9,
+    /// The choice divides a unit or isolates a seat. Take the alternatives.
+    SelectionRule = 10,
+    /// The command does not apply to this kind of hold, or its features cannot be combined.
+    NotSupported = 11,
+    /// A bundle is being confirmed. The refusal is not recorded: retry with the same id.
+    Pinned = 12,
 }
 
 impl RejectionCode {
@@ -220,11 +254,7 @@ impl RejectionCode {
     }
 
     pub(crate) fn until(self, retry_at_ms: u64, message: impl Into<String>) -> Refusal {
-        Refusal::Rejected(Box::new(Rejection {
-            code: self.into(),
-            message: message.into(),
-            retry_at_ms,
-        }))
+        Rejection { retry_at_ms, ..Rejection::new(self, message) }.into()
     }
 
     /// Index into [`CODES`].
@@ -238,6 +268,11 @@ impl RejectionCode {
             Self::BookingsAffected => 38,
             Self::VersionMismatch => 39,
             Self::WaitlistFull => 40,
+            Self::ClassClosed => 41,
+            Self::UnknownClass => 42,
+            Self::SelectionRule => 43,
+            Self::NotSupported => 44,
+            Self::Pinned => 45,
         }
     }
 }
@@ -326,6 +361,15 @@ impl Refusal {
         CODES[self.number()]
     }
 
+    /// The code of a [`Refusal::Rejected`], also in a batch.
+    pub fn rejection_code(&self) -> Option<RejectionCode> {
+        match self {
+            Self::Rejected(rejection) => Some(rejection.code()),
+            Self::InBatch { refusal, .. } => refusal.rejection_code(),
+            _ => None,
+        }
+    }
+
     /// Whether the refusal depends on counters, which are stale until due holds are swept.
     pub(crate) fn rests_on_counts(&self) -> bool {
         match self {
@@ -409,6 +453,11 @@ codes! {
     38 "BOOKINGS_AFFECTED";
     39 "VERSION_MISMATCH";
     40 "WAITLIST_FULL";
+    41 "CLASS_CLOSED";
+    42 "UNKNOWN_CLASS";
+    43 "SELECTION_RULE";
+    44 "NOT_SUPPORTED";
+    45 "PINNED";
 }
 
 impl From<LayoutFault> for Refusal {

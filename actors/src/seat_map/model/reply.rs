@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use proto::ids::{Fence, HoldId, Legs, LogPosition, Timestamp, ZoneNo};
 
-use super::command::SeatList;
+use super::arguments::SeatList;
 use super::layout::Layout;
 use super::manage::Receipt;
 use super::record::HoldState;
 use super::refusal::Refusal;
+use super::split::SeatSegment;
 
 /// The result of a command.
 pub type Outcome = Result<Reply, Refusal>;
@@ -119,6 +120,8 @@ pub struct ReplyStatus {
     /// The present places of the command's hold, unless it has ended. A hold or confirm can leave
     /// them out if they are exactly as granted.
     pub places: Option<HoldPlaces>,
+    /// The fare class of the command's hold; empty for none.
+    pub fare_class: String,
 }
 
 /// The places that a hold or booking has now.
@@ -133,6 +136,8 @@ pub struct HoldPlaces {
     pub layout: Arc<Layout>,
     /// Whether an update or swap has given it other places than it was granted.
     pub moved: bool,
+    /// All segments of a split booking. `places` and `legs` are those of the first.
+    pub segments: Vec<SeatSegment>,
 }
 
 /// What a hold was granted.

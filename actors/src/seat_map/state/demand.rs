@@ -28,6 +28,8 @@ pub(crate) struct Need {
     pub(crate) avoided: Attributes,
     pub(crate) entitlements: u32,
     pub(crate) channel: String,
+    pub(crate) fare_class: String,
+    pub(crate) cheapest_class: bool,
 }
 
 impl Need {
@@ -42,6 +44,8 @@ impl Need {
             avoided: request.avoided,
             entitlements: options.entitlements,
             channel: options.channel.clone(),
+            fare_class: options.fare_class.clone(),
+            cheapest_class: options.cheapest_class,
         }
     }
 }
@@ -55,6 +59,8 @@ pub(crate) enum Shortage {
     Seats(u32),
     /// No run of eligible seats is long enough.
     Run,
+    /// The fare class is closed in every zone.
+    Class,
 }
 
 /// Entries with the same need.

@@ -118,11 +118,24 @@ fn check_records(map: &SeatMap) -> Result<(), Violation> {
             || record.places.count() == 0
             || live && record.state.can_expire() && record.deadline <= map.clock
             || record.fence.get() > map.position.packed()
+            || live && !is_in_step_with_segments(map, &record)
         {
             return Err(Violation::Record { hold: record.id });
         }
     }
     Ok(())
+}
+
+/// Whether all segments of a split booking are live, alike and consecutive.
+pub(in crate::seat_map) fn is_in_step_with_segments(map: &SeatMap, record: &Record) -> bool {
+    let Some(split) = record.split() else { return true };
+    let segments = split.ids().map(|id| Some(map.registry.record(map.registry.live_slot(id)?)));
+    let Some(segments) = segments.collect::<Option<Vec<_>>>() else { return false };
+    map.has_splits
+        && segments.is_sorted_by(|a, b| {
+            (a.state, a.deadline, &a.buyer) == (b.state, b.deadline, &b.buyer)
+                && a.legs.to() == b.legs.from()
+        })
 }
 
 fn check_seats(map: &SeatMap) -> Result<(), Violation> {
@@ -165,7 +178,10 @@ fn check_counters(map: &SeatMap) -> Result<(), Violation> {
             Places::Quantity { zone, count } => counters.add(*zone, record.legs, class, *count),
         }
     }
-    if counters.cells() != map.counters.cells() || !map.channels_match_records() {
+    if counters.cells() != map.counters.cells()
+        || !map.channels_match_records()
+        || !map.classes_match_records()
+    {
         return Err(Violation::Counters);
     }
     for (zone, spec) in (0..).map(ZoneNo::new).zip(layout.zones()) {
@@ -195,9 +211,7 @@ fn check_deadlines(map: &SeatMap) -> Result<(), Violation> {
 
 fn check_buyers(map: &SeatMap) -> Result<(), Violation> {
     let mut expected = std::collections::BTreeMap::new();
-    for (_, record) in
-        map.registry.records().filter(|(_, record)| map.counts(&record.buyer, record.state))
-    {
+    for (_, record) in map.registry.records().filter(|(_, record)| map.counts(record)) {
         *expected.entry(&record.buyer).or_insert(0) += record.places.count();
     }
     let right = expected.iter().all(|(buyer, count)| map.buyers.count(buyer) == *count);

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use proto::ids::{CommandId, LogPosition, Timestamp};
+use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
 
 use super::buyers::Buyers;
 use super::channels::Channels;
+use super::classes::Classes;
 use super::counters::Counters;
 use super::deadlines::Deadlines;
 use super::journal::{Journal, NOWHERE};
@@ -44,6 +45,10 @@ pub struct SeatMap {
     pub(in crate::seat_map) removed: bool,
     /// Whether the last command was a duplicate. Not replicated.
     pub(in crate::seat_map) replayed: bool,
+    /// Whether the trip has ever granted a split booking. Until then commands need not look for one.
+    pub(in crate::seat_map) has_splits: bool,
+    /// Whether `stalled` is from the last command. Not replicated.
+    pub(in crate::seat_map) has_stalled: bool,
     /// What the current command has used of `MAX_SEARCH_WORK`. Zero between commands.
     pub(in crate::seat_map) search_work: SearchWork,
     /// The settings of the entry being applied. Not stored.
@@ -54,6 +59,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) policy: TripPolicy,
     /// Sales channels, in order of creation.
     pub(in crate::seat_map) channels: Channels,
+    /// Fare classes.
+    pub(in crate::seat_map) classes: Classes,
     /// The parties that wait for places; `None` if there are none.
     pub(in crate::seat_map) waitlist: Option<Box<Waitlist>>,
     /// Earlier definitions, oldest first.
@@ -84,6 +91,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) first_definition: Option<u64>,
     /// Index and original position of each duplicate in the last batch. Not replicated.
     pub(in crate::seat_map) replayed_parts: Box<[(usize, LogPosition)]>,
+    /// The pinned parts of bundles that reached their deadline. Not replicated.
+    pub(in crate::seat_map) stalled: Vec<HoldId>,
 }
 
 /// Seats compared, by kind of search. Each kind has its own limit, so that a few split parties do
@@ -122,6 +131,10 @@ impl SeatMap {
             cancelled: false,
             removed: false,
             replayed: false,
+            has_splits: false,
+            has_stalled: false,
+            stalled: Vec::new(),
+            classes: Classes::default(),
             search_work: SearchWork::default(),
             settings: EntrySettings::default(),
             outage_ms: 0,
@@ -244,6 +257,12 @@ impl SeatMap {
     /// How many holds expired at the last command that was applied.
     pub fn swept(&self) -> u32 {
         self.swept
+    }
+
+    /// The parts of bundles that the last command found pinned for too long.
+    #[inline]
+    pub fn stalled_parts(&self) -> &[HoldId] {
+        if self.has_stalled { &self.stalled } else { &[] }
     }
 
     /// Whether nothing is scheduled, so that the trip may be passivated.

@@ -2,6 +2,7 @@
 
 mod buyers;
 pub(super) mod channels;
+pub(super) mod classes;
 mod counters;
 mod deadlines;
 pub(super) mod demand;
@@ -28,6 +29,7 @@ pub(super) mod terms;
 mod view;
 pub(super) mod waitlist;
 
+pub use classes::ClassStatus;
 pub use journal::Journal;
 pub(super) use map::ApplyContext;
 pub use map::SeatMap;

@@ -87,10 +87,11 @@ impl SeatMap {
     pub(in crate::seat_map) fn take_places(&mut self, slot: u32, places: &Places) {
         let record = self.registry.record(slot);
         let (legs, class) = (record.legs, live_class(record));
-        if self.counts(&record.buyer, record.state) {
+        if self.counts(record) {
             self.buyers.add(&record.buyer, places.count());
         }
         self.channels.count(&self.terms.layout, record, places, Counters::add);
+        self.classes.count(&self.terms.layout, record, places, 1);
 
         match places {
             Places::Seats(seats) => {
@@ -120,10 +121,11 @@ impl SeatMap {
             }
             Places::Quantity { zone, count } => self.counters.subtract(*zone, legs, class, *count),
         }
-        if self.counts(&record.buyer, record.state) {
+        if self.counts(record) {
             self.buyers.subtract(&record.buyer, places.count());
         }
         self.channels.count(&self.terms.layout, record, places, Counters::subtract);
+        self.classes.count(&self.terms.layout, record, places, -1);
         if let Some(waitlist) = &mut self.waitlist {
             waitlist.note_freed(&self.terms.layout, record, places);
         }
@@ -192,7 +194,7 @@ impl SeatMap {
         let (hold, buyer, legs) = (Some(record.id), record.buyer.clone(), Some(record.legs));
         let detail = ChangeDetail {
             before: record.state.class(),
-            options: record.options().cloned().map(Box::new),
+            options: record.reported_options(),
             owner: self.is_v4().then(|| owner_state(record, kind)),
             ..ChangeDetail::default()
         };
@@ -287,10 +289,13 @@ impl SeatMap {
         self.last_change = self.journal.push(self.last_change, change, detail);
     }
 
-    /// Whether the trip counts a record of this buyer, in this state, towards the buyer's limit.
+    /// Whether the trip counts a record towards its buyer's limit.
     #[inline]
-    pub(in crate::seat_map) fn counts(&self, buyer: &BuyerId, state: HoldState) -> bool {
-        self.terms.max_seats_per_buyer != 0 && !buyer.is_anonymous() && state.counts_for_buyer()
+    pub(in crate::seat_map) fn counts(&self, record: &Record) -> bool {
+        self.terms.max_seats_per_buyer != 0
+            && !record.buyer.is_anonymous()
+            && record.state.counts_for_buyer()
+            && !record.is_continuation()
     }
 }
 

@@ -9,7 +9,9 @@ use super::map::SeatMap;
 use super::view::{HoldView, hold_view};
 use crate::seat_map::codec::values::finished::Finished;
 use crate::seat_map::codec::values::history::{self, Item, Step};
-use crate::seat_map::model::{Change, ChangeKind, HoldOptions, HoldState, Layout, Record};
+use crate::seat_map::model::{
+    Change, ChangeKind, HoldOptions, HoldState, Layout, Record, SeatSegment,
+};
 
 /// Selects holds and bookings. `None` matches everything.
 #[derive(Clone, Debug, Default)]
@@ -37,6 +39,8 @@ pub struct HoldDetails<'a> {
     pub options: HoldOptions,
     /// The layout that its places refer to. For a finished hold it may be an earlier one.
     pub layout: &'a Layout,
+    /// All segments, if it is one of a split booking.
+    pub segments: Vec<SeatSegment>,
 }
 
 impl SeatMap {
@@ -91,7 +95,26 @@ impl SeatMap {
             hold: hold_view(record),
             options: record.options().cloned().unwrap_or_default(),
             layout: &self.definition_of(record).layout,
+            segments: self.segments_of(record),
         }
+    }
+
+    pub(in crate::seat_map) fn segments_of(&self, record: &Record) -> Vec<SeatSegment> {
+        let segment = |record: Cow<'_, Record>| SeatSegment {
+            hold: record.id,
+            seats: record.places.seats().into(),
+            legs: record.legs,
+        };
+        self.segment_records(record).map(segment).collect()
+    }
+
+    /// The retained records of all segments, if `record` is one of a split booking.
+    pub(in crate::seat_map) fn segment_records(
+        &self,
+        record: &Record,
+    ) -> impl Iterator<Item = Cow<'_, Record>> + use<'_> {
+        let ids = record.split().map(|split| split.ids()).into_iter().flatten();
+        ids.filter_map(|id| Some(self.registry.find_hold(id, self.clock)?.record))
     }
 
     /// The changes that led to a live hold, booking or block, without extensions. They are recorded

@@ -10,11 +10,12 @@ use proto::ids::{Legs, LogPosition};
 
 use super::buyers::Buyers;
 use super::channels::by_zone;
+use super::classes::Classes;
 use super::counters::Counters;
 use super::map::SeatMap;
 use super::occupancy::Occupancy;
 use super::terms::Terms;
-use crate::seat_map::model::{LayoutMatch, Open, Record, Replaced, ZoneMapping};
+use crate::seat_map::model::{FareClass, LayoutMatch, Open, Record, Replaced, ZoneMapping};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Revision {
@@ -104,10 +105,12 @@ impl SeatMap {
         self.open = open;
     }
 
-    /// Recomputes everything that is derived from the definition and the live records.
-    pub(in crate::seat_map) fn rebuild_indexes(&mut self) {
+    /// Recomputes everything that is derived from the definition and the live records, with the
+    /// fare classes as they apply to that definition.
+    pub(in crate::seat_map) fn rebuild_indexes(&mut self, classes: Vec<FareClass>) {
         let (channels, open) = (self.channel_specs(), &self.open);
         self.channels.edit(Vec::clear);
+        self.classes = Classes::default();
         self.occupancy = Occupancy::new(open.layout.seats().len(), open.leg_count());
         self.counters = Counters::new(open.layout.zones().len(), open.leg_count());
         self.buyers = Buyers::default();
@@ -120,5 +123,6 @@ impl SeatMap {
             self.take_places(slot, &self.registry.record(slot).places.clone());
         }
         self.set_channels(channels);
+        self.set_classes(classes);
     }
 }

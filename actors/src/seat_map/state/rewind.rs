@@ -74,7 +74,7 @@ impl Rewind {
         }
         (self.map.policy, self.map.trip_details) = (old.policy, Arc::clone(&old.details));
         self.map.redefine(Arc::clone(&old.open));
-        self.map.rebuild_indexes();
+        self.map.rebuild_indexes(Vec::new());
         Some(())
     }
 

@@ -105,6 +105,7 @@ impl SeatMap {
             + self.registry.heap_bytes()
             + self.deadlines.heap_bytes()
             + self.buyers.heap_bytes()
+            + self.classes.heap_bytes()
             + self.waitlist.as_ref().map_or(0, |waitlist| waitlist.heap_bytes())
     }
 }

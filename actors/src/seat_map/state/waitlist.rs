@@ -158,7 +158,7 @@ impl SeatMap {
 
     /// Makes the current command check every entry before it ends, because rules have changed.
     #[inline]
-    pub(super) fn schedule_waitlist_scan(&mut self) {
+    pub(in crate::seat_map) fn schedule_waitlist_scan(&mut self) {
         if let Some(waitlist) = &mut self.waitlist {
             (waitlist.needs_scan, waitlist.demand) = (true, None);
         }

@@ -70,6 +70,7 @@ fn held(reply: &[u8]) -> Option<HoldResponse> {
         replayed: false,
         superseded: false,
         places: None,
+        fare_class: String::new(),
     })
 }
 
@@ -198,6 +199,9 @@ mod tests {
             Some(Reply::Held(HoldResponse { seats: vec!["1A".into()], ..Default::default() })),
             Some(Reply::Problem(Box::new(Problem { replayed: true, ..taken(1, 1) }))),
             Some(Reply::Held(HoldResponse { replayed: true, ..Default::default() })),
+            Some(Reply::Held(HoldResponse { fare_class: "saver".into(), ..Default::default() })),
+            Some(Reply::Problem(Box::new(Problem { next_class: "flex".into(), ..taken(1, 1) }))),
+            Some(Reply::Problem(Box::new(Problem { trip_id: "trip".into(), ..taken(1, 1) }))),
             Some(Reply::Confirmed(ConfirmResponse { replayed: true, ..Default::default() })),
             Some(Reply::Released(ReleaseResponse { replayed: true, ..Default::default() })),
             Some(Reply::Cancelled(CancelResponse::default())),

@@ -9,9 +9,10 @@ use crate::seat_map::codec::values::wire::{from_bytes, invalid, to_bytes};
 use crate::seat_map::model::bounds::check_channel;
 use crate::seat_map::model::limits::{MAX_CHANNELS, MAX_REVISIONS};
 use crate::seat_map::model::{
-    Channel, HoldBest, Span, TripDetails, TripPolicy, WaitlistEntry, ZoneRef,
+    Channel, FareClass, HoldBest, Span, TripDetails, TripPolicy, WaitlistEntry, ZoneRef,
 };
 use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::classes;
 use crate::seat_map::state::revisions::Revision;
 
 #[derive(PartialEq, prost::Message)]
@@ -40,6 +41,10 @@ pub(super) struct StateExt {
     details: Option<TripDetails>,
     #[prost(uint64, optional, tag = "12")]
     spill_scope: Option<u64>,
+    #[prost(message, repeated, tag = "13")]
+    classes: Vec<FareClass>,
+    #[prost(bool, tag = "14")]
+    has_splits: bool,
 }
 
 #[derive(PartialEq, prost::Message)]
@@ -118,6 +123,8 @@ impl StateExt {
                 .map(Timestamp::as_unix_ms),
             details: (!map.trip_details.is_empty()).then(|| TripDetails::clone(&map.trip_details)),
             spill_scope: map.registry.spill.inherited_scope,
+            classes: map.class_specs(),
+            has_splits: map.has_splits,
         };
         (ext != Self::default()).then_some(ext)
     }
@@ -132,6 +139,7 @@ impl StateExt {
             || self.policy == Some(TripPolicy::default())
             || self.channels.len() > MAX_CHANNELS
             || self.channels.iter().any(|channel| check_channel(channel).is_err())
+            || !classes::are_valid(&self.classes, &map.open)
             || self.revisions.len() > MAX_REVISIONS
             || self.details.as_ref().is_some_and(|details| {
                 details.is_empty() || details.check(map.open.stops.len()).is_err()
@@ -147,7 +155,9 @@ impl StateExt {
         map.registry.spill.inherited_scope = self.spill_scope;
         map.cancelled = self.cancelled;
         map.first_definition = self.first_definition;
+        map.has_splits = self.has_splits;
         map.set_channels(self.channels);
+        map.set_classes(self.classes);
         for StoredRevision { definition, until_position, until_version } in self.revisions {
             let definition = from_bytes(&definition, |reader| get_replaced(reader, resolver))?;
             map.add_revision(Revision {

@@ -20,6 +20,7 @@ use crate::seat_map::codec::values::wire::{Reader, invalid, put_message, put_num
 use crate::seat_map::model::limits::MAX_TTL_MS;
 use crate::seat_map::model::{Layout, Places, Record, ZoneKind};
 use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::invariants::is_in_step_with_segments;
 
 /// Estimated encoded size without sealed pages. A hold takes about 60 bytes.
 pub(crate) fn about_bytes(map: &SeatMap) -> usize {
@@ -82,6 +83,9 @@ pub(crate) fn get(
         }
         restore_live(&mut map, record)?;
     }
+    if !map.registry.records().all(|(_, record)| is_in_step_with_segments(&map, record)) {
+        return invalid("split booking");
+    }
     idempotency::get(reader, &mut map, pages)?;
     if map.is_waitlist_consistent() { Ok(map) } else { invalid("waitlist") }
 }
@@ -99,7 +103,7 @@ fn restore_live(map: &mut SeatMap, record: Record) -> Result<(), DecodeError> {
     if !free {
         return invalid("owner of a place");
     }
-    if record.is_due(map.clock) {
+    if record.state.can_expire() && record.deadline <= map.clock {
         return invalid("deadline");
     }
     map.restore_record(record);

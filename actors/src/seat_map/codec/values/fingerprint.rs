@@ -13,9 +13,9 @@ use super::open::Layouts;
 use super::wire::to_bytes;
 use super::{manage, open};
 use crate::seat_map::model::{
-    Adjacent, BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow, Extend, Hold,
-    HoldBest, HoldQuantity, LatePolicy, Part, Release, Seats, Span, Stock, Swap, Unblock,
-    WithOptions, ZoneRef,
+    Adjacent, BeginPayment, Block, Cancel, Command, CommandBody, Conditions, Confirm, ExpireNow,
+    Extend, Hold, HoldBest, HoldQuantity, LatePolicy, Part, Release, Seats, Span, Stock, Swap,
+    Unblock, WithOptions, ZoneRef,
 };
 
 /// The fingerprint of a body, best taken over its canonical form.
@@ -83,6 +83,12 @@ pub(crate) fn of(body: &CommandBody) -> u64 {
         CommandBody::WithOptions(with) => {
             let WithOptions { base, options, conditions } = &**with;
             hasher.about(21, of(base).into(), xxh3_64(&options.encode_to_vec()));
+            let conditions = Conditions {
+                from_stop: conditions.from_stop.clone(),
+                to_stop: conditions.to_stop.clone(),
+                fence: conditions.fence,
+                unavailable: Vec::new(),
+            };
             if !conditions.is_empty() {
                 hasher.word(xxh3_64(&conditions.encode_to_vec()));
             }

@@ -13,6 +13,7 @@ use crate::seat_map::model::{
 
 /// Reads a layout and checks it.
 pub(crate) fn get(reader: &mut Reader<'_>) -> Result<Layout, DecodeError> {
+    let units = get_units(reader)?;
     let ranks = get_ranks(reader)?;
     let zones = (0..reader.count(MAX_ZONES, "number of zones")?).map(|_| get_zone(reader));
     let zones = zones.collect::<Result<_, _>>()?;
@@ -21,10 +22,24 @@ pub(crate) fn get(reader: &mut Reader<'_>) -> Result<Layout, DecodeError> {
     if !ranks.is_empty() && ranks.len() != seats.len() {
         return invalid("number of ranks");
     }
+    if !units.is_empty() && units.len() != seats.len() {
+        return invalid("number of units");
+    }
     let rows = (0..reader.count(MAX_ROWS, "number of rows")?).map(|_| get_row(reader));
     let rows = rows.collect::<Result<_, _>>()?;
-    Layout::ranked(LayoutSpec { zones, seats, rows }, ranks)
-        .map_err(|fault| DecodeError::Invalid { what: name_of(&fault) })
+    let layout = Layout::ranked(LayoutSpec { zones, seats, rows }, ranks)
+        .map_err(|fault| DecodeError::Invalid { what: name_of(&fault) })?;
+    if units.is_empty() { Ok(layout) } else { layout.with_units(units).or(invalid("unit")) }
+}
+
+fn get_units(reader: &mut Reader<'_>) -> Result<Vec<u32>, DecodeError> {
+    if !reader.rest().starts_with(&[0, 0]) {
+        return Ok(Vec::new());
+    }
+    reader.take(2)?;
+    let units = (0..reader.count(MAX_SEATS, "number of units")?).map(|_| reader.small("unit"));
+    let units: Vec<u32> = units.collect::<Result<_, _>>()?;
+    if units.iter().all(|&unit| unit == 0) { invalid("unit") } else { Ok(units) }
 }
 
 fn get_ranks(reader: &mut Reader<'_>) -> Result<Vec<u16>, DecodeError> {

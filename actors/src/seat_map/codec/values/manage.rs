@@ -3,15 +3,16 @@
 
 use std::sync::Arc;
 
-use proto::ids::{BuyerId, Fence, HoldId};
+use proto::ids::{BuyerId, Fence, HoldId, TripId};
 
 use super::error::DecodeError;
 use super::open::{self, Layouts, Resolver};
 use super::wire::{Reader, from_bytes, invalid, put_message, to_bytes};
 use super::{command, layout};
+use crate::seat_map::model::limits::MAX_BUNDLE_FAILURE_BYTES;
 use crate::seat_map::model::{
-    Attributes, Conditions, HoldOptions, Join, Manage, StopDetails, Transfer, TripPolicy, Update,
-    ZoneMapping,
+    Attributes, BundleAction, BundleStep, Conditions, HoldOptions, Join, LatePolicy, Manage,
+    StopDetails, Transfer, TripPolicy, Update, ZoneMapping,
 };
 
 #[derive(prost::Message)]
@@ -72,6 +73,53 @@ struct StoredTransfer {
     fence: Option<u64>,
     #[prost(uint32, tag = "4")]
     entitlements: u32,
+}
+
+#[derive(prost::Message)]
+struct StoredStep {
+    #[prost(bytes = "vec", tag = "1")]
+    bundle: Vec<u8>,
+    #[prost(string, tag = "2")]
+    lead_trip: String,
+    #[prost(uint32, tag = "3")]
+    action: u32,
+    #[prost(bytes = "vec", tag = "4")]
+    failure: Vec<u8>,
+}
+
+impl StoredStep {
+    fn of(BundleStep { bundle, lead_trip, action }: &BundleStep) -> Self {
+        let (action, failure) = match action {
+            BundleAction::Pin(None) => (1, Vec::new()),
+            BundleAction::Pin(Some(LatePolicy::Refuse)) => (2, Vec::new()),
+            BundleAction::Pin(Some(LatePolicy::Reacquire)) => (3, Vec::new()),
+            BundleAction::Commit => (4, Vec::new()),
+            BundleAction::Confirm => (5, Vec::new()),
+            BundleAction::Abort { failure, failed_to_confirm: false } => (6, failure.clone()),
+            BundleAction::Abort { failure, failed_to_confirm: true } => (7, failure.clone()),
+        };
+        let (bundle, lead_trip) = (bundle.as_bytes().to_vec(), lead_trip.as_str().to_owned());
+        Self { bundle, lead_trip, action, failure }
+    }
+
+    fn load(self) -> Result<BundleStep, DecodeError> {
+        let action = match (self.action, self.failure.len()) {
+            (1, 0) => BundleAction::Pin(None),
+            (2, 0) => BundleAction::Pin(Some(LatePolicy::Refuse)),
+            (3, 0) => BundleAction::Pin(Some(LatePolicy::Reacquire)),
+            (4, 0) => BundleAction::Commit,
+            (5, 0) => BundleAction::Confirm,
+            (6 | 7, ..=MAX_BUNDLE_FAILURE_BYTES) => {
+                BundleAction::Abort { failure: self.failure, failed_to_confirm: self.action == 7 }
+            }
+            _ => return invalid("step of a bundle"),
+        };
+        Ok(BundleStep {
+            bundle: HoldId::from_slice(&self.bundle).or(invalid("hold id"))?,
+            lead_trip: TripId::new(&self.lead_trip).or(invalid("trip id"))?,
+            action,
+        })
+    }
 }
 
 #[derive(PartialEq, prost::Message)]
@@ -163,6 +211,14 @@ pub(crate) fn put(out: &mut Vec<u8>, manage: &Manage, layouts: Layouts) {
             out.push(11);
             put_message(out, guard);
         }
+        Manage::SetClass(update) => {
+            out.push(12);
+            put_message(out, update);
+        }
+        Manage::Bundle(step) => {
+            out.push(13);
+            put_message(out, &StoredStep::of(step));
+        }
     }
 }
 
@@ -194,6 +250,8 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Man
             Arc::new(reader.message()?),
         ),
         11 => Manage::CancelTripIf(reader.message()?),
+        12 => Manage::SetClass(reader.message()?),
+        13 => Manage::Bundle(reader.message::<StoredStep>()?.load()?),
         _ => return invalid("command"),
     })
 }

@@ -1,0 +1,203 @@
+//! The limits that fare classes put on every command that takes places.
+
+use mutants::InventoryMutant;
+use proto::ids::{Legs, Timestamp, ZoneNo};
+
+use crate::seat_map::model::{HoldOptions, Places, Record, Refusal, Rejection, RejectionCode};
+use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::channels::by_zone;
+use crate::seat_map::state::classes::{ByClass, ClassState};
+
+/// What the fare classes can sell to one request.
+pub(super) struct Fares<'a> {
+    map: &'a SeatMap,
+    /// The time for the sale windows; `None` ignores them.
+    at: Option<Timestamp>,
+    /// `None` asks for the cheapest class.
+    name: Option<&'a str>,
+    remaining: ByClass<u32>,
+}
+
+/// Why a class cannot sell some places.
+enum Obstacle {
+    NotInZone(ZoneNo),
+    OpensAt(u64),
+    HasClosed,
+    /// The places that it has left.
+    SoldOut(u32),
+}
+
+impl<'a> Fares<'a> {
+    /// `None` if no class constrains the request. Refuses an unknown class.
+    #[inline]
+    pub(super) fn of(
+        map: &'a SeatMap,
+        at: Timestamp,
+        options: &'a HoldOptions,
+        legs: Legs,
+    ) -> Result<Option<Self>, Refusal> {
+        let name = options.fare_class.as_str();
+        if options.cheapest_class {
+            Ok(Some(Self::new(map, Some(at), None, legs)))
+        } else if name.is_empty() || options.override_rules {
+            Ok(None)
+        } else if has_class(map, name) {
+            Ok(Some(Self::new(map, Some(at), Some(name), legs)))
+        } else {
+            Err(RejectionCode::UnknownClass.because(format!("there is no fare class {name}")))
+        }
+    }
+
+    pub(super) fn new(
+        map: &'a SeatMap,
+        at: Option<Timestamp>,
+        name: Option<&'a str>,
+        mut legs: Legs,
+    ) -> Self {
+        if InventoryMutant::ChecksClassOnFirstLeg.is_planted() {
+            legs = Legs::new(legs.from(), legs.from() + 1).unwrap_or(legs);
+        }
+        Self { map, at, name, remaining: map.classes.remaining(legs) }
+    }
+
+    fn entries(&self) -> impl Iterator<Item = (&'a ClassState, u32)> {
+        let classes: &'a [ClassState] = &self.map.classes;
+        classes.iter().zip(self.remaining.iter().copied())
+    }
+
+    /// The order in which a search visits the zone, lowest first; `None` if the class is closed
+    /// there. Zones without classes come last.
+    pub(super) fn tier(&self, zone: ZoneNo, quantity: u32) -> Option<u32> {
+        let mut in_zone = self.entries().filter(|(class, _)| class.covers(zone)).peekable();
+        if self.name.is_none() && in_zone.peek().is_none() {
+            return Some(u32::MAX);
+        }
+        let mut open =
+            in_zone.filter(|&(class, left)| self.refuses(class, left, quantity).is_none());
+        match self.name {
+            Some(name) => open.any(|(class, _)| class.spec.name == name).then_some(0),
+            None => open.map(|(class, _)| class.spec.rank).min(),
+        }
+    }
+
+    /// The class that the places count against; empty if their zones have none.
+    pub(super) fn check(&self, places: &Places) -> Result<&'a str, Refusal> {
+        let Some(name) = self.name else {
+            let has_classes = |(zone, _)| self.entries().any(|(class, _)| class.covers(zone));
+            return match self.cheapest(places) {
+                Some(name) => Ok(name),
+                None if by_zone(self.map.layout(), places).any(has_classes) => {
+                    Err(self.all_closed(places))
+                }
+                None => Ok(""),
+            };
+        };
+        match self.obstacle(name, places, &Places::none()) {
+            None => Ok(name),
+            Some(obstacle) => Err(self.closed(name, obstacle, places)),
+        }
+    }
+
+    /// The refusal for a search that `tier` has kept from these zones.
+    pub(super) fn refuse_zones(&self, zones: &[ZoneNo], count: u32) -> Option<Refusal> {
+        let all = zones.iter().map(|&zone| Places::Quantity { zone, count });
+        let rank = |places: &Places| self.open_for(places).map(|class| class.spec.rank).min();
+        let best = all.min_by_key(|places| rank(places).map_or(u64::MAX, u64::from))?;
+        self.check(&best).err()
+    }
+
+    fn open_for(&self, places: &Places) -> impl Iterator<Item = &'a ClassState> {
+        let layout = self.map.layout();
+        let first = by_zone(layout, places).next().map(|(zone, _)| zone);
+        let classes = self.entries().map(|(class, _)| class);
+        classes.filter(move |class| {
+            first.is_some_and(|zone| class.covers(zone))
+                && self.obstacle(&class.spec.name, places, &Places::none()).is_none()
+        })
+    }
+
+    fn cheapest(&self, places: &Places) -> Option<&'a str> {
+        let keys = self.open_for(places).map(|class| (class.spec.rank, class.spec.name.as_str()));
+        keys.min().map(|(_, name)| name)
+    }
+
+    /// Checks `taken` in exchange for `given`, which the class counts already.
+    fn obstacle(&self, name: &str, taken: &Places, given: &Places) -> Option<Obstacle> {
+        let layout = self.map.layout();
+        let own: ByClass<_> = self.entries().filter(|(class, _)| class.spec.name == name).collect();
+        let mut zones = by_zone(layout, taken).map(|(zone, _)| zone);
+        if let Some(zone) = zones.find(|&zone| !own.iter().any(|(class, _)| class.covers(zone))) {
+            return Some(Obstacle::NotInZone(zone));
+        }
+        own.iter().find_map(|&(class, left)| {
+            let more = class.share_of(layout, taken).saturating_sub(class.share_of(layout, given));
+            (more > 0).then(|| self.refuses(class, left, more)).flatten()
+        })
+    }
+
+    fn refuses(&self, class: &ClassState, left: u32, quantity: u32) -> Option<Obstacle> {
+        match self.at {
+            Some(at) if class.spec.has_closed(at) => Some(Obstacle::HasClosed),
+            Some(at) if !class.spec.is_on_sale(at) => {
+                Some(Obstacle::OpensAt(class.spec.opens_at_ms))
+            }
+            _ => (left < quantity).then_some(Obstacle::SoldOut(left)),
+        }
+    }
+
+    fn closed(&self, name: &str, obstacle: Obstacle, places: &Places) -> Refusal {
+        let (cause, retry_at_ms, available) = match obstacle {
+            Obstacle::NotInZone(zone) => (
+                format!("is not sold in zone {}", self.map.layout().zones()[zone.index()].name),
+                0,
+                0,
+            ),
+            Obstacle::OpensAt(at_ms) => ("is not on sale yet".to_owned(), at_ms, 0),
+            Obstacle::HasClosed => ("is no longer on sale".to_owned(), 0, 0),
+            Obstacle::SoldOut(0) => ("is sold out".to_owned(), 0, 0),
+            Obstacle::SoldOut(left) => (format!("has only {left} left"), 0, left),
+        };
+        // An existing hold cannot change its class.
+        let next = self.at.and_then(|_| self.cheapest(places)).unwrap_or_default();
+        let message = match next {
+            "" => format!("class {name} {cause}"),
+            next => format!("class {name} {cause}; the next open class is {next}"),
+        };
+        let rejection = Rejection::new(RejectionCode::ClassClosed, message);
+        let (next_class, requested) = (next.to_owned(), places.count());
+        Rejection { retry_at_ms, next_class, requested, available, ..rejection }.into()
+    }
+
+    fn all_closed(&self, places: &Places) -> Refusal {
+        let openings = self.entries().filter_map(|(class, _)| {
+            match self.obstacle(&class.spec.name, places, &Places::none())? {
+                Obstacle::OpensAt(at_ms) => Some(at_ms),
+                _ => None,
+            }
+        });
+        let message = "no fare class is open for these places";
+        let rejection = Rejection::new(RejectionCode::ClassClosed, message);
+        let retry_at_ms = openings.min().unwrap_or(0);
+        Rejection { retry_at_ms, requested: places.count(), ..rejection }.into()
+    }
+}
+
+fn has_class(map: &SeatMap, name: &str) -> bool {
+    map.classes.iter().any(|class| class.spec.name == name)
+}
+
+/// Checks that an existing hold may take places in exchange for `given`. The sale window does not
+/// apply, and a class that has been removed has no limit.
+pub(super) fn check_record(
+    map: &SeatMap,
+    record: &Record,
+    taken: &Places,
+    given: &Places,
+) -> Result<(), Refusal> {
+    let name = record.fare_class();
+    if !has_class(map, name) {
+        return Ok(());
+    }
+    let fares = Fares::new(map, None, Some(name), record.legs);
+    fares.obstacle(name, taken, given).map_or(Ok(()), |why| Err(fares.closed(name, why, taken)))
+}

@@ -1,0 +1,122 @@
+//! Keeps the segments of a split booking in step: they are granted, changed and ended together.
+
+use std::collections::BTreeSet;
+
+use mutants::InventoryMutant;
+use proto::ids::{HoldId, Timestamp};
+
+use super::grant::{self, GrantRequest};
+use super::hold_best::Choice;
+use super::reseat::Placed;
+use super::together;
+use crate::seat_map::model::{
+    BeginPayment, Cancel, CommandBody, Confirm, ExpireNow, Extend, HoldOptions, Manage, Outcome,
+    Part, Places, Refusal, RejectionCode, Release, Split, Transfer, derived_id, hold_of,
+};
+use crate::seat_map::state::{ApplyContext, SeatMap};
+
+const OTHER_SEGMENT: &str = "another segment of its split booking does not fit";
+
+/// Holds seats that have passed every check. The reply is the grant of the first segment.
+pub(super) fn hold(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    id: HoldId,
+    request: &GrantRequest<'_>,
+    choice: Choice,
+) -> Outcome {
+    let (count, first) = (choice.len(), Places::Seats(choice[0].1.clone()));
+    let ids = (0..count as u32).map(|index| derived_id::of_segment(id, index));
+    let is_used = |id: HoldId| {
+        map.registry.lookup(id.into(), ctx.at).is_some() || map.waitlist_entry(id).is_some()
+    };
+    if ids.clone().skip(1).any(is_used) {
+        return Err(Refusal::IdReused);
+    }
+    let shared = grant::kept_options(map, ctx.at, request, &first);
+    map.has_splits = true;
+    let mut replies = Vec::with_capacity(count);
+    for (index, ((legs, seats), segment)) in choice.into_iter().zip(ids).enumerate() {
+        let split = Some(Box::new(Split::new(id, index, count)));
+        let options = &HoldOptions { split, ..shared.clone() };
+        together::count_search(map, Some(map.layout().zone_of(seats[0])), &seats);
+        let request = GrantRequest { legs, options, ..*request };
+        replies.push(grant::hold(map, ctx, segment, &request, Places::Seats(seats)));
+    }
+    replies.swap_remove(0)
+}
+
+fn target(body: &CommandBody) -> Option<HoldId> {
+    match (body, body.manage()) {
+        (CommandBody::ExpireNow(expire), _) => expire.hold,
+        (_, Some(Manage::LeaveWaitlist(hold))) => Some(*hold),
+        _ => hold_of(body),
+    }
+}
+
+/// The records other than its own target that a command changes.
+pub(super) fn later_ids(map: &SeatMap, body: &CommandBody) -> Vec<HoldId> {
+    let hold = target(body).filter(|_| map.has_splits);
+    let found = hold.and_then(|hold| map.registry.find_hold(hold, map.clock));
+    found.and_then(|found| Some(found.record.split()?.ids().skip(1).collect())).unwrap_or_default()
+}
+
+/// If the command is for a split booking: its counterpart for each later segment.
+pub(super) fn later_commands(
+    map: &SeatMap,
+    at: Timestamp,
+    body: &CommandBody,
+) -> Result<Vec<CommandBody>, Refusal> {
+    let found = target(body).and_then(|hold| map.registry.find_hold(hold, at));
+    let Some(split) = found.as_ref().and_then(|found| found.record.split()) else {
+        return Ok(Vec::new());
+    };
+    if split.index > 0 {
+        let cause = format!("the hold is a segment of {}; use that id", split.booking());
+        return Err(RejectionCode::NotSupported.because(cause));
+    }
+    let mut ids: Vec<_> = split.ids().skip(1).collect();
+    ids.pop_if(|_| InventoryMutant::SkipsLastSegment.is_planted());
+    ids.into_iter().map(|hold| for_segment(body, hold)).collect()
+}
+
+/// The first segment checks the fence for all.
+fn for_segment(body: &CommandBody, hold: HoldId) -> Result<CommandBody, Refusal> {
+    Ok(match (body.base(), body.manage()) {
+        (CommandBody::Extend(extend), _) => CommandBody::Extend(Extend { hold, ..*extend }),
+        (CommandBody::BeginPayment(payment), _) => {
+            CommandBody::BeginPayment(BeginPayment { hold, ..*payment })
+        }
+        (CommandBody::Confirm(confirm), _) => {
+            CommandBody::Confirm(Confirm { hold, fence: None, late: confirm.late })
+        }
+        (CommandBody::Release(_), _) => CommandBody::Release(Release { hold }),
+        (CommandBody::Cancel(Cancel { part: Part::All, .. }), _) => {
+            CommandBody::Cancel(Cancel { hold, part: Part::All })
+        }
+        (CommandBody::ExpireNow(_), _) => CommandBody::ExpireNow(ExpireNow { hold: Some(hold) }),
+        (CommandBody::Unblock(_), _) => return Err(Refusal::UnknownBlock),
+        (_, Some(Manage::Transfer(transfer))) => {
+            Manage::Transfer(Transfer { hold, fence: None, ..transfer.clone() }).into()
+        }
+        _ => {
+            let cause = "a booking with seat changes can only be changed or ended as a whole";
+            return Err(RejectionCode::NotSupported.because(cause));
+        }
+    })
+}
+
+/// Marks every segment as unfit whose booking has one that is.
+pub(super) fn end_together(map: &SeatMap, placements: &mut [Placed]) {
+    if !map.has_splits || InventoryMutant::KeepsPartOfSplit.is_planted() {
+        return;
+    }
+    let booking = |slot: u32| Some(map.registry.record(slot).split()?.booking());
+    let unfit = placements.iter().filter(|(_, to)| to.is_err());
+    let unfit: BTreeSet<_> = unfit.filter_map(|(slot, _)| booking(*slot)).collect();
+    for (slot, to) in placements.iter_mut().filter(|(_, to)| to.is_ok()) {
+        if booking(*slot).is_some_and(|booking| unfit.contains(&booking)) {
+            *to = Err(OTHER_SEGMENT);
+        }
+    }
+}

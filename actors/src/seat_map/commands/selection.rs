@@ -1,0 +1,88 @@
+//! The selection rules: whole units (`units.rs`) and no single gaps (`gaps.rs`).
+//!
+//! They apply to choices: holds, swaps and offers. Blocks, cancels, late confirms and reseating do
+//! not follow them.
+
+use proto::ids::{Legs, SeatNo};
+
+use super::channel::Access;
+use crate::seat_map::model::limits::MAX_UNIT_SEATS;
+use crate::seat_map::model::{Attributes, HoldOptions, Refusal, Rejection, RejectionCode};
+use crate::seat_map::state::SeatMap;
+
+/// The rules as they apply to one choice of seats.
+#[derive(Clone, Copy)]
+pub(super) struct Selection<'a> {
+    pub(super) map: &'a SeatMap,
+    pub(super) access: Access<'a>,
+    pub(super) legs: Legs,
+    pub(super) whole_units: bool,
+    pub(super) no_single_gaps: bool,
+    /// In a swap, the seats that the hold keeps and those that it gives up, ascending.
+    pub(super) kept: &'a [SeatNo],
+    pub(super) given: &'a [SeatNo],
+}
+
+impl<'a> Selection<'a> {
+    #[inline]
+    pub(super) fn new(
+        map: &'a SeatMap,
+        access: Access<'a>,
+        options: &HoldOptions,
+        legs: Legs,
+    ) -> Self {
+        let follows_lead = || options.bundle.as_ref().is_some_and(|mark| mark.follows_lead);
+        Self {
+            map,
+            access,
+            legs,
+            whole_units: map.policy.whole_units && !options.override_rules,
+            no_single_gaps: map.policy.no_single_gaps && !options.override_rules && !follows_lead(),
+            kept: &[],
+            given: &[],
+        }
+    }
+
+    /// Checks free seats, which are ascending.
+    pub(super) fn check(self, seats: &[SeatNo]) -> Result<(), Refusal> {
+        let is_ordinary = |seat| {
+            self.map.layout().restrictions(seat) == Attributes::NONE && self.access.allows(seat)
+        };
+        if let Some(seat) = self.abandoned_unit() {
+            let name = self.name(seat);
+            let cause = format!("seat {name} can be given up only with its table or compartment");
+            return Err(self.refuse(cause, &[]));
+        }
+        if let Some(seat) = self.divided_unit(seats) {
+            let whole = self.with_whole_units(seats, seat);
+            let whole = self.without_gaps(&whole, &is_ordinary).map_or(whole, |(_, seats)| seats);
+            let is_usable = self.given.is_empty() || whole.len() == seats.len();
+            let cause =
+                format!("the table or compartment of seat {} is sold as a whole", self.name(seat));
+            return Err(self.refuse(cause, if is_usable { &whole } else { &[] }));
+        }
+        match self.without_gaps(seats, &is_ordinary) {
+            Some((single, better)) => {
+                let cause = format!("the choice would leave seat {} on its own", self.name(single));
+                Err(self.refuse(cause, &better))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Whether the seat is sold only with its unit.
+    #[inline]
+    pub(super) fn is_in_unit(self, seat: SeatNo) -> bool {
+        self.whole_units && self.map.layout().unit_of(seat).is_some()
+    }
+
+    pub(super) fn refuse(self, cause: String, instead: &[SeatNo]) -> Refusal {
+        let instead = if instead.len() <= MAX_UNIT_SEATS { instead } else { &[] };
+        let alternatives = instead.iter().map(|&seat| self.name(seat).to_owned()).collect();
+        Rejection { alternatives, ..Rejection::new(RejectionCode::SelectionRule, cause) }.into()
+    }
+
+    fn name(self, seat: SeatNo) -> &'a str {
+        &self.map.layout().seats()[seat.index()].name
+    }
+}

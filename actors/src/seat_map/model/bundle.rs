@@ -1,0 +1,117 @@
+//! The parts of a bundle, and the steps that confirm them. They need cluster version 4.
+
+use proto::ids::{HoldId, TripId};
+use proto::limits::MAX_BUNDLE_TRIPS;
+
+use super::limits::MAX_BUNDLE_FAILURE_BYTES;
+use super::open::LatePolicy;
+use super::options::InvalidOption;
+
+/// Makes a hold a part of a bundle. The seat map sets the fields from `stage` on.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct BundleMark {
+    /// The trip whose part stores the decision.
+    #[prost(string, tag = "1")]
+    pub lead_trip: String,
+    /// A hash of the request for all parts, so that a retry with other parts is refused.
+    #[prost(fixed64, tag = "2")]
+    pub request_hash: u64,
+    /// On the lead part, all trips of the bundle. Empty on the others.
+    #[prost(string, repeated, tag = "3")]
+    pub trips: Vec<String>,
+    /// The part repeats the seats of the lead part, so the rule against single gaps does not apply.
+    #[prost(bool, tag = "4")]
+    pub follows_lead: bool,
+    /// A [`BundleStage`].
+    #[prost(enumeration = "BundleStage", tag = "5")]
+    pub stage: i32,
+    /// Whether the confirm that pinned it reacquires expired parts; `None` for each trip's policy.
+    #[prost(bool, optional, tag = "6")]
+    pub reacquires: Option<bool>,
+    /// Why the bundle was aborted. Opaque, and empty if it was released.
+    #[prost(bytes = "vec", tag = "7")]
+    pub failure: Vec<u8>,
+    /// Whether `failure` answered a confirm rather than the hold.
+    #[prost(bool, tag = "8")]
+    pub failed_to_confirm: bool,
+}
+
+/// How far a confirm has come on one part.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, prost::Enumeration)]
+#[non_exhaustive]
+pub enum BundleStage {
+    /// No confirm has reached it.
+    Open = 0,
+    /// It cannot expire, and only a [`BundleStep`] can end it.
+    Pinned = 1,
+    /// Like `Pinned`, and it can no longer be aborted.
+    Committed = 2,
+}
+
+impl BundleMark {
+    /// The late policy of the confirm that pinned it.
+    pub fn late(&self) -> Option<LatePolicy> {
+        self.reacquires.map(|yes| if yes { LatePolicy::Reacquire } else { LatePolicy::Refuse })
+    }
+
+    /// Whether the fields that the seat map sets are empty.
+    pub(super) fn is_new(&self) -> bool {
+        self.stage == 0
+            && self.reacquires.is_none()
+            && self.failure.is_empty()
+            && !self.failed_to_confirm
+    }
+
+    pub(super) fn validate(&self) -> Result<(), InvalidOption> {
+        let mut trips = self.trips.iter().chain([&self.lead_trip]);
+        if self.trips.len() > MAX_BUNDLE_TRIPS
+            || self.failure.len() > MAX_BUNDLE_FAILURE_BYTES
+            || BundleStage::try_from(self.stage).is_err()
+            || trips.any(|trip| TripId::new(trip).is_err())
+        {
+            let reason = format!("must have at most {MAX_BUNDLE_TRIPS} trips, with valid ids");
+            return Err(InvalidOption { field: "bundle", reason });
+        }
+        Ok(())
+    }
+}
+
+/// A step of a bundle's coordinator on one part. Its effect depends only on the state of the part,
+/// so it may be repeated and is not deduplicated.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct BundleStep {
+    /// The id of the bundle and of the part.
+    pub bundle: HoldId,
+    /// Tells the part from an unrelated hold with the same id.
+    pub lead_trip: TripId,
+    /// What to do.
+    pub action: BundleAction,
+}
+
+impl BundleStep {
+    /// A step for the part with this id and lead trip.
+    pub fn new(bundle: HoldId, lead_trip: TripId, action: BundleAction) -> Self {
+        Self { bundle, lead_trip, action }
+    }
+}
+
+/// What a [`BundleStep`] does. Only `Abort` is refused once the part is confirmed.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub enum BundleAction {
+    /// Pins the part under the rules of a confirm with this late policy.
+    Pin(Option<LatePolicy>),
+    /// Decides on a pinned lead part that the bundle is confirmed.
+    Commit,
+    /// Turns the part into a booking.
+    Confirm,
+    /// Releases the part for good, also if it has expired. Refused after `Commit`.
+    Abort {
+        /// See [`BundleMark::failure`].
+        failure: Vec<u8>,
+        /// See [`BundleMark::failed_to_confirm`].
+        failed_to_confirm: bool,
+    },
+}

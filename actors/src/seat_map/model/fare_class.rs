@@ -1,0 +1,118 @@
+//! Fare classes: limits on the places that are sold at one fare. They need cluster version 4.
+
+use std::collections::BTreeMap;
+
+use proto::ids::Timestamp;
+
+use super::limits::{MAX_CLASS_NAME_BYTES, MAX_ZONE_NAME_BYTES};
+use super::options::InvalidOption;
+
+/// The entry of a fare class for one zone, or for all zones together.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct FareClass {
+    /// Unique together with `zone`.
+    #[prost(string, tag = "1")]
+    pub name: String,
+    /// Empty for all zones.
+    #[prost(string, tag = "2")]
+    pub zone: String,
+    /// Places per leg; `None` for no limit.
+    #[prost(uint32, optional, tag = "3")]
+    pub limit: Option<u32>,
+    /// The legs that have another limit.
+    #[prost(btree_map = "uint32, uint32", tag = "4")]
+    pub leg_limits: BTreeMap<u32, u32>,
+    /// Lower is cheaper.
+    #[prost(uint32, tag = "5")]
+    pub rank: u32,
+    /// Whether it shares its limit with the dearer nested classes of its zone, and may use the
+    /// unsold places of the cheaper ones.
+    #[prost(bool, tag = "6")]
+    pub nested: bool,
+    /// The start of its sale, in Unix milliseconds.
+    #[prost(uint64, tag = "7")]
+    pub opens_at_ms: u64,
+    /// The exclusive end of its sale, in Unix milliseconds; 0 for none.
+    #[prost(uint64, tag = "8")]
+    pub closes_at_ms: u64,
+}
+
+impl FareClass {
+    /// The limit on one leg.
+    pub fn limit_on(&self, leg: u16) -> Option<u32> {
+        self.leg_limits.get(&leg.into()).copied().or(self.limit)
+    }
+
+    /// Whether its sale window has ended.
+    pub(crate) fn has_closed(&self, at: Timestamp) -> bool {
+        self.closes_at_ms != 0 && self.closes_at_ms <= at.as_unix_ms()
+    }
+
+    /// Whether `at` is in its sale window.
+    pub(crate) fn is_on_sale(&self, at: Timestamp) -> bool {
+        self.opens_at_ms <= at.as_unix_ms() && !self.has_closed(at)
+    }
+}
+
+/// Creates, changes or removes a [`FareClass`]. `None` keeps the current value.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct ClassUpdate {
+    /// See [`FareClass::name`].
+    #[prost(string, tag = "1")]
+    pub name: String,
+    /// See [`FareClass::zone`].
+    #[prost(string, tag = "2")]
+    pub zone: String,
+    /// The limit between the two stops, or on all legs if both are 0.
+    #[prost(uint32, optional, tag = "3")]
+    pub limit: Option<u32>,
+    /// The index of the stop from which `limit` applies.
+    #[prost(uint32, tag = "4")]
+    pub from_stop: u32,
+    /// The index of the stop up to which `limit` applies.
+    #[prost(uint32, tag = "5")]
+    pub to_stop: u32,
+    /// Removes all limits.
+    #[prost(bool, tag = "6")]
+    pub unlimited: bool,
+    /// See [`FareClass::rank`].
+    #[prost(uint32, optional, tag = "7")]
+    pub rank: Option<u32>,
+    /// See [`FareClass::nested`].
+    #[prost(bool, optional, tag = "8")]
+    pub nested: Option<bool>,
+    /// See [`FareClass::opens_at_ms`].
+    #[prost(uint64, optional, tag = "9")]
+    pub opens_at_ms: Option<u64>,
+    /// See [`FareClass::closes_at_ms`].
+    #[prost(uint64, optional, tag = "10")]
+    pub closes_at_ms: Option<u64>,
+    /// Removes the entry. The other fields are then ignored.
+    #[prost(bool, tag = "11")]
+    pub remove: bool,
+}
+
+impl ClassUpdate {
+    /// Checks what does not depend on the trip.
+    pub fn validate(&self) -> Result<(), InvalidOption> {
+        let invalid = |field, reason: &str| Err(InvalidOption { field, reason: reason.into() });
+        InvalidOption::check_text("name", &self.name, MAX_CLASS_NAME_BYTES)?;
+        InvalidOption::check_text("zone", &self.zone, MAX_ZONE_NAME_BYTES)?;
+        if self.name.is_empty() || self.name.trim() != self.name {
+            return invalid("name", "must not be empty, or begin or end with a space");
+        }
+        if self.unlimited && self.limit.is_some() {
+            return invalid("unlimited", "cannot be combined with a limit");
+        }
+        if self.names_legs() && (self.from_stop >= self.to_stop || self.limit.is_none()) {
+            return invalid("legs", "need a limit, and must end after they begin");
+        }
+        Ok(())
+    }
+
+    pub(crate) fn names_legs(&self) -> bool {
+        (self.from_stop, self.to_stop) != (0, 0)
+    }
+}

@@ -1,0 +1,213 @@
+//! Fare classes, resolved against the layout, with the places that each has sold on each leg.
+
+use std::ops::Deref;
+
+use proto::ids::{Legs, Timestamp, ZoneNo};
+use smallvec::SmallVec;
+
+use super::channels::by_zone;
+use super::map::SeatMap;
+use crate::seat_map::model::limits::{MAX_CLASS_NAME_BYTES, MAX_CLASSES};
+use crate::seat_map::model::{FareClass, Layout, Open, Places, Record};
+
+/// A number for each entry of [`Classes`].
+pub(crate) type ByClass<T> = SmallVec<[T; 16]>;
+
+/// The entries of a trip, ordered by zone, rank and name. They are boxed because most trips have
+/// none.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Classes(Option<Box<List>>);
+
+#[derive(Clone, Debug)]
+struct List(Vec<ClassState>);
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ClassState {
+    pub(crate) spec: FareClass,
+    /// `None` for all zones.
+    zone: Option<ZoneNo>,
+    legs: Box<[LegCount]>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct LegCount {
+    /// `u32::MAX` for none.
+    limit: u32,
+    used: u32,
+}
+
+/// A fare class and its counts over some legs.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct ClassStatus<'a> {
+    /// Its definition.
+    pub class: &'a FareClass,
+    /// The places that it has held or booked on the fullest leg.
+    pub used: u32,
+    /// The free places that it can still sell; 0 outside its window. Channels are not considered.
+    pub available: u32,
+}
+
+impl Deref for Classes {
+    type Target = [ClassState];
+
+    #[inline]
+    fn deref(&self) -> &[ClassState] {
+        self.0.as_ref().map_or(&[], |list| &list.0)
+    }
+}
+
+impl Classes {
+    fn new(mut list: Vec<ClassState>) -> Self {
+        list.sort_by(|a, b| order(&a.spec).cmp(&order(&b.spec)));
+        Self((!list.is_empty()).then(|| Box::new(List(list))))
+    }
+
+    /// Counts places of any record as taken or, with a `sign` of -1, as free.
+    #[inline]
+    pub(super) fn count(&mut self, layout: &Layout, record: &Record, places: &Places, sign: i32) {
+        let Some(list) = &mut self.0 else { return };
+        let (name, legs) = (record.fare_class(), record.legs);
+        for class in list.0.iter_mut().filter(|class| class.spec.name == name) {
+            let change = sign * class.share_of(layout, places) as i32;
+            for leg in &mut class.legs[legs.from().into()..legs.to().into()] {
+                leg.used = leg.used.checked_add_signed(change).expect("counts match the records");
+            }
+        }
+    }
+
+    /// The places that the limits leave each entry on all of the legs.
+    ///
+    /// A nested class can sell while, for it and for each dearer class, the limits of that class and
+    /// of all cheaper ones exceed what those have sold together.
+    pub(crate) fn remaining(&self, legs: Legs) -> ByClass<u32> {
+        let mut least = ByClass::from_elem(i64::MAX, self.len());
+        let mut rest = &mut least[..];
+        for zone in self.chunk_by(|a, b| a.zone == b.zone) {
+            let least = rest.split_off_mut(..zone.len()).expect("it has one number for each entry");
+            for leg in legs.from()..legs.to() {
+                let mut nest = 0;
+                for (class, least) in zone.iter().zip(least.iter_mut()) {
+                    let LegCount { limit, used } = class.legs[usize::from(leg)];
+                    let own = i64::from(limit) - i64::from(used);
+                    nest += if class.spec.nested { own } else { 0 };
+                    *least = (*least).min(if class.spec.nested { nest } else { own });
+                }
+            }
+            let mut dearer = i64::MAX;
+            for (_, least) in zone.iter().zip(least).rev().filter(|(class, _)| class.spec.nested) {
+                dearer = dearer.min(*least);
+                *least = dearer;
+            }
+        }
+        least.iter().map(|&places| places.clamp(0, u32::MAX.into()) as u32).collect()
+    }
+
+    /// Bytes on the heap, without texts.
+    pub(super) fn heap_bytes(&self) -> usize {
+        self.iter().map(|class| size_of::<ClassState>() + size_of_val(&*class.legs)).sum()
+    }
+}
+
+impl ClassState {
+    fn new(spec: FareClass, open: &Open) -> Self {
+        let count = |leg| LegCount { limit: spec.limit_on(leg).unwrap_or(u32::MAX), used: 0 };
+        let legs = (0..open.leg_count()).map(count).collect();
+        Self { zone: open.layout.zone_named(&spec.zone), spec, legs }
+    }
+
+    #[inline]
+    pub(crate) fn covers(&self, zone: ZoneNo) -> bool {
+        self.zone.is_none_or(|own| own == zone)
+    }
+
+    /// How many of the places are in its zone.
+    #[inline]
+    pub(crate) fn share_of(&self, layout: &Layout, places: &Places) -> u32 {
+        by_zone(layout, places).filter(|(zone, _)| self.covers(*zone)).map(|(_, count)| count).sum()
+    }
+}
+
+fn order(spec: &FareClass) -> (&str, u32, &str) {
+    (&spec.zone, spec.rank, &spec.name)
+}
+
+/// Whether two entries would both count one place.
+pub(crate) fn overlap(a: &FareClass, b: &FareClass) -> bool {
+    a.name == b.name && (a.zone == b.zone || a.zone.is_empty() || b.zone.is_empty())
+}
+
+/// Whether stored entries are in order and fit the definition.
+pub(crate) fn are_valid(specs: &[FareClass], open: &Open) -> bool {
+    let is_valid = |(index, spec): (usize, &FareClass)| {
+        (1..=MAX_CLASS_NAME_BYTES).contains(&spec.name.len())
+            && (spec.zone.is_empty() || open.layout.zone_named(&spec.zone).is_some())
+            && spec.leg_limits.keys().all(|&leg| leg < open.leg_count().into())
+            && !specs[..index].iter().any(|other| overlap(spec, other))
+    };
+    specs.len() <= MAX_CLASSES
+        && specs.is_sorted_by_key(order)
+        && specs.iter().enumerate().all(is_valid)
+}
+
+impl SeatMap {
+    /// The fare classes at `at`, ordered by zone and then cheapest first. `legs` must exist.
+    pub fn fare_classes(&self, at: Timestamp, legs: Legs) -> Vec<ClassStatus<'_>> {
+        if self.classes.is_empty() {
+            return Vec::new();
+        }
+        let zones = (0..).map(ZoneNo::new).take(self.layout().zones().len());
+        let free: Vec<_> = zones.map(|zone| self.view().free(zone, legs)).collect();
+        let with_remaining = self.classes.iter().zip(self.classes.remaining(legs));
+        let statuses = with_remaining.map(|(class, remaining)| {
+            let free = class.zone.map_or_else(|| free.iter().sum(), |zone| free[zone.index()]);
+            let counts = class.legs[legs.from().into()..legs.to().into()].iter();
+            ClassStatus {
+                class: &class.spec,
+                used: counts.map(|count| count.used).max().unwrap_or(0),
+                available: if class.spec.is_on_sale(at) { remaining.min(free) } else { 0 },
+            }
+        });
+        statuses.collect()
+    }
+
+    pub(crate) fn class_specs(&self) -> Vec<FareClass> {
+        self.classes.iter().map(|class| class.spec.clone()).collect()
+    }
+
+    /// Replaces all entries, and counts the live records.
+    pub(in crate::seat_map) fn set_classes(&mut self, specs: Vec<FareClass>) {
+        self.classes = self.resolve_classes(specs);
+    }
+
+    /// Replaces the entry at `index`, or adds or removes one. Only a new entry visits the records,
+    /// because limits can change often.
+    pub(in crate::seat_map) fn put_class(&mut self, index: Option<usize>, spec: Option<FareClass>) {
+        let mut list = self.classes.0.take().map_or_else(Vec::new, |list| list.0);
+        match (index.map(|index| list.remove(index)), spec) {
+            (Some(old), Some(spec)) => {
+                let mut new = ClassState::new(spec, &self.open);
+                new.legs.iter_mut().zip(old.legs).for_each(|(new, old)| new.used = old.used);
+                list.push(new);
+            }
+            (None, Some(spec)) => list.extend_from_slice(&self.resolve_classes(vec![spec])),
+            (_, None) => {}
+        }
+        self.classes = Classes::new(list);
+    }
+
+    fn resolve_classes(&self, specs: Vec<FareClass>) -> Classes {
+        let resolve = |spec| ClassState::new(spec, &self.open);
+        let mut classes = Classes::new(specs.into_iter().map(resolve).collect());
+        if !classes.is_empty() {
+            for (_, record) in self.registry.records() {
+                classes.count(&self.open.layout, record, &record.places, 1);
+            }
+        }
+        classes
+    }
+
+    pub(super) fn classes_match_records(&self) -> bool {
+        *self.resolve_classes(self.class_specs()) == *self.classes
+    }
+}
