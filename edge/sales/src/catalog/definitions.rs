@@ -31,6 +31,7 @@ impl Definition {
         (trip.seats, trip.zones) = (Vec::new(), Vec::new());
         trip.channels.iter_mut().for_each(|channel| channel.used = 0);
         trip.channels.sort_by(|a, b| a.name.cmp(&b.name));
+        trip.classes.iter_mut().for_each(|class| (class.used, class.available) = (0, 0));
         Self { history, trip, layout }
     }
 
@@ -53,6 +54,7 @@ fn layout_of(trip: &pb::GetTripResponse) -> pb::Layout {
             zone: numbers.get(&seat.zone).copied().unwrap_or(0),
             attributes: seat.attributes,
             rank: seat.rank,
+            unit: seat.unit,
         });
     }
     let zone = |zone: &pb::ZoneTotals| pb::Zone {

@@ -4,6 +4,7 @@
 //! definition, `trip.rs` applies it, and `rebook.rs` gives the paid bookings their places. Every
 //! step is repeatable, so another process can continue after a crash.
 
+mod classes;
 mod findings;
 mod obstacles;
 mod rebook;

@@ -42,6 +42,7 @@ impl Rebooking<'_> {
             self.confirm(booking, fence(booking)).await?;
         }
         self.trip.redefine(&self.target.definition, self.findings).await?;
+        self.trip.restore_classes(&self.target.definition.trip.classes, self.findings).await?;
         let read = self.trip.read(TripView::with_seats()).await?;
         let vehicle = show.vehicle_of(&read);
         // Seat names of another vehicle prove nothing.

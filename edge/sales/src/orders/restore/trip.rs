@@ -1,7 +1,8 @@
 //! A trip under repair, and the commands that bring it to its target.
 //!
 //! The trip is frozen meanwhile, which stops other clients and the waitlist from taking places.
-//! Its sale rules and channels are suspended, because the bookings have passed them before.
+//! Its sale rules, channels and class limits are suspended, because the bookings have passed them
+//! before.
 
 use base::cluster::Gate;
 use base::error::{Error, Result};
@@ -109,6 +110,8 @@ impl<'a> Trip<'a> {
             entitlements: 0,
             companion_needs_accessible: false,
             archive_after_ms: 0,
+            whole_units: false,
+            no_single_gaps: false,
             ..trip.rules.unwrap_or_default()
         };
         self.update(pb::TripUpdate { rules: Some(rules), ..Default::default() }).await?;
@@ -116,6 +119,7 @@ impl<'a> Trip<'a> {
             // Unlike a removal, a release keeps the channel's waitlist entries.
             self.set_channel(pb::Channel { release_at_ms: 1, used: 0, ..channel }).await?;
         }
+        self.lift_class_limits(&trip.classes).await?;
         crash::point("sale_suspended");
         Ok(())
     }
@@ -213,6 +217,7 @@ pub(super) fn is_defined_as(present: &Definition, wanted: &Definition) -> bool {
     (&a.title, &a.stops, a.rules, &a.channels) == (&b.title, &b.stops, b.rules, &b.channels)
         && (a.source, &a.source_key) == (b.source, &b.source_key)
         && (a.frozen, a.closed, a.cancelled) == (b.frozen, b.closed, b.cancelled)
+        && a.classes == b.classes
         && present.layout == wanted.layout
 }
 
