@@ -1,15 +1,17 @@
 //! `seatgrid-chaos mutants`: reports which invariants detect each planted bug, and how soon.
 
 use std::fmt;
+use std::ops::Range;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use mutants::InventoryMutant;
 use raft::mutant::{Mutant, SplitMutant};
-use seatgrid_chaos::sim::run::simulate_split_mutant;
-use seatgrid_chaos::sim::{Plan, RunMode, simulate};
+use seatgrid_chaos::sim::run::{simulate_inventory_mutant, simulate_split_mutant};
+use seatgrid_chaos::sim::{INVENTORY_SEEDS, Plan, Report, RunMode, simulate};
 
 use super::exit;
-use super::known::seed_of;
+use super::known::{inventory_seed_of, seed_of};
 use crate::args::{Output, SEEDS_END};
 use crate::progress;
 
@@ -19,7 +21,8 @@ pub(crate) struct Args {
     /// Mutants to test; all by default.
     #[arg(value_parser = Bug::parse)]
     mutants: Vec<Bug>,
-    /// The first seed.
+    /// The first seed. For the bugs of fare classes, bundles, units and split seats it counts from
+    /// 1,000,000.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(..SEEDS_END))]
     seed: u64,
     /// Maximum number of seeds to try per mutant.
@@ -41,6 +44,8 @@ enum Bug {
     Seeded(Mutant),
     /// Tested with one scripted scenario instead of seeds.
     Split(SplitMutant),
+    /// Tested with the seeds of [`INVENTORY_SEEDS`].
+    Inventory(InventoryMutant),
 }
 
 impl Bug {
@@ -50,12 +55,14 @@ impl Bug {
             .copied()
             .map(Self::Seeded)
             .chain(SplitMutant::ALL.iter().copied().map(Self::Split))
+            .chain(InventoryMutant::ALL.iter().copied().map(Self::Inventory))
     }
 
     fn name(self) -> &'static str {
         match self {
             Self::Seeded(it) => it.name(),
             Self::Split(it) => it.name(),
+            Self::Inventory(it) => it.name(),
         }
     }
 
@@ -126,28 +133,33 @@ pub(crate) fn run(args: &Args) -> ExitCode {
 }
 
 fn test_mutant(bug: Bug, args: &Args) -> MutantResult {
-    let mutant = match bug {
-        Bug::Seeded(mutant) => mutant,
-        Bug::Split(mutant) => {
-            let report = simulate_split_mutant(mutant);
-            let found_by = Vec::from_iter(report.violations_by_invariant.into_keys());
-            let seed = (!found_by.is_empty()).then_some(report.seed);
-            return MutantResult::of(bug, found_by, seed, 1, report.simulated_ms);
+    let seeds = (args.seed..).take(args.seeds as usize);
+    match bug {
+        Bug::Seeded(mutant) => {
+            let plan = |seed| Plan { mutant: Some(mutant), ..Plan::of(seed) };
+            let seeds = seed_of(mutant).filter(|_| args.known).into_iter().chain(seeds);
+            first_violation(bug, seeds.map(|seed| simulate(&plan(seed), RunMode::UntilViolated)))
         }
-    };
-    let known = seed_of(mutant).filter(|_| args.known);
-    let mut simulated_ms = 0;
-    for (seeds, seed) in (1..).zip(known.into_iter().chain((args.seed..).take(args.seeds as usize)))
-    {
-        let plan = Plan { mutant: Some(mutant), ..Plan::of(seed) };
-        let report = simulate(&plan, RunMode::UntilViolated);
-        simulated_ms += report.simulated_ms;
-        let found_by: Vec<_> = report.violations_by_invariant.into_keys().collect();
-        if !found_by.is_empty() {
-            return MutantResult::of(bug, found_by, Some(seed), seeds, simulated_ms);
+        Bug::Split(mutant) => first_violation(bug, [simulate_split_mutant(mutant)]),
+        Bug::Inventory(mutant) => {
+            let Range { start, end } = INVENTORY_SEEDS;
+            let seeds = seeds.map(|seed| start + seed % (end - start));
+            let seeds = inventory_seed_of(mutant).filter(|_| args.known).into_iter().chain(seeds);
+            first_violation(bug, seeds.map(|seed| simulate_inventory_mutant(mutant, seed)))
         }
     }
-    MutantResult::of(bug, Vec::new(), None, args.seeds, simulated_ms)
+}
+
+fn first_violation(bug: Bug, reports: impl IntoIterator<Item = Report>) -> MutantResult {
+    let (mut seeds, mut simulated_ms) = (0, 0);
+    for report in reports {
+        (seeds, simulated_ms) = (seeds + 1, simulated_ms + report.simulated_ms);
+        let found_by: Vec<_> = report.violations_by_invariant.into_keys().collect();
+        if !found_by.is_empty() {
+            return MutantResult::of(bug, found_by, Some(report.seed), seeds, simulated_ms);
+        }
+    }
+    MutantResult::of(bug, Vec::new(), None, seeds, simulated_ms)
 }
 
 impl MutantResult {
@@ -165,11 +177,11 @@ impl MutantResult {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{:<30} {:>5} {:>5} {:>10}  FOUND BY", "MUTANT", "SEED", "SEEDS", "SIMULATED")?;
+        writeln!(f, "{:<30} {:>7} {:>5} {:>10}  FOUND BY", "MUTANT", "SEED", "SEEDS", "SIMULATED")?;
         for MutantResult { mutant, found_by, seed, seeds, simulated_s } in &self.hunts {
             let seed = seed.map_or("-".to_owned(), |seed| seed.to_string());
             let found_by = if found_by.is_empty() { "none".into() } else { found_by.join(", ") };
-            writeln!(f, "{mutant:<30} {seed:>5} {seeds:>5} {simulated_s:>8.0} s  {found_by}")?;
+            writeln!(f, "{mutant:<30} {seed:>7} {seeds:>5} {simulated_s:>8.0} s  {found_by}")?;
         }
         let (found, all) = (self.hunts.len() - self.not_found.len(), self.hunts.len());
         writeln!(f, "\nverdict: {found} of {all} found")

@@ -59,7 +59,7 @@ impl Invariant for ExactlyOnce {
                 }
                 // `IdReused` is the outcome of a different command with the same id.
                 let of_another = matches!(outcome, Err(Refusal::IdReused));
-                if command.body.is_upkeep() || of_another || is_temporary(command, outcome) {
+                if of_another || is_temporary(command, outcome) {
                     return Ok(());
                 }
                 let id = command.id;
@@ -86,6 +86,9 @@ impl Invariant for ExactlyOnce {
                 else {
                     return Ok(());
                 };
+                if answered.command.is_some_and(|command| is_temporary(command, outcome)) {
+                    return Ok(());
+                }
                 let (trip, id) = (answered.trip.as_str(), answered.id);
                 if !answered.first {
                     return Err(format!(

@@ -5,8 +5,9 @@
 use std::collections::BTreeMap;
 
 use actors::ids::{HoldId, Timestamp, TripId};
-use actors::seat_map::{CommandBody, Lateness, Refusal, Reply};
+use actors::seat_map::{CommandBody, Lateness, Manage, Refusal, Reply};
 
+use super::effects::Effects;
 use super::offers::Offers;
 use super::{Event, Invariant, Observation, Subject};
 
@@ -16,6 +17,7 @@ pub(super) struct Expiry {
     /// The deadlines of the holds that have not been confirmed, released or passed by log time.
     deadlines: BTreeMap<TripId, BTreeMap<HoldId, Timestamp>>,
     offers: Offers,
+    effects: Effects,
 }
 
 impl Invariant for Expiry {
@@ -33,6 +35,7 @@ impl Invariant for Expiry {
 
     fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
         self.offers.observe(observation);
+        self.effects.observe(observation);
         if let Observation::Deciding { trip, credit_ms, .. } = *observation {
             for deadline in self.deadlines.entry(trip.clone()).or_default().values_mut() {
                 *deadline = deadline.plus_ms(credit_ms);
@@ -58,24 +61,9 @@ impl Invariant for Expiry {
         deadlines.extend(offers.map(|offer| (offer.hold, offer.expires_at)));
         match outcome {
             _ if map.was_replayed() => {}
-            Ok(Reply::Held(grant)) => {
-                deadlines.insert(grant.hold, grant.expires_at);
-            }
-            Ok(Reply::Extended { hold, expires_at } | Reply::Paying { hold, expires_at }) => {
-                let deadline = deadlines.entry(*hold).or_insert(*expires_at);
-                *deadline = (*deadline).max(*expires_at);
-            }
-            Ok(Reply::Confirmed { hold, late, .. }) => match (deadlines.remove(hold), late) {
-                (None, Lateness::InTime) => {
-                    return what(format!("hold {hold} was confirmed after its deadline"));
-                }
-                (Some(_), Lateness::Reacquired) => {
-                    return what(format!("hold {hold} expired before its deadline"));
-                }
-                _ => {}
-            },
-            Ok(Reply::Released { hold }) => {
-                deadlines.remove(hold);
+            Ok(reply) => {
+                let replies = self.effects.of(command, reply);
+                return replies.iter().try_for_each(|reply| follow(deadlines, reply)).or_else(what);
             }
             Err(Refusal::HoldExpired { .. } | Refusal::HoldLost { .. }) => {
                 let hold = match &command.body {
@@ -84,7 +72,10 @@ impl Invariant for Expiry {
                     CommandBody::BeginPayment(payment) => payment.hold,
                     CommandBody::Release(release) => release.hold,
                     CommandBody::Swap(swap) => swap.hold,
-                    _ => return Ok(()),
+                    body => match body.manage() {
+                        Some(Manage::Bundle(step)) => step.bundle,
+                        _ => return Ok(()),
+                    },
                 };
                 if deadlines.contains_key(&hold) {
                     return what(format!("hold {hold} expired before its deadline"));
@@ -94,4 +85,30 @@ impl Invariant for Expiry {
         }
         Ok(())
     }
+}
+
+fn follow(deadlines: &mut BTreeMap<HoldId, Timestamp>, reply: &Reply) -> Result<(), String> {
+    match reply {
+        Reply::Held(grant) => {
+            deadlines.insert(grant.hold, grant.expires_at);
+        }
+        Reply::Extended { hold, expires_at } | Reply::Paying { hold, expires_at } => {
+            let deadline = deadlines.entry(*hold).or_insert(*expires_at);
+            *deadline = (*deadline).max(*expires_at);
+        }
+        Reply::Confirmed { hold, late, .. } => match (deadlines.remove(hold), late) {
+            (None, Lateness::InTime) => {
+                return Err(format!("hold {hold} was confirmed after its deadline"));
+            }
+            (Some(_), Lateness::Reacquired) => {
+                return Err(format!("hold {hold} expired before its deadline"));
+            }
+            _ => {}
+        },
+        Reply::Released { hold } => {
+            deadlines.remove(hold);
+        }
+        _ => {}
+    }
+    Ok(())
 }

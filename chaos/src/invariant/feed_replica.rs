@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use actors::ids::{ShardId, TripId};
-use actors::seat_map::{ChangeKind, SeatMap};
+use actors::ids::{HoldId, ShardId, TripId};
+use actors::seat_map::{BundleStage, ChangeKind, SeatMap};
 use client_sdk::TripReplica;
 use node::simulation::{feed_change, owners};
 use proto::pb;
@@ -67,7 +67,7 @@ impl FeedReplica {
         let has_owner = |wanted: pb::Owner| {
             has.remove(&wanted.hold_id[..]).is_some_and(|own| {
                 let postponed_ms = wanted.expires_at_ms.checked_sub(own.expires_at_ms);
-                postponed_ms.is_some_and(|ms| ms <= self.outage_ms)
+                postponed_ms.is_some_and(|ms| ms <= self.outage_ms || is_pinned(map, &wanted))
                     && *own == pb::Owner { expires_at_ms: own.expires_at_ms, ..wanted }
             })
         };
@@ -78,4 +78,10 @@ impl FeedReplica {
             && owners(map).into_iter().all(has_owner)
             && has.is_empty()
     }
+}
+
+/// The deadline of a pinned part moves without a change.
+fn is_pinned(map: &SeatMap, owner: &pb::Owner) -> bool {
+    let options = HoldId::from_slice(&owner.hold_id).map(|id| map.view().hold_options(id));
+    options.is_ok_and(|it| it.bundle.is_some_and(|mark| mark.stage() != BundleStage::Open))
 }

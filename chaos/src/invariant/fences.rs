@@ -1,6 +1,6 @@
 //! A trip's fencing tokens strictly increase with each grant.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use actors::ids::{CommandId, Fence, TripId};
 use actors::seat_map::{Lateness, Reply};
@@ -10,7 +10,7 @@ use super::{Event, Invariant, Subject};
 #[derive(Default)]
 pub(super) struct Fences {
     newest: BTreeMap<TripId, Fence>,
-    seen: BTreeMap<CommandId, ()>,
+    seen: BTreeSet<(TripId, CommandId)>,
 }
 
 impl Invariant for Fences {
@@ -33,7 +33,7 @@ impl Invariant for Fences {
             Ok(Reply::Confirmed { fence, late: Lateness::Reacquired, .. }) => *fence,
             _ => return Ok(()),
         };
-        if self.seen.insert(command.id, ()).is_some() {
+        if !self.seen.insert(((*trip).clone(), command.id)) {
             return Ok(());
         }
         let newest = self.newest.entry((*trip).clone()).or_default();

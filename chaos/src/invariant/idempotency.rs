@@ -1,9 +1,12 @@
 //! Which outcomes a shard must remember, and for how long.
 
+use actors::ids::TripId;
 use actors::seat_map::limits::MIN_REMEMBER_MS;
-use actors::seat_map::{ClusterVersion, Command, Outcome, Refusal, derived_id};
+use actors::seat_map::{ClusterVersion, Command, Outcome, Refusal, RejectionCode, derived_id};
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::Observation;
+use crate::workload::inventory::is_priced;
 
 /// The idempotency rules of the entries replayed so far.
 #[derive(Default)]
@@ -30,9 +33,18 @@ impl IdempotencyRules {
     }
 }
 
-/// Whether this is a refusal under a derived id, which must not outlast its reason. The workload
-/// derives ids only for releases, and only at cluster version 3.
+/// Whether a retry must be decided again. That holds for the steps of a bundle, and for refusals
+/// that must not outlast their reason: those of a pinned part, and those under a derived id. The
+/// workload derives ids only for releases and cancels, and only from cluster version 3 on.
 pub(super) fn is_temporary(command: &Command, outcome: &Outcome) -> bool {
-    outcome.as_ref().is_err_and(|refusal| *refusal != Refusal::IdReused)
-        && derived_id::is_derived(command)
+    !command.body.is_deduplicated()
+        || outcome.as_ref().is_err_and(|refusal| {
+            refusal.rejection_code() == Some(RejectionCode::Pinned)
+                || *refusal != Refusal::IdReused && derived_id::is_derived(command)
+        })
+}
+
+/// Tells apart the trips on which the parts of a bundle share their ids. 0 for all other trips.
+pub(crate) fn id_scope(trip: &TripId) -> u64 {
+    if is_priced(trip) { xxh3_64(trip.as_str().as_bytes()) } else { 0 }
 }

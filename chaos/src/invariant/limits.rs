@@ -24,7 +24,12 @@ impl Invariant for Limits {
     }
 
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
-        let check = |map: &SeatMap| check(&map.trip().rules, &map.view().live());
+        let check = |map: &SeatMap| {
+            // The party of a split booking counts once.
+            let mut live = map.view().live();
+            live.retain(|hold| map.view().hold_options(hold.id).split_of().is_none());
+            check(&map.trip().rules, &live)
+        };
         match event {
             Event::Decided { trip, position, outcome: Ok(_), map, .. } => {
                 check(map).map_err(|what| format!("trip {} at {position}: {what}", trip.as_str()))

@@ -1,9 +1,15 @@
 //! Invariants checked during simulation, one per file.
 
 mod acked_confirms;
+mod bundle_answers;
+mod bundle_atomicity;
+mod bundle_pins;
+mod bundles;
+mod class_limits;
 mod conservation;
 mod consumer_groups;
 mod deleted_trips;
+mod effects;
 mod equal_digests;
 mod exactly_once;
 mod expiry;
@@ -12,6 +18,7 @@ mod feed_replica;
 mod fences;
 #[cfg(test)]
 pub(crate) mod fixture;
+mod grants;
 mod hold_life;
 mod honest_errors;
 mod idempotency;
@@ -30,11 +37,14 @@ mod quorum;
 mod real_time_order;
 mod replayed;
 mod retry_window;
+mod season_seats;
+mod split_segments;
 mod subject;
 mod timeline;
 mod true_time;
 mod typed_answers;
 mod watch;
+mod whole_units;
 mod witness;
 
 use std::collections::BTreeMap;
@@ -47,6 +57,7 @@ use actors::watch::WatchEvent;
 
 use crate::verify::{RuleReport, Verdict};
 
+pub(crate) use idempotency::id_scope;
 pub use observation::{Admission, LoggedChange, Observation};
 pub use subject::Subject;
 use timeline::SharedTimeline;
@@ -312,6 +323,13 @@ impl Default for InvariantChecker {
                 Box::<consumer_groups::ConsumerGroups>::default(),
                 Box::<deleted_trips::DeletedTrips>::default(),
                 Box::<replayed::Replayed>::default(),
+                Box::<bundle_atomicity::BundleAtomicity>::default(),
+                Box::<bundle_pins::BundlePins>::default(),
+                Box::<bundle_answers::BundleAnswers>::default(),
+                Box::<season_seats::SeasonSeats>::default(),
+                Box::<class_limits::ClassLimits>::default(),
+                Box::<whole_units::WholeUnits>::default(),
+                Box::<split_segments::SplitSegments>::default(),
                 Box::new(typed_answers::TypedAnswers),
                 Box::new(liveness::Liveness),
             ],

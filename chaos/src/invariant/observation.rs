@@ -1,10 +1,12 @@
 //! What invariants see in addition to [`super::Event`]s.
 
 use actors::feed::{Definition, FeedChange, FeedInfo};
-use actors::ids::{LogPosition, ShardId, TripId};
-use actors::seat_map::{Change, Command, EntrySettings, Outcome, OwnerState, ReplyStatus};
+use actors::ids::{HoldId, LogPosition, ShardId, TripId};
+use actors::seat_map::{
+    Change, Command, EntrySettings, LayoutDigest, Outcome, OwnerState, ReplyStatus,
+};
 
-/// An observation about entry settings, replay status, deleted trips or the change feed.
+/// An observation about entry settings, replay status, deleted trips, the change feed or bundles.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub enum Observation<'a> {
@@ -92,6 +94,34 @@ pub enum Observation<'a> {
         /// The change, without its offset.
         change: &'a FeedChange,
     },
+    /// A coordinator is asked to hold a bundle.
+    #[non_exhaustive]
+    BundleRequested {
+        /// The bundle.
+        bundle: HoldId,
+        /// Its trips.
+        trips: &'a [TripId],
+    },
+    /// A coordinator's answer says how a bundle ends.
+    #[non_exhaustive]
+    BundleAnswered {
+        /// The bundle.
+        bundle: HoldId,
+        /// Whether it is confirmed; otherwise it never will be.
+        is_confirmed: bool,
+    },
+    /// The dates of a season were read, in order to hold its best seats.
+    #[non_exhaustive]
+    SeasonRead {
+        /// The bundle that will hold them.
+        bundle: HoldId,
+        /// The layout of its lead trip.
+        layout: LayoutDigest,
+        /// The seats that had an owner on any date.
+        taken: &'a [String],
+    },
+    /// The faults have ended, all clients have finished, and the whole log is replayed.
+    Settled,
 }
 
 impl Observation<'_> {
@@ -99,11 +129,19 @@ impl Observation<'_> {
     pub(super) const LOOKUPS: &'static str = "missing trips and trip lists";
     pub(super) const CHANGES: &'static str = "changes read";
     pub(super) const LEASES: &'static str = "claims and commits";
+    pub(super) const BUNDLES: &'static str = "requests for bundles";
+    pub(super) const BUNDLE_ANSWERS: &'static str = "final answers about bundles";
+    pub(super) const SEASONS: &'static str = "requests for season seats";
 
     /// The label under which reports count it.
     pub(super) fn unit(&self) -> Option<&'static str> {
         match self {
-            Self::Deciding { .. } | Self::Emitted { .. } | Self::FeedEnd { .. } => None,
+            Self::Deciding { .. } | Self::Emitted { .. } | Self::FeedEnd { .. } | Self::Settled => {
+                None
+            }
+            Self::BundleRequested { .. } => Some(Self::BUNDLES),
+            Self::BundleAnswered { .. } => Some(Self::BUNDLE_ANSWERS),
+            Self::SeasonRead { .. } => Some(Self::SEASONS),
             Self::Replied { .. } => Some(Self::REPLIES),
             Self::NotFound { .. } | Self::Listed { .. } => Some(Self::LOOKUPS),
             Self::FeedRead { .. } => Some(Self::CHANGES),
@@ -120,6 +158,8 @@ pub struct Admission {
     pub applied_index: u64,
     /// Highest position of the trip that any client had seen.
     pub floor: LogPosition,
+    /// See [`super::id_scope`].
+    pub(crate) id_scope: u64,
 }
 
 /// A change of the replay, as the feed must deliver it.

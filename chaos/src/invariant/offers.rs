@@ -2,7 +2,7 @@
 
 use actors::seat_map::{Change, ChangeKind, Grant};
 
-use super::Observation;
+use super::{Observation, effects};
 use crate::workload::TTL_DEFAULT_MS;
 
 /// The offers made by the apply that is being decided. The workload joins with the default TTL.
@@ -32,11 +32,5 @@ impl Offers {
 }
 
 fn grant(held: &Change) -> Option<Grant> {
-    Some(Grant {
-        hold: held.hold?,
-        fence: held.pos.into(),
-        expires_at: held.at.plus_ms(TTL_DEFAULT_MS),
-        legs: held.legs?,
-        places: held.places.clone(),
-    })
+    effects::grant(held, held.at.plus_ms(TTL_DEFAULT_MS))
 }

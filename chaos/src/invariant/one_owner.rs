@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use actors::ids::{HoldId, Legs, Timestamp, TripId};
 use actors::seat_map::{Grant, Lateness, Places, Receipt, Reply, SeatMap};
 
+use super::effects::Effects;
 use super::offers::Offers;
 use super::{Event, Invariant, Observation, Subject};
 
@@ -17,6 +18,7 @@ use super::{Event, Invariant, Observation, Subject};
 pub(super) struct OneOwner {
     trips: BTreeMap<TripId, Ledger>,
     offers: Offers,
+    effects: Effects,
 }
 
 #[derive(Default)]
@@ -53,6 +55,7 @@ impl Invariant for OneOwner {
 
     fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
         self.offers.observe(observation);
+        self.effects.observe(observation);
         if let Observation::Deciding { trip, credit_ms: credit_ms @ 1.., .. } = *observation {
             for held in self.trips.entry(trip.clone()).or_default().holds.values_mut() {
                 held.deadline = held.deadline.plus_ms(credit_ms);
@@ -62,7 +65,7 @@ impl Invariant for OneOwner {
     }
 
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
-        let Event::Decided { trip, position, outcome, map, .. } = event else {
+        let Event::Decided { trip, position, command, outcome, map, .. } = event else {
             return Ok(());
         };
         let ledger = self.trips.entry((*trip).clone()).or_default();
@@ -71,7 +74,8 @@ impl Invariant for OneOwner {
             return Ok(());
         }
         let reply = outcome.as_ref().ok().filter(|_| !map.was_replayed());
-        let done = ledger.follow(&self.offers, reply, map);
+        let replies = reply.map(|reply| self.effects.of(command, reply)).unwrap_or_default();
+        let done = ledger.follow(&self.offers, &replies, map);
         done.map_err(|what| format!("trip {} at {position}: {what}", trip.as_str()))
     }
 }
@@ -83,15 +87,10 @@ impl Ledger {
         due.into_iter().for_each(|id| self.give_back(id));
     }
 
-    /// Enters one apply. `reply` is `None` if the command changed nothing.
-    fn follow(
-        &mut self,
-        offers: &Offers,
-        reply: Option<&Reply>,
-        map: &SeatMap,
-    ) -> Result<(), String> {
+    /// Enters one apply. There are no `replies` if the command changed nothing.
+    fn follow(&mut self, offers: &Offers, replies: &[Reply], map: &SeatMap) -> Result<(), String> {
         offers.before.iter().try_for_each(|offer| self.grant(offer, false))?;
-        reply.map_or(Ok(()), |reply| self.book(reply, map))?;
+        replies.iter().try_for_each(|reply| self.book(reply, map))?;
         offers.after.iter().try_for_each(|offer| self.grant(offer, false))?;
         self.fits(map)
     }

@@ -6,24 +6,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use actors::ids::{CommandId, HoldId, LogPosition};
 use actors::seat_map::{Grant, Outcome, Reply};
 
-use super::idempotency::is_temporary;
+use super::idempotency::{id_scope, is_temporary};
 use super::{Event, Invariant, Observation, Subject};
 
 #[derive(Default)]
 pub(super) struct Replayed {
-    /// Executions that were reported as new.
-    reported: BTreeSet<(CommandId, LogPosition)>,
+    /// Executions that were reported as new, by [`id_scope`].
+    reported: BTreeSet<(u64, CommandId, LogPosition)>,
     /// Where each hold was released or cancelled.
-    ended: BTreeMap<HoldId, LogPosition>,
+    ended: BTreeMap<(u64, HoldId), LogPosition>,
 }
 
 impl Replayed {
     /// Where the places that an outcome promises were given up.
-    fn ended_at(&self, outcome: &Outcome) -> Option<LogPosition> {
+    fn ended_at(&self, scope: u64, outcome: &Outcome) -> Option<LogPosition> {
         let Ok(Reply::Held(Grant { hold, .. }) | Reply::Confirmed { hold, .. }) = outcome else {
             return None;
         };
-        self.ended.get(hold).copied()
+        self.ended.get(&(scope, *hold)).copied()
     }
 }
 
@@ -45,10 +45,10 @@ impl Invariant for Replayed {
     }
 
     fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
-        if let Event::Decided { outcome: Ok(reply), map, .. } = event
+        if let Event::Decided { trip, outcome: Ok(reply), map, .. } = event
             && let Reply::Released { hold } | Reply::Cancelled { hold, left: 0 } = reply
         {
-            self.ended.insert(*hold, map.decided_at());
+            self.ended.insert((id_scope(trip), *hold), map.decided_at());
         }
         Ok(())
     }
@@ -59,11 +59,11 @@ impl Invariant for Replayed {
         else {
             return Ok(());
         };
-        let id = command.id;
+        let (scope, id) = (admission.id_scope, command.id);
         let wrong = |why| Err(format!("{id} returned {outcome:?} with {status:?}, but {why}"));
         if !status.replayed {
             let is_old = position.index().get() <= admission.applied_index;
-            if outcome.is_ok() && (is_old || !self.reported.insert((id, position))) {
+            if outcome.is_ok() && (is_old || !self.reported.insert((scope, id, position))) {
                 return wrong("another copy was executed");
             }
             return Ok(());
@@ -72,10 +72,10 @@ impl Invariant for Replayed {
             return wrong("it was sent once");
         }
         if is_temporary(command, outcome) {
-            return wrong("its id is derived");
+            return wrong("the outcome must not be recorded");
         }
         let has_ended =
-            self.ended_at(outcome).is_some_and(|at| position < at && at <= admission.floor);
+            self.ended_at(scope, outcome).is_some_and(|at| position < at && at <= admission.floor);
         if has_ended && !status.superseded {
             return wrong("the hold had ended");
         }
@@ -98,7 +98,8 @@ mod tests {
         let body = CommandBody::Release(Release { hold: command.id.into() });
         fixture.decide(&mut invariant, 3, &Command { id: id(3), body }).unwrap();
         let mut reply = |applied_index, copies, flags| {
-            let admission = Admission { applied_index, floor: position(applied_index) };
+            let admission =
+                Admission { applied_index, floor: position(applied_index), id_scope: 0 };
             let (position, status) = (position(2), &mut ReplyStatus::default());
             (status.replayed, status.superseded) = flags;
             invariant.observe(&Observation::Replied {

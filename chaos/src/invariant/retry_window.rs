@@ -47,7 +47,7 @@ impl Invariant for RetryWindow {
         let Event::Decided { trip, at, position, command, outcome, map } = event else {
             return Ok(());
         };
-        if command.body.is_upkeep() || map.decided_at() != *position {
+        if !command.body.is_deduplicated() || map.decided_at() != *position {
             return Ok(());
         }
         let (id, executed) = (command.id, self.executed.entry((*trip).clone()).or_default());

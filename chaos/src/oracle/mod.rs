@@ -28,6 +28,7 @@ use crate::report::{ClusterEvents, FaultRecord};
 use crate::sim::Recording;
 use crate::sim::trace::Trace;
 use crate::verify::search::RULE as LINEARIZABLE;
+use crate::workload::inventory::is_priced;
 use crate::workload::{Called, is_managed};
 use journal::Journal;
 use leaders::Leaders;
@@ -80,7 +81,7 @@ struct Shared {
     replays: BTreeMap<ShardId, Replay>,
     watermarks: BTreeMap<TripId, LogPosition>,
     /// The watermark when each id was first sent. A late retry returns its original position.
-    floors: BTreeMap<CommandId, LogPosition>,
+    floors: BTreeMap<(TripId, CommandId), LogPosition>,
     /// How many copies with each id have reached a shard.
     copies: BTreeMap<CommandId, u64>,
     answers: BTreeMap<&'static str, u64>,
@@ -144,9 +145,9 @@ impl Oracle {
     pub fn asked(&self, trip: &TripId, command: Option<Command>, resent: bool) -> Asked {
         let shared = &mut *self.shared.lock();
         let mut floor = shared.watermarks.get(trip).copied().unwrap_or_default();
-        if let Some(command) = &command {
+        if let Some(command) = command.as_ref().filter(|command| command.body.is_deduplicated()) {
             shared.checker.timeline.lock().sent(command.id, self.trace.now_ms());
-            floor = *shared.floors.entry(command.id).or_insert(floor);
+            floor = *shared.floors.entry((trip.clone(), command.id)).or_insert(floor);
         }
         Asked { trip: trip.clone(), command, resent, floor }
     }
@@ -199,8 +200,8 @@ impl Oracle {
     ) {
         let shared = &mut *self.shared.lock();
         let moments = (asked_us, self.trace.now_us());
-        // The history format cannot express updates and deletions.
-        if !is_managed(trip) {
+        // The history format cannot express updates, deletions and bundles.
+        if !is_managed(trip) && !is_priced(trip) {
             shared.journal.add(trip, command, called, moments, (fresh, shared.log_time_ms));
         }
         if fresh && matches!(called, Called::Unavailable) {

@@ -7,7 +7,7 @@ use actors::seat_map::{ClusterVersion, ReplyStatus, SeatMap};
 
 use super::replay::END;
 use super::{Asked, Oracle, Shared};
-use crate::invariant::{Admission, InvariantChecker, Observation};
+use crate::invariant::{Admission, InvariantChecker, Observation, id_scope};
 
 impl Oracle {
     /// The highest cluster version that any replica of the shard has applied.
@@ -22,6 +22,7 @@ impl Oracle {
         Admission {
             applied_index: shared.replays.entry(shard).or_default().newest,
             floor: shared.watermarks.get(trip).copied().unwrap_or_default(),
+            id_scope: id_scope(trip),
         }
     }
 

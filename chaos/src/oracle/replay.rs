@@ -83,9 +83,8 @@ impl Trip {
 
     /// Whether the command matches the first one logged under its id, or none is logged.
     pub(super) fn is_first(&self, command: &Command) -> bool {
-        let (Some(first), Some(map)) = (self.first.get(&command.id), &self.map) else {
-            return true;
-        };
+        let first = self.first.get(&command.id).filter(|_| command.body.is_deduplicated());
+        let (Some(first), Some(map)) = (first, &self.map) else { return true };
         let canonical = |command: &Command| {
             let mut command = command.clone();
             // A command without a canonical form is compared unchanged.
@@ -119,7 +118,7 @@ impl Trip {
         let (outcome, emitted) = self.apply(id, logged)?;
         self.changes.extend(emitted.iter().map(|one| one.change.clone()));
         let Logged { position, command, .. } = logged;
-        if !command.body.is_upkeep() {
+        if command.body.is_deduplicated() {
             self.first.entry(command.id).or_insert_with(|| command.clone());
         }
         if let Some(map) = &self.map {

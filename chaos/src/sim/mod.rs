@@ -19,6 +19,7 @@ mod placement;
 pub mod plan;
 mod rebalancer;
 pub mod recording;
+mod recovery;
 mod replica_status;
 pub mod report;
 pub mod rng;
@@ -36,6 +37,7 @@ pub use recording::Recording;
 pub use report::Report;
 pub use run::{RunMode, simulate, simulate_recorded};
 pub use shrink::{Shrunk, shrink};
+pub use variant::INVENTORY_SEEDS;
 
 #[allow(deprecated)]
 pub use crate::deprecated::{Manner, chance};

@@ -23,6 +23,7 @@ use super::launcher::Launcher;
 use super::network::{Arrival, CLIENTS, Incarnation, KEEP_ALIVE};
 use super::placement::{MIN_VOTERS, Placement};
 use super::plan::{Plan, Storage};
+use super::recovery::keep_recovering;
 use super::rng::SeededRng;
 use super::supervisor::Supervisor;
 use super::timing::Timing;
@@ -293,6 +294,9 @@ impl Process {
         found_preferred(world, node, &shards, &mut tasks);
         let after_bytes = world.storage.snapshot_after_bytes;
         tasks.spawn(gate.guard(keep_writing(world.clone(), node, raft.wal().clone(), after_bytes)));
+        if world.variant.has_inventory {
+            tasks.spawn(gate.guard(keep_recovering(world.clone(), node, number)));
+        }
         let endpoint = Endpoint {
             number,
             peers: raft.peers(),

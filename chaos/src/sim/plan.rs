@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize, de};
 use super::fault::{ALL_FAULTS, Fault};
 use super::rng::SeededRng;
 use super::scenario::{Scenario, splits};
-use super::variant::{MOVING_NODES, has_moves, has_shared_log};
+use super::variant::{INVENTORY_SEEDS, MOVING_NODES, has_moves, has_shared_log};
 use crate::workload::{PERSONAS, Persona};
 
 /// The plan of one simulation.
@@ -83,6 +83,9 @@ pub struct Event {
 /// Default duration of the fault phase, in virtual milliseconds.
 pub const FAULTS_MS: u64 = 120_000;
 
+/// The same for [`INVENTORY_SEEDS`], whose workload is heavier.
+const INVENTORY_FAULTS_MS: u64 = 30_000;
+
 /// An idempotency budget that no simulation reaches.
 pub(super) const AMPLE_MEMORY_BYTES: usize = 1 << 30;
 
@@ -140,7 +143,8 @@ impl Plan {
     /// The plan of a seed.
     #[must_use]
     pub fn of(seed: u64) -> Self {
-        Self::lasting(seed, FAULTS_MS)
+        let has_inventory = INVENTORY_SEEDS.contains(&seed);
+        Self::lasting(seed, if has_inventory { INVENTORY_FAULTS_MS } else { FAULTS_MS })
     }
 
     /// The plan of a seed with a fault phase of `faults_ms`. A shorter plan is a prefix of a longer
@@ -174,7 +178,7 @@ impl Plan {
         }
         let faults = faults.unwrap_or(&liked);
         let timing = SeededRng::new(seed).fork("timing").pick(&HEARTBEATS_MS).copied();
-        Self {
+        let plan = Self {
             seed,
             faults_ms,
             nodes: if rng.per_mille(150) || has_moves(seed) { MOVING_NODES } else { 3 },
@@ -190,7 +194,14 @@ impl Plan {
             mutant: None,
             storage: Storage::chosen(&mut rng.fork("storage")),
             events: events(&mut rng.fork("events"), faults, gap, faults_ms),
-        }
+        };
+        if INVENTORY_SEEDS.contains(&seed) { plan.for_inventory() } else { plan }
+    }
+
+    /// Lets bundles span shards, and spends less time on heartbeats and plain buyers.
+    fn for_inventory(mut self) -> Self {
+        self.buyers.truncate(2);
+        Self { shards: self.shards.max(2), heartbeat_ms: 100, ..self }
     }
 
     /// Election timeout range in milliseconds: three to five heartbeat intervals.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use actors::ids::ShardId;
 use actors::seat_map::{ClusterVersion, CommandBody, HoldQuantity, Span, ZoneRef};
+use mutants::InventoryMutant;
 use parking_lot::Mutex;
 use proto::ids::{BuyerId, ZoneNo};
 use raft::mutant::SplitMutant;
@@ -25,9 +26,11 @@ use super::scenario::{Scenario, membership, splits};
 use super::trace::Trace;
 use super::transport::Network;
 use super::{final_state, network};
+use crate::invariant::Observation;
 use crate::oracle::{Explained, Oracle};
 use crate::workload::{
-    Buyer, Called, Client, Consumer, HOLD_CAP_MS, Manager, Tally, coach, start_service, trip_id,
+    Buyer, Called, Client, Consumer, HOLD_CAP_MS, Manager, Tally, coach, inventory, start_service,
+    trip_id,
 };
 
 #[allow(deprecated)]
@@ -76,7 +79,7 @@ pub fn simulate(plan: &Plan, mode: RunMode) -> Report {
 #[must_use]
 pub fn simulate_recorded(plan: &Plan, mode: RunMode) -> (Report, Recording) {
     let has_faults = !plan.events.is_empty();
-    simulate_with(plan, mode, Scenario::of(plan.seed).filter(|_| has_faults), None)
+    simulate_with(plan, mode, Scenario::of(plan.seed).filter(|_| has_faults), || ())
 }
 
 /// Like [`simulate`], with `scenario` instead of the one that the seed selects.
@@ -85,7 +88,7 @@ pub fn simulate_recorded(plan: &Plan, mode: RunMode) -> (Report, Recording) {
 /// If the thread cannot be spawned.
 #[must_use]
 pub fn simulate_scenario(plan: &Plan, scenario: Scenario) -> Report {
-    simulate_with(plan, RunMode::Whole, Some(scenario), None).0
+    simulate_with(plan, RunMode::Whole, Some(scenario), || ()).0
 }
 
 /// Runs [`Scenario::Splits`] with a planted bug, until the first violation.
@@ -95,20 +98,30 @@ pub fn simulate_scenario(plan: &Plan, scenario: Scenario) -> Report {
 #[must_use]
 pub fn simulate_split_mutant(mutant: SplitMutant) -> Report {
     let plan = Plan::lasting(splits::SEED, 0);
-    simulate_with(&plan, RunMode::UntilViolated, Some(Scenario::Splits), Some(mutant)).0
+    simulate_with(&plan, RunMode::UntilViolated, Some(Scenario::Splits), move || mutant.plant()).0
+}
+
+/// Simulates one of the [`super::INVENTORY_SEEDS`] with a planted bug, until the first violation.
+///
+/// # Panics
+/// If the thread cannot be spawned.
+#[must_use]
+pub fn simulate_inventory_mutant(mutant: InventoryMutant, seed: u64) -> Report {
+    let plant = move || mutant.plant();
+    simulate_with(&Plan::of(seed), RunMode::UntilViolated, Scenario::of(seed), plant).0
 }
 
 fn simulate_with(
     plan: &Plan,
     mode: RunMode,
     scenario: Option<Scenario>,
-    mutant: Option<SplitMutant>,
+    plant: impl FnOnce() + Send + 'static,
 ) -> (Report, Recording) {
     let (seed, plan) = (plan.seed, plan.clone());
     let work = move || {
         raft::runtime::simulate(seed);
         raft::mutant::plant(plan.mutant);
-        mutant.into_iter().for_each(SplitMutant::plant);
+        plant();
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_time()
             .start_paused(true)
@@ -218,7 +231,7 @@ impl Simulation {
             return;
         }
         self.start_buyers();
-        self.start_manager_and_consumers();
+        self.start_other_clients();
         let auditing = tokio::spawn(keep_auditing(self.world.clone(), Arc::clone(&self.audits)));
         self.nemesis.begin();
         let end = Instant::now() + Duration::from_millis(self.plan.faults_ms);
@@ -305,7 +318,7 @@ impl Simulation {
         }
     }
 
-    fn start_manager_and_consumers(&mut self) {
+    fn start_other_clients(&mut self) {
         let (world, open) = (&self.world, Arc::clone(&self.open));
         let open = move || open.load(Ordering::Relaxed);
         let mut rng = SeededRng::new(self.plan.seed).fork("back office");
@@ -320,6 +333,9 @@ impl Simulation {
             for consumer in Consumer::pair(ShardId::new(shard), &mut client) {
                 self.buyers.spawn(consumer.run(open.clone()));
             }
+        }
+        if world.variant.has_inventory {
+            self.buyers.spawn(inventory::run(client(), open));
         }
     }
 
@@ -413,6 +429,7 @@ impl Simulation {
 
     async fn check_final_state(&mut self) {
         self.explained = self.world.oracle.explain();
+        self.world.oracle.observe(&Observation::Settled);
         audit(&self.world, &self.audits).await;
         for (node, process) in &self.nemesis.cluster.running {
             for (handle, _) in &process.shards {

@@ -1,5 +1,6 @@
 //! Settings and workloads that a plan's seed selects.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use actors::seat_map::ClusterVersion;
@@ -15,6 +16,9 @@ pub(super) const MAX_WINDOW_MS: u64 = MIN_REMEMBER_MS + 15_000;
 
 /// The nodes that a seed with membership changes needs.
 pub(super) const MOVING_NODES: u64 = 5;
+
+/// The seeds that also sell fare classes, bundles, seasons, units and split seats.
+pub const INVENTORY_SEEDS: Range<u64> = 1_000_000..2_000_000;
 
 /// Whether a seed has membership changes. They end with scenarios of their own, so these seeds have
 /// no other.
@@ -38,6 +42,8 @@ pub(crate) struct Variant {
     pub(super) has_shared_log: bool,
     pub(super) has_manager: bool,
     pub(super) has_consumers: bool,
+    /// Whether the seed is one of [`INVENTORY_SEEDS`].
+    pub(super) has_inventory: bool,
     /// Whether changes leave the feed during the run.
     pub(crate) has_short_feed: bool,
     /// The shortest and longest pause of a snapshot after each trip.
@@ -59,6 +65,7 @@ impl Variant {
             // Some seeds have neither, so that shards also fall idle.
             has_manager: rng.per_mille(700),
             has_consumers: rng.per_mille(500),
+            has_inventory: INVENTORY_SEEDS.contains(&plan.seed),
             has_short_feed: rng.per_mille(300),
             snapshot_pause_ms: if rng.per_mille(300) {
                 (0, 1_500)
@@ -98,7 +105,7 @@ impl Variant {
         Duration::from_millis(self.rng(process, "snapshots").between(shortest, longest))
     }
 
-    fn rng(self, process: u64, part: &str) -> SeededRng {
+    pub(super) fn rng(self, process: u64, part: &str) -> SeededRng {
         SeededRng::new(self.seed ^ process).fork(part)
     }
 }

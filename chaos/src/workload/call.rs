@@ -5,11 +5,12 @@ use std::sync::Arc;
 use actors::clock::Clock as _;
 use actors::ids::{CommandId, ShardId, TripId};
 use actors::request::{Answer, AnswerSink, CommandRequest, Waiter};
-use actors::seat_map::{Command, CommandBody, Outcome, ReplyStatus, SeatMap};
+use actors::seat_map::{Command, CommandBody, Outcome, RejectionCode, ReplyStatus, SeatMap};
 use actors::shard::ShardHandle;
 use client_sdk::simulation::Failure;
 use client_sdk::{Error, Lost};
 use node::simulation::{failure_problem, read_problem};
+use proto::pb::{Code, Problem};
 use proto::ring;
 use raft::mutant::{Mutant, planted};
 use tokio::sync::mpsc;
@@ -25,6 +26,9 @@ use crate::sim::rng::SeededRng;
 /// Maximum concurrent copies of a request.
 pub const MAX_COPIES: u64 = 5;
 
+/// Longer than a node's delay, which keeps the logs of simulations short.
+const PINNED_RETRY_MS: u64 = 200;
+
 /// The outcome of a call.
 #[derive(Clone, Debug)]
 pub enum Called {
@@ -34,6 +38,20 @@ pub enum Called {
     Unknown,
     /// The call was not executed.
     Unavailable,
+}
+
+/// An answer that carries an outcome, and its status.
+pub(super) type Decision = (Answer, Box<ReplyStatus>);
+
+/// What a caller knows about the id of its command.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum IdUse {
+    /// No other command uses it.
+    Fresh,
+    /// It was perhaps used before.
+    Shared,
+    /// Like `Shared`, and every attempt is marked as a retry.
+    Resent,
 }
 
 /// One caller of a booking service.
@@ -50,6 +68,12 @@ impl Client {
     #[must_use]
     pub fn new(service: Service, world: World, rng: SeededRng, copied: u64) -> Self {
         Self { service, world, rng, copied }
+    }
+
+    /// Another caller of the same service.
+    pub(super) fn fork(&mut self) -> Self {
+        let (service, rng) = (Arc::clone(&self.service), self.rng.fork("fork"));
+        Self::new(service, self.world.clone(), rng, self.copied)
     }
 
     /// The client's random stream.
@@ -104,26 +128,33 @@ impl Client {
     /// Makes a call with a unique id.
     pub async fn call(&mut self, trip: &TripId, body: CommandBody) -> Called {
         let id = self.new_id();
-        self.make(trip, Command { id, body }, true).await
+        self.make(trip, Command { id, body }, IdUse::Fresh).await.0
     }
 
     /// Makes a call with an id that was perhaps used before.
     pub async fn call_with(&mut self, trip: &TripId, command: Command) -> Called {
-        self.make(trip, command, false).await
+        self.make(trip, command, IdUse::Shared).await.0
     }
 
-    /// Makes a call. `fresh` means that no other command uses its id.
-    async fn make(&mut self, trip: &TripId, command: Command, fresh: bool) -> Called {
+    /// Makes a call. Also returns the whole answer if the seat map decided.
+    pub(super) async fn make(
+        &mut self,
+        trip: &TripId,
+        command: Command,
+        id_use: IdUse,
+    ) -> (Called, Option<Decision>) {
         let shard = self.shard(trip);
         let Self { service, world, rng, copied } = self;
         let asked_us = world.trace.now_us();
         // Concurrent copies are always marked as retries; other attempts only after a lost reply.
-        let asked = Arc::new(world.oracle.asked(trip, Some(command), rng.per_mille(*copied)));
+        let is_copied = rng.per_mille(*copied);
+        let resent = is_copied || id_use == IdUse::Resent;
+        let asked = Arc::new(world.oracle.asked(trip, Some(command), resent));
         let deadline = Instant::now() + service.options().deadline;
-        let (mut once, mut repeated) = (!asked.resent, false);
+        let (mut once, mut repeated) = (!is_copied, false);
         let attempt = |node: Arc<SimNode>, maybe_done| {
             let until = attempt_deadline(service, deadline);
-            let copies = if asked.resent { rng.between(2, MAX_COPIES) } else { 1 };
+            let copies = if is_copied { rng.between(2, MAX_COPIES) } else { 1 };
             let (answers, arriving) = mpsc::channel(2 * MAX_COPIES as usize);
             for copy in 0..copies {
                 let any = rng.between(1, world.nodes);
@@ -141,45 +172,60 @@ impl Client {
             }
             first_answer(node, arriving, copies, until)
         };
-        let called = match service.attempts(shard, deadline, attempt).await {
-            Ok(outcome) => Called::Decided(outcome),
+        let result = service.attempts(shard, deadline, attempt).await;
+        let called = match &result {
+            Ok((Answer::Decided { outcome, .. }, _)) => Called::Decided(outcome.clone()),
             Err(Error::Unknown { .. }) => Called::Unknown,
             // The SDK does not know about duplicates, which may still execute after its error.
-            Err(_) if !once => Called::Unknown,
-            Err(_) => Called::Unavailable,
+            _ if !once => Called::Unknown,
+            _ => Called::Unavailable,
         };
         if let Some(command) = &asked.command {
             // Precheck refusals are stored only for requests marked as retries, so a network
             // duplicate of an unmarked request may still execute later.
             let late = repeated && !asked.resent && matches!(called, Called::Decided(Err(_)));
             let told = if late { &Called::Unknown } else { &called };
-            world.oracle.called(trip, command, told, (asked_us, fresh));
+            world.oracle.called(trip, command, told, (asked_us, id_use == IdUse::Fresh));
         }
-        called
+        (called, result.ok())
     }
 
     /// Reads a trip from its leader and returns its version; `None` on failure.
     pub async fn read(&mut self, trip: &TripId) -> Option<u64> {
         let shard = self.shard(trip);
         let asked = self.world.oracle.asked(trip, None, false);
-        let read = |handle: ShardHandle| async move {
-            let look = |map: &SeatMap| (map.position(), map.version(), map.digest());
-            let read = handle.read(trip.clone(), false, look).await;
-            Ok(read.map_err(|failure| read_problem(failure, |leader| hint(shard.get(), leader)))?)
-        };
-        let (position, version, digest) = self.on_leader(shard, read).await?;
+        let look = |map: &SeatMap| (map.position(), map.version(), map.digest());
+        let (position, version, digest) = self.query(trip, look).await?;
         self.world.oracle.read(shard, &asked, position, digest);
         Some(version)
+    }
+
+    /// Runs `look` on the trip's leader; `None` on failure.
+    pub(super) async fn query<T: Send + 'static>(
+        &self,
+        trip: &TripId,
+        look: impl FnOnce(&SeatMap) -> T + Clone + Send + 'static,
+    ) -> Option<T> {
+        let shard = self.shard(trip);
+        let read = |handle: ShardHandle| {
+            let look = look.clone();
+            async move {
+                let hint = |leader| hint(shard.get(), leader);
+                let read = handle.read(trip.clone(), false, look).await;
+                Ok(read.map_err(|failure| read_problem(failure, hint))?)
+            }
+        };
+        self.on_leader(shard, read).await
     }
 }
 
 /// Waits for the first answer to some copies that is not a failure, or the last failure.
 async fn first_answer(
     node: Arc<SimNode>,
-    mut arriving: mpsc::Receiver<Result<Outcome, Failure>>,
+    mut arriving: mpsc::Receiver<Result<Decision, Failure>>,
     copies: u64,
     until: Instant,
-) -> Result<Outcome, Failure> {
+) -> Result<Decision, Failure> {
     let mut last = None;
     let came = loop {
         match tokio::time::timeout_at(until, arriving.recv()).await {
@@ -194,6 +240,22 @@ async fn first_answer(
         Failure::Lost(_) if planted(Mutant::TakesLostForUnsent) => Failure::Lost(Lost::NotSent),
         failure => failure,
     })
+}
+
+/// An answer as the SDK's retry loop sees it. The refusal of a pinned part asks for a retry.
+fn as_received(shard: ShardId, decision: Decision) -> Result<Decision, Failure> {
+    match &decision.0 {
+        Answer::Decided { outcome: Err(refusal), .. }
+            if refusal.rejection_code() == Some(RejectionCode::Pinned) =>
+        {
+            let problem = Problem::new(Code::Overloaded, "a part of a bundle is pinned");
+            Err(Problem { retry_after_ms: PINNED_RETRY_MS, ..problem }.into())
+        }
+        Answer::Decided { .. } => Ok(decision),
+        Answer::Failed(failure) => {
+            Err(failure_problem(*failure, |leader| hint(shard.get(), leader)).into())
+        }
+    }
 }
 
 /// One request to a replica and its response, either of which the network may lose.
@@ -226,7 +288,7 @@ struct Request {
     resent: bool,
     shard: ShardId,
     node: u64,
-    answers: mpsc::Sender<Result<Outcome, Failure>>,
+    answers: mpsc::Sender<Result<Decision, Failure>>,
 }
 
 impl Request {
@@ -288,19 +350,12 @@ impl AnswerSink for Reply {
             for at in world.network.send(node, CLIENTS) {
                 let (oracle, asked, answers) =
                     (world.oracle.clone(), asked.clone(), answers.clone());
-                let answer = answer.clone();
+                let (answer, status) = (answer.clone(), status.clone());
                 tokio::spawn(async move {
                     tokio::time::sleep_until(at).await;
                     oracle.answered(shard, &asked, &answer);
-                    let came = match answer {
-                        Answer::Decided { outcome, .. } => Ok(outcome),
-                        Answer::Failed(failure) => {
-                            let hint = |leader| hint(shard.get(), leader);
-                            Err(Failure::from(failure_problem(failure, hint)))
-                        }
-                    };
                     // The client may already have another reply.
-                    let _ = answers.try_send(came);
+                    let _ = answers.try_send(as_received(shard, (answer, status)));
                 });
             }
         });

@@ -1,9 +1,11 @@
 //! The simulated workload: buyers that hold, confirm, release, extend and swap seats, a manager
-//! that changes and deletes trips, and consumers of the change feed.
+//! that changes and deletes trips, consumers of the change feed, and the sale of fare classes,
+//! bundles and split seats.
 
 mod buyer;
 mod call;
 mod consumer;
+pub(crate) mod inventory;
 mod manager;
 mod misuse;
 mod service;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use seatgrid_chaos::sim::fault::Fault;
 use seatgrid_chaos::sim::run::simulate_scenario;
 use seatgrid_chaos::sim::scenario::Scenario;
-use seatgrid_chaos::sim::{Plan, Report, RunMode, simulate};
+use seatgrid_chaos::sim::{INVENTORY_SEEDS, Plan, Report, RunMode, simulate, simulate_recorded};
 
 use crate::sweep;
 
@@ -97,6 +97,25 @@ fn splits_lose_nothing() {
     let report = simulate_scenario(&plan, Scenario::Splits);
     assert!(report.violations.is_empty(), "{:#?}", report.violations);
     assert!(report.coverage.snapshots_installed >= 2, "no follower skipped a split");
+}
+
+#[test]
+fn classes_bundles_and_split_seats_survive_faults() {
+    for seed in sweep::cases(2).map(|n| INVENTORY_SEEDS.start + 2 + 12 * n as u64) {
+        let (report, recording) = simulate_recorded(&Plan::lasting(seed, SHORT_MS), RunMode::Whole);
+        assert!(report.violations.is_empty(), "seed {seed}: {:#?}", report.violations);
+        for name in ["bundle_atomicity", "bundle_answers", "season_seats"] {
+            let is_checked = recording.rules.iter().any(|it| it.rule == name && it.checked > 0);
+            assert!(is_checked, "seed {seed} gave {name} nothing to check");
+        }
+    }
+}
+
+#[test]
+fn bundles_are_atomic_wherever_their_coordinator_stops() {
+    let plan = Plan { nodes: 3, shards: 2, ..Plan::lasting(INVENTORY_SEEDS.start + 1, 0) };
+    let violations = simulate_scenario(&plan, Scenario::BundleSteps).violations;
+    assert!(violations.is_empty(), "{violations:#?}");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! Random faults overlap, so no deadline can be put on an election among them. A scenario has the
 //! cluster to itself, and requires that the default settings elect a leader and keep it.
 
+mod bundles;
 mod failover;
 pub(super) mod membership;
 mod outage;
@@ -20,7 +21,7 @@ use super::node::End;
 use super::plan::AMPLE_MEMORY_BYTES;
 use super::rng::SeededRng;
 use super::timing::Timing;
-use super::variant::has_shared_log;
+use super::variant::{INVENTORY_SEEDS, has_shared_log};
 use script::Script;
 
 /// Time allowed for every shard to elect a leader.
@@ -57,6 +58,9 @@ pub enum Scenario {
     /// A group splits with faults at each step. It needs the plan of a seed that selects it, like
     /// 23.
     Splits,
+    /// The coordinator of a bundle stops after each step, and a leader is killed. It needs the plan
+    /// of one of the [`INVENTORY_SEEDS`].
+    BundleSteps,
 }
 
 impl Scenario {
@@ -64,14 +68,15 @@ impl Scenario {
     pub(super) fn of(seed: u64) -> Option<Self> {
         let slow = |fsync_ms, round_trip_ms| Some(Self::Slow { fsync_ms, round_trip_ms });
         match seed % 12 {
+            7 => Some(Self::ClusterOutage),
+            8 => Some(Self::MajorityOutage),
+            _ if INVENTORY_SEEDS.contains(&seed) => (seed % 2 == 1).then_some(Self::BundleSteps),
             1 => slow(500, 100),
             2 => Some(Self::LowerTimeoutsThenIsolate),
             3 => Some(Self::IsolateThenLowerTimeouts),
             4 => slow(500, 0),
             5 => slow(1, 100),
             6 => slow(seed % 499, seed % 101),
-            7 => Some(Self::ClusterOutage),
-            8 => Some(Self::MajorityOutage),
             // A rush takes as long to simulate as several other seeds.
             9 if seed % 96 == 21 => Some(Self::RetriesAfterRush),
             9 => Some(Self::RetriesWithLittleMemory),
@@ -103,6 +108,7 @@ impl Scenario {
             Self::ClusterOutage => outage::run(nemesis, script(), world.nodes).await,
             Self::MajorityOutage => outage::run(nemesis, script(), world.nodes / 2 + 1).await,
             Self::RetriesWithLittleMemory => retries::with_little_memory(nemesis, script()).await,
+            Self::BundleSteps => bundles::run(nemesis, script()).await,
             Self::Splits => splits::run(nemesis, script()).await,
             Self::RetriesAfterRush => retries::after_rush(nemesis, script()).await,
         };

@@ -1,0 +1,139 @@
+//! No hold, offer or late confirm takes a fare class over its limit on any leg, and only
+//! `SetClass` changes a class.
+//!
+//! The classes are tracked from the commands, and their sales are recounted from the holds. The
+//! workload keeps its zones and gives each class one entry. It does change stops, and then the
+//! limits of single legs are taken from the seat map.
+
+use std::collections::BTreeMap;
+
+use actors::feed::FeedChange;
+use actors::ids::{Legs, TripId};
+use actors::seat_map::{ChangeKind, ClassUpdate, FareClass, Manage, Places, SeatMap};
+
+use super::grants::Grants;
+use super::{Event, Invariant, Observation, Subject};
+
+/// The classes of a trip by name.
+type Classes = BTreeMap<String, FareClass>;
+
+#[derive(Default)]
+pub(super) struct ClassLimits {
+    trips: BTreeMap<TripId, Classes>,
+    grants: Grants,
+}
+
+impl Invariant for ClassLimits {
+    fn name(&self) -> &'static str {
+        "class_limits"
+    }
+
+    fn demands(&self) -> &'static str {
+        "no grant exceeds the limit of a fare class on any leg, and classes survive updates"
+    }
+
+    fn subject(&self) -> Subject {
+        Subject::Decision
+    }
+
+    fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
+        self.grants.observe(observation);
+        Ok(())
+    }
+
+    fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
+        let Event::Decided { trip, position, command, outcome, map, .. } = *event else {
+            return Ok(());
+        };
+        let (grants, classes) = (self.grants.take(), self.trips.entry(trip.clone()).or_default());
+        let kept = match command.body.manage().filter(|_| outcome.is_ok() && !map.was_replayed()) {
+            Some(Manage::SetClass(update)) => {
+                set(classes, update);
+                compare(classes, map, false)
+            }
+            Some(Manage::Update(update)) => compare(classes, map, update.stops.is_some()),
+            _ => Ok(()),
+        };
+        // The workload has one numbered zone, so a swap leaves all counts as they are.
+        let adds = |kind| matches!(kind, ChangeKind::Held | ChangeKind::Reacquired);
+        let mut grants = grants.iter().filter(|it| adds(it.change.kind));
+        kept.and_then(|()| grants.try_for_each(|grant| check(classes, map, grant)))
+            .map_err(|what| format!("trip {trip} at {position}: {what}"))
+    }
+}
+
+fn set(classes: &mut Classes, update: &ClassUpdate) {
+    if update.remove {
+        classes.remove(&update.name);
+        return;
+    }
+    let class = classes.entry(update.name.clone()).or_default();
+    (class.name, class.zone) = (update.name.clone(), update.zone.clone());
+    match (update.limit, update.from_stop..update.to_stop) {
+        (None, _) => {}
+        (limit, legs) if legs.is_empty() => (class.limit, class.leg_limits) = (limit, [].into()),
+        (Some(limit), legs) => class.leg_limits.extend(legs.map(|leg| (leg, limit))),
+    }
+    class.leg_limits.retain(|_, limit| Some(*limit) != class.limit);
+    class.rank = update.rank.unwrap_or(class.rank);
+    class.nested = update.nested.unwrap_or(class.nested);
+    class.opens_at_ms = update.opens_at_ms.unwrap_or(class.opens_at_ms);
+}
+
+/// Checks that the seat map has exactly these classes.
+fn compare(classes: &mut Classes, map: &SeatMap, has_new_stops: bool) -> Result<(), String> {
+    let first_leg = Legs::new(0, 1).expect("from is smaller than to");
+    let statuses = map.fare_classes(map.clock(), first_leg).into_iter();
+    let found: Classes = statuses.map(|it| (it.class.name.clone(), it.class.clone())).collect();
+    for (name, class) in classes.iter_mut().filter(|_| has_new_stops) {
+        class.leg_limits = found.get(name).map(|it| it.leg_limits.clone()).unwrap_or_default();
+    }
+    if found == *classes { Ok(()) } else { Err(format!("classes are {found:?}, not {classes:?}")) }
+}
+
+/// Checks the class of a grant on each of its legs. A nested class shares one limit with the
+/// cheaper ones, and so does each dearer class.
+fn check(classes: &Classes, map: &SeatMap, grant: &FeedChange) -> Result<(), String> {
+    let (Some(own), Some(legs)) = (classes.get(&grant.options.fare_class), grant.change.legs)
+    else {
+        return Ok(());
+    };
+    let shares = |class: &&FareClass| {
+        class.name == own.name || own.nested && class.nested && class.zone == own.zone
+    };
+    let mut nest = Vec::from_iter(classes.values().filter(shares));
+    nest.sort_by_key(|class| class.rank);
+    for leg in legs.from()..legs.to() {
+        let (mut limit, mut sold) = (0, 0);
+        for class in &nest {
+            let own_limit = class.leg_limits.get(&leg.into()).copied().or(class.limit);
+            limit += u64::from(own_limit.unwrap_or(u32::MAX));
+            sold += u64::from(count(map, class, leg));
+            if class.rank >= own.rank && sold > limit {
+                let (name, of) = (&own.name, &class.name);
+                return Err(format!(
+                    "a grant in {name} puts {of} at {sold} of {limit} on leg {leg}"
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The places that a class has held or booked on a leg.
+fn count(map: &SeatMap, class: &FareClass, leg: u16) -> u32 {
+    let (view, layout) = (map.view(), map.layout());
+    let is_in_zone = |places: &Places| {
+        let zone = match places {
+            Places::Seats(seats) => layout.seats()[seats[0].index()].zone,
+            Places::Quantity { zone, .. } => *zone,
+        };
+        class.zone.is_empty() || *layout.zones()[zone.index()].name == class.zone
+    };
+    let holds = view.live().into_iter().filter(|hold| {
+        (hold.legs.from()..hold.legs.to()).contains(&leg)
+            && is_in_zone(&hold.places)
+            && view.hold_options(hold.id).fare_class == class.name
+    });
+    holds.map(|hold| hold.places.count()).sum()
+}

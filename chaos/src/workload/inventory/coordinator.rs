@@ -1,0 +1,175 @@
+//! Runs the node's bundle coordinator over the simulated network, and reports its answers.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use actors::ids::{HoldId, TripId};
+use actors::seat_map::{Command, CommandBody, Conditions, HoldOptions, LatePolicy, SeatMap};
+use node::simulation::coordinator::{self, NewBundle, NewPart, Trips};
+use node::simulation::part_response;
+use parking_lot::Mutex;
+use proto::pb::{Code, Problem, RunPartResponse};
+
+use super::super::call::{Called, Client, IdUse};
+use crate::invariant::Observation;
+
+/// A request for a bundle, which can be repeated.
+pub(crate) struct BundleRequest {
+    pub(crate) id: HoldId,
+    pub(super) parts: Vec<NewPart>,
+    pub(super) same_seats: bool,
+}
+
+impl BundleRequest {
+    /// The same hold on each trip.
+    pub(crate) fn new(client: &mut Client, trips: &[TripId], hold: &CommandBody) -> Self {
+        let part = |trip: &TripId| NewPart {
+            trip: trip.clone(),
+            hold: hold.clone(),
+            options: HoldOptions::default(),
+            conditions: Conditions::default(),
+        };
+        let parts = trips.iter().map(part).collect();
+        Self { id: client.new_id().into(), parts, same_seats: false }
+    }
+
+    pub(crate) fn lead_trip(&self) -> &TripId {
+        self.parts.iter().map(|part| &part.trip).max().expect("a bundle has parts")
+    }
+}
+
+/// One coordinator. Its methods return whether the request succeeded, or `None` if that is unknown.
+pub(crate) struct Coordinator {
+    client: Mutex<Client>,
+    /// Later calls reach no trip, as if the coordinator had been killed.
+    max_calls: u64,
+    calls: AtomicU64,
+    /// The longest delay before each call.
+    max_delay_ms: u64,
+}
+
+impl Coordinator {
+    pub(crate) fn new(client: &mut Client) -> Self {
+        let (client, calls) = (Mutex::new(client.fork()), AtomicU64::new(0));
+        Self { client, max_calls: u64::MAX, calls, max_delay_ms: 0 }
+    }
+
+    pub(crate) fn stopping_after(self, max_calls: u64) -> Self {
+        Self { max_calls, ..self }
+    }
+
+    pub(super) fn delayed(self, max_delay_ms: u64) -> Self {
+        Self { max_delay_ms, ..self }
+    }
+
+    pub(crate) async fn hold(self, request: &BundleRequest, resent: bool) -> Option<bool> {
+        let BundleRequest { id, ref parts, same_seats } = *request;
+        let trips = Vec::from_iter(parts.iter().map(|part| part.trip.clone()));
+        let oracle = self.client.lock().world().oracle.clone();
+        oracle.observe(&Observation::BundleRequested { bundle: id, trips: &trips });
+        let new = NewBundle { id, parts: parts.clone(), request_hash: 1, same_seats, resent };
+        let result = coordinator::hold(&self, new).await.map(drop);
+        self.report("hold", id, &result, is_refused(&result).then_some(false))
+    }
+
+    pub(crate) async fn confirm(
+        self,
+        trip: &TripId,
+        id: HoldId,
+        late: Option<LatePolicy>,
+    ) -> Option<bool> {
+        let result = coordinator::confirm(&self, trip, id, late).await.map(drop);
+        let is_confirmed = match &result {
+            Ok(()) => Some(true),
+            // The part may not be held yet, or may have been cancelled and forgotten.
+            Err(why) if why.code() == Code::UnknownHold => None,
+            Err(_) => is_refused(&result).then_some(false),
+        };
+        self.report("confirm", id, &result, is_confirmed)
+    }
+
+    pub(crate) async fn release(self, trip: &TripId, id: HoldId) -> Option<bool> {
+        let result = coordinator::release(&self, trip, id).await.map(drop);
+        let is_confirmed = match &result {
+            Ok(()) => Some(false),
+            Err(why) => (why.code() == Code::HoldConfirmed).then_some(true),
+        };
+        self.report("release", id, &result, is_confirmed)
+    }
+
+    pub(super) async fn cancel(self, trip: &TripId, id: HoldId) -> Option<bool> {
+        let result = coordinator::cancel(&self, trip, id).await.map(drop);
+        self.report("cancel", id, &result, result.is_ok().then_some(true))
+    }
+
+    /// Extends the bundle or begins its payment.
+    pub(super) async fn change(self, trip: &TripId, id: HoldId, command: Command) -> Option<bool> {
+        let result = coordinator::change(&self, trip, id, command, false).await.map(drop);
+        self.report("change", id, &result, None)
+    }
+
+    pub(crate) async fn recover(self, trip: TripId, id: HoldId) -> Option<bool> {
+        let result = coordinator::recover(&self, &trip, id).await.map(drop);
+        self.report("recovery", id, &result, None)
+    }
+
+    /// `is_confirmed` is what the answer promises about the end of the bundle.
+    fn report(
+        &self,
+        request: &str,
+        bundle: HoldId,
+        result: &Result<(), Problem>,
+        is_confirmed: Option<bool>,
+    ) -> Option<bool> {
+        let client = self.client.lock();
+        let (world, code) = (client.world(), result.as_ref().map_err(|why| why.code()));
+        let calls = self.calls.load(Ordering::Relaxed).min(self.max_calls);
+        world.trace.line(format_args!("{request} of bundle {bundle}, {calls} calls: {code:?}"));
+        if let Some(is_confirmed) = is_confirmed {
+            world.oracle.observe(&Observation::BundleAnswered { bundle, is_confirmed });
+        }
+        if let Err(why) = result
+            && why.code() == Code::Internal
+        {
+            world.oracle.violation("typed_answers", format!("bundle {bundle}: {}", why.sentence()));
+        }
+        (result.is_ok() || is_refused(result)).then_some(result.is_ok())
+    }
+}
+
+impl Trips for Coordinator {
+    async fn run(
+        &self,
+        trip: &TripId,
+        bundle: HoldId,
+        command: Option<Command>,
+        resent: bool,
+    ) -> Result<RunPartResponse, Problem> {
+        let unavailable = || Problem::new(Code::Unavailable, "the trip was not reached");
+        let unknown = || Problem::new(Code::UnknownOutcome, "the trip did not answer");
+        if self.calls.fetch_add(1, Ordering::Relaxed) >= self.max_calls {
+            return Err(unavailable());
+        }
+        let mut client = self.client.lock().fork();
+        tokio::time::sleep(Duration::from_millis(client.rng().skewed(self.max_delay_ms))).await;
+        let id_use = if resent { IdUse::Resent } else { IdUse::Shared };
+        let decision = match command {
+            None => None,
+            Some(command) => match client.make(trip, command, id_use).await {
+                (Called::Unavailable, _) => return Err(unavailable()),
+                (_, decision) => Some(decision.ok_or_else(unknown)?),
+            },
+        };
+        let (name, shard) = (trip.clone(), client.shard(trip));
+        let read = move |map: &SeatMap| {
+            let answered = decision.as_ref().map(|(answer, status)| (answer, Some(&**status)));
+            part_response(map, &name, shard, bundle, answered)
+        };
+        client.query(trip, read).await.ok_or_else(unknown)?
+    }
+}
+
+/// System errors have the highest codes.
+fn is_refused(result: &Result<(), Problem>) -> bool {
+    result.as_ref().is_err_and(|why| (1..Code::Overloaded as i32).contains(&why.code))
+}
