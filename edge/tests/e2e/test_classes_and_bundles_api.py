@@ -6,7 +6,7 @@ import pytest
 
 from harness.client import invalid, ok, refused, unique
 from harness.shop import LAYOUT, Trip, stops
-from harness.tenancy import suspend, suspended
+from harness.tenancy import OrgKey, suspend, suspended
 from harness.waiting import from_now
 
 TABLE = ["1A", "1B", "2A", "2B"]
@@ -17,15 +17,6 @@ PAIR = {"name": "Pair", "zones": [{"name": "Standard"}], "rows": [{"row": 1, "pa
 def shop(run_shop):
     with run_shop(gateway_only=True, payments=None, stripe=None, email=None, sms=None) as shop:
         yield shop
-
-
-def new_key(shop):
-    """A key of a new organisation. A gateway has no registration."""
-    org_id, admin = unique("org"), shop.admin
-    ok(admin.post("orgs", id=org_id, name="Carrier"), 201)
-    staff = admin.header("X-Organisation", org_id)
-    key = ok(staff.post("orgs/api-keys", name="Gateway", scope="manage"), 201)["key"]
-    return shop.public.bearer(key), staff, org_id
 
 
 def open_trip(client, prefix="trip", layout=LAYOUT, **fields):
@@ -159,9 +150,9 @@ def test_a_season_sells_seats_that_are_free_on_every_date(shop):
     refused(shop.gateway.post(f"{path}/holds", hold={"quantity": 1}), 404, "UNKNOWN_SEASON")
 
 
-def test_an_organisation_reaches_only_its_own_bundles_and_seasons(shop):
-    key, staff, org_id = new_key(shop)
-    prefix = f"org.{org_id}:"
+def test_an_organisation_reaches_only_its_own_bundles_and_seasons(sqlite_shop):
+    shop, org = sqlite_shop, sqlite_shop.org()
+    key, prefix = OrgKey(org).client, org.trip_prefix
     own, foreign = open_trip(key, prefix), open_trip(shop.gateway)
     both, seat = [own.id, foreign.id], {"seats": ["2A"]}
     forbidden(key.post("bundles", parts=parts(own, foreign, **seat)))
@@ -187,17 +178,18 @@ def test_an_organisation_reaches_only_its_own_bundles_and_seasons(shop):
     assert foreign.taken() == own.taken() == {"1A": "held"}
 
     set_class(own, "saver", limit=3)
-    audit = {it["action"]: it["details"] for it in ok(staff.get("orgs/audit"))}
+    audit = {it["action"]: it["details"] for it in ok(org.owner.get("orgs/audit"))}
     assert (audit["class.set"]["class"], audit["class.set"]["limit"]) == ("saver", 3)
     assert foreign.id not in str(audit["season.set"])
-    suspend(shop, org_id)
+    suspend(shop, org.id)
     suspended(shop.gateway.post("bundles", parts=parts(foreign, own, **seat)))
     suspended(shop.gateway.post("seasons/open/holds", hold=seat))
 
 
-def test_an_organisation_has_a_limited_number_of_seasons(shop):
-    key, _, org_id = new_key(shop)
-    trips = [open_trip(key, f"org.{org_id}:").id]
-    replies = [key.put(f"seasons/org.{org_id}:{n}", trip_ids=trips) for n in [*range(33), 0]]
+def test_an_organisation_has_a_limited_number_of_seasons(sqlite_shop):
+    org = sqlite_shop.org()
+    key = OrgKey(org).client
+    trips = [open_trip(key, org.trip_prefix).id]
+    replies = [key.put(f"seasons/{org.trip_prefix}{n}", trip_ids=trips) for n in [*range(33), 0]]
     assert [reply.is_success for reply in replies] == [True] * 32 + [False, True]
     assert replies[32].json()["error"]["code"] == "QUOTA_EXCEEDED"
