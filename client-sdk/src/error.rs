@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use proto::code::{Actor, Retry, meaning};
-use proto::ids::{Fence, ShardId, Timestamp};
+use proto::ids::{Fence, ShardId, Timestamp, TripId};
 use proto::pb::{BlockingSeat, Code, HoldPlaces, HoldState, Problem};
 
 use crate::reply::position::Position;
@@ -98,8 +98,13 @@ pub struct Refusal {
     pub blocking: Vec<BlockingSeat>,
     /// When the first conflicting hold expires.
     pub retry_at: Option<Timestamp>,
-    /// Names of free seats to try instead.
+    /// Names of free seats to try instead. For `SELECTION_RULE`, the nearest valid choice as a
+    /// whole.
     pub alternatives: Vec<String>,
+    /// For `CLASS_CLOSED`, the cheapest fare class that has the places.
+    pub next_class: Option<String>,
+    /// For a bundle or season, the trip that refused.
+    pub trip: Option<TripId>,
     /// The conflicting fencing token, for `HOLD_FENCED` and `HOLD_LOST`.
     pub fence: Option<Fence>,
     /// The amount requested, for limit and stock errors.
@@ -131,6 +136,8 @@ pub struct Invalid {
     pub message: String,
     /// Whether the result comes from an earlier command with the same id.
     pub replayed: bool,
+    /// For a bundle or season, the trip whose part is invalid.
+    pub trip: Option<TripId>,
 }
 
 impl std::fmt::Display for Refusal {
@@ -154,6 +161,7 @@ impl Error {
             field,
             message,
             replayed: false,
+            trip: None,
         }))
     }
 
@@ -243,10 +251,15 @@ impl From<Problem> for Error {
                 field: problem.field,
                 message,
                 replayed: problem.replayed,
+                trip: refusing_trip(&problem.trip_id),
             })),
             _ => Self::Refused(Box::new(Refusal::new(problem, message))),
         }
     }
+}
+
+fn refusing_trip(id: &str) -> Option<TripId> {
+    if id.is_empty() { None } else { TripId::new(id).ok() }
 }
 
 /// Whether the request is invalid or unauthorized.
@@ -275,6 +288,8 @@ impl Refusal {
             retry_at: (problem.retry_at_ms > 0)
                 .then(|| Timestamp::from_unix_ms(problem.retry_at_ms)),
             alternatives: problem.alternatives,
+            next_class: Some(problem.next_class).filter(|name| !name.is_empty()),
+            trip: refusing_trip(&problem.trip_id),
             fence: (problem.fence > 0).then(|| Fence::new(problem.fence)),
             requested: problem.requested,
             available: problem.available,

@@ -20,6 +20,7 @@
 //!
 //! - [`Credentials`] sets up TLS and authentication.
 //! - [`HoldGuard`] releases a hold on drop.
+//! - [`HoldBundle`] and [`HoldSeason`] hold places on several trips, all or nothing.
 //! - [`Watch`] streams a trip's changes, and [`SeatMapView`] applies them.
 //! - [`TripReplica`] rebuilds a trip, leg by leg, from a watch or from the change feed.
 //! - [`Outcome`] tells whether a result was replayed, and whether it still applies.
@@ -81,7 +82,7 @@ pub use self::deprecated::SNAPSHOT_PATIENCE;
 pub use self::error::{Error, Invalid, Refusal};
 pub use self::feed::{Consumer, Delivery, FeedBatch, FeedStart, FeedTail, GroupOptions};
 pub use self::layout::wire::{attribute_bits, attribute_names, layout_seats, wire_layout};
-pub use self::manifest::{Manifest, text_cell};
+pub use self::manifest::{Manifest, seat_changes, text_cell};
 pub use self::options::Options;
 pub use self::replica::{ReplicaError, TripReplica};
 pub use self::reply::outcome::Outcome;
@@ -92,9 +93,11 @@ pub use self::reply::{
 };
 pub use self::request::id::{new_command_id, new_hold_id};
 pub use self::request::{
-    Batch, BeginPayment, Block, Cancel, CancelTrip, CancelWith, Confirm, DeleteTrip, Extend, Hold,
-    HoldBest, HoldQuantity, HoldWith, JoinWaitlist, LeaveWaitlist, OpenTrip, OpenTripWith, Release,
-    SaleAction, SetChannel, SetSale, Swap, Transfer, Unblock, UpdateTrip, source_tag,
+    Batch, BeginBundlePayment, BeginPayment, Block, Cancel, CancelBundle, CancelTrip, CancelWith,
+    Confirm, ConfirmBundle, DeleteTrip, Extend, ExtendBundle, Hold, HoldBest, HoldBundle,
+    HoldQuantity, HoldSeason, HoldWith, JoinWaitlist, LeaveWaitlist, OpenTrip, OpenTripWith,
+    Release, ReleaseBundle, SaleAction, SetChannel, SetClass, SetSale, Swap, Transfer, Unblock,
+    UpdateTrip, source_tag,
 };
 pub use self::watch::view::{Gap, SeatMapView, SeatView};
 pub use self::watch::{Event, Watch};

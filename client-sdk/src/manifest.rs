@@ -1,5 +1,7 @@
 //! A trip's passenger list.
 
+use std::collections::BTreeSet;
+
 use futures::TryStreamExt as _;
 use proto::ids::{HoldId, Legs, TripId};
 use proto::limits::MAX_PAGE_SIZE;
@@ -20,7 +22,8 @@ const CSV_HEADER: &str =
 pub struct Manifest {
     /// The trip, without its seats.
     pub trip: pb::GetTripResponse,
-    /// Ordered by boarding stop, then by time of sale.
+    /// Ordered by boarding stop, then by time of sale. A split booking is one entry, with its
+    /// `segments`.
     pub bookings: Vec<pb::GetHoldResponse>,
 }
 
@@ -38,7 +41,8 @@ impl Client {
             ..Default::default()
         };
         let before = self.trip(id, TripView::default()).await?;
-        let mut bookings: Vec<_> = self.list_holds(request).try_collect().await?;
+        let listed = self.list_holds(request).try_collect().await?;
+        let mut bookings = self.join_segments(id, listed).await?;
         let trip = self.trip(id, TripView::default()).await?;
         if trip.stops != before.stops || trip.incarnation != before.incarnation {
             let message = "the trip changed while its manifest was read";
@@ -47,6 +51,27 @@ impl Client {
         bookings.sort_by_key(|booking| (booking.legs.map(|legs| legs.from), booking.granted_at_ms));
         Ok(Manifest { trip, bookings })
     }
+
+    /// Replaces the later segments of split bookings with their bookings, which a listing of some
+    /// legs may lack.
+    async fn join_segments(
+        &self,
+        trip: &TripId,
+        mut holds: Vec<pb::GetHoldResponse>,
+    ) -> Result<Vec<pb::GetHoldResponse>, Error> {
+        let later = holds.extract_if(.., |hold| !hold.split_of.is_empty());
+        let mut missing: BTreeSet<_> = later.map(|segment| segment.split_of).collect();
+        for hold in &holds {
+            missing.remove(&hold.hold_id);
+        }
+        for id in missing {
+            let booking = self.get_hold(trip, HoldId::from_slice(&id)?).await?;
+            if booking.state() == pb::HoldState::Confirmed {
+                holds.push(booking);
+            }
+        }
+        Ok(holds)
+    }
 }
 
 impl Manifest {
@@ -54,6 +79,7 @@ impl Manifest {
     #[must_use]
     pub fn stops_of(&self, booking: &pb::GetHoldResponse) -> [&str; 2] {
         let pb::Legs { from, to } = booking.legs.unwrap_or_default();
+        let to = booking.segments.last().and_then(|last| last.legs).map_or(to, |legs| legs.to);
         [from, to].map(|index| self.trip.stops.get(index as usize).map_or("", |stop| &stop.name))
     }
 
@@ -66,8 +92,10 @@ impl Manifest {
             .from_writer(Vec::from(CSV_HEADER));
         for booking in &self.bookings {
             let [origin, destination] = self.stops_of(booking);
+            let mut seats = vec![booking.seats.join(" ")];
+            seats.extend(seat_changes(&booking.segments, &self.trip.stops));
             let row = [
-                text_cell(&booking.seats.join(" ")),
+                text_cell(&seats.join("; ")),
                 text_cell(&booking.zone),
                 booking.seats.len().max(booking.quantity as usize).to_string(),
                 text_cell(origin),
@@ -82,6 +110,19 @@ impl Manifest {
         let bytes = writer.into_inner().expect("the writer flushes to memory");
         String::from_utf8(bytes).expect("all cells are strings")
     }
+}
+
+/// Describes each seat change of a split booking, as in `change to 4B at Bonn`. A stop that
+/// `stops` lacks is given by its number.
+#[must_use]
+pub fn seat_changes(segments: &[pb::SeatSegment], stops: &[pb::Stop]) -> Vec<String> {
+    let describe = |segment: &pb::SeatSegment| {
+        let at = segment.legs.unwrap_or_default().from;
+        let stop =
+            stops.get(at as usize).map_or_else(|| format!("stop {at}"), |it| it.name.clone());
+        format!("change to {} at {stop}", segment.seats.join(" "))
+    };
+    segments.iter().skip(1).map(describe).collect()
 }
 
 /// Prefixes an apostrophe if a spreadsheet would read a formula, number, date or boolean.

@@ -7,12 +7,12 @@ use futures::TryStreamExt as _;
 use seatgrid_client_sdk::ids::{BuyerId, Fence, HoldId, Legs};
 use seatgrid_client_sdk::{
     BeginPayment, Cancel, Client, Confirm, Credentials, Extend, Hold, HoldBest, HoldQuantity,
-    OpenTrip, Options, Release, Swap, TripView, pb,
+    HoldWith, OpenTrip, Options, Release, Swap, TripView, pb,
 };
 use serde_json::{Value, json};
 
 use crate::manage;
-use crate::protocol::{Request, Result, held_json, with_id};
+use crate::protocol::{Request, Result, held_json, segments_json, with_id};
 
 pub(crate) async fn connect(request: &Request) -> Result<Client> {
     let defaults = Options::default();
@@ -47,27 +47,35 @@ pub(crate) fn hold(request: &Request) -> Result<Hold> {
 /// Opens a trip or creates a hold.
 pub(crate) async fn create(client: &Client, request: &Request) -> Result<Value> {
     let (trip, id, quantity) = (request.trip()?, request.hold_id()?, request.quantity);
-    let held = match request.op.as_str() {
+    let hold: HoldWith = match request.op.as_str() {
         "open_trip" => {
             let open = with_id!(request, OpenTrip::with_wire_layout(&trip, layout(request)));
-            let opened = client.open_trip(open.stop_names(&request.stops)).await?;
+            let Request { whole_units, no_single_gaps, .. } = *request;
+            let rules = pb::SaleRules { whole_units, no_single_gaps, ..Default::default() };
+            let opened = client.open_trip(open.stop_names(&request.stops).rules(rules)).await?;
             return Ok(json!({ "places": opened.places, "legs": opened.legs }));
         }
         "hold" => {
             let hold = hold(request)?.reference(&request.reference);
-            client.hold(hold.between(&request.from_stop, &request.to_stop)).await?
+            hold.between(&request.from_stop, &request.to_stop)
         }
         "hold_best" => {
             let best =
                 HoldBest { id, adjacent: request.adjacent, ..HoldBest::new(&trip, quantity) };
-            client.hold_best(best).await?
+            best.split_seats(request.split_seats)
         }
-        "hold_quantity" => {
-            client.hold_quantity(HoldQuantity::new(&trip, &request.zone, quantity).id(id)).await?
-        }
+        "hold_quantity" => HoldQuantity::new(&trip, &request.zone, quantity).id(id).into(),
         _ => return Err(request.unsupported()),
     };
-    Ok(held_json(&held))
+    let hold = hold
+        .fare_class(&request.fare_class)
+        .cheapest_class(request.cheapest_class)
+        .override_rules(request.override_rules);
+    let held = client.send(hold).await?.check()?;
+    let mut result = held_json(&held.value);
+    result["segments"] = segments_json(held.segments());
+    result["fare_class"] = held.fare_class.unwrap_or_default().into();
+    Ok(result)
 }
 
 pub(crate) fn layout(request: &Request) -> pb::Layout {
@@ -77,7 +85,14 @@ pub(crate) fn layout(request: &Request) -> pb::Layout {
     };
     let mut zones = vec![zone("Standard", None)];
     zones.extend(request.standing.map(|capacity| zone("Standing", Some(capacity))));
-    let place = |seat: &String| pb::Place { seat: seat.clone(), ..Default::default() };
+    let unit = |seat: &String| {
+        (1..)
+            .zip(&request.units)
+            .find(|(_, seats)| seats.contains(seat))
+            .map_or(0, |(unit, _)| unit)
+    };
+    let place =
+        |seat: &String| pb::Place { seat: seat.clone(), unit: unit(seat), ..Default::default() };
     let row = |seats: &Vec<String>| pb::Row { deck: 0, places: seats.iter().map(place).collect() };
     pb::Layout { name: String::new(), zones, rows: request.rows.iter().map(row).collect() }
 }
@@ -137,8 +152,11 @@ pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
             let seats = BTreeMap::from_iter(trip.seats.iter().map(|seat| {
                 (&seat.name, seat.state().as_str_name().trim_start_matches("SEAT_STATE_"))
             }));
+            let classes =
+                BTreeMap::from_iter(trip.classes.iter().map(|it| (&it.name, it.available)));
             json!({
                 "version": trip.version, "free": free, "held": held, "sold": sold, "seats": seats,
+                "classes": classes,
             })
         }
         "get_hold" => {
@@ -149,6 +167,8 @@ pub(crate) async fn query(client: &Client, request: &Request) -> Result<Value> {
                 "buyer": hold.buyer_id,
                 "reference": hold.reference,
                 "fence": hold.fence,
+                "fare_class": hold.fare_class,
+                "segments": segments_json(&hold.segments),
             })
         }
         "list_trips" => {

@@ -1,5 +1,6 @@
 //! Lets the conformance suite control the Rust SDK. `conformance/README.md` has the protocol.
 
+mod bundles;
 mod calls;
 mod manage;
 mod protocol;
@@ -66,6 +67,10 @@ impl Driver {
             ("watch", action) => self.watch(action, request).await,
             ("tail", action) => self.tail(action, request).await,
             ("consumer", action) => self.consumer(action, request).await,
+            (_, "bundle" | "bundle_payment") => {
+                bundles::bundle(&self.client(request)?, request).await
+            }
+            (_, "season" | "seasons") => bundles::season(&self.client(request)?, request).await,
             ("get" | "list" | "shard", _) => calls::query(&self.client(request)?, request).await,
             ("hold" | "open", _) => calls::create(&self.client(request)?, request).await,
             _ => calls::change(&self.client(request)?, request).await,

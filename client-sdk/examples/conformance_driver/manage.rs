@@ -4,7 +4,7 @@ use seatgrid_client_sdk::ids::{BuyerId, ShardId};
 use seatgrid_client_sdk::pb::pipeline_reply::Reply;
 use seatgrid_client_sdk::{
     Batch, Block, CancelTrip, Client, DeleteTrip, Hold, HoldBest, JoinWaitlist, LeaveWaitlist,
-    SaleAction, SetChannel, SetSale, Transfer, Unblock, UpdateTrip, pb,
+    SaleAction, SetChannel, SetClass, SetSale, Transfer, Unblock, UpdateTrip, pb,
 };
 use serde_json::{Value, json};
 
@@ -62,6 +62,11 @@ async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
             let (name, seats) = (request.channel.clone(), request.seats.clone());
             let channel = pb::Channel { name, seats, ..Default::default() };
             client.set_channel(with_id!(request, SetChannel::new(&trip, channel))).await?
+        }
+        "set_class" => {
+            let mut set = with_id!(request, SetClass::new(&trip, &request.name));
+            (set.limit, set.rank, set.nested) = (request.limit, request.rank, request.nested);
+            client.set_class(set).await?
         }
         "leave_waitlist" => {
             let leave = LeaveWaitlist::new(&trip, request.hold_id()?);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use seatgrid_client_sdk::ids::{CommandId, HoldId, InvalidId, TripId};
-use seatgrid_client_sdk::{Error, Held, code, new_hold_id};
+use seatgrid_client_sdk::{Error, Held, code, new_hold_id, pb};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -34,6 +34,7 @@ pub(crate) struct Request {
     pub(crate) stops: Vec<String>,
     pub(crate) prefix: String,
 
+    #[serde(alias = "bundle_id")]
     hold_id: Option<String>,
     command_id: Option<String>,
     pub(crate) seats: Vec<String>,
@@ -50,6 +51,19 @@ pub(crate) struct Request {
     pub(crate) auto_extend_ms: Option<u64>,
     pub(crate) from_stop: String,
     pub(crate) to_stop: String,
+
+    pub(crate) fare_class: String,
+    pub(crate) cheapest_class: bool,
+    pub(crate) override_rules: bool,
+    pub(crate) split_seats: bool,
+    pub(crate) units: Vec<Vec<String>>,
+    pub(crate) whole_units: bool,
+    pub(crate) no_single_gaps: bool,
+    pub(crate) limit: Option<u32>,
+    pub(crate) rank: Option<u32>,
+    pub(crate) nested: Option<bool>,
+    trips: Vec<String>,
+    pub(crate) season: String,
 
     pub(crate) holds: Vec<Vec<String>>,
     pub(crate) block_id: String,
@@ -69,6 +83,10 @@ pub(crate) struct Request {
 impl Request {
     pub(crate) fn trip(&self) -> Result<TripId> {
         Ok(TripId::new(&self.trip)?)
+    }
+
+    pub(crate) fn trips(&self) -> Result<Vec<TripId>> {
+        self.trips.iter().map(|trip| Ok(TripId::new(trip)?)).collect()
     }
 
     /// The given id, or a new one.
@@ -133,6 +151,8 @@ impl Failure {
                 "requested": refusal.requested,
                 "available": refusal.available,
                 "superseded": refusal.superseded,
+                "next_class": refusal.next_class.as_deref().unwrap_or_default(),
+                "trip": refusal.trip.as_ref().map_or("", TripId::as_str),
             }),
             Error::Invalid(invalid) => json!({ "kind": "invalid", "field": invalid.field }),
             Error::Overloaded { .. } => json!({ "kind": "overloaded" }),
@@ -156,4 +176,9 @@ pub(crate) fn held_json(held: &Held) -> Value {
         "expires_at_ms": held.expires_at.as_unix_ms(),
         "seats": held.seats,
     })
+}
+
+pub(crate) fn segments_json(segments: &[pb::SeatSegment]) -> Value {
+    let segment = |it: &pb::SeatSegment| json!({ "seats": it.seats, "legs": it.legs.map(|legs| [legs.from, legs.to]) });
+    segments.iter().map(segment).collect()
 }

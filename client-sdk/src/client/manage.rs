@@ -1,5 +1,7 @@
 //! Changes trips that are on sale, and lists their bookings.
 
+use std::time::Duration;
+
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
 use proto::ids::{Fence, ShardId, TripId};
@@ -9,20 +11,20 @@ use proto::pb::{self, Code, Problem};
 
 use crate::client::Client;
 use crate::client::operation::Operation;
+use crate::client::support::selection_field;
 use crate::credentials::Channel;
 use crate::error::Error;
 use crate::reply::Transferred;
 use crate::reply::outcome::Outcome;
-use crate::request::{CancelTrip, DeleteTrip, SetChannel, Transfer, UpdateTrip};
+use crate::request::{CancelTrip, DeleteTrip, SetChannel, SetClass, Transfer, UpdateTrip};
 
 /// Times that a preview starts before it gives up on a trip that keeps changing.
 const PREVIEW_ATTEMPTS: usize = 3;
 
-/// Calls a `Management` method. These can visit every booking of a trip, so an attempt gets half
-/// of the deadline.
+/// Calls a `Management` method. These can visit every booking of a trip.
 macro_rules! call {
     ($client:ident, $method:ident, $shard:expr, $id:expr, $request:expr) => {{
-        let timeout = $client.options().attempt_timeout.max($client.options().deadline / 2);
+        let timeout = $client.long_attempt_timeout();
         let call = |channel, request| async move { management(channel).$method(request).await };
         $client.shared.tracked_rpc(timeout, $shard, $id, $request, call).await
     }};
@@ -46,6 +48,11 @@ impl Client {
 
     /// Creates, replaces or removes a sales channel.
     pub async fn set_channel(&self, request: SetChannel) -> Result<pb::Receipt, Error> {
+        self.send(request).await?.into_current()
+    }
+
+    /// Creates, changes or removes a fare class. [`Client::trip`] lists the classes.
+    pub async fn set_class(&self, request: SetClass) -> Result<pb::Receipt, Error> {
         self.send(request).await?.into_current()
     }
 
@@ -152,6 +159,11 @@ impl Client {
     ) -> Result<pb::ListBlocksResponse, Error> {
         call!(self, list_blocks, self.shard_of(&TripId::new(&request.trip_id)?), None, request)
     }
+
+    /// The attempt timeout of calls that do much work: half of the deadline.
+    pub(super) fn long_attempt_timeout(&self) -> Duration {
+        self.options().attempt_timeout.max(self.options().deadline / 2)
+    }
 }
 
 fn is_same_plan(first: &pb::PreviewUpdateResponse, next: &pb::PreviewUpdateResponse) -> bool {
@@ -163,6 +175,9 @@ impl Operation for UpdateTrip {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         let shard = client.shard_of(&self.trip);
+        if let Some(field) = selection_field(self.update.rules, self.update.layout.as_ref()) {
+            client.require_support(&self.trip, field).await?;
+        }
         outcome(call!(client, update_trip, shard, Some(self.id), self.into_request())?.receipt)
     }
 }
@@ -194,6 +209,15 @@ impl Operation for SetChannel {
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         let shard = client.shard_of(&self.trip);
         outcome(call!(client, set_channel, shard, Some(self.id), self.into_request())?.receipt)
+    }
+}
+
+impl Operation for SetClass {
+    type Output = pb::Receipt;
+
+    async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
+        let shard = client.shard_of(&self.trip);
+        outcome(call!(client, set_class, shard, Some(self.id), self.into_request())?.receipt)
     }
 }
 

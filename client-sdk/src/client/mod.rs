@@ -1,6 +1,7 @@
 //! [`Client`] and its methods, grouped by subject.
 
 pub(crate) mod backup;
+mod bundles;
 pub(crate) mod call;
 pub(crate) mod cluster;
 mod commands;
@@ -14,6 +15,7 @@ mod membership;
 mod open_trip;
 pub(crate) mod operation;
 pub(crate) mod reads;
+mod seasons;
 mod security;
 mod support;
 pub(crate) mod waitlist;

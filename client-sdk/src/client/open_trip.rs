@@ -13,6 +13,7 @@ use proto::pb::pipeline_reply::Reply;
 use crate::client::Client;
 use crate::client::call::timed;
 use crate::client::operation::Operation;
+use crate::client::support::selection_field;
 use crate::error::Error;
 use crate::reply::outcome::Outcome;
 use crate::reply::{Opened, unexpected};
@@ -51,6 +52,9 @@ impl Operation for OpenTripWith {
 
     async fn run(self, client: &Client) -> Result<Outcome<Opened>, Error> {
         let (shard, request) = (client.shard_of(&self.trip), self.request);
+        if let Some(field) = selection_field(request.rules, request.layout.as_ref()) {
+            client.require_support(&self.trip, field).await?;
+        }
         let opened = if request.encoded_len() <= PIPELINED_BYTES {
             match client.shared.execute(shard, &Command::OpenTrip(request.into())).await?.0 {
                 Reply::Opened(opened) => opened,

@@ -1,4 +1,4 @@
-//! Keeps requests from nodes that would silently ignore their guards or stops.
+//! Keeps requests from nodes that would silently ignore some of their fields.
 
 use std::sync::Arc;
 
@@ -52,10 +52,17 @@ impl Client {
 
 /// A field of the command that needs cluster version 4.
 pub(super) fn newer_field(command: &Command) -> Option<&'static str> {
+    macro_rules! of_hold {
+        ($hold:ident) => {
+            stop_field(&$hold.from_stop, &$hold.to_stop)
+                .or(class_field(&$hold.fare_class, $hold.cheapest_class))
+                .or($hold.override_rules.then_some("override_rules"))
+        };
+    }
     match command {
-        Command::Hold(r) => stop_field(&r.from_stop, &r.to_stop),
-        Command::HoldBest(r) => stop_field(&r.from_stop, &r.to_stop),
-        Command::HoldQuantity(r) => stop_field(&r.from_stop, &r.to_stop),
+        Command::Hold(r) => of_hold!(r),
+        Command::HoldBest(r) => of_hold!(r).or(r.split_seats.then_some("split_seats")),
+        Command::HoldQuantity(r) => of_hold!(r),
         Command::Cancel(r) => (r.fence != 0).then_some("fence"),
         Command::Batch(r) => r.commands.iter().find_map(|part| newer_field(part.command.as_ref()?)),
         _ => None,
@@ -64,4 +71,20 @@ pub(super) fn newer_field(command: &Command) -> Option<&'static str> {
 
 pub(super) fn stop_field(from: &str, to: &str) -> Option<&'static str> {
     if from.is_empty() { (!to.is_empty()).then_some("to_stop") } else { Some("from_stop") }
+}
+
+pub(super) fn class_field(class: &str, cheapest: bool) -> Option<&'static str> {
+    if class.is_empty() { cheapest.then_some("cheapest_class") } else { Some("fare_class") }
+}
+
+/// A selection rule that is on, or the units of a layout.
+pub(super) fn selection_field(
+    rules: Option<pb::SaleRules>,
+    layout: Option<&pb::Layout>,
+) -> Option<&'static str> {
+    let rules = rules.unwrap_or_default();
+    let mut places = layout.into_iter().flat_map(|layout| &layout.rows).flat_map(|row| &row.places);
+    let units = places.any(|place| place.unit != 0).then_some("unit");
+    let whole_units = rules.whole_units.then_some("whole_units");
+    whole_units.or(rules.no_single_gaps.then_some("no_single_gaps")).or(units)
 }

@@ -10,7 +10,7 @@ use proto::pb::{self, Code};
 use crate::client::Client;
 use crate::client::manage::outcome;
 use crate::client::operation::Operation;
-use crate::client::support::stop_field;
+use crate::client::support::{class_field, stop_field};
 use crate::credentials::Channel;
 use crate::error::Error;
 use crate::reply::outcome::Outcome;
@@ -92,7 +92,8 @@ impl Operation for JoinWaitlist {
     type Output = Joined;
 
     async fn run(self, client: &Client) -> Result<Outcome<Joined>, Error> {
-        if let Some(field) = stop_field(&self.from_stop, &self.to_stop) {
+        let class = class_field(&self.fare_class, self.cheapest_class);
+        if let Some(field) = stop_field(&self.from_stop, &self.to_stop).or(class) {
             client.require_support(&self.hold.trip, field).await?;
         }
         let (shard, hold) = (client.shard_of(&self.hold.trip), self.hold.id);
@@ -101,6 +102,7 @@ impl Operation for JoinWaitlist {
         outcome(reply.receipt)?
             .with_state(reply.state(), reply.superseded)
             .with_places(reply.places)
+            .with_class(&reply.fare_class)
             .promising(Code::HoldFenced, reply.receipt.and_then(|receipt| receipt.position))
             .try_map(|receipt| Ok(Joined { hold, queue_position, receipt }))
     }

@@ -105,6 +105,8 @@ pub struct Attributes {
     /// Storage for [`super::Seat::rank`], since a new field in `Seat` would break struct literals.
     /// It is not a member of the set.
     pub(super) rank: u16,
+    /// Storage for [`super::Seat::unit`], likewise.
+    pub(super) unit: u32,
 }
 
 impl PartialEq for Attributes {
@@ -121,12 +123,12 @@ impl Hash for Attributes {
 
 impl Attributes {
     /// The empty set.
-    pub const NONE: Self = Self { bits: 0, rank: 0 };
+    pub const NONE: Self = Self { bits: 0, rank: 0, unit: 0 };
 
     /// Creates a set from a bitmask. Returns `None` if an unknown bit is set.
     #[must_use]
     pub fn from_bits(bits: u32) -> Option<Self> {
-        (bits >> Attribute::ALL.len() == 0).then_some(Self { bits, rank: 0 })
+        (bits >> Attribute::ALL.len() == 0).then_some(Self { bits, rank: 0, unit: 0 })
     }
 
     /// The bits: bit `n` is the attribute with the discriminant `n`.

@@ -47,6 +47,8 @@ pub(super) enum Effect {
     Rank(u16),
     /// Makes their midpoint the focal point.
     FocalPoint,
+    /// Puts them in a unit. Must follow all marks that set zones.
+    Unit(u32),
 }
 
 impl Builder {
@@ -186,7 +188,7 @@ impl Builder {
         }
         let mut focus = Vec::new();
         for mark in &self.marks {
-            let mut unknown = Vec::new();
+            let (mut unknown, mut unit_zone) = (Vec::new(), None);
             for name in &mark.seats {
                 let Some((position, seat)) = by_name.get_mut(&*canonical(name)) else {
                     unknown.push(name.clone());
@@ -197,6 +199,10 @@ impl Builder {
                     Effect::Zone(zone) => seat.zone = zone,
                     Effect::Rank(rank) => seat.set_rank(rank),
                     Effect::FocalPoint => focus.push(*position),
+                    Effect::Unit(unit) => {
+                        check_unit(seat, *unit_zone.get_or_insert(seat.zone), &mark.at)?;
+                        seat.set_unit(unit);
+                    }
                 }
             }
             if !unknown.is_empty() {
@@ -281,6 +287,19 @@ fn check_duplicates(rows: &[Row]) -> Result<(), ParseError> {
         .map(|(name, rows)| DuplicateSeat { name: name.into_owned(), rows })
         .collect();
     Err(ParseError::new(Place::File, Problem::DuplicateSeats(seats)))
+}
+
+/// Checks that a seat may join a unit whose first seat is in `zone`.
+fn check_unit(seat: &Seat, zone: u16, at: &Place) -> Result<(), ParseError> {
+    let why = if seat.unit() != 0 {
+        "is already in a unit"
+    } else if seat.zone != zone {
+        "is not in the zone of the unit's first seat"
+    } else {
+        return Ok(());
+    };
+    let problem = Problem::BadName { what: "seat", found: seat.name.clone(), why: why.to_owned() };
+    Err(ParseError::new(at.clone(), problem))
 }
 
 /// Groups of mutually exclusive attributes.

@@ -15,11 +15,14 @@ pub const MAX_ROWS: usize = MAX_SEATS;
 /// Maximum places per row, including gaps.
 pub const MAX_PLACES_PER_ROW: usize = 4_096;
 
-/// Maximum zones. Zones are fare classes, so there are far fewer than seats.
+/// Maximum zones.
 pub const MAX_ZONES: usize = 1_024;
 
 /// Maximum capacity of a general-admission zone.
 pub const MAX_CAPACITY: u32 = 1_000_000;
+
+/// Maximum seats in a unit, such as a table or compartment.
+pub const MAX_UNIT_SEATS: usize = 32;
 
 /// Longest seat name in bytes; the shortest is one byte.
 pub const MAX_SEAT_NAME_BYTES: usize = 32;

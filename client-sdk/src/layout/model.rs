@@ -1,5 +1,7 @@
 //! The layout data model.
 
+use std::collections::BTreeMap;
+
 use super::attribute::Attributes;
 
 /// The seating plan of a coach, train or hall.
@@ -11,13 +13,13 @@ use super::attribute::Attributes;
 pub struct Layout {
     /// Display name, such as `Coach 50`.
     pub name: String,
-    /// The fare classes, in declaration order.
+    /// The zones, in declaration order.
     pub zones: Vec<Zone>,
     /// All rows, front to back, grouped by deck.
     pub rows: Vec<Row>,
 }
 
-/// A fare or seat class.
+/// A class of seats, or an area of general admission.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Zone {
     /// Display name, such as `First`.
@@ -71,13 +73,24 @@ impl Seat {
     pub fn set_rank(&mut self, rank: u16) {
         self.attributes.rank = rank;
     }
+
+    /// The table or compartment that the seat belongs to, numbered from 1, or 0 for none.
+    #[must_use]
+    pub fn unit(&self) -> u32 {
+        self.attributes.unit
+    }
+
+    /// Sets the unit. Assigning to [`Seat::attributes`] overwrites it, so set those first.
+    pub fn set_unit(&mut self, unit: u32) {
+        self.attributes.unit = unit;
+    }
 }
 
 impl PartialEq for Seat {
     fn eq(&self, other: &Self) -> bool {
         let Self { name, zone, attributes } = self;
-        (name, zone, attributes, self.rank())
-            == (&other.name, &other.zone, &other.attributes, other.rank())
+        (name, zone, attributes, self.rank(), self.unit())
+            == (&other.name, &other.zone, &other.attributes, other.rank(), other.unit())
     }
 }
 
@@ -91,6 +104,16 @@ impl Layout {
     #[must_use]
     pub fn seat_count(&self) -> usize {
         self.seats().count()
+    }
+
+    /// The seats of each unit, ordered by [`Seat::unit`].
+    #[must_use]
+    pub fn units(&self) -> Vec<Vec<&Seat>> {
+        let mut units = BTreeMap::<u32, Vec<&Seat>>::new();
+        for seat in self.seats().filter(|seat| seat.unit() != 0) {
+            units.entry(seat.unit()).or_default().push(seat);
+        }
+        units.into_values().collect()
     }
 
     /// The total capacity of all general-admission zones.

@@ -5,7 +5,7 @@ use super::builder::{Builder, Effect};
 use super::cursor::{Cursor, ParseError};
 use super::error::Problem;
 use super::json::Node;
-use super::limits::MAX_CAPACITY;
+use super::limits::{MAX_CAPACITY, MAX_UNIT_SEATS};
 use super::model::{Layout, ZoneKind};
 use super::rows::Deck;
 use super::scope::Scope;
@@ -29,6 +29,7 @@ const LAYOUT_KEYS: &[&str] = &[
     "rank",
     "ranks",
     "focal_point",
+    "units",
 ];
 const ZONE_KEYS: &[&str] = &["name", "comment", "capacity", "seats"];
 const DECK_KEYS: &[&str] = &[
@@ -89,6 +90,17 @@ fn read_marks(root: &Cursor<'_>, builder: &mut Builder) -> Result<(), ParseError
             _ => vec![focus.label()?],
         };
         builder.mark(seats, Effect::FocalPoint, focus.place())?;
+    }
+    if let Some(units) = root.get("units") {
+        for (number, unit) in (1..).zip(units.items()?) {
+            let seats = unit.labels()?;
+            if !(1..=MAX_UNIT_SEATS).contains(&seats.len()) {
+                let (found, max) = (seats.len() as i64, MAX_UNIT_SEATS as i64);
+                let what = "seats in the unit";
+                return Err(unit.error(Problem::OutOfRange { what, found, min: 1, max }));
+            }
+            builder.mark(seats, Effect::Unit(number), unit.place())?;
+        }
     }
     Ok(())
 }

@@ -46,7 +46,19 @@ impl Layout {
         if !legend.is_empty() {
             let _ = writeln!(out, "\n'{}", legend.join("  '"));
         }
+        self.render_units(&mut out);
         out
+    }
+
+    fn render_units(&self, out: &mut String) {
+        let units = self.units();
+        if !units.is_empty() {
+            let _ = writeln!(out, "\n{} unit(s)", units.len());
+        }
+        for seats in units {
+            let names = Vec::from_iter(seats.iter().map(|seat| seat.name.as_str()));
+            let _ = writeln!(out, "  {}", names.join(" "));
+        }
     }
 
     fn render_zones(&self, out: &mut String) {

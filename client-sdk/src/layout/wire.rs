@@ -28,6 +28,7 @@ pub fn wire_layout(layout: &Layout) -> pb::Layout {
                 zone: seat.zone.into(),
                 attributes: attribute_bits(seat.attributes),
                 rank: seat.rank().into(),
+                unit: seat.unit(),
             },
         });
         pb::Row { deck, places: places.collect() }
@@ -52,6 +53,7 @@ pub fn layout_seats(layout: &pb::Layout) -> Vec<pb::SeatInfo> {
                 place,
                 deck: *deck,
                 rank: seat.rank,
+                unit: seat.unit,
                 state: pb::SeatState::Free.into(),
             });
         }

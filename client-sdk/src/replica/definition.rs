@@ -36,6 +36,7 @@ impl TripReplica {
             ..Self::default()
         };
         replica.set_channels(&trip.channels);
+        replica.set_classes(&trip.classes);
         replica.set_places(Seats::new(trip.seats.iter().cloned()), trip.owners.clone());
         if trip.owners.is_empty() {
             for seat in &trip.seats {
@@ -68,6 +69,7 @@ impl TripReplica {
         (self.incarnation, self.source) = (new.incarnation, new.source);
         self.rules = new.rules.unwrap_or_default();
         self.set_channels(&new.channels);
+        self.set_classes(&new.classes);
         Ok(())
     }
 
@@ -110,6 +112,12 @@ impl TripReplica {
             self.seats.set(&owner.seats, owner.legs, owner.state());
         }
         self.owners = owners.into_iter().map(|owner| (owner.hold_id.clone(), owner)).collect();
+    }
+
+    fn set_classes(&mut self, all: &[pb::FareClass]) {
+        let uncounted = |class| pb::FareClass { used: 0, available: 0, ..class };
+        self.classes = all.iter().cloned().map(uncounted).collect();
+        self.classes.sort_by_cached_key(|it| (it.zone.clone(), it.rank, it.name.clone()));
     }
 
     fn set_channels(&mut self, changed: &[pb::Channel]) {

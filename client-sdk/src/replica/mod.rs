@@ -33,6 +33,7 @@ pub struct TripReplica {
     source_key: String,
     zones: Vec<pb::Zone>,
     channels: BTreeMap<String, pb::Channel>,
+    classes: Vec<pb::FareClass>,
     seats: Seats,
     owners: BTreeMap<Bytes, pb::Owner>,
     exact: bool,
@@ -188,6 +189,12 @@ impl TripReplica {
     /// The sales channels, ordered by name and without `used`.
     pub fn channels(&self) -> impl Iterator<Item = &pb::Channel> {
         self.channels.values()
+    }
+
+    /// The fare classes, ordered by zone and then cheapest first, without `used` and `available`.
+    #[must_use]
+    pub fn classes(&self) -> &[pb::FareClass] {
+        &self.classes
     }
 
     /// Every live hold, booking and block, ordered by id.

@@ -55,6 +55,7 @@ pub struct Booked {
     /// Whether a trip update or a swap has replaced places since the hold was granted.
     pub moved: bool,
     /// The present seats or zone, and legs. If `None`, they are exactly those that were granted.
+    /// For a split booking, `segments` lists the seats of the whole ride.
     pub places: Option<pb::HoldPlaces>,
     /// The fencing token and log position.
     pub confirmed: Confirmed,

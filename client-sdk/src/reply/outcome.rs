@@ -23,6 +23,8 @@ pub struct Outcome<T> {
     /// The hold's present places. If a new hold or a confirm has none here, they are exactly those
     /// that were granted. Nodes without cluster version 4 never report them.
     pub places: Option<Box<pb::HoldPlaces>>,
+    /// The fare class of a new hold or waitlist offer, if it has one.
+    pub fare_class: Option<String>,
     /// Whether an earlier attempt of this client may have executed the pipelined command.
     pub(crate) resent: bool,
     /// Set if `value` promises places and is superseded.
@@ -52,6 +54,13 @@ impl<T> Outcome<T> {
         self.places.as_ref().is_some_and(|places| places.moved)
     }
 
+    /// The seats of a split booking between its seat changes, in travel order. Empty for any other
+    /// hold. [`Held::seats`](crate::Held) covers only the first segment.
+    #[must_use]
+    pub fn segments(&self) -> &[pb::SeatSegment] {
+        self.places.as_ref().map_or(&[], |places| &places.segments)
+    }
+
     /// Whether this client created the hold and no other request is known to use it.
     pub(crate) fn is_own(&self) -> bool {
         !self.replayed || self.resent && self.state == Some(HoldState::Held)
@@ -64,6 +73,7 @@ impl<T> Outcome<T> {
             state: None,
             superseded: false,
             places: None,
+            fare_class: None,
             resent: false,
             refusal: None,
         }
@@ -71,6 +81,10 @@ impl<T> Outcome<T> {
 
     pub(crate) fn with_places(self, places: Option<Box<pb::HoldPlaces>>) -> Self {
         Self { places, ..self }
+    }
+
+    pub(crate) fn with_class(self, name: &str) -> Self {
+        Self { fare_class: (!name.is_empty()).then(|| name.to_owned()), ..self }
     }
 
     pub(crate) fn with_state(self, state: HoldState, superseded: bool) -> Self {
@@ -117,8 +131,17 @@ impl<T> Outcome<T> {
         self,
         convert: impl FnOnce(T) -> Result<U, Error>,
     ) -> Result<Outcome<U>, Error> {
-        let Self { value, replayed, state, superseded, places, resent, refusal } = self;
-        Ok(Outcome { value: convert(value)?, replayed, state, superseded, places, resent, refusal })
+        let Self { value, replayed, state, superseded, places, fare_class, resent, refusal } = self;
+        Ok(Outcome {
+            value: convert(value)?,
+            replayed,
+            state,
+            superseded,
+            places,
+            fare_class,
+            resent,
+            refusal,
+        })
     }
 }
 
@@ -133,7 +156,9 @@ pub(crate) fn status(command: &Command, reply: &Reply) -> Outcome<()> {
         };
     }
     match reply {
-        Reply::Held(r) => of_hold!(r).promising(Code::HoldFenced, r.position),
+        Reply::Held(r) => {
+            of_hold!(r).with_class(&r.fare_class).promising(Code::HoldFenced, r.position)
+        }
         Reply::Extended(r) => of_hold!(r).promising(Code::HoldFenced, r.position),
         Reply::PaymentBegun(r) => of_hold!(r).promising(Code::HoldFenced, r.position),
         Reply::Swapped(r) => of_hold!(r).promising(Code::HoldFenced, r.position),

@@ -8,7 +8,9 @@
 //! they are resent. For this to work, resend a request only after the previous call has ended.
 
 mod batch;
+mod bundle;
 mod change;
+mod class;
 mod hold;
 pub(crate) mod id;
 mod manage;
@@ -25,7 +27,12 @@ use proto::pb;
 use proto::pb::pipeline_command::Command;
 
 pub use self::batch::Batch;
+pub use self::bundle::{
+    BeginBundlePayment, CancelBundle, ConfirmBundle, ExtendBundle, HoldBundle, HoldSeason,
+    ReleaseBundle,
+};
 pub use self::change::{BeginPayment, Cancel, CancelWith, Confirm, Extend, Release, Swap};
+pub use self::class::SetClass;
 pub use self::hold::{Hold, HoldBest, HoldQuantity};
 pub use self::manage::{CancelTrip, DeleteTrip, SetChannel, Transfer, UpdateTrip};
 pub use self::options::HoldWith;
@@ -42,7 +49,7 @@ pub(crate) trait Request {
     fn into_command(self) -> Command;
 }
 
-fn hold_bytes(id: HoldId) -> Bytes {
+pub(crate) fn hold_bytes(id: HoldId) -> Bytes {
     Bytes::copy_from_slice(id.as_bytes())
 }
 

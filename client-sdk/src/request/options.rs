@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use proto::ids::{BuyerId, HoldId, Legs, TripId};
+use proto::pb;
+use proto::pb::bundle_part::Hold as Part;
 use proto::pb::pipeline_command::Command;
 
 use super::{Hold, HoldBest, HoldQuantity, Request, hold_bytes, wire_legs, wire_ms};
@@ -102,6 +105,54 @@ impl HoldWith {
         self
     }
 
+    /// Counts the places against a fare class. Fails with `CLASS_CLOSED` unless the class is open
+    /// and has them on every leg. Needs cluster version 4.
+    #[must_use]
+    pub fn fare_class(mut self, name: impl Into<String>) -> Self {
+        set!(self.fare_class = name.into());
+        self
+    }
+
+    /// Takes the cheapest open fare class, which [`Outcome::fare_class`](crate::Outcome) names.
+    /// Needs cluster version 4.
+    #[must_use]
+    pub fn cheapest_class(mut self, cheapest: bool) -> Self {
+        set!(self.cheapest_class = cheapest);
+        self
+    }
+
+    /// Skips the selection rules, and the limit and sale window of the fare class. Needs cluster
+    /// version 4.
+    #[must_use]
+    pub fn override_rules(mut self, skip: bool) -> Self {
+        set!(self.override_rules = skip);
+        self
+    }
+
+    /// Lets the party change seats if none are free for the whole ride; see
+    /// [`Outcome::segments`](crate::Outcome::segments). Affects only a [`HoldBest`]. Needs cluster
+    /// version 4.
+    #[must_use]
+    pub fn split_seats(mut self, allowed: bool) -> Self {
+        if let Command::HoldBest(hold) = &mut self.command {
+            hold.split_seats = allowed;
+        }
+        self
+    }
+
+    /// Converts to a part of a bundle. The hold's own id is left out, so that a bundle that is
+    /// built again is the same request.
+    pub(super) fn into_part(mut self) -> pb::BundlePart {
+        set!(self.hold_id = Bytes::new());
+        let hold = match self.command {
+            Command::Hold(hold) => Part::Seats(hold),
+            Command::HoldBest(hold) => Part::Best(hold),
+            Command::HoldQuantity(hold) => Part::Quantity(hold),
+            _ => unreachable!("built only from holds"),
+        };
+        pb::BundlePart { hold: Some(hold) }
+    }
+
     /// The seats requested by name.
     pub(crate) fn seats(&self) -> Vec<String> {
         if let Command::Hold(hold) = &self.command { hold.seats.clone() } else { Vec::new() }
@@ -134,6 +185,18 @@ macro_rules! from_holds {
             pub fn entitlements(self, entitlements: u32) -> HoldWith {
                 HoldWith::from(self).entitlements(entitlements)
             }
+
+            /// See [`HoldWith::fare_class`].
+            #[must_use]
+            pub fn fare_class(self, name: impl Into<String>) -> HoldWith {
+                HoldWith::from(self).fare_class(name)
+            }
+
+            /// See [`HoldWith::cheapest_class`].
+            #[must_use]
+            pub fn cheapest_class(self, cheapest: bool) -> HoldWith {
+                HoldWith::from(self).cheapest_class(cheapest)
+            }
         }
 
         impl From<$name> for HoldWith {
@@ -145,6 +208,14 @@ macro_rules! from_holds {
 }
 
 from_holds!(Hold, HoldBest, HoldQuantity);
+
+impl HoldBest {
+    /// See [`HoldWith::split_seats`].
+    #[must_use]
+    pub fn split_seats(self, allowed: bool) -> HoldWith {
+        HoldWith::from(self).split_seats(allowed)
+    }
+}
 
 impl Request for HoldWith {
     fn trip(&self) -> &TripId {

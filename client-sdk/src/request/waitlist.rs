@@ -23,6 +23,10 @@ pub struct JoinWaitlist {
     pub from_stop: String,
     /// The alighting stop.
     pub to_stop: String,
+    /// The fare class; empty for none.
+    pub fare_class: String,
+    /// Whether to take the cheapest fare class that is open at the time of the offer.
+    pub cheapest_class: bool,
 }
 
 impl JoinWaitlist {
@@ -36,6 +40,8 @@ impl JoinWaitlist {
             entitlements: 0,
             from_stop: String::new(),
             to_stop: String::new(),
+            fare_class: String::new(),
+            cheapest_class: false,
         }
     }
 
@@ -67,8 +73,22 @@ impl JoinWaitlist {
         self
     }
 
+    /// Waits for places in a fare class, also while it is closed. Needs cluster version 4.
+    #[must_use]
+    pub fn fare_class(mut self, name: impl Into<String>) -> Self {
+        self.fare_class = name.into();
+        self
+    }
+
+    /// Takes the cheapest fare class that is open at the time of the offer. Needs cluster version 4.
+    #[must_use]
+    pub fn cheapest_class(mut self, cheapest: bool) -> Self {
+        self.cheapest_class = cheapest;
+        self
+    }
+
     pub(crate) fn into_request(self) -> pb::JoinWaitlistRequest {
-        let Self { hold, reference, channel, entitlements, from_stop, to_stop } = self;
+        let Self { hold, reference, channel, entitlements, from_stop, to_stop, .. } = self;
         pb::JoinWaitlistRequest {
             trip_id: hold.trip.as_str().to_owned(),
             hold_id: hold_bytes(hold.id),
@@ -86,6 +106,8 @@ impl JoinWaitlist {
             entitlements,
             from_stop,
             to_stop,
+            fare_class: self.fare_class,
+            cheapest_class: self.cheapest_class,
         }
     }
 }

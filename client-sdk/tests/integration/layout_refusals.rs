@@ -204,3 +204,23 @@ fn comments_do_not_shift_locations() {
     let (message, _) = refusal("// Köln\n/* one\ntwo */\n{\"name\": 7}");
     assert!(message.starts_with("x.json:4:10: name:"), "{message}");
 }
+
+#[test]
+fn a_unit_has_up_to_32_different_seats_of_one_zone() {
+    let too_many = format!("[{:?}]", Vec::from_iter(1..=33));
+    for (units, expected) in [
+        ("[[]]", "units[0]: seats in the unit: found 0, expected 1 to 32"),
+        (too_many.as_str(), "units[0]: seats in the unit: found 33, expected 1 to 32"),
+        (r#"["1A"]"#, "expected a list"),
+        (r#"[["1A", "9Z"]]"#, "units[0]: unknown seat 9Z"),
+        (r#"[["1A", "1A"]]"#, r#"units[0]: seat "1A" is already in a unit"#),
+        (r#"[["1A"], ["1B", "1A"]]"#, r#"units[1]: seat "1A" is already in a unit"#),
+        (r#"[["1B", "1C"]]"#, r#"seat "1C" is not in the zone of the unit's first seat"#),
+    ] {
+        let (message, _) = refusal(&format!(
+            r#"{{"name": "X", "zones": [{{"name": "Y"}}, {{"name": "Z", "seats": ["1C"]}}],
+                "zone": "Y", "rows": {{"pattern": "ABC"}}, "units": {units}}}"#
+        ));
+        assert!(message.contains(expected), "{units}: {message}");
+    }
+}

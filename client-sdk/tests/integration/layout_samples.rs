@@ -159,3 +159,12 @@ fn the_bits_of_attributes_never_change() {
     }
     assert_eq!(Attributes::from_bits(1 << Attribute::ALL.len()), None);
 }
+
+#[test]
+fn units_reach_the_wire_and_the_drawing() {
+    let coach = sample("compartment-coach.json");
+    let seats = seatgrid_client_sdk::layout_seats(&seatgrid_client_sdk::wire_layout(&coach));
+    let units = Vec::from_iter(seats.iter().take(9).map(|seat| seat.unit));
+    assert_eq!(units, [1, 1, 1, 1, 2, 2, 2, 2, 0]);
+    assert!(coach.render_text().ends_with("2 unit(s)\n  1A 1B 2A 2B\n  3A 3B 4A 4B\n"));
+}

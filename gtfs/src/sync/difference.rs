@@ -103,11 +103,11 @@ fn describe_stop(old: &pb::Stop, new: &pb::Stop, changes: &mut Vec<String>) {
 /// Whether a trip, read with its seats, sells the places of `layout`.
 pub(super) fn has_layout(trip: &pb::GetTripResponse, layout: &pb::Layout) -> bool {
     let places = layout.rows.iter().flat_map(|row| &row.places);
-    let wanted = places
-        .filter(|place| !place.seat.is_empty())
-        .map(|place| (&place.seat, &layout.zones[place.zone as usize].name, place.attributes));
+    let wanted = places.filter(|place| !place.seat.is_empty()).map(|place| {
+        (&place.seat, &layout.zones[place.zone as usize].name, place.attributes, place.unit)
+    });
     let standing = trip.zones.iter().filter(|zone| zone.general_admission);
     let capacities = standing.map(|zone| zone.totals.unwrap_or_default().capacity);
-    trip.seats.iter().map(|seat| (&seat.name, &seat.zone, seat.attributes)).eq(wanted)
+    trip.seats.iter().map(|seat| (&seat.name, &seat.zone, seat.attributes, seat.unit)).eq(wanted)
         && capacities.eq(layout.zones.iter().filter_map(|zone| zone.general_admission_capacity))
 }

@@ -1,0 +1,73 @@
+//! Bundles and seasons.
+
+use std::collections::BTreeMap;
+
+use seatgrid_client_sdk::ids::{HoldId, TripId};
+use seatgrid_client_sdk::{
+    BeginBundlePayment, CancelBundle, Client, ConfirmBundle, ExtendBundle, Hold, HoldBest,
+    HoldBundle, HoldSeason, ReleaseBundle, pb,
+};
+use serde_json::{Value, json};
+
+use crate::protocol::{Request, Result, with_id};
+
+pub(crate) async fn bundle(client: &Client, request: &Request) -> Result<Value> {
+    let id = request.hold_id()?;
+    if request.op == "hold_bundle" {
+        let parts = request.trips()?.into_iter().map(|trip| Hold::seats(&trip, &request.seats));
+        return bundle_json(&client.hold_bundle(HoldBundle::new(parts).id(id)).await?);
+    }
+    let trip = request.trip()?;
+    bundle_json(&match request.op.as_str() {
+        "extend_bundle" => {
+            let extend = ExtendBundle::new(&trip, id).ttl(request.ttl().unwrap_or_default());
+            client.extend_bundle(with_id!(request, extend)).await?
+        }
+        "begin_bundle_payment" => {
+            let payment = with_id!(request, BeginBundlePayment::new(&trip, id));
+            client.begin_bundle_payment(payment).await?
+        }
+        "confirm_bundle" => client.confirm_bundle(ConfirmBundle::new(&trip, id)).await?,
+        "release_bundle" => client.release_bundle(ReleaseBundle::new(&trip, id)).await?,
+        "cancel_bundle" => client.cancel_bundle(CancelBundle::new(&trip, id)).await?,
+        "get_bundle" => client.get_bundle(&trip, id).await?,
+        _ => return Err(request.unsupported()),
+    })
+}
+
+pub(crate) async fn season(client: &Client, request: &Request) -> Result<Value> {
+    let name = &request.season;
+    Ok(match request.op.as_str() {
+        "set_season" => client.set_season(name, &request.trips()?).await.map(|()| json!({}))?,
+        "delete_season" => client.delete_season(name).await.map(|()| json!({}))?,
+        "list_seasons" => {
+            let seasons = client.list_seasons(&request.prefix).await?;
+            json!({ "seasons": Vec::from_iter(seasons.iter().map(|season| &season.name)) })
+        }
+        "get_season" => {
+            let get =
+                pb::GetSeasonRequest { name: name.clone(), seats: true, ..Default::default() };
+            let found = client.get_season(get).await?;
+            let trips = found.season.unwrap_or_default().trip_ids;
+            json!({ "trips": trips, "free_seats": found.free_seats })
+        }
+        "hold_season" => {
+            let season = TripId::new(name)?;
+            let hold = match request.quantity {
+                0 => HoldSeason::new(Hold::seats(&season, &request.seats)),
+                quantity => HoldSeason::new(HoldBest::new(&season, quantity)),
+            };
+            bundle_json(&client.hold_season(hold.id(request.hold_id()?)).await?)?
+        }
+        _ => return Err(request.unsupported()),
+    })
+}
+
+fn bundle_json(bundle: &pb::Bundle) -> Result<Value> {
+    Ok(json!({
+        "bundle_id": HoldId::from_slice(&bundle.bundle_id)?.to_string(),
+        "state": bundle.state().as_str_name().trim_start_matches("HOLD_STATE_"),
+        "expires_at_ms": bundle.expires_at_ms,
+        "parts": BTreeMap::from_iter(bundle.parts.iter().map(|part| (&part.trip_id, &part.seats))),
+    }))
+}

@@ -1,0 +1,92 @@
+//! Manages seasons, and holds season tickets.
+
+use proto::ids::TripId;
+use proto::limits::{MAX_PAGE_SIZE, MAX_RESPONSE_BYTES};
+use proto::pb;
+use proto::pb::seasons_client::SeasonsClient;
+
+use crate::client::Client;
+use crate::client::bundles::held;
+use crate::client::operation::Operation;
+use crate::credentials::Channel;
+use crate::error::Error;
+use crate::reply::outcome::Outcome;
+use crate::request::HoldSeason;
+
+/// Calls a `Seasons` method. Any node answers it.
+macro_rules! call {
+    ($client:ident, $method:ident, $trip:expr, $id:expr, $request:expr) => {{
+        let (shard, timeout) = ($client.preferred_shard($trip), $client.long_attempt_timeout());
+        let call = |channel, request| async move { seasons(channel).$method(request).await };
+        $client.shared.tracked_rpc(timeout, shard, $id, $request, call).await
+    }};
+}
+
+impl Client {
+    /// Creates or replaces a season of 1 to 64 trips with the same seats and zones. Needs cluster
+    /// version 4.
+    pub async fn set_season(&self, name: &str, trips: &[TripId]) -> Result<(), Error> {
+        let trip_ids = trips.iter().map(TripId::to_string).collect();
+        let season = Some(pb::Season { name: name.to_owned(), trip_ids });
+        call!(self, set_season, trips.iter().max(), None, pb::SetSeasonRequest { season }).map(drop)
+    }
+
+    /// Removes a season, but not its trips or tickets. Succeeds if there is none.
+    pub async fn delete_season(&self, name: &str) -> Result<(), Error> {
+        let request = pb::DeleteSeasonRequest { name: name.to_owned() };
+        call!(self, delete_season, None, None, request).map(drop)
+    }
+
+    /// Returns all seasons whose name starts with `prefix`, ordered by name.
+    pub async fn list_seasons(&self, prefix: &str) -> Result<Vec<pb::Season>, Error> {
+        let mut request = pb::ListSeasonsRequest {
+            prefix: prefix.to_owned(),
+            page_size: MAX_PAGE_SIZE,
+            page_token: String::new(),
+        };
+        let mut all = Vec::new();
+        loop {
+            let page = self.list_seasons_page(request.clone()).await?;
+            all.extend(page.seasons);
+            if page.next_page_token.is_empty() {
+                return Ok(all);
+            }
+            request.page_token = page.next_page_token;
+        }
+    }
+
+    /// Returns one page of [`Client::list_seasons`].
+    pub async fn list_seasons_page(
+        &self,
+        request: pb::ListSeasonsRequest,
+    ) -> Result<pb::ListSeasonsResponse, Error> {
+        call!(self, list_seasons, None, None, request)
+    }
+
+    /// Returns a season and the places that are free on all its trips.
+    pub async fn get_season(
+        &self,
+        request: pb::GetSeasonRequest,
+    ) -> Result<pb::GetSeasonResponse, Error> {
+        call!(self, get_season, None, None, request)
+    }
+
+    /// Holds the same places on the trips of a season. Continue with [`Client::confirm_bundle`].
+    pub async fn hold_season(&self, request: HoldSeason) -> Result<pb::Bundle, Error> {
+        self.send(request).await?.into_current()
+    }
+}
+
+impl Operation for HoldSeason {
+    type Output = pb::Bundle;
+
+    async fn run(self, client: &Client) -> Result<Outcome<pb::Bundle>, Error> {
+        let id = Some(self.id.into());
+        let reply = call!(client, hold_season, self.trips.iter().max(), id, self.into_request())?;
+        held(reply.held.unwrap_or_default())
+    }
+}
+
+fn seasons(channel: Channel) -> SeasonsClient<Channel> {
+    SeasonsClient::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES)
+}

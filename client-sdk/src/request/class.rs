@@ -1,0 +1,147 @@
+//! The request that sets a fare class.
+
+use proto::ids::{CommandId, Legs, Timestamp, TripId};
+use proto::pb;
+
+use super::id::new_command_id;
+use super::{command_bytes, wire_legs};
+
+/// Creates, changes or removes a fare class, also during the sale. Needs cluster version 4.
+///
+/// Settings that are not given keep their value. A new class has no limit and no sale window, is
+/// not nested, and is the most expensive.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SetClass {
+    /// The trip.
+    pub trip: TripId,
+    /// The idempotency key.
+    pub id: CommandId,
+    /// The name of the class.
+    pub name: String,
+    /// The zone of this entry. Empty counts the places of all zones together.
+    pub zone: String,
+    /// Places per leg.
+    pub limit: Option<u32>,
+    /// The legs that `limit` applies to, or `None` to replace the limits of all legs.
+    pub legs: Option<Legs>,
+    /// Removes the limits of all legs.
+    pub unlimited: bool,
+    /// Lower is cheaper.
+    pub rank: Option<u32>,
+    /// Whether the class may also use the unsold places of cheaper nested classes.
+    pub nested: Option<bool>,
+    /// The start of the sale window. Time 0 removes the bound.
+    pub opens_at: Option<Timestamp>,
+    /// The exclusive end of the sale window. Time 0 removes the bound.
+    pub closes_at: Option<Timestamp>,
+    /// Removes the entry. Its holds and bookings stay.
+    pub remove: bool,
+}
+
+impl SetClass {
+    /// Creates the request with a new id.
+    #[must_use]
+    pub fn new(trip: &TripId, name: impl Into<String>) -> Self {
+        Self {
+            trip: trip.clone(),
+            id: new_command_id(),
+            name: name.into(),
+            zone: String::new(),
+            limit: None,
+            legs: None,
+            unlimited: false,
+            rank: None,
+            nested: None,
+            opens_at: None,
+            closes_at: None,
+            remove: false,
+        }
+    }
+
+    /// Removes a class, or with [`SetClass::zone`] its entry for one zone.
+    #[must_use]
+    pub fn remove(trip: &TripId, name: impl Into<String>) -> Self {
+        Self { remove: true, ..Self::new(trip, name) }
+    }
+
+    /// Sets the id, for example to retry an earlier request.
+    #[must_use]
+    pub fn id(mut self, id: CommandId) -> Self {
+        self.id = id;
+        self
+    }
+
+    /// Selects the entry for one zone.
+    #[must_use]
+    pub fn zone(mut self, zone: impl Into<String>) -> Self {
+        self.zone = zone.into();
+        self
+    }
+
+    /// Sets the places per leg. Existing holds and bookings stay, even above it.
+    #[must_use]
+    pub fn limit(mut self, limit: u32) -> Self {
+        self.limit = Some(limit);
+        self
+    }
+
+    /// Applies the limit only to these legs.
+    #[must_use]
+    pub fn legs(mut self, legs: Legs) -> Self {
+        self.legs = Some(legs);
+        self
+    }
+
+    /// Sets whether to remove the limits of all legs.
+    #[must_use]
+    pub fn unlimited(mut self, unlimited: bool) -> Self {
+        self.unlimited = unlimited;
+        self
+    }
+
+    /// Sets the rank. Lower is cheaper.
+    #[must_use]
+    pub fn rank(mut self, rank: u32) -> Self {
+        self.rank = Some(rank);
+        self
+    }
+
+    /// Sets whether the class is nested.
+    #[must_use]
+    pub fn nested(mut self, nested: bool) -> Self {
+        self.nested = Some(nested);
+        self
+    }
+
+    /// Sets the start of the sale window.
+    #[must_use]
+    pub fn opens_at(mut self, opens_at: Timestamp) -> Self {
+        self.opens_at = Some(opens_at);
+        self
+    }
+
+    /// Sets the end of the sale window.
+    #[must_use]
+    pub fn closes_at(mut self, closes_at: Timestamp) -> Self {
+        self.closes_at = Some(closes_at);
+        self
+    }
+
+    pub(crate) fn into_request(self) -> pb::SetClassRequest {
+        pb::SetClassRequest {
+            trip_id: self.trip.as_str().to_owned(),
+            command_id: command_bytes(self.id),
+            name: self.name,
+            zone: self.zone,
+            limit: self.limit,
+            legs: wire_legs(self.legs),
+            unlimited: self.unlimited,
+            rank: self.rank,
+            nested: self.nested,
+            opens_at_ms: self.opens_at.map(Timestamp::as_unix_ms),
+            closes_at_ms: self.closes_at.map(Timestamp::as_unix_ms),
+            remove: self.remove,
+        }
+    }
+}
