@@ -5,8 +5,9 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 
 use crate::commands::{
-    block, booking, channel, cluster, completions, dev, fault, feed, hold, holds, import, layout,
-    lifecycle, manifest, member, node, sale, seat, show, trip, update, watch,
+    block, booking, bundle, channel, class, cluster, completions, dev, fault, feed, hold, holds,
+    import, layout, lifecycle, manifest, member, node, sale, season, seat, show, trip, update,
+    watch,
 };
 use crate::output::Output;
 use crate::{check, load, value};
@@ -82,6 +83,15 @@ pub(crate) enum Command {
     /// Reserve seats or quotas for a box office or agent.
     #[command(subcommand)]
     Channel(channel::ChannelCommand),
+    /// Limit the places that are sold at each fare.
+    #[command(subcommand)]
+    Class(class::ClassCommand),
+    /// Hold and confirm places on several trips, all or nothing.
+    #[command(subcommand)]
+    Bundle(bundle::BundleCommand),
+    /// Sell the same places on a named set of trips.
+    #[command(subcommand)]
+    Season(season::SeasonCommand),
     /// Read the change feed and manage its consumer groups.
     #[command(subcommand)]
     Feed(feed::FeedCommand),
@@ -256,6 +266,14 @@ mod tests {
             "hold t1 1A --entitled window",
             "feed tail --group g --prefix t",
             "feed reset g",
+            "hold t1 1A --split",
+            "hold t1 1A --class Saver --cheapest",
+            "class set t1 Saver --legs 0..1",
+            "class set t1 Saver --limit 1 --unlimited",
+            "class set t1 Saver --opens-at soon",
+            "bundle hold 1A",
+            "bundle hold --trips a,b",
+            "season hold s 1A --legs 0..1",
         ] {
             let words = std::iter::once("seatgrid").chain(line.split(' '));
             assert!(Cli::try_parse_from(words).is_err(), "{line}");

@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue};
+use client_sdk::ids::TripId;
 use client_sdk::layout::LayoutError;
 use client_sdk::pb::Code;
 use client_sdk::{Error, Refusal};
@@ -181,6 +182,10 @@ impl From<Error> for Failure {
             }
             _ => {}
         }
+        if let Some(trip) = refusing_trip(&error) {
+            detail["trip"] = json!(trip.as_str());
+            message = format!("trip {trip}: {message}");
+        }
         Self { hint, detail, ..Self::with_exit(exit, escape::inline(&message)) }
     }
 }
@@ -207,6 +212,14 @@ impl From<clap::Error> for Failure {
 /// The gRPC status code `NOT_FOUND`.
 const NOT_FOUND: i32 = 5;
 
+/// The trip that refused its part of a bundle.
+fn refusing_trip(error: &Error) -> Option<&TripId> {
+    match error {
+        Error::Invalid(invalid) => invalid.trip.as_ref(),
+        _ => error.refusal()?.trip.as_ref(),
+    }
+}
+
 fn refusal_hint(refusal: &Refusal) -> Option<String> {
     if refusal.superseded {
         let next = match (refusal.code, refusal.state) {
@@ -221,8 +234,14 @@ fn refusal_hint(refusal: &Refusal) -> Option<String> {
         parts.push("this is the stored result of an earlier command; use a new --id".to_owned());
     }
     parts.extend(code_hint(refusal.code).map(str::to_owned));
+    parts.extend(refusal.next_class.iter().map(|class| format!("next open class: {class}")));
     if !refusal.alternatives.is_empty() {
-        parts.push(format!("available seats: {}", refusal.alternatives.join(", ")));
+        parts.push(match refusal.code {
+            Code::SelectionRule => {
+                format!("nearest valid choice: {}", refusal.alternatives.join(" "))
+            }
+            _ => format!("available seats: {}", refusal.alternatives.join(", ")),
+        });
     }
     if let Some(at) = refusal.retry_at {
         parts.push(format!("try again at {}", unix_ms_text(at.as_unix_ms())));
@@ -247,6 +266,9 @@ fn code_hint(code: Code) -> Option<&'static str> {
         Code::SaleClosed => Some("`seatgrid trip show TRIP` shows whether later stops are on sale"),
         Code::NotEntitled => Some("see --entitled, and the rules in `seatgrid trip show TRIP`"),
         Code::WrongChannel => Some("see --channel and `seatgrid channel list TRIP`"),
+        Code::ClassClosed | Code::UnknownClass => Some("see `seatgrid class list TRIP`"),
+        Code::SelectionRule => Some("--override-rules skips the selection rules"),
+        Code::UnknownSeason => Some("see `seatgrid season list`"),
         Code::BookingsAffected => Some("see `seatgrid holds TRIP`; --force ends those affected"),
         Code::VersionMismatch => Some("the trip has changed; review it and try again"),
         Code::WaitlistFull => Some("see `seatgrid waitlist list TRIP`, and try again later"),
@@ -276,6 +298,9 @@ fn add_refusal(detail: &mut Value, refusal: &Refusal) {
     }
     if let Some(places) = &refusal.places {
         detail["places"] = json!(PlacesView::from(&**places));
+    }
+    if let Some(class) = &refusal.next_class {
+        detail["next_class"] = json!(class);
     }
     if let Some(fence) = refusal.fence {
         detail["fence"] = json!(fence.get());

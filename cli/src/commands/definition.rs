@@ -6,6 +6,7 @@ use client_sdk::{attribute_names, layout_seats, pb};
 use serde::Serialize;
 
 use super::channel::ChannelView;
+use super::class::ClassView;
 use super::sale_state::RulesView;
 use super::timetable::StopView;
 use crate::value::{non_zero, seat_state_text};
@@ -24,6 +25,7 @@ pub(super) struct DefinitionView {
     stop_mapping: Vec<Option<u32>>,
     zone_mapping: BTreeMap<String, String>,
     allocations: Vec<ChannelView>,
+    classes: Vec<ClassView>,
 }
 
 #[derive(Debug, Serialize)]
@@ -49,14 +51,17 @@ pub(super) struct SeatView {
     row: Option<u32>,
     place: u32,
     rank: u32,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unit: Option<u32>,
     attributes: Vec<&'static str>,
 }
 
 impl From<pb::SeatInfo> for SeatView {
     fn from(seat: pb::SeatInfo) -> Self {
         let (state, attributes) = (seat_state_text(seat.state()), attribute_names(seat.attributes));
-        let pb::SeatInfo { number, name, zone, deck, row, place, rank, .. } = seat;
-        Self { number, name, zone, state, deck, row, place, rank, attributes }
+        let pb::SeatInfo { number, name, zone, deck, row, place, rank, unit, .. } = seat;
+        let unit = (unit > 0).then_some(unit);
+        Self { number, name, zone, state, deck, row, place, rank, unit, attributes }
     }
 }
 
@@ -82,6 +87,7 @@ impl From<pb::TripDefinition> for DefinitionView {
             stop_mapping: trip.stop_mapping.into_iter().map(|new| new.try_into().ok()).collect(),
             zone_mapping: zone_names(trip.zone_mapping),
             allocations: trip.channels.into_iter().map(ChannelView::from).collect(),
+            classes: trip.classes.into_iter().map(ClassView::from).collect(),
         }
     }
 }

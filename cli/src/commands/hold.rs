@@ -8,7 +8,9 @@ use client_sdk::ids::{BuyerId, HoldId, Legs, TripId};
 use client_sdk::{Held, Hold, HoldBest, HoldQuantity, HoldWith, new_hold_id};
 use serde::Serialize;
 
-use super::outcome::{Status, send};
+use super::class::Fare;
+use super::outcome::{Status, send_checked};
+use super::places::named_changes;
 use super::rules::Entitlement;
 use super::stops::Ride;
 use crate::context::Context;
@@ -17,10 +19,28 @@ use crate::output::{Show, unix_ms_text};
 use crate::value;
 
 #[derive(Debug, clap::Args)]
-#[command(group = ArgGroup::new("what").required(true).args(["seats", "best", "quantity"]))]
 pub(crate) struct Args {
     /// Trip id.
     trip: TripId,
+    #[command(flatten)]
+    wanted: Wanted,
+    /// With --best, allow seat changes if no seats are free for the whole ride.
+    #[arg(long, requires = "best", conflicts_with_all = ["seats", "quantity"])]
+    split: bool,
+    /// Leg range, such as 0..2. Default: the whole trip.
+    #[arg(long, value_parser = value::legs)]
+    legs: Option<Legs>,
+    #[command(flatten)]
+    ride: Ride,
+    /// Hold id, which is also the idempotency key. Default: a new id.
+    #[arg(long)]
+    id: Option<HoldId>,
+}
+
+/// The places and options of a hold, a bundle or a season ticket.
+#[derive(Clone, Debug, clap::Args)]
+#[command(group = ArgGroup::new("what").required(true).args(["seats", "best", "quantity"]))]
+pub(super) struct Wanted {
     /// Seat names. Either all are held or none.
     #[arg(value_parser = NonEmptyStringValueParser::new())]
     seats: Vec<String>,
@@ -45,6 +65,11 @@ pub(crate) struct Args {
     /// Sell from the allocation of this channel.
     #[arg(long)]
     channel: Option<String>,
+    #[command(flatten)]
+    fare: Fare,
+    /// Skip the selection rules, and the limit and sale window of --class.
+    #[arg(long)]
+    override_rules: bool,
     /// Restricted seats that the buyer may take.
     #[arg(long, value_enum, value_delimiter = ',', value_name = "KIND,…")]
     entitled: Vec<Entitlement>,
@@ -54,14 +79,32 @@ pub(crate) struct Args {
     /// Time to live. Default: the trip's default.
     #[arg(long, value_parser = value::positive_duration)]
     ttl: Option<Duration>,
-    /// Leg range, such as 0..2. Default: the whole trip.
-    #[arg(long, value_parser = value::legs)]
-    legs: Option<Legs>,
-    #[command(flatten)]
-    ride: Ride,
-    /// Hold id, which is also the idempotency key. Default: a new id.
-    #[arg(long)]
-    id: Option<HoldId>,
+}
+
+impl Wanted {
+    /// Keeps the options, but asks for these seats.
+    pub(super) fn with_seats(self, seats: Vec<String>) -> Self {
+        Self { seats, best: None, quantity: None, ..self }
+    }
+
+    pub(super) fn into_hold(self, trip: &TripId, legs: Option<Legs>) -> HoldWith {
+        let (zone, adjacent, ttl) = (self.zone.unwrap_or_default(), self.adjacent, self.ttl);
+        let hold: HoldWith = if let Some(quantity) = self.best {
+            HoldBest { zone, adjacent, legs, ttl, ..HoldBest::new(trip, quantity) }.into()
+        } else if let Some(quantity) = self.quantity {
+            HoldQuantity { legs, ttl, ..HoldQuantity::new(trip, zone, quantity) }.into()
+        } else {
+            Hold { legs, ttl, ..Hold::seats(trip, self.seats) }.into()
+        };
+        hold.buyer(self.buyer)
+            .reference(self.reference.unwrap_or_default())
+            .channel(self.channel.unwrap_or_default())
+            .fare_class(self.fare.class.unwrap_or_default())
+            .cheapest_class(self.fare.cheapest)
+            .override_rules(self.override_rules)
+            .after_departure(self.after_departure)
+            .entitlements(Entitlement::mask(&self.entitled))
+    }
 }
 
 /// Output of `hold`.
@@ -70,6 +113,8 @@ struct HeldView {
     trip: String,
     hold: String,
     seats: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    changes: Vec<String>,
     fence: u64,
     expires_at_ms: u64,
     shard: u32,
@@ -88,6 +133,7 @@ impl HeldView {
             shard: held.position.shard.get(),
             position: held.position.log.packed(),
             seats: held.seats,
+            changes: Vec::new(),
             status,
         }
     }
@@ -98,6 +144,7 @@ impl Show for HeldView {
         self.status.after(&[
             ("hold", self.hold.clone()),
             ("seats", self.seats.join(" ")),
+            ("changes", self.changes.join("; ")),
             ("expires", unix_ms_text(self.expires_at_ms)),
             ("fence", self.fence.to_string()),
         ])
@@ -107,33 +154,11 @@ impl Show for HeldView {
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let client = context.client().await?;
     let id = args.id.unwrap_or_else(new_hold_id);
-    let request: HoldWith = if let Some(quantity) = args.best {
-        let request = HoldBest::new(&args.trip, quantity);
-        let request = HoldBest {
-            id,
-            buyer: args.buyer,
-            zone: args.zone.unwrap_or_default(),
-            adjacent: args.adjacent,
-            legs: args.legs,
-            ttl: args.ttl,
-            ..request
-        };
-        request.into()
-    } else if let Some(quantity) = args.quantity {
-        let request = HoldQuantity::new(&args.trip, args.zone.unwrap_or_default(), quantity);
-        let (legs, ttl) = (args.legs, args.ttl);
-        HoldQuantity { id, buyer: args.buyer, legs, ttl, ..request }.into()
-    } else {
-        let request = Hold::seats(&args.trip, args.seats);
-        let (legs, ttl) = (args.legs, args.ttl);
-        Hold { id, buyer: args.buyer, legs, ttl, ..request }.into()
-    };
-    let request = request
-        .between(args.ride.from.unwrap_or_default(), args.ride.to.unwrap_or_default())
-        .reference(args.reference.unwrap_or_default())
-        .channel(args.channel.unwrap_or_default())
-        .after_departure(args.after_departure)
-        .entitlements(Entitlement::mask(&args.entitled));
-    let (held, status) = send(&client, Some(id.into()), request).await?;
-    context.print(&HeldView::new(held, status))
+    let request = args.wanted.into_hold(&args.trip, args.legs).id(id).split_seats(args.split);
+    let request =
+        request.between(args.ride.from.unwrap_or_default(), args.ride.to.unwrap_or_default());
+    let outcome = send_checked(&client, Some(id.into()), request).await?;
+    let changes = named_changes(&client, &args.trip, outcome.segments()).await;
+    let status = Status::of(&outcome);
+    context.print(&HeldView { changes, ..HeldView::new(outcome.value, status) })
 }

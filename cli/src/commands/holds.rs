@@ -7,6 +7,7 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use proto::limits::MAX_PAGE_SIZE;
 use serde::Serialize;
 
+use super::places::{SegmentView, named_changes, segments_text};
 use super::rules::Entitlement;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -59,7 +60,7 @@ enum State {
 /// Output form of a hold or booking.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct HoldView {
-    trip: String,
+    pub(super) trip: String,
     pub(super) hold: String,
     pub(super) state: String,
     pub(super) buyer: String,
@@ -73,6 +74,38 @@ pub(super) struct HoldView {
     fence: u64,
     granted_at_ms: u64,
     expires_at_ms: u64,
+    pub(super) fare_class: String,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    segments: Vec<SegmentView>,
+    /// The seat changes in words, where the stops are known.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) changes: Vec<String>,
+    #[serde(flatten)]
+    links: Links,
+}
+
+/// The split booking or bundle that a hold belongs to.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Links {
+    #[serde(skip_serializing_if = "String::is_empty")]
+    split_of: String,
+    /// The lead trip of the bundle.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    bundle_trip: String,
+}
+
+impl Links {
+    pub(super) fn new(split_of: &[u8], bundle_trip: String) -> Self {
+        Self { split_of: value::id_text(split_of), bundle_trip }
+    }
+
+    pub(super) fn text(&self) -> String {
+        match (self.split_of.as_str(), self.bundle_trip.as_str()) {
+            ("", "") => String::new(),
+            ("", lead) => format!("part of a bundle with lead trip {lead}"),
+            (booking, _) => format!("segment of {booking}"),
+        }
+    }
 }
 
 impl Show for HoldView {
@@ -84,11 +117,15 @@ impl Show for HoldView {
             ("buyer", self.buyer.clone()),
             ("reference", self.reference.clone()),
             ("channel", self.channel.clone()),
+            ("class", self.fare_class.clone()),
             ("entitled", self.entitlements.join(", ")),
             ("seats", self.seats.join(" ")),
             ("zone", self.zone.clone()),
             ("quantity", positive(self.quantity.into(), self.quantity.to_string())),
             ("legs", self.legs.clone().unwrap_or_default()),
+            ("segments", segments_text(&self.segments)),
+            ("changes", self.changes.join("; ")),
+            ("note", self.links.text()),
             ("fence", positive(self.fence, self.fence.to_string())),
             match self.state.as_str() {
                 "held" | "paying" => ("expires", unix_ms_text(self.expires_at_ms)),
@@ -116,6 +153,10 @@ impl From<pb::GetHoldResponse> for HoldView {
             fence: hold.fence,
             granted_at_ms: hold.granted_at_ms,
             expires_at_ms: hold.expires_at_ms,
+            fare_class: hold.fare_class,
+            segments: hold.segments.into_iter().map(SegmentView::from).collect(),
+            changes: Vec::new(),
+            links: Links::new(&hold.split_of, hold.bundle_trip_id),
         }
     }
 }
@@ -124,12 +165,30 @@ impl HoldView {
     pub(super) fn places(&self) -> String {
         value::places_text(&self.seats, &self.zone, self.quantity)
     }
+
+    pub(super) fn legs(&self) -> String {
+        optional(self.legs.as_ref())
+    }
+
+    /// Where to change seats, or else what the hold belongs to.
+    pub(super) fn note(&self) -> String {
+        let links = self.links.text();
+        if !self.changes.is_empty() {
+            self.changes.join("; ")
+        } else if links.is_empty() && !self.segments.is_empty() {
+            format!("split: {}", segments_text(&self.segments))
+        } else {
+            links
+        }
+    }
 }
 
 pub(crate) async fn lookup(context: &Context, args: LookupArgs) -> Result<(), Failure> {
-    let found = context.client().await?.get_hold(&args.trip, args.hold).await?;
+    let client = context.client().await?;
+    let found = client.get_hold(&args.trip, args.hold).await?;
+    let changes = named_changes(&client, &args.trip, &found.segments).await;
     // Older nodes do not send the trip id.
-    context.print(&HoldView { trip: args.trip.to_string(), ..found.into() })
+    context.print(&HoldView { trip: args.trip.to_string(), changes, ..found.into() })
 }
 
 #[derive(Debug, Serialize)]
@@ -145,11 +204,12 @@ impl Show for Listing {
 }
 
 pub(super) fn holds_text(holds: &[HoldView]) -> String {
-    let mut table = table(["TRIP", "HOLD", "STATE", "PLACES", "LEGS", "BUYER", "REFERENCE"]);
+    let mut table =
+        table(["TRIP", "HOLD", "STATE", "PLACES", "LEGS", "BUYER", "REFERENCE", "CLASS", "NOTE"]);
     for view in holds {
-        let HoldView { trip, hold, state, legs, buyer, reference, .. } = view;
-        let legs = optional(legs.as_ref());
-        table.add_row([trip, hold, state, &view.places(), &legs, buyer, reference]);
+        let HoldView { trip, hold, state, buyer, reference, fare_class, .. } = view;
+        let (places, legs, note) = (view.places(), view.legs(), view.note());
+        table.add_row([trip, hold, state, &places, &legs, buyer, reference, fare_class, &note]);
     }
     table_text(&table)
 }

@@ -32,6 +32,7 @@ struct Summary {
     seats: usize,
     general_admission: u64,
     rows: usize,
+    units: usize,
     zones: Vec<String>,
     #[serde(skip)]
     drawing: String,
@@ -52,10 +53,10 @@ impl Show for Lint {
     fn text(&self) -> String {
         let lines = self.layouts.iter().map(|layout| {
             let (seats, standing) = (layout.seats, layout.general_admission);
-            pairs(&[(
-                &layout.file,
-                format!("ok: {}, {seats} seats, {standing} general-admission places", layout.name),
-            )])
+            let units =
+                if layout.units > 0 { format!(", {} units", layout.units) } else { "".into() };
+            let counts = format!("{seats} seats, {standing} general-admission places{units}");
+            pairs(&[(&layout.file, format!("ok: {}, {counts}", layout.name))])
         });
         lines.collect::<Vec<_>>().join("\n")
     }
@@ -83,6 +84,7 @@ fn read(file: &PathBuf) -> Result<Summary, Failure> {
         seats: layout.seat_count(),
         general_admission: layout.general_admission_capacity(),
         rows: layout.rows.len(),
+        units: layout.units().len(),
         zones: zones.collect(),
         drawing: layout.render_text().trim_end().to_owned(),
     })

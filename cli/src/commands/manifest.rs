@@ -1,6 +1,7 @@
 //! `seatgrid trip manifest`.
 
 use client_sdk::ids::{Legs, TripId};
+use client_sdk::seat_changes;
 use serde::Serialize;
 
 use super::holds::HoldView;
@@ -45,10 +46,21 @@ impl Show for ManifestView {
             ("bookings", self.bookings.len().to_string()),
             ("places", self.places.to_string()),
         ]);
-        let mut table = table(["PLACES", "FROM", "TO", "BUYER", "REFERENCE", "CHANNEL", "HOLD"]);
+        let mut table = table([
+            "PLACES",
+            "FROM",
+            "TO",
+            "BUYER",
+            "REFERENCE",
+            "CHANNEL",
+            "HOLD",
+            "CLASS",
+            "NOTE",
+        ]);
         for Entry { booking, origin: from, destination: to } in &self.bookings {
-            let HoldView { buyer, reference, channel, hold, .. } = booking;
-            table.add_row([&booking.places(), from, to, buyer, reference, channel, hold]);
+            let HoldView { buyer, reference, channel, hold, fare_class, .. } = booking;
+            let (places, note) = (booking.places(), booking.note());
+            table.add_row([&places, from, to, buyer, reference, channel, hold, fare_class, &note]);
         }
         format!("{head}\n\n{}", table_text(&table))
     }
@@ -66,7 +78,9 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     for booking in &manifest.bookings {
         let [origin, destination] = manifest.stops_of(booking).map(str::to_owned);
         places += booking.seats.len().max(booking.quantity as usize);
-        bookings.push(Entry { booking: booking.clone().into(), origin, destination });
+        let mut view = HoldView::from(booking.clone());
+        view.changes = seat_changes(&booking.segments, &manifest.trip.stops);
+        bookings.push(Entry { booking: view, origin, destination });
     }
     context.print(&ManifestView {
         trip: manifest.trip.trip_id,

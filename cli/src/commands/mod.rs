@@ -5,10 +5,12 @@ pub(crate) mod audit_log;
 pub(crate) mod bench;
 pub(crate) mod block;
 pub(crate) mod booking;
+pub(crate) mod bundle;
 #[cfg(feature = "bench")]
 pub(crate) mod capacity;
 pub(crate) mod certs;
 pub(crate) mod channel;
+pub(crate) mod class;
 pub(crate) mod cluster;
 mod cluster_health;
 pub(crate) mod cluster_init;
@@ -36,6 +38,7 @@ pub(crate) mod revocation;
 pub(crate) mod rules;
 pub(crate) mod sale;
 pub(crate) mod sale_state;
+pub(crate) mod season;
 pub(crate) mod seat;
 pub(crate) mod seat_drawing;
 #[cfg(feature = "edge")]
@@ -84,6 +87,9 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Transfer(args) => booking::transfer(context, args).await,
         Command::Waitlist(args) => waitlist::run(context, args).await,
         Command::Channel(args) => channel::run(context, args).await,
+        Command::Class(args) => class::run(context, args).await,
+        Command::Bundle(args) => bundle::run(context, args).await,
+        Command::Season(args) => season::run(context, args).await,
         Command::Feed(args) => feed::run(context, args).await,
         Command::Block(args) => block::block(context, args).await,
         Command::Unblock(args) => block::unblock(context, args).await,

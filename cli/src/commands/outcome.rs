@@ -29,6 +29,17 @@ pub(super) async fn send<R: Operation>(
     id: Option<CommandId>,
     request: R,
 ) -> Result<(R::Output, Status), Failure> {
+    let outcome = send_checked(client, id, request).await?;
+    let status = Status::of(&outcome);
+    Ok((outcome.value, status))
+}
+
+/// Like [`send`], but returns the SDK's outcome.
+pub(super) async fn send_checked<R: Operation>(
+    client: &Client,
+    id: Option<CommandId>,
+    request: R,
+) -> Result<client_sdk::Outcome<R::Output>, Failure> {
     let outcome = client.send(request).await.map_err(|error| match (error.code(), id) {
         (Code::UnknownOutcome, Some(id)) => {
             Failure::from(error).hint(format!("retry with --id {id}"))
@@ -36,9 +47,7 @@ pub(super) async fn send<R: Operation>(
         (Code::UnknownOutcome, None) => Failure::from(error).hint("repeating the command is safe"),
         _ => error.into(),
     })?;
-    let client_sdk::Outcome { value, replayed, state, superseded, places, .. } = outcome.check()?;
-    let places = places.as_deref().map(PlacesView::from);
-    Ok((value, Status { replayed, state: state.map(state_text), superseded, places }))
+    Ok(outcome.check()?)
 }
 
 /// Whether a result was replayed, and the present state and places of its hold.
@@ -50,12 +59,25 @@ pub(super) struct Status {
     superseded: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     places: Option<PlacesView>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fare_class: Option<String>,
 }
 
 impl Status {
+    pub(super) fn of<T>(outcome: &client_sdk::Outcome<T>) -> Self {
+        Self {
+            replayed: outcome.replayed,
+            state: outcome.state.map(state_text),
+            superseded: outcome.superseded,
+            places: outcome.places.as_deref().map(PlacesView::from),
+            fare_class: outcome.fare_class.clone(),
+        }
+    }
+
     /// Renders a result's lines, followed by the status if it was replayed.
     pub(super) fn after(&self, lines: &[(&str, String)]) -> String {
         let mut lines = lines.to_vec();
+        lines.push(("class", optional(self.fare_class.as_ref())));
         lines.extend(self.places.iter().flat_map(PlacesView::lines));
         if self.replayed {
             let since = if self.superseded { "; the places have changed since" } else { "" };

@@ -58,6 +58,14 @@ pub(crate) struct Rules {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "true")]
     companion_needs_accessible: Option<bool>,
+    /// Sell the seats of a unit, such as a table or compartment, only all together.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true")]
+    whole_units: Option<bool>,
+    /// Refuse a choice that leaves a single free seat, if another choice would not.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true")]
+    no_single_gaps: Option<bool>,
     /// Archive the trip this long after the last time in its stops; 0 for never.
     #[arg(long, value_name = "DURATION", value_parser = value::duration)]
     archive_after: Option<Duration>,
@@ -76,6 +84,8 @@ impl Rules {
             companion_needs_accessible: self
                 .companion_needs_accessible
                 .unwrap_or(base.companion_needs_accessible),
+            whole_units: self.whole_units.unwrap_or(base.whole_units),
+            no_single_gaps: self.no_single_gaps.unwrap_or(base.no_single_gaps),
             min_hold_ttl_ms: self.min_ttl.map_or(base.min_hold_ttl_ms, ms),
             default_hold_ttl_ms: self.default_ttl.map_or(base.default_hold_ttl_ms, ms),
             max_hold_ttl_ms: self.max_ttl.map_or(base.max_hold_ttl_ms, ms),

@@ -98,6 +98,8 @@ pub(super) struct RulesView {
     entitlements: Vec<String>,
     companion_needs_accessible: bool,
     archive_after_ms: u64,
+    whole_units: bool,
+    no_single_gaps: bool,
 }
 
 impl From<pb::SaleRules> for RulesView {
@@ -109,6 +111,8 @@ impl From<pb::SaleRules> for RulesView {
             entitlements: Entitlement::names(rules.entitlements),
             companion_needs_accessible: rules.companion_needs_accessible,
             archive_after_ms: rules.archive_after_ms,
+            whole_units: rules.whole_units,
+            no_single_gaps: rules.no_single_gaps,
         }
     }
 }
@@ -128,6 +132,8 @@ impl Show for RulesView {
             (self.close_at_departure, format!("stops close {when} departure")),
             (!kinds.is_empty(), format!("entitlement needed for {kinds}")),
             (self.companion_needs_accessible, "companion seats need their accessible seat".into()),
+            (self.whole_units, "units are sold whole".into()),
+            (self.no_single_gaps, "no single gaps".into()),
             (!archive.is_zero(), format!("archived {archive:#} after the last stop")),
         ];
         Vec::from_iter(rules.into_iter().filter_map(|(is_on, text)| is_on.then_some(text)))

@@ -5,6 +5,7 @@ use client_sdk::{TripView, pb};
 use serde::Serialize;
 
 use super::channel::ChannelView;
+use super::class::{CountedClass, classes_text};
 use super::definition::SeatView;
 use super::sale_state::{RulesView, Sale};
 use super::seat_drawing::draw;
@@ -51,6 +52,7 @@ pub(crate) struct TripDetails {
     timetable: Vec<StopView>,
     totals: Counts,
     zones: Vec<Zone>,
+    classes: Vec<CountedClass>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     seats: Vec<SeatView>,
     #[serde(skip)]
@@ -114,6 +116,7 @@ impl TripDetails {
             stops: trip.stops.into_iter().map(|stop| stop.name).collect(),
             totals: trip.totals.into(),
             zones: zones.collect(),
+            classes: trip.classes.into_iter().map(CountedClass::from).collect(),
             seats: trip.seats.into_iter().map(SeatView::from).collect(),
             drawing,
         }
@@ -144,6 +147,7 @@ impl Show for TripDetails {
             Some(head),
             timetable::text(&self.timetable),
             Some(table_text(&table)),
+            (!self.classes.is_empty()).then(|| classes_text(&self.classes)),
             self.drawing.clone(),
         ];
         Vec::from_iter(parts.into_iter().flatten()).join("\n\n")

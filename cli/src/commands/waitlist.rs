@@ -9,6 +9,7 @@ use client_sdk::{Client, HoldBest, JoinWaitlist, LeaveWaitlist, WaitlistStatus, 
 use proto::limits::MAX_PAGE_SIZE;
 use serde::Serialize;
 
+use super::class::Fare;
 use super::holds::HoldView;
 use super::outcome::{Key, Outcome, send};
 use super::rules::Entitlement;
@@ -23,7 +24,7 @@ pub(crate) enum WaitlistCommand {
     /// Wait for places, or hold them at once if they are free.
     ///
     /// Freed places become a hold for the first party that they fit. The hold has the entry's id.
-    Join(JoinArgs),
+    Join(Box<JoinArgs>),
     /// Show an entry's position in the queue, or the hold that it was offered.
     Show(EntryArgs),
     /// List the waiting parties of a trip, first in line first.
@@ -65,6 +66,8 @@ pub(crate) struct JoinArgs {
     /// Wait for places of this channel's allocation.
     #[arg(long)]
     channel: Option<String>,
+    #[command(flatten)]
+    fare: Fare,
     /// Restricted seats that the buyer may take, and is offered first.
     #[arg(long, value_enum, value_delimiter = ',', value_name = "KIND,…")]
     entitled: Vec<Entitlement>,
@@ -98,6 +101,8 @@ struct EntryView {
     buyer: String,
     reference: String,
     channel: String,
+    fare_class: String,
+    cheapest_class: bool,
     quantity: u32,
     zone: String,
     adjacent: bool,
@@ -114,6 +119,8 @@ impl From<pb::WaitlistEntry> for EntryView {
             buyer: entry.buyer_id,
             reference: entry.reference,
             channel: entry.channel,
+            fare_class: entry.fare_class,
+            cheapest_class: entry.cheapest_class,
             quantity: entry.quantity,
             zone: entry.zone,
             adjacent: entry.adjacent,
@@ -126,7 +133,13 @@ impl From<pb::WaitlistEntry> for EntryView {
 impl EntryView {
     fn party(&self) -> String {
         let zone = if self.zone.is_empty() { "any zone" } else { &self.zone };
-        format!("{} × {zone}{}", self.quantity, if self.adjacent { ", adjacent" } else { "" })
+        let adjacent = if self.adjacent { ", adjacent" } else { "" };
+        let class = match self.fare_class.as_str() {
+            "" if self.cheapest_class => ", cheapest class".to_owned(),
+            "" => String::new(),
+            name => format!(", class {name}"),
+        };
+        format!("{} × {zone}{adjacent}{class}", self.quantity)
     }
 }
 
@@ -172,7 +185,7 @@ pub(crate) async fn run(context: &Context, command: WaitlistCommand) -> Result<(
     let client = context.client().await?;
     match command {
         WaitlistCommand::Join(args) => {
-            let (trip, request) = (args.trip.clone(), request(args));
+            let (trip, request) = (args.trip.clone(), request(*args));
             let (joined, _) = send(&client, Some(request.hold.id.into()), request).await?;
             show(context, &client, &trip, joined.hold).await
         }
@@ -207,6 +220,8 @@ fn request(args: JoinArgs) -> JoinWaitlist {
         .between(args.ride.from.unwrap_or_default(), args.ride.to.unwrap_or_default())
         .reference(args.reference.unwrap_or_default())
         .channel(args.channel.unwrap_or_default())
+        .fare_class(args.fare.class.unwrap_or_default())
+        .cheapest_class(args.fare.cheapest)
         .entitlements(entitlements)
 }
 

@@ -2,7 +2,7 @@
 
 use crate::scratch::Scratch;
 
-/// Commands in a valid order. `ID` stands for the hold or block that was created last.
+/// Commands in a valid order. `ID` stands for the hold, bundle or block that was created last.
 const SCRIPT: &str = "\
 layout show samples/layouts/coach-50.json
 layout lint samples/layouts/coach-50.json
@@ -34,6 +34,21 @@ waitlist join t --quantity 5 --adjacent
 waitlist show t ID
 waitlist list t
 waitlist leave t ID
+class set t Saver --limit 2
+class list t
+class remove t Saver
+bundle hold --trips t 7A
+bundle extend t ID --ttl 20m
+bundle pay t ID
+bundle confirm t ID
+bundle show t ID
+bundle cancel t ID
+season set s --trips t
+season list
+season show s
+season hold s 7A
+bundle release t ID
+season delete s
 hold t 3A
 release t ID
 block t 4A --reason broken
@@ -140,7 +155,8 @@ fn every_command_prints_json() {
     let mut id = String::new();
     for line in SCRIPT.lines() {
         let result = scratch.json(&line.replace("ID", &id), 0);
-        if let Some(created) = result["hold"].as_str().or(result["id"].as_str()) {
+        if let Some(created) = ["hold", "bundle", "id"].iter().find_map(|key| result[key].as_str())
+        {
             id = created.to_owned();
         }
     }

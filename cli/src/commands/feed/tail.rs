@@ -7,6 +7,7 @@ use client_sdk::{Client, Consumer, FeedBatch, FeedStart, GroupOptions, pb};
 use serde::Serialize;
 
 use crate::commands::definition::DefinitionView;
+use crate::commands::holds::Links;
 use crate::commands::watch::NamedChange;
 use crate::context::Context;
 use crate::escape;
@@ -169,28 +170,41 @@ struct Line {
     change: NamedChange,
     reference: String,
     channel: String,
+    #[serde(skip_serializing_if = "String::is_empty")]
+    fare_class: String,
+    #[serde(flatten)]
+    links: Links,
     #[serde(skip_serializing_if = "Option::is_none")]
     definition: Option<DefinitionView>,
 }
 
 impl Line {
-    fn new(shard: ShardId, change: pb::FeedChange) -> Self {
-        let pb::FeedChange { offset, trip_id, change, seat_names, reference, channel, definition } =
-            change;
-        let change = NamedChange { change: change.unwrap_or_default().into(), names: seat_names };
-        let definition = definition.map(|definition| (*definition).into());
-        Self { shard: shard.get(), offset, trip: trip_id, change, reference, channel, definition }
+    fn new(shard: ShardId, record: pb::FeedChange) -> Self {
+        let change = record.change.unwrap_or_default().into();
+        Self {
+            shard: shard.get(),
+            offset: record.offset,
+            trip: record.trip_id,
+            change: NamedChange { change, names: record.seat_names },
+            reference: record.reference,
+            channel: record.channel,
+            fare_class: record.fare_class,
+            links: Links::new(&record.split_of, record.bundle_trip_id),
+            definition: record.definition.map(|definition| (*definition).into()),
+        }
     }
 }
 
 impl Show for Line {
     fn text(&self) -> String {
-        format!(
-            "{}/{:<6} {} {}",
-            self.shard,
-            self.offset,
-            escape::inline(&self.trip),
-            self.change.text()
-        )
+        let Self { shard, offset, trip, fare_class, .. } = self;
+        let class =
+            if fare_class.is_empty() { String::new() } else { format!("class {fare_class}") };
+        let mut line =
+            format!("{shard}/{offset:<6} {} {}", escape::inline(trip), self.change.text());
+        for note in [class, self.links.text()].iter().filter(|note| !note.is_empty()) {
+            line = format!("{line}  {}", escape::inline(note));
+        }
+        line
     }
 }

@@ -1,0 +1,230 @@
+//! `seatgrid bundle`: places on several trips, all or nothing.
+
+use std::time::Duration;
+
+use clap::Subcommand;
+use client_sdk::ids::{CommandId, HoldId, Legs, TripId};
+use client_sdk::pb::{self, HoldState, LatePolicy};
+use client_sdk::{
+    BeginBundlePayment, CancelBundle, ConfirmBundle, ExtendBundle, HoldBundle, Operation,
+    ReleaseBundle, new_hold_id,
+};
+use serde::Serialize;
+
+use super::booking::Late;
+use super::hold::Wanted;
+use super::holds::HoldView;
+use super::outcome::{Key, send_checked};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::{Show, optional, pairs, table, table_text, unix_ms_text};
+use crate::value;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum BundleCommand {
+    /// Hold places on up to 64 trips, or on none.
+    Hold(Box<HoldArgs>),
+    /// Extend every part of a bundle.
+    Extend {
+        #[command(flatten)]
+        target: Target,
+        /// New time to live, counted from now. Default: each trip's default.
+        #[arg(long, value_parser = value::positive_duration)]
+        ttl: Option<Duration>,
+        #[command(flatten)]
+        key: Key,
+    },
+    /// Start a payment window, during which the bundle does not expire.
+    Pay {
+        #[command(flatten)]
+        target: Target,
+        /// Length of the payment window. Default: each trip's maximum.
+        #[arg(long, value_parser = value::positive_duration)]
+        window: Option<Duration>,
+        #[command(flatten)]
+        key: Key,
+    },
+    /// Confirm every part of a bundle. If one is refused, all are released.
+    Confirm {
+        #[command(flatten)]
+        target: Target,
+        /// Policy for parts that have expired. Default: each trip's policy.
+        #[arg(long, value_enum)]
+        late: Option<Late>,
+    },
+    /// Release a bundle that is not confirmed.
+    Release(Target),
+    /// Cancel a confirmed bundle. `seatgrid cancel` cancels a single part.
+    Cancel(Target),
+    /// Show a bundle and its parts.
+    Show(Target),
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Target {
+    /// Id of any trip of the bundle.
+    trip: TripId,
+    /// Bundle id.
+    bundle: HoldId,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct HoldArgs {
+    /// Trip ids.
+    #[arg(long, required = true, value_delimiter = ',', value_name = "TRIP,…")]
+    trips: Vec<TripId>,
+    #[command(flatten)]
+    wanted: Wanted,
+    /// Other seats on one of the trips, such as ice-2=4A,4B. Repeatable.
+    #[arg(long, value_name = "TRIP=SEAT,…", value_parser = trip_seats)]
+    seats_on: Vec<(String, Vec<String>)>,
+    /// Leg range on one of the trips, such as ice-2=0..2. Repeatable. Default: the whole trip.
+    #[arg(long, value_name = "TRIP=LEGS", value_parser = trip_legs)]
+    legs_on: Vec<(String, Legs)>,
+    /// Bundle id, which is also the idempotency key. Default: a new id.
+    #[arg(long)]
+    id: Option<HoldId>,
+}
+
+fn trip_seats(text: &str) -> Result<(String, Vec<String>), String> {
+    let (trip, seats) = value::named_text(text)?;
+    Ok((trip, seats.split(',').map(str::to_owned).collect()))
+}
+
+fn trip_legs(text: &str) -> Result<(String, Legs), String> {
+    let (trip, legs) = value::named_text(text)?;
+    Ok((trip, value::legs(&legs)?))
+}
+
+impl HoldArgs {
+    fn into_request(self) -> Result<HoldBundle, Failure> {
+        let seats = per_trip("--seats-on", &self.trips, self.seats_on)?;
+        let legs = per_trip("--legs-on", &self.trips, self.legs_on)?;
+        let parts = self.trips.iter().zip(seats).zip(legs).map(|((trip, seats), legs)| {
+            let wanted = self.wanted.clone();
+            match seats {
+                Some(seats) => wanted.with_seats(seats).into_hold(trip, legs),
+                None => wanted.into_hold(trip, legs),
+            }
+        });
+        Ok(HoldBundle::new(parts).id(self.id.unwrap_or_else(new_hold_id)))
+    }
+}
+
+/// Orders the values of an option like `trips`.
+fn per_trip<T>(
+    option: &str,
+    trips: &[TripId],
+    given: Vec<(String, T)>,
+) -> Result<Vec<Option<T>>, Failure> {
+    let mut values = Vec::from_iter(trips.iter().map(|_| None));
+    for (name, value) in given {
+        let Some(at) = trips.iter().position(|trip| trip.as_str() == name) else {
+            return Err(Failure::usage(format!("{option}: trip {name:?} is not in --trips")));
+        };
+        if values[at].replace(value).is_some() {
+            return Err(Failure::usage(format!("{option}: trip {name:?} is given twice")));
+        }
+    }
+    Ok(values)
+}
+
+#[derive(Debug, Serialize)]
+struct BundleView {
+    bundle: String,
+    lead_trip: String,
+    state: String,
+    expires_at_ms: Option<u64>,
+    parts: Vec<HoldView>,
+    replayed: bool,
+}
+
+impl BundleView {
+    fn new(bundle: pb::Bundle, replayed: bool) -> Self {
+        let part = |part: pb::GetHoldResponse| {
+            let is_missing = part.state() == HoldState::Unspecified;
+            let mut view = HoldView::from(part);
+            if is_missing {
+                "missing".clone_into(&mut view.state);
+            }
+            view
+        };
+        Self {
+            bundle: value::id_text(&bundle.bundle_id),
+            state: match bundle.state() {
+                HoldState::Unspecified => "incomplete".to_owned(),
+                state => value::state_text(state),
+            },
+            lead_trip: bundle.lead_trip_id,
+            expires_at_ms: value::non_zero(bundle.expires_at_ms),
+            parts: bundle.parts.into_iter().map(part).collect(),
+            replayed,
+        }
+    }
+}
+
+impl Show for BundleView {
+    fn text(&self) -> String {
+        let head = pairs(&[
+            ("bundle", self.bundle.clone()),
+            ("state", self.state.clone()),
+            ("lead trip", self.lead_trip.clone()),
+            ("expires", optional(self.expires_at_ms.map(unix_ms_text))),
+            ("replayed", optional(self.replayed.then_some("result of an earlier attempt"))),
+        ]);
+        let mut table = table(["TRIP", "STATE", "PLACES", "LEGS", "CLASS"]);
+        for part in &self.parts {
+            table.add_row([
+                &part.trip,
+                &part.state,
+                &part.places(),
+                &part.legs(),
+                &part.fare_class,
+            ]);
+        }
+        format!("{head}\n\n{}", table_text(&table))
+    }
+}
+
+pub(crate) async fn run(context: &Context, command: BundleCommand) -> Result<(), Failure> {
+    match command {
+        BundleCommand::Hold(args) => {
+            let request = args.into_request()?;
+            send(context, Some(request.id.into()), request).await
+        }
+        BundleCommand::Extend { target, ttl, key } => {
+            let mut request = ExtendBundle::new(&target.trip, target.bundle).id(key.or_new());
+            request.ttl = ttl;
+            send(context, Some(request.id), request).await
+        }
+        BundleCommand::Pay { target, window, key } => {
+            let mut request = BeginBundlePayment::new(&target.trip, target.bundle).id(key.or_new());
+            request.window = window;
+            send(context, Some(request.id), request).await
+        }
+        BundleCommand::Confirm { target, late } => {
+            let late = late.map_or(LatePolicy::Unspecified, LatePolicy::from);
+            send(context, None, ConfirmBundle::new(&target.trip, target.bundle).late(late)).await
+        }
+        BundleCommand::Release(Target { trip, bundle }) => {
+            send(context, None, ReleaseBundle::new(&trip, bundle)).await
+        }
+        BundleCommand::Cancel(Target { trip, bundle }) => {
+            send(context, None, CancelBundle::new(&trip, bundle)).await
+        }
+        BundleCommand::Show(Target { trip, bundle }) => {
+            let bundle = context.client().await?.get_bundle(&trip, bundle).await?;
+            context.print(&BundleView::new(bundle, false))
+        }
+    }
+}
+
+/// Sends a request that has the key `id`, or needs none, and prints the bundle.
+pub(super) async fn send(
+    context: &Context,
+    id: Option<CommandId>,
+    request: impl Operation<Output = pb::Bundle>,
+) -> Result<(), Failure> {
+    let outcome = send_checked(&context.client().await?, id, request).await?;
+    context.print(&BundleView::new(outcome.value, outcome.replayed))
+}

@@ -1,0 +1,210 @@
+//! `seatgrid class`: limits on the places that are sold at one fare.
+
+use clap::Subcommand;
+use clap::builder::NonEmptyStringValueParser;
+use client_sdk::ids::{Legs, Timestamp, TripId};
+use client_sdk::{SetClass, TripView, pb};
+use serde::Serialize;
+
+use super::outcome::{Key, Outcome, send};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::{Show, optional, table, table_text, unix_ms_text};
+use crate::value;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ClassCommand {
+    /// Create or change a fare class, also during the sale.
+    ///
+    /// Options that are not given keep their value. A new class has no limit and is the most
+    /// expensive. Holds and bookings stay, even above a lowered limit.
+    Set(SetArgs),
+    /// List the fare classes of a trip, cheapest first.
+    List {
+        /// Trip id.
+        trip: TripId,
+        /// Count over this leg range, such as 0..2. Default: the whole trip.
+        #[arg(long, value_parser = value::legs)]
+        legs: Option<Legs>,
+    },
+    /// Remove a fare class. Its holds and bookings stay.
+    Remove(Entry),
+}
+
+/// One entry of a class.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Entry {
+    /// Trip id.
+    trip: TripId,
+    /// Class name.
+    name: String,
+    /// The class's entry for this zone. Default: its entry for all zones together.
+    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    zone: Option<String>,
+    #[command(flatten)]
+    key: Key,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct SetArgs {
+    #[command(flatten)]
+    entry: Entry,
+    /// Places per leg. 0 closes the class.
+    #[arg(long, value_name = "N")]
+    limit: Option<u32>,
+    /// Apply --limit only to this leg range, such as 0..2. Default: all legs.
+    #[arg(long, requires = "limit", value_parser = value::legs)]
+    legs: Option<Legs>,
+    /// Remove the limits of all legs.
+    #[arg(long, conflicts_with_all = ["limit", "legs"])]
+    unlimited: bool,
+    /// Position among the classes. Lower is cheaper.
+    #[arg(long, value_name = "N")]
+    rank: Option<u32>,
+    /// Let the class also use the unsold places of cheaper nested classes.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true")]
+    nested: Option<bool>,
+    /// Start of the class's sale, such as 2026-12-01T10:00:00Z, or `none`.
+    #[arg(long, value_name = "TIME", value_parser = bound)]
+    opens_at: Option<Timestamp>,
+    /// End of the class's sale, or `none`.
+    #[arg(long, value_name = "TIME", value_parser = bound)]
+    closes_at: Option<Timestamp>,
+}
+
+/// The fare class of a hold or waitlist entry.
+#[derive(Clone, Debug, clap::Args)]
+pub(super) struct Fare {
+    /// Count the places against this fare class.
+    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    pub(super) class: Option<String>,
+    /// Take the cheapest fare class that has the places.
+    #[arg(long, conflicts_with = "class")]
+    pub(super) cheapest: bool,
+}
+
+/// Parses one end of a sale window.
+fn bound(text: &str) -> Result<Timestamp, jiff::Error> {
+    Ok(Timestamp::from_unix_ms(if text == "none" { 0 } else { value::unix_ms(text.parse()?) }))
+}
+
+/// The settings of a class.
+#[derive(Debug, Serialize)]
+pub(super) struct ClassView {
+    name: String,
+    zone: String,
+    rank: u32,
+    nested: bool,
+    limit: Option<u32>,
+    leg_limits: Vec<LegLimit>,
+    opens_at_ms: Option<u64>,
+    closes_at_ms: Option<u64>,
+}
+
+#[derive(Debug, Serialize)]
+struct LegLimit {
+    leg: u32,
+    limit: u32,
+}
+
+impl From<pb::FareClass> for ClassView {
+    fn from(class: pb::FareClass) -> Self {
+        let leg_limit = |pb::LegLimit { leg, limit }| LegLimit { leg, limit };
+        Self {
+            name: class.name,
+            zone: class.zone,
+            rank: class.rank,
+            nested: class.nested,
+            limit: class.limit,
+            leg_limits: class.leg_limits.into_iter().map(leg_limit).collect(),
+            opens_at_ms: value::non_zero(class.opens_at_ms),
+            closes_at_ms: value::non_zero(class.closes_at_ms),
+        }
+    }
+}
+
+impl ClassView {
+    /// Formats the limits as in `10, 4 on 1..3`.
+    fn limits(&self) -> String {
+        let mut parts = vec![self.limit.map_or_else(|| "none".to_owned(), |it| it.to_string())];
+        for run in self.leg_limits.chunk_by(|a, b| a.leg + 1 == b.leg && a.limit == b.limit) {
+            let LegLimit { leg, limit } = run[0];
+            parts.push(format!("{limit} on {leg}..{}", leg as usize + run.len()));
+        }
+        parts.join(", ")
+    }
+}
+
+/// A class with its places over the requested legs.
+#[derive(Debug, Serialize)]
+pub(super) struct CountedClass {
+    #[serde(flatten)]
+    class: ClassView,
+    used: u32,
+    available: u32,
+}
+
+impl From<pb::FareClass> for CountedClass {
+    fn from(class: pb::FareClass) -> Self {
+        Self { used: class.used, available: class.available, class: class.into() }
+    }
+}
+
+pub(super) fn classes_text(classes: &[CountedClass]) -> String {
+    let mut table =
+        table(["CLASS", "ZONE", "RANK", "NESTED", "LIMIT", "USED", "AVAILABLE", "OPENS", "CLOSES"]);
+    for CountedClass { class, used, available } in classes {
+        table.add_row([
+            class.name.clone(),
+            if class.zone.is_empty() { "all".to_owned() } else { class.zone.clone() },
+            class.rank.to_string(),
+            if class.nested { "yes" } else { "no" }.to_owned(),
+            class.limits(),
+            used.to_string(),
+            available.to_string(),
+            optional(class.opens_at_ms.map(unix_ms_text)),
+            optional(class.closes_at_ms.map(unix_ms_text)),
+        ]);
+    }
+    table_text(&table)
+}
+
+#[derive(Debug, Serialize)]
+struct Listing {
+    classes: Vec<CountedClass>,
+}
+
+impl Show for Listing {
+    fn text(&self) -> String {
+        classes_text(&self.classes)
+    }
+}
+
+pub(crate) async fn run(context: &Context, command: ClassCommand) -> Result<(), Failure> {
+    let client = context.client().await?;
+    let request = |entry: Entry| {
+        let zone = entry.zone.unwrap_or_default();
+        SetClass::new(&entry.trip, entry.name).zone(zone).id(entry.key.or_new())
+    };
+    let (done, request) = match command {
+        ClassCommand::List { trip, legs } => {
+            let trip = client.trip(&trip, TripView { legs, ..TripView::default() }).await?;
+            let classes = trip.classes.into_iter().map(CountedClass::from).collect();
+            return context.print(&Listing { classes });
+        }
+        ClassCommand::Set(args) => {
+            let mut set = request(args.entry).unlimited(args.unlimited);
+            (set.limit, set.legs) = (args.limit, args.legs);
+            (set.rank, set.nested) = (args.rank, args.nested);
+            (set.opens_at, set.closes_at) = (args.opens_at, args.closes_at);
+            ("class set", set)
+        }
+        ClassCommand::Remove(entry) => {
+            let mut removal = request(entry);
+            removal.remove = true;
+            ("class removed", removal)
+        }
+    };
+    context.print(&Outcome::managed(done, send(&client, Some(request.id), request).await?))
+}

@@ -1,0 +1,185 @@
+//! `seatgrid season`: named sets of trips with one layout.
+
+use clap::Subcommand;
+use client_sdk::ids::{HoldId, TripId};
+use client_sdk::{HoldSeason, new_hold_id, pb};
+use serde::Serialize;
+use serde_json::json;
+
+use super::bundle;
+use super::hold::Wanted;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::{Show, optional, pairs, table, table_text};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum SeasonCommand {
+    /// Create or replace a season. Its tickets are not affected.
+    Set {
+        /// Season name, with the syntax of a trip id.
+        name: TripId,
+        /// 1 to 64 trips with the same seats and zones.
+        #[arg(long, required = true, value_delimiter = ',', value_name = "TRIP,…")]
+        trips: Vec<TripId>,
+    },
+    /// List seasons.
+    List {
+        /// Only seasons whose name starts with this prefix.
+        #[arg(long)]
+        prefix: Option<String>,
+    },
+    /// Show a season and the places that are free on all its trips.
+    Show(ShowArgs),
+    /// Hold the same places on all trips of a season.
+    ///
+    /// The result is a bundle. Continue with `seatgrid bundle confirm`, and give one date back with
+    /// `seatgrid cancel`.
+    Hold(Box<HoldArgs>),
+    /// Remove a season, but not its trips or tickets. Succeeds if there is none.
+    Delete {
+        /// Season name.
+        name: TripId,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ShowArgs {
+    /// Season name.
+    name: TripId,
+    /// Count only these trips of the season. Default: those whose sale has not closed.
+    #[arg(long, value_delimiter = ',', value_name = "TRIP,…")]
+    trips: Vec<TripId>,
+    /// Also list the free seats.
+    #[arg(long)]
+    seats: bool,
+    /// Count the places of this channel instead of those on general sale.
+    #[arg(long)]
+    channel: Option<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct HoldArgs {
+    /// Season name.
+    name: TripId,
+    #[command(flatten)]
+    wanted: Wanted,
+    /// Hold only these trips of the season. Default: all.
+    #[arg(long, value_delimiter = ',', value_name = "TRIP,…")]
+    trips: Vec<TripId>,
+    /// Bundle id, which is also the idempotency key. Default: a new id.
+    #[arg(long)]
+    id: Option<HoldId>,
+}
+
+#[derive(Debug, Serialize)]
+struct SeasonView {
+    season: String,
+    trips: Vec<String>,
+}
+
+impl From<pb::Season> for SeasonView {
+    fn from(season: pb::Season) -> Self {
+        Self { season: season.name, trips: season.trip_ids }
+    }
+}
+
+#[derive(Debug, Serialize)]
+struct Listing {
+    seasons: Vec<SeasonView>,
+}
+
+impl Show for Listing {
+    fn text(&self) -> String {
+        let mut table = table(["SEASON", "TRIPS"]);
+        for SeasonView { season, trips } in &self.seasons {
+            table.add_row([season, &trips.join(",")]);
+        }
+        table_text(&table)
+    }
+}
+
+#[derive(Debug, Serialize)]
+struct Availability {
+    #[serde(flatten)]
+    season: SeasonView,
+    counted_trips: Vec<String>,
+    zones: Vec<Zone>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    free_seats: Option<Vec<String>>,
+}
+
+#[derive(Debug, Serialize)]
+struct Zone {
+    zone: String,
+    general_admission: bool,
+    capacity: u32,
+    free: u32,
+}
+
+impl Show for Availability {
+    fn text(&self) -> String {
+        let list = |names: &[String], separator: &str| match names {
+            [] => "none".to_owned(),
+            names => names.join(separator),
+        };
+        let head = pairs(&[
+            ("season", self.season.season.clone()),
+            ("trips", list(&self.season.trips, ",")),
+            ("counted", list(&self.counted_trips, ",")),
+            ("free seats", optional(self.free_seats.as_ref().map(|seats| list(seats, " ")))),
+        ]);
+        let mut table = table(["ZONE", "CAPACITY", "FREE"]);
+        for Zone { zone, capacity, free, .. } in &self.zones {
+            table.add_row([zone, &capacity.to_string(), &free.to_string()]);
+        }
+        format!("{head}\n\n{}", table_text(&table))
+    }
+}
+
+pub(crate) async fn run(context: &Context, command: SeasonCommand) -> Result<(), Failure> {
+    match command {
+        SeasonCommand::Set { name, trips } => {
+            context.client().await?.set_season(name.as_str(), &trips).await?;
+            let result = json!({ "done": "season set", "season": name.as_str() });
+            context.output.done(&format!("season {name} has {} trip(s)", trips.len()), &result)
+        }
+        SeasonCommand::List { prefix } => {
+            let seasons = context.client().await?.list_seasons(&optional(prefix)).await?;
+            context.print(&Listing { seasons: seasons.into_iter().map(SeasonView::from).collect() })
+        }
+        SeasonCommand::Show(args) => show(context, args).await,
+        SeasonCommand::Hold(args) => {
+            let HoldArgs { name, wanted, trips, id } = *args;
+            let id = id.unwrap_or_else(new_hold_id);
+            let request = HoldSeason::new(wanted.into_hold(&name, None)).id(id).trips(trips);
+            bundle::send(context, Some(id.into()), request).await
+        }
+        SeasonCommand::Delete { name } => {
+            context.client().await?.delete_season(name.as_str()).await?;
+            let result = json!({ "done": "season deleted", "season": name.as_str() });
+            context.output.done(&format!("season {name} deleted"), &result)
+        }
+    }
+}
+
+async fn show(context: &Context, args: ShowArgs) -> Result<(), Failure> {
+    let request = pb::GetSeasonRequest {
+        name: args.name.to_string(),
+        trip_ids: args.trips.iter().map(TripId::to_string).collect(),
+        seats: args.seats,
+        channel: args.channel.unwrap_or_default(),
+    };
+    let found = context.client().await?.get_season(request).await?;
+    let zone = |pb::SeasonZone { zone, general_admission, capacity, free }| Zone {
+        zone,
+        general_admission,
+        capacity,
+        free,
+    };
+    context.print(&Availability {
+        season: found.season.unwrap_or_default().into(),
+        counted_trips: found.counted_trip_ids,
+        zones: found.zones.into_iter().map(zone).collect(),
+        free_seats: args.seats.then_some(found.free_seats),
+    })
+}
