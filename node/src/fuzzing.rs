@@ -36,7 +36,7 @@ pub fn get_trip(
     request: pb::GetTripRequest,
     map: &SeatMap,
 ) -> Result<pb::GetTripResponse, Problem> {
-    query::get_trip(request).and_then(|Query { read, .. }| read(map, ShardId::new(0)))
+    query::get_trip(request, map.clock()).and_then(|Query { read, .. }| read(map, ShardId::new(0)))
 }
 
 /// Runs `GetHold` against `map`.

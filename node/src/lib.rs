@@ -7,6 +7,7 @@
 
 pub mod audit;
 pub mod backup;
+mod bundle;
 pub mod config;
 mod control;
 mod deprecated;
@@ -33,6 +34,8 @@ mod wire;
 /// Conversions that let simulated nodes reply like real ones.
 #[doc(hidden)]
 pub mod simulation {
+    pub use crate::bundle::coordinator;
+    pub use crate::wire::bundle::{new_bundle, part_response};
     pub use crate::wire::feed::change as feed_change;
     pub use crate::wire::{failure_problem, owners, read_problem};
 }

@@ -29,6 +29,7 @@ use tower::layer::util::{Identity as NoLayer, Stack};
 use tracing::info;
 
 use crate::StartOptions;
+use crate::bundle::recovery;
 use crate::clock::SystemClock;
 use crate::config::Config;
 use crate::control::discovery::Discovery;
@@ -49,8 +50,9 @@ use crate::replication::threads::ReplicationThreads;
 use crate::replication::{membership, snapshots};
 use crate::security::{Access, AccessLayer};
 use crate::service::{
-    CallLimitsLayer, ChangesService, ClusterService, FaultsService, HealthService, feed_server,
-    inventory_server, management_server, membership_server, security_server, waitlist_server,
+    CallLimitsLayer, ChangesService, ClusterService, Coordinators, FaultsService, HealthService,
+    Leaders, bundles_server, feed_server, inventory_server, management_server, membership_server,
+    parts_server, seasons_server, security_server, waitlist_server,
 };
 use crate::state::NodeState;
 use crate::state::disk::DiskSpace;
@@ -319,6 +321,7 @@ impl Node {
         state.spawn_tasks(options, &mut self.tasks);
         self.tasks.spawn(membership::warn_about_non_members(state.id, state.shards.clone()));
         self.tasks.spawn(snapshots::run(state.clone(), after, schedule));
+        self.tasks.spawn(recovery::run(state.clone(), Leaders::new(state)));
         self.listen(client, admin)
     }
 
@@ -448,6 +451,7 @@ fn client_services(state: &NodeState) -> Result<Router<ClientLayers>, StartError
     let changes = pb::changes_server::ChangesServer::new(ChangesService::new(state.clone()));
     let cluster = pb::cluster_server::ClusterServer::new(ClusterService::new(state.clone()));
     let faults = pb::faults_server::FaultsServer::new(FaultsService::new(state.clone()));
+    let coordinators = Arc::new(Coordinators::new(state.clone()));
     Ok(Server::builder()
         .initial_stream_window_size(STREAM_WINDOW_BYTES)
         .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
@@ -460,6 +464,9 @@ fn client_services(state: &NodeState) -> Result<Router<ClientLayers>, StartError
         .add_service(inventory_server(state.clone()).accept_compressed(Gzip))
         .add_service(management_server(state.clone()).accept_compressed(Gzip))
         .add_service(waitlist_server(state.clone()).accept_compressed(Gzip))
+        .add_service(bundles_server(Arc::clone(&coordinators)).accept_compressed(Gzip))
+        .add_service(seasons_server(state.clone(), coordinators).accept_compressed(Gzip))
+        .add_service(parts_server(state.clone()))
         .add_service(feed_server(state.clone()).accept_compressed(Gzip))
         .add_service(crate::telemetry::activity::server(state.clone()).accept_compressed(Gzip))
         .add_service(crate::backup::server(state.clone()))

@@ -78,6 +78,11 @@ impl Metadata {
         self.machine.state.subscribe()
     }
 
+    /// Waits until the local state includes the entry at `index`, or gives up after a while.
+    pub(crate) async fn await_applied(&self, index: u64) {
+        drop(timeout(ATTEMPT_TIMEOUT, self.watch().wait_for(|state| state.index >= index)).await);
+    }
+
     pub(crate) fn replica(&self) -> Option<&Replica<MetadataMachine>> {
         self.replica.get()
     }
@@ -146,9 +151,8 @@ impl Metadata {
                 Err(_) => sleep(RETRY_DELAY).await,
             }
         };
-        let mut state = self.watch();
         // The outcome stands even if the local replica lags.
-        drop(timeout(ATTEMPT_TIMEOUT, state.wait_for(|state| state.index >= outcome.index)).await);
+        self.await_applied(outcome.index).await;
         match outcome {
             outcome if outcome.conflict => Err(ProposeError::Conflict),
             outcome if outcome.invalid.is_empty() => Ok(()),

@@ -23,7 +23,7 @@ const RECENT_PROPOSALS: usize = 1_024;
 pub(crate) struct State {
     /// Index of the last applied entry.
     #[prost(uint64, tag = "1")]
-    pub(super) index: u64,
+    pub(crate) index: u64,
     #[prost(message, optional, tag = "2")]
     pub(crate) map: Option<ClusterMap>,
     /// The secret that authenticates control links. Empty until the cluster is adopted.

@@ -23,4 +23,5 @@ pub(crate) use caller::Caller;
 pub(crate) use directory::{Tenant, TripCount};
 pub(crate) use layer::{AccessLayer, UntilRevoked, guard_admin_port};
 pub use options::{AuthOptions, TlsMode, TlsOptions};
+pub(crate) use rate::Priority;
 pub(crate) use transport::NodeTls;

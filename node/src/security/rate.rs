@@ -20,7 +20,7 @@ pub(super) fn share_percent(map: &ClusterMap) -> u64 {
 /// How far a call may run ahead of the rate. A tenant at its limit loses its reads first, and can
 /// still finish its checkouts when its holds are refused.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Priority {
+pub(crate) enum Priority {
     Read,
     Command,
     Checkout,

@@ -11,7 +11,7 @@ use tls::Role;
 
 /// A set of permissions. A rule is met by any one of its set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Permissions(u8);
+pub(super) struct Permissions(u16);
 
 /// Find the nodes and their services.
 pub(super) const DISCOVER: Permissions = Permissions(1);
@@ -25,6 +25,8 @@ const MANAGE: Permissions = Permissions(1 << 4);
 pub(super) const MONITOR: Permissions = Permissions(1 << 5);
 const OPERATE: Permissions = Permissions(1 << 6);
 const CHAOS: Permissions = Permissions(1 << 7);
+/// No role has it.
+const NODE: Permissions = Permissions(1 << 8);
 
 impl BitOr for Permissions {
     type Output = Self;
@@ -35,7 +37,7 @@ impl BitOr for Permissions {
 }
 
 impl Permissions {
-    pub(super) const ALL: Self = Self(u8::MAX);
+    pub(super) const ALL: Self = Self(u16::MAX);
     const NONE: Self = Self(0);
 
     fn of_role(role: Role) -> Self {
@@ -63,6 +65,9 @@ impl Permissions {
 
     /// Says which credentials meet this rule.
     pub(super) fn requirement(self) -> String {
+        if self == NODE {
+            return "a node certificate".to_owned();
+        }
         let roles = Role::ALL.iter().filter(|&&role| Self::of_role(role).meet(self));
         let roles = Vec::from_iter(roles.map(|role| role.name())).join(" or ");
         let scope = if self.meet(MONITOR | OPERATE | CHAOS) { ", without a tenant" } else { "" };
@@ -158,7 +163,7 @@ pub(super) fn of(path: &str) -> Option<Rule> {
 
         ("Management", "ListHolds" | "ListBlocks") => needs(READ),
         ("Management", "Transfer") => needs(BOOK),
-        ("Management", "PreviewUpdate" | "SetChannel") => needs(MANAGE),
+        ("Management", "PreviewUpdate" | "SetChannel" | "SetClass") => needs(MANAGE),
         ("Management", "UpdateTrip") => audited!(MANAGE, Trips, |r: UpdateTripRequest| r.trip_id),
         ("Management", "CancelTrip") => audited!(MANAGE, Trips, |r: CancelTripRequest| r.trip_id),
         ("Management", "DeleteTrip") => audited!(MANAGE, Trips, |r: DeleteTripRequest| {
@@ -175,6 +180,12 @@ pub(super) fn of(path: &str) -> Option<Rule> {
             format!("shard {} to node {}", r.shard, r.to_node)
         }),
 
+        ("Bundles", "HoldBundle" | "ExtendBundle" | "BeginBundlePayment") => needs(BOOK),
+        ("Bundles", "ConfirmBundle" | "ReleaseBundle" | "CancelBundle") => needs(BOOK),
+        ("Bundles", "GetBundle") => needs(READ),
+        ("Parts", "RunPart" | "GetAvailability" | "AwaitMetadata") => needs(NODE),
+
+        ("Seasons", method) => seasons(method)?,
         ("Membership", method) => membership(method)?,
         ("Backup", method) => backup(method)?,
         ("Faults", method) => faults(method)?,
@@ -191,6 +202,19 @@ fn changes<const N: usize>(subject: String, fields: [(&str, Option<String>); N])
 
 fn text(value: Option<impl ToString>) -> Option<String> {
     value.map(|value| value.to_string())
+}
+
+fn seasons(method: &str) -> Option<Rule> {
+    Some(match method {
+        "ListSeasons" | "GetSeason" => needs(READ),
+        "HoldSeason" => needs(BOOK),
+        "SetSeason" => audited!(MANAGE, Trips, |r: SetSeasonRequest| {
+            let pb::Season { name, trip_ids } = r.season.unwrap_or_default();
+            format!("{name}, trips {}", trip_ids.len())
+        }),
+        "DeleteSeason" => audited!(MANAGE, Trips, |r: DeleteSeasonRequest| r.name),
+        _ => return None,
+    })
 }
 
 fn membership(method: &str) -> Option<Rule> {

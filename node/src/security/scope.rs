@@ -10,6 +10,7 @@ use tonic::metadata::{MetadataMap, MetadataValue};
 use super::access::CALLER_KEY;
 use super::caller::Caller;
 use super::directory::Tenant;
+use super::rate::Priority;
 
 tokio::task_local! {
     pub(super) static CALLER: Arc<Caller>;
@@ -34,6 +35,19 @@ pub(crate) fn forward(metadata: &mut MetadataMap) {
 
 pub(crate) fn check_trip(trip: &str) -> Result<(), Problem> {
     CALLER.try_with(|caller| caller.grant()?.check_trip(trip)).unwrap_or(Ok(()))
+}
+
+/// Checks the trips of a bundle or season, and charges each to the tenant's rate.
+pub(crate) fn admit_trips(trips: &[impl AsRef<str>], priority: Priority) -> Result<(), Problem> {
+    let Some(caller) = caller().filter(|_| !trips.is_empty()) else { return Ok(()) };
+    let grant = caller.grant()?;
+    trips.iter().try_for_each(|trip| grant.check_trip(trip.as_ref()))?;
+    grant.charge(priority, trips.len() as u64)
+}
+
+/// Whether the caller is limited to the trips of a tenant.
+pub(crate) fn is_tenant() -> Result<bool, Problem> {
+    Ok(tenant()?.is_some())
 }
 
 /// Limits a search by trip id prefix to the caller's trips.

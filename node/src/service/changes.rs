@@ -1,7 +1,7 @@
 //! `Changes`: watching a trip.
 
 use actors::feed::TripState;
-use actors::ids::TripId;
+use actors::ids::{Timestamp, TripId};
 use actors::seat_map::{ChangeKind, SeatMap, Span};
 use actors::shard::{ReadFailure, ShardHandle};
 use actors::watch::TripEvent;
@@ -44,8 +44,9 @@ impl ChangesService {
         // Removing the shard ends the events, and a plain end would mean that the trip is gone.
         let moved = async move { local.is_removed().then(|| table.not_here(shard).into_status()) };
         let moved = stream::once(moved).flat_map(stream::iter).map(Err);
+        let node = self.node.clone();
         Ok(events
-            .map(move |event| encode(event, &trip, shard, request.owners))
+            .map(move |event| encode(event, &trip, shard, request.owners, node.now()))
             .chain(moved)
             .boxed())
     }
@@ -112,10 +113,11 @@ fn encode(
     trip: &TripId,
     shard: ShardId,
     with_owners: bool,
+    now: Timestamp,
 ) -> Result<pb::WatchResponse, Status> {
     let event = match event {
         TripEvent::Snapshot(map) => {
-            let view = wire::trip_view(&map, trip, shard, Span::Whole, 0..u32::MAX);
+            let view = wire::trip_view(&map, trip, shard, Span::Whole, 0..u32::MAX, Some(now));
             let owners = if with_owners { wire::owners(&map) } else { Vec::new() };
             Event::Snapshot(pb::GetTripResponse { owners, ..view.map_err(Problem::into_status)? })
         }

@@ -202,6 +202,11 @@ impl Call {
         }
     }
 
+    /// A call that the node makes for itself.
+    pub(super) fn own(kind: CallKind, shard: ShardId, timeout: Duration, resent: bool) -> Self {
+        Self { kind, shard, deadline: Instant::now() + timeout, may_forward: true, resent }
+    }
+
     /// Retries stop well before the deadline: `NOT_LEADER` is a definite outcome and a timeout is not.
     pub(super) fn retry_until(self) -> Instant {
         Instant::now() + LEADER_WAIT.min(self.remaining() / 2)

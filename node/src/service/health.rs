@@ -16,11 +16,13 @@ use crate::state::{NodeState, closed};
 const THIS_NODE: &str = "seatgrid.node";
 
 /// The service names whose status is that of `/readyz`. The empty name stands for all services.
-const SERVICES: [&str; 9] = [
+const SERVICES: [&str; 11] = [
     "",
     "seatgrid.v1.Inventory",
     "seatgrid.v1.Management",
     "seatgrid.v1.Waitlist",
+    "seatgrid.v1.Bundles",
+    "seatgrid.v1.Seasons",
     "seatgrid.v1.Feed",
     "seatgrid.v1.Changes",
     "seatgrid.v1.Cluster",

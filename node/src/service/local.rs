@@ -88,9 +88,9 @@ impl NodeState {
     ) -> Result<pb::GetTripResponse, Problem> {
         let as_of_ms = request.as_of_ms;
         if as_of_ms == 0 {
-            return self.run_query(query::get_trip(request)).await;
+            return self.run_query(query::get_trip(request, self.now())).await;
         }
-        let Query { trip, stale, read } = query::get_trip(request)?;
+        let Query { trip, stale, read } = query::get_trip(request, self.now())?;
         let local = self.shards.readable(self.shards.shard_of(&trip))?;
         let handle = &local.handle;
         let earlier = handle.trip_as_of(trip, stale, Timestamp::from_unix_ms(as_of_ms)).await;

@@ -118,6 +118,20 @@ impl Management for ManagementService {
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }
 
+    async fn set_class(
+        &self,
+        request: Request<pb::SetClassRequest>,
+    ) -> Result<Response<pb::SetClassResponse>, Status> {
+        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
+        let local = |body| async move {
+            Ok(pb::SetClassResponse {
+                receipt: self.execute(manage::set_class(body)?, call).await?,
+            })
+        };
+        let remote = |to: Client, request| async move { to.management().set_class(request).await };
+        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+    }
+
     async fn transfer(
         &self,
         request: Request<pb::TransferRequest>,

@@ -6,7 +6,7 @@ use actors::request::{Answer, AnswerSink};
 use actors::seat_map::{self, Lateness, Refusal, ReplyStatus};
 use parking_lot::Mutex;
 use proto::ids::ShardId;
-use proto::pb::{self, Problem, pipeline_reply::Reply};
+use proto::pb::{self, pipeline_reply::Reply};
 use proto::pipeline::replies::ReplyWriter;
 use tokio::sync::{Notify, oneshot};
 
@@ -144,13 +144,9 @@ pub(super) fn encode(
             wire::reply(&reply, Origin { shard, position }, layout.as_deref(), status.as_deref())
         }
         Answer::Decided { outcome: Err(refusal), position, layout } => {
-            let problem = wire::refusal_problem(&refusal, layout.as_deref(), verbose);
-            let position = Some(Origin { shard, position }.wire());
-            Reply::Problem(Box::new(Problem {
-                position,
-                replayed: status.is_some_and(|status| status.replayed),
-                ..problem
-            }))
+            let (refusal, origin) = ((&refusal, layout.as_deref()), Origin { shard, position });
+            let problem = wire::decided_problem(refusal, origin, status.as_deref(), verbose);
+            Reply::Problem(Box::new(problem))
         }
         Answer::Failed(failure) => Reply::Problem(Box::new(shards.failure_problem(shard, failure))),
     }

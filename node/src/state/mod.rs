@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actors::clock::Clock;
+use actors::ids::Timestamp;
 use raft::wal::Wal;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -68,6 +69,11 @@ impl NodeState {
             let interval = Duration::from_secs(options.audit.interval_s.into());
             tasks.spawn(periodic::run(self.clone(), interval));
         }
+    }
+
+    /// The wall-clock time of the shards.
+    pub(crate) fn now(&self) -> Timestamp {
+        Timestamp::from_unix_ms(self.clock.wall_ms())
     }
 
     /// A client for another node, if its address is known.

@@ -11,6 +11,7 @@ use proto::pb::faults_client::FaultsClient;
 use proto::pb::feed_client::FeedClient;
 use proto::pb::inventory_client::InventoryClient;
 use proto::pb::management_client::ManagementClient;
+use proto::pb::parts_client::PartsClient;
 use proto::pb::security_client::SecurityClient;
 use proto::pb::waitlist_client::WaitlistClient;
 use tonic::service::interceptor::InterceptedService;
@@ -44,6 +45,10 @@ impl Client {
 
     pub(crate) fn waitlist(self) -> WaitlistClient<Channel> {
         WaitlistClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
+    }
+
+    pub(crate) fn parts(self) -> PartsClient<Channel> {
+        PartsClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
     }
 
     pub(crate) fn changes(self) -> ChangesClient<Channel> {

@@ -14,6 +14,7 @@ pub(crate) struct Traffic {
     pipelines: AtomicU64,
     window_refusals: AtomicU64,
     forwarded_calls: AtomicU64,
+    recovered_bundles: AtomicU64,
     answer_counts: [AtomicU64; MICROS_STEPS],
     answer_micros: AtomicU64,
 }
@@ -38,6 +39,16 @@ impl Traffic {
     /// Attempts to forward a call.
     pub(crate) fn forwarded_calls(&self) -> u64 {
         self.forwarded_calls.load(Ordering::Relaxed)
+    }
+
+    /// Counts a bundle whose interrupted confirm this node has settled.
+    pub(crate) fn recovered_bundle(&self) {
+        self.recovered_bundles.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Bundles whose interrupted confirm this node has settled.
+    pub(crate) fn recovered_bundles(&self) -> u64 {
+        self.recovered_bundles.load(Ordering::Relaxed)
     }
 
     /// Records the latency of a command that arrived at `since`.

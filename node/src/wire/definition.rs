@@ -3,8 +3,8 @@
 use actors::feed::Definition;
 use actors::ids::SeatNo;
 use actors::seat_map::{
-    ChangeKind, Channel, LatePolicy, Layout, Rules, Stop, StopDetails, TripDetails, TripPolicy,
-    ZoneKind, ZoneMapping,
+    ChangeKind, Channel, FareClass, LatePolicy, Layout, Rules, Stop, StopDetails, TripDetails,
+    TripPolicy, ZoneKind, ZoneMapping,
 };
 use proto::pb;
 
@@ -27,6 +27,7 @@ pub(super) fn of_change(
         stop_mapping: new.stop_mapping.iter().map(|stop| stop.map_or(-1, i32::from)).collect(),
         zone_mapping: zone_mapping(new.zone_mapping),
         channels: new.channels.iter().map(|spec| channel((spec, 0))).collect(),
+        classes: new.classes.iter().map(fare_class).collect(),
         incarnation: new.opened_at.packed(),
         source: new.policy.source,
         source_key: new.details.source_key,
@@ -75,12 +76,34 @@ pub(super) fn rules(rules: &Rules, policy: TripPolicy) -> pb::SaleRules {
         entitlements: policy.entitlements,
         companion_needs_accessible: policy.companion_needs_accessible,
         archive_after_ms: policy.archive_after_ms,
+        whole_units: policy.whole_units,
+        no_single_gaps: policy.no_single_gaps,
     }
 }
 
 pub(super) fn channel((spec, used): (&Channel, u32)) -> pb::Channel {
     let Channel { name, seats, zone, quota, release_at_ms, .. } = spec.clone();
     pb::Channel { name, seats, zone, quota, release_at_ms, used }
+}
+
+/// Converts everything but the counts.
+pub(super) fn fare_class(class: &FareClass) -> pb::FareClass {
+    let FareClass {
+        name, zone, limit, leg_limits, rank, nested, opens_at_ms, closes_at_ms, ..
+    } = class.clone();
+    let leg_limits = leg_limits.into_iter().map(|(leg, limit)| pb::LegLimit { leg, limit });
+    pb::FareClass {
+        name,
+        zone,
+        limit,
+        leg_limits: leg_limits.collect(),
+        rank,
+        nested,
+        opens_at_ms,
+        closes_at_ms,
+        used: 0,
+        available: 0,
+    }
 }
 
 pub(super) fn zone_mapping(zones: ZoneMapping) -> Vec<pb::ZoneMapping> {
@@ -102,6 +125,7 @@ fn layout(layout: &Layout) -> pb::Layout {
         zone: spec(seat).zone.get().into(),
         attributes: spec(seat).attributes.bits(),
         rank: layout.ranks().get(seat.index()).map_or(0, |&rank| rank.into()),
+        unit: layout.units().get(seat.index()).copied().unwrap_or(0),
     };
     let rows = layout.rows().iter().map(|row| pb::Row {
         deck: row.iter().flatten().next().map_or(0, |&seat| spec(seat).deck.into()),

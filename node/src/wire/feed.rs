@@ -9,7 +9,7 @@ use proto::pb::feed_cursor::At;
 use proto::pb::{self, Code, LeaderHint, Problem};
 
 use super::holds::fill_page;
-use super::view::{change_in_zone, with_owner};
+use super::view::{change_in_zone, id, with_owner};
 use super::{definition, failure_problem};
 
 pub(crate) fn cursor(wire: Option<pb::FeedCursor>) -> Cursor {
@@ -42,6 +42,9 @@ pub fn change(mut one: FeedChange, shard: ShardId, large_layouts: bool) -> pb::F
             .definition
             .map(|new| Box::new(definition::of_change(*new, one.change.kind, large_layouts))),
         seat_names: one.names,
+        split_of: one.options.split_of().map(id).unwrap_or_default(),
+        bundle_trip_id: one.options.bundle.map(|mark| mark.lead_trip).unwrap_or_default(),
+        fare_class: one.options.fare_class,
         reference: one.options.reference,
         channel: one.options.channel,
     }

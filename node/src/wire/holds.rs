@@ -2,7 +2,7 @@
 
 use actors::ids::{HoldId, ShardId, TripId};
 use actors::seat_map::{
-    HoldDetails, HoldFilter, HoldState, Layout, Places, ReplyStatus, SeatMap, Span,
+    HoldDetails, HoldFilter, HoldState, Layout, Places, ReplyStatus, SeatMap, SeatSegment, Span,
 };
 use prost::Message;
 use proto::pb::{self, Code, Problem};
@@ -48,7 +48,7 @@ pub(super) fn describe(
     map: &SeatMap,
     trip: &TripId,
     shard: ShardId,
-    HoldDetails { hold, options, layout, .. }: HoldDetails<'_>,
+    HoldDetails { hold, options, layout, segments, .. }: HoldDetails<'_>,
 ) -> pb::GetHoldResponse {
     let (zone, quantity) = quantity(&hold.places, layout);
     pb::GetHoldResponse {
@@ -61,6 +61,10 @@ pub(super) fn describe(
         quantity,
         legs: Some(legs_out(hold.legs)),
         fence: hold.fence.get(),
+        segments: segments.iter().map(|one| segment(one, layout)).collect(),
+        split_of: options.split_of().map(id).unwrap_or_default(),
+        bundle_trip_id: options.bundle.map(|mark| mark.lead_trip).unwrap_or_default(),
+        fare_class: options.fare_class,
         reference: options.reference,
         channel: options.channel,
         entitlements: options.entitlements,
@@ -75,7 +79,16 @@ pub(super) fn places(status: &ReplyStatus) -> Option<Box<pb::HoldPlaces>> {
     let now = status.places.as_ref()?;
     let (zone, quantity) = quantity(&now.places, &now.layout);
     let (seats, legs) = (seat_names(&now.places, &now.layout), Some(legs_out(now.legs)));
-    Some(Box::new(pb::HoldPlaces { seats, zone, quantity, legs, moved: now.moved }))
+    let segments = now.segments.iter().map(|one| segment(one, &now.layout)).collect();
+    Some(Box::new(pb::HoldPlaces { seats, zone, quantity, legs, moved: now.moved, segments }))
+}
+
+fn segment(segment: &SeatSegment, layout: &Layout) -> pb::SeatSegment {
+    pb::SeatSegment {
+        hold_id: id(segment.hold),
+        seats: segment.seats.iter().map(|&seat| seat_name(Some(layout), seat).into()).collect(),
+        legs: Some(legs_out(segment.legs)),
+    }
 }
 
 pub(super) fn seat_names(places: &Places, layout: &Layout) -> Vec<String> {

@@ -45,8 +45,14 @@ pub(super) fn title(text: String) -> Result<Box<str>, Problem> {
 }
 
 pub(super) fn layout(wire: pb::Layout) -> Result<Arc<Layout>, Problem> {
+    let places = wire.rows.iter().flat_map(|row| &row.places);
+    let units = places.filter(|place| !place.seat.is_empty()).map(|place| place.unit).collect();
     let (spec, ranks) = spec(wire)?;
     let layout = Layout::ranked(spec, ranks).map_err(layout_problem)?;
+    let layout = layout.with_units(units).map_err(|error| Problem {
+        field: "layout".into(),
+        ..Problem::new(Code::InvalidLayout, error.reason)
+    })?;
     layout.check_equivalent_names().map_err(layout_problem)?;
     Ok(Arc::new(layout))
 }
@@ -191,5 +197,7 @@ pub(super) fn rules(wire: pb::SaleRules) -> Result<(Rules, TripPolicy), Problem>
     policy.entitlements = wire.entitlements;
     policy.companion_needs_accessible = wire.companion_needs_accessible;
     policy.archive_after_ms = wire.archive_after_ms;
+    policy.whole_units = wire.whole_units;
+    policy.no_single_gaps = wire.no_single_gaps;
     Ok((rules, policy))
 }

@@ -1,13 +1,14 @@
 //! Converts the messages of the `Management` service.
 
 use actors::seat_map::{
-    Attributes, Channel, Command, Manage, Receipt, ReplyStatus, Transfer, TripGuard, Update,
+    Attributes, Channel, ClassUpdate, Command, Manage, Receipt, ReplyStatus, Transfer, TripGuard,
+    Update,
 };
 use proto::pb::{self, Problem};
 
-use super::request::{command_id, fence};
+use super::request::{command_id, fence, invalid_option};
 use super::text::check_text;
-use super::{Origin, Routed, buyer_id, hold_id, holds, layout, trip_id};
+use super::{Origin, Routed, buyer_id, hold_id, holds, layout, legs, trip_id};
 
 pub(super) fn route(trip: &str, id: &[u8], manage: Manage) -> Result<Routed, Problem> {
     Ok(Routed {
@@ -43,6 +44,18 @@ pub(crate) fn set_channel(r: pb::SetChannelRequest) -> Result<Routed, Problem> {
     (channel.name, channel.seats, channel.zone) = (wire.name, wire.seats, wire.zone);
     (channel.quota, channel.release_at_ms) = (wire.quota, wire.release_at_ms);
     route(&r.trip_id, &r.command_id, Manage::SetChannel(channel))
+}
+
+pub(crate) fn set_class(r: pb::SetClassRequest) -> Result<Routed, Problem> {
+    legs(r.legs)?;
+    let (mut update, legs) = (ClassUpdate::default(), r.legs.unwrap_or_default());
+    (update.name, update.zone, update.remove) = (r.name, r.zone, r.remove);
+    (update.limit, update.unlimited) = (r.limit, r.unlimited);
+    (update.from_stop, update.to_stop) = (legs.from, legs.to);
+    (update.rank, update.nested) = (r.rank, r.nested);
+    (update.opens_at_ms, update.closes_at_ms) = (r.opens_at_ms, r.closes_at_ms);
+    update.validate().map_err(invalid_option)?;
+    route(&r.trip_id, &r.command_id, Manage::SetClass(update))
 }
 
 pub(crate) fn transfer(r: pb::TransferRequest) -> Result<Routed, Problem> {

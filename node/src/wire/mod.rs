@@ -1,5 +1,6 @@
 //! Conversions between protobuf messages and seat map types.
 
+pub(crate) mod bundle;
 mod definition;
 pub(crate) mod feed;
 pub(crate) mod holds;
@@ -11,14 +12,15 @@ mod problem;
 pub(crate) mod query;
 mod reply;
 mod request;
+pub(crate) mod season;
 mod text;
 mod trip_parts;
 mod view;
 pub(crate) mod waitlist;
 
 pub(crate) use incoming::Incoming;
+pub(crate) use problem::{at_trip, decided_problem, not_leader, put_taken, refusal_problem};
 pub use problem::{failure_problem, read_problem};
-pub(crate) use problem::{not_leader, put_taken, refusal_problem};
 pub(crate) use reply::{Origin, reply};
 pub(crate) use request::{Routed, buyer_id, hold_id, legs, new_command_id, route, trip_id};
 pub(crate) use trip_parts::TripParts;

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use actors::ids::InvalidId;
 use actors::limits::OVERLOAD_RETRY_MS;
 use actors::request::Failure;
-use actors::seat_map::{Class, Layout, Refusal, Taken};
+use actors::seat_map::{Class, Layout, Refusal, Rejection, RejectionCode, ReplyStatus, Taken};
 use actors::shard::ReadFailure;
 use proto::ids::{Legs, SeatNo};
 use proto::pb::{self, Code, LeaderHint, Problem};
@@ -15,6 +15,14 @@ use super::reply::Origin;
 
 const NO_LEADER: &str = "the shard has no leader: an election is in progress, or this node cannot \
                          reach a majority; if this persists, run `seatgrid cluster status`";
+
+/// Retry delay for a command that meets a bundle in the middle of its confirm.
+const PINNED_RETRY_MS: u64 = 20;
+
+/// Names the trip of a bundle or season that a problem comes from.
+pub(crate) fn at_trip(trip: &str, problem: Problem) -> Problem {
+    Problem { trip_id: trip.to_owned(), ..problem }
+}
 
 /// Converts an id validation error.
 pub(crate) fn invalid_id(error: &InvalidId) -> Problem {
@@ -65,7 +73,7 @@ pub(crate) fn refusal_problem(
                 ..inner
             };
         }
-        Refusal::Rejected(rejection) => problem.retry_at_ms = rejection.retry_at_ms,
+        Refusal::Rejected(rejection) => rejected(&mut problem, rejection),
         Refusal::SaleNotOpen { opens_at } => problem.retry_at_ms = opens_at.as_unix_ms(),
         Refusal::HoldFenced { fence } | Refusal::HoldConfirmed { fence } => {
             problem.fence = fence.get();
@@ -93,6 +101,32 @@ pub(crate) fn refusal_problem(
         problem.message = sentence(refusal, layout);
     }
     problem
+}
+
+/// Converts a refusal with the position at which a shard decided it.
+pub(crate) fn decided_problem(
+    (refusal, layout): (&Refusal, Option<&Layout>),
+    origin: Origin,
+    status: Option<&ReplyStatus>,
+    verbose: bool,
+) -> Problem {
+    Problem {
+        position: Some(origin.wire()),
+        replayed: status.is_some_and(|status| status.replayed),
+        ..refusal_problem(refusal, layout, verbose)
+    }
+}
+
+fn rejected(problem: &mut Problem, rejection: &Rejection) {
+    problem.retry_at_ms = rejection.retry_at_ms;
+    problem.next_class.clone_from(&rejection.next_class);
+    problem.alternatives.clone_from(&rejection.alternatives);
+    (problem.requested, problem.available) =
+        (rejection.requested.into(), rejection.available.into());
+    if rejection.code() == RejectionCode::Pinned {
+        problem.set_code(Code::Overloaded);
+        problem.retry_after_ms = PINNED_RETRY_MS;
+    }
 }
 
 /// The offending request field of a validation refusal.
@@ -238,6 +272,42 @@ pub fn read_problem(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn rejection(code: RejectionCode) -> Rejection {
+        let mut rejection = Rejection::default();
+        rejection.set_code(code);
+        rejection
+    }
+
+    #[test]
+    fn a_pinned_part_asks_for_a_retry_also_in_a_batch() {
+        let alone = Refusal::from(rejection(RejectionCode::Pinned));
+        for refusal in [Refusal::InBatch { place: 1, refusal: Box::new(alone.clone()) }, alone] {
+            let problem = refusal_problem(&refusal, None, false);
+            assert_eq!((problem.code(), problem.retry_after_ms), (Code::Overloaded, 20));
+        }
+    }
+
+    #[test]
+    fn the_largest_selection_refusal_fits_in_8_kib_of_trailers() {
+        use actors::seat_map::limits::{MAX_SEAT_NAME_BYTES, MAX_UNIT_SEATS};
+        let mut rejection = rejection(RejectionCode::SelectionRule);
+        rejection.message = "é".repeat(10_000);
+        rejection.alternatives = vec!["é".repeat(MAX_SEAT_NAME_BYTES / 2); MAX_UNIT_SEATS];
+        let refusal = Refusal::InBatch { place: 63, refusal: Box::new(rejection.into()) };
+        let problem = Problem {
+            position: Some(pb::Position { shard: u32::MAX, index: u64::MAX }),
+            replayed: true,
+            ..at_trip(&"t".repeat(128), refusal_problem(&refusal, None, true))
+        };
+        let status = problem.into_status();
+        assert_eq!(Problem::from_status(&status).alternatives.len(), MAX_UNIT_SEATS);
+        let response = status.into_http::<()>();
+        // HTTP/2 counts 32 bytes per field. The margin is for `:status`, `date` and proxies.
+        let fields = response.headers().iter();
+        let bytes: usize = fields.map(|(key, value)| key.as_str().len() + value.len() + 32).sum();
+        assert!(bytes <= 8_192 - 512, "{bytes} bytes");
+    }
 
     #[test]
     fn not_leader_says_whether_the_shard_has_a_leader() {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use actors::ids::TripId;
+use actors::ids::{Timestamp, TripId};
 use actors::seat_map::{Change, SeatMap};
 use proto::ids::ShardId;
 use proto::limits::{MAX_PAGE_SIZE, MAX_SEAT_PAGE_SIZE};
@@ -34,11 +34,13 @@ pub(crate) struct Query<L> {
 /// Queries a trip's totals and optionally its seats.
 pub(crate) fn get_trip(
     request: pb::GetTripRequest,
+    now: Timestamp,
 ) -> Result<Query<impl ReadFn<pb::GetTripResponse>>, Problem> {
     let (trip, span) = (trip_id(&request.trip_id)?, legs(request.legs)?);
     let page = seat_page(&request)?;
     let (id, stale) = (trip.clone(), request.mode() == ReadMode::Stale);
-    let read = move |map: &SeatMap, shard| trip_view(map, &id, shard, span, page);
+    let now = (request.as_of_ms == 0).then_some(now);
+    let read = move |map: &SeatMap, shard| trip_view(map, &id, shard, span, page, now);
     Ok(Query { trip, stale, read })
 }
 

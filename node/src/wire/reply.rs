@@ -46,6 +46,7 @@ pub(crate) fn reply(
             seats: layout
                 .map(|layout| holds::seat_names(&grant.places, layout))
                 .unwrap_or_default(),
+            fare_class: status.map(|status| status.fare_class.clone()).unwrap_or_default(),
             position,
             replayed,
             state,

@@ -1,5 +1,7 @@
 //! Validates requests and converts them to commands.
 
+use std::mem::take;
+
 use actors::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, TripId};
 use actors::seat_map::limits::{MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND};
 use actors::seat_map::{
@@ -64,9 +66,18 @@ fn trip_of(wire: &Wire) -> &str {
 /// Dispatches to the converter for the command type.
 fn command(wire: Wire) -> Result<Command, Problem> {
     match wire {
-        Wire::Hold(r) => hold(r),
-        Wire::HoldBest(r) => hold_best(r),
-        Wire::HoldQuantity(r) => hold_quantity(r),
+        Wire::Hold(mut r) => {
+            let id = take(&mut r.hold_id);
+            hold(r)?.command(&id)
+        }
+        Wire::HoldBest(mut r) => {
+            let id = take(&mut r.hold_id);
+            hold_best(r)?.command(&id)
+        }
+        Wire::HoldQuantity(mut r) => {
+            let id = take(&mut r.hold_id);
+            hold_quantity(r)?.command(&id)
+        }
         Wire::Extend(r) => extend(&r),
         Wire::BeginPayment(r) => begin_payment(&r),
         Wire::Confirm(r) => hold_end(&HoldEnd::from(&r)),
@@ -81,7 +92,36 @@ fn command(wire: Wire) -> Result<Command, Problem> {
     }
 }
 
-fn hold(r: pb::HoldRequest) -> Result<Command, Problem> {
+/// A validated hold of any kind, without its ids.
+pub(super) struct NewHold {
+    pub(super) body: CommandBody,
+    pub(super) options: HoldOptions,
+    pub(super) stops: Conditions,
+}
+
+impl NewHold {
+    fn command(self, id: &[u8]) -> Result<Command, Problem> {
+        let body = self.body.with_options(self.options);
+        let body =
+            body.and_then(|body| body.with_conditions(self.stops)).map_err(invalid_option)?;
+        Ok(Command { id: hold_id(id)?.into(), body })
+    }
+}
+
+/// Takes the options that all kinds of hold request have.
+macro_rules! hold_options {
+    ($request:ident) => {{
+        let mut options = HoldOptions::default();
+        (options.reference, options.channel) = ($request.reference, $request.channel);
+        options.after_departure = $request.after_departure;
+        options.fare_class = $request.fare_class;
+        options.cheapest_class = $request.cheapest_class;
+        options.override_rules = $request.override_rules;
+        options
+    }};
+}
+
+pub(super) fn hold(r: pb::HoldRequest) -> Result<NewHold, Problem> {
     let seats = match (r.seats.is_empty(), r.seat_numbers.is_empty()) {
         (false, true) => names(r.seats),
         (true, false) => {
@@ -94,16 +134,13 @@ fn hold(r: pb::HoldRequest) -> Result<Command, Problem> {
         }
     };
     let body = Hold { buyer: buyer_id(&r.buyer_id)?, seats, legs: legs(r.legs)?, ttl_ms: r.ttl_ms };
-    new_hold(
-        &r.hold_id,
-        CommandBody::Hold(body),
-        (r.reference, r.channel, r.entitlements, r.after_departure),
-        stops(r.from_stop, r.to_stop),
-    )
+    let mut options = hold_options!(r);
+    options.entitlements = r.entitlements;
+    Ok(NewHold { body: CommandBody::Hold(body), options, stops: stops(r.from_stop, r.to_stop) })
 }
 
-fn hold_best(r: pb::HoldBestRequest) -> Result<Command, Problem> {
-    let body = HoldBest {
+pub(super) fn hold_best(r: pb::HoldBestRequest) -> Result<NewHold, Problem> {
+    let body = CommandBody::HoldBest(HoldBest {
         buyer: buyer_id(&r.buyer_id)?,
         quantity: r.quantity,
         zone: (!r.zone.is_empty()).then(|| ZoneRef::Name(r.zone.into())),
@@ -113,44 +150,21 @@ fn hold_best(r: pb::HoldBestRequest) -> Result<Command, Problem> {
         adjacent: if r.adjacent { Adjacent::Required } else { Adjacent::Preferred },
         legs: legs(r.legs)?,
         ttl_ms: r.ttl_ms,
-    };
-    new_hold(
-        &r.hold_id,
-        CommandBody::HoldBest(body),
-        (r.reference, r.channel, r.entitlements, r.after_departure),
-        stops(r.from_stop, r.to_stop),
-    )
+    });
+    let mut options = hold_options!(r);
+    (options.entitlements, options.split_seats) = (r.entitlements, r.split_seats);
+    Ok(NewHold { body, options, stops: stops(r.from_stop, r.to_stop) })
 }
 
-fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<Command, Problem> {
-    let body = HoldQuantity {
+pub(super) fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<NewHold, Problem> {
+    let body = CommandBody::HoldQuantity(HoldQuantity {
         buyer: buyer_id(&r.buyer_id)?,
         zone: ZoneRef::Name(r.zone.into()),
         quantity: r.quantity,
         legs: legs(r.legs)?,
         ttl_ms: r.ttl_ms,
-    };
-    new_hold(
-        &r.hold_id,
-        CommandBody::HoldQuantity(body),
-        (r.reference, r.channel, 0, r.after_departure),
-        stops(r.from_stop, r.to_stop),
-    )
-}
-
-fn new_hold(
-    id: &[u8],
-    body: CommandBody,
-    fields: (String, String, u32, bool),
-    stops: Conditions,
-) -> Result<Command, Problem> {
-    let mut options = HoldOptions::default();
-    (options.reference, options.channel, options.entitlements, options.after_departure) = fields;
-    let body = body
-        .with_options(options)
-        .and_then(|body| body.with_conditions(stops))
-        .map_err(invalid_option)?;
-    Ok(Command { id: hold_id(id)?.into(), body })
+    });
+    Ok(NewHold { body, options: hold_options!(r), stops: stops(r.from_stop, r.to_stop) })
 }
 
 pub(super) fn stops(from: String, to: String) -> Conditions {
@@ -339,7 +353,7 @@ pub(crate) fn new_command_id() -> CommandId {
 }
 
 /// Uses the given id, or else derives one.
-fn with_id(id: &[u8], body: CommandBody) -> Result<Command, Problem> {
+pub(super) fn with_id(id: &[u8], body: CommandBody) -> Result<Command, Problem> {
     let derived = if id.is_empty() { derived_id::of(&body) } else { None };
     Ok(Command { id: derived.map_or_else(|| command_id(id), Ok)?, body })
 }

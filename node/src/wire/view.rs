@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use actors::ids::{HoldId, Legs, LogPosition, SeatNo};
+use actors::ids::{HoldId, Legs, LogPosition, SeatNo, Timestamp};
 use actors::seat_map::{
     Change, ChangeKind, Class, Counts, HoldView, Layout, OwnerState, Places, SeatMap, Span,
     ZoneKind,
@@ -12,7 +12,7 @@ use bytes::Bytes;
 use proto::ids::{ShardId, TripId, ZoneNo};
 use proto::pb::{self, Code, Problem};
 
-use super::definition::{channel, rules, stops};
+use super::definition::{channel, fare_class, rules, stops};
 use super::problem::legs_out;
 use super::reply::Origin;
 
@@ -39,13 +39,15 @@ fn resolve(map: &SeatMap, span: Span) -> Result<Legs, Problem> {
     }
 }
 
-/// A trip with its totals, and the seats whose numbers are in `page`.
+/// A trip with its totals, and the seats whose numbers are in `page`. Its fare classes are those
+/// at `now`, and are left out without it.
 pub(crate) fn trip_view(
     map: &SeatMap,
     trip: &TripId,
     shard: ShardId,
     span: Span,
     page: Range<u32>,
+    now: Option<Timestamp>,
 ) -> Result<pb::GetTripResponse, Problem> {
     let legs = resolve(map, span)?;
     let (view, open) = (map.view(), map.trip());
@@ -72,7 +74,18 @@ pub(crate) fn trip_view(
         source_key: map.trip_details().source_key.clone(),
         owners: Vec::new(),
         live_holds: u32::try_from(view.live_holds()).unwrap_or(u32::MAX),
+        classes: now.map(|now| classes(map, now, legs)).unwrap_or_default(),
     })
+}
+
+fn classes(map: &SeatMap, now: Timestamp, legs: Legs) -> Vec<pb::FareClass> {
+    let statuses = map.fare_classes(now.max(map.clock()), legs).into_iter();
+    let classes = statuses.map(|status| pb::FareClass {
+        used: status.used,
+        available: status.available,
+        ..fare_class(status.class)
+    });
+    classes.collect()
 }
 
 fn add(sum: pb::Totals, other: pb::Totals) -> pb::Totals {
@@ -175,6 +188,7 @@ fn seats(map: &SeatMap, legs: Legs, page: Range<u32>) -> Vec<pb::SeatInfo> {
                 place: place.map_or(0, |place| place.place),
                 deck: seat.deck.into(),
                 rank: layout.ranks().get(number as usize).map_or(0, |&rank| rank.into()),
+                unit: layout.units().get(number as usize).copied().unwrap_or(0),
             }
         })
         .collect()

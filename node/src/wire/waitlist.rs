@@ -30,6 +30,7 @@ pub(crate) fn join(r: pb::JoinWaitlistRequest) -> Result<Routed, Problem> {
     let options = &mut join.options;
     (options.reference, options.channel, options.entitlements) =
         (r.reference, r.channel, r.entitlements);
+    (options.fare_class, options.cheapest_class) = (r.fare_class, r.cheapest_class);
     options.validate().map_err(invalid_option)?;
     join.conditions = stops(r.from_stop, r.to_stop);
     let id = derived_id::of_join(join.hold);
@@ -48,6 +49,7 @@ pub(crate) fn joined(
         state: holds::state(status.state).into(),
         superseded: status.superseded,
         places: holds::places(status),
+        fare_class: status.fare_class.clone(),
     }
 }
 
@@ -125,6 +127,8 @@ fn describe(layout: &Layout, index: usize, entry: &WaitlistEntry) -> pb::Waitlis
         reference: options.reference.clone(),
         channel: options.channel.clone(),
         entitlements: options.entitlements,
+        fare_class: options.fare_class.clone(),
+        cheapest_class: options.cheapest_class,
         joined_at_ms: entry.joined_at.as_unix_ms(),
     }
 }

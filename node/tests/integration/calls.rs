@@ -3,11 +3,15 @@
 use std::time::{Duration, Instant, SystemTime};
 
 use bytes::Bytes;
+use proto::code::{Retry, meaning};
 use proto::pb::pipeline_command::Command;
+use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code};
 pub(crate) use proto::pb::{
-    feed_client::FeedClient as Feed, inventory_client::InventoryClient as Inventory,
-    management_client::ManagementClient as Management,
+    bundles_client::BundlesClient as Bundles, feed_client::FeedClient as Feed,
+    inventory_client::InventoryClient as Inventory,
+    management_client::ManagementClient as Management, parts_client::PartsClient as Parts,
+    seasons_client::SeasonsClient as Seasons, waitlist_client::WaitlistClient as Waitlist,
 };
 
 use crate::support::{Cluster, DEADLINE, hold_request, trip_of};
@@ -96,6 +100,24 @@ impl Cluster {
 
     pub(crate) async fn lookup(&self, hold: u128) -> pb::GetHoldResponse {
         rpc!(self, Inventory.get_hold, request!(GetHoldRequest { hold_id: id(hold) })).unwrap()
+    }
+
+    /// Sends a command through a pipeline to the leader of [`TRIP`].
+    pub(crate) async fn pipelined(&self, command: Command) -> Reply {
+        let commands = vec![pb::PipelineCommand { command: Some(command), ..Default::default() }];
+        let deadline = Instant::now() + DEADLINE;
+        loop {
+            self.wait_until_led().await;
+            let mut leader = self.inventory(self.leader_of(TRIP).await.max(1)).await;
+            let message = tokio_stream::once(pb::PipelineRequest { commands: commands.clone() });
+            let mut replies = leader.pipeline(message).await.unwrap().into_inner();
+            match replies.message().await.unwrap().unwrap().replies.remove(0).reply.unwrap() {
+                Reply::Problem(why) if meaning(why.code()).retry == Retry::SameId => {
+                    assert!(Instant::now() < deadline, "still {why:?}");
+                }
+                reply => return reply,
+            }
+        }
     }
 
     /// Holds and releases seat 10D 32 times. Returns false if that was shed.

@@ -24,14 +24,18 @@ const EXPECTED: &str = "
     briot  Changes.Watch Management.ListHolds Feed.ReadFeed Feed.DescribeFeed Security.GetUsage
     briot  Management.ListBlocks
     briot  Waitlist.GetWaitlistEntry Waitlist.ListWaitlist
+    briot  Bundles.GetBundle Seasons.GetSeason Seasons.ListSeasons
     biot   Feed.UpdateGroup
     bit    Inventory.Batch Inventory.Pipeline
     bt     Inventory.Hold Inventory.HoldBest Inventory.HoldQuantity Inventory.Extend Inventory.Swap
     bt     Inventory.BeginPayment Inventory.Confirm Inventory.Release Inventory.Cancel
     bt     Management.Transfer Waitlist.JoinWaitlist Waitlist.LeaveWaitlist
+    bt     Bundles.HoldBundle Bundles.ExtendBundle Bundles.BeginBundlePayment Bundles.ConfirmBundle
+    bt     Bundles.ReleaseBundle Bundles.CancelBundle Seasons.HoldSeason
     it     Inventory.OpenTrip Inventory.OpenTripStream Inventory.Block Inventory.Unblock
     it     Inventory.SetSale Management.UpdateTrip Management.PreviewUpdate Management.CancelTrip
-    it     Management.DeleteTrip Management.SetChannel
+    it     Management.DeleteTrip Management.SetChannel Management.SetClass
+    it     Seasons.SetSeason Seasons.DeleteSeason
     ro     Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
     ro     Membership.ListMembers Membership.GetRebalance
     o      Cluster.TransferLeader Cluster.SnapshotNow Cluster.StartAudit
@@ -152,7 +156,8 @@ fn requests_for(files: &[FileDescriptorProto], input: &str, trip: &str) -> Vec<V
             "trip_id" | "prefix" | "trip_prefix" => {
                 string::encode(tag, &trip.to_owned(), &mut bytes)
             }
-            "header" => {
+            "name" if input.contains("Season") => string::encode(tag, &trip.to_owned(), &mut bytes),
+            "header" | "season" | "parts" | "best" => {
                 let inner = requests_for(files, field.type_name(), trip).pop();
                 let Some(inner) = inner else { continue };
                 bytes_field::encode(tag, &inner, &mut bytes);
@@ -195,6 +200,8 @@ async fn check_rpcs(callers: &[Caller]) {
             let letters = match service {
                 // These belong to the peer port.
                 "Peer" | "Control" => "",
+                // Only nodes may call it.
+                "Parts" => "",
                 _ => expected(&format!("{service}.{name}")).unwrap_or_else(|| panic!("add {name}")),
             };
             let for_trip = |trip| {

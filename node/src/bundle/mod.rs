@@ -1,0 +1,5 @@
+//! Bundles and seasons: holds on several trips, all or nothing.
+
+pub mod coordinator;
+pub(crate) mod recovery;
+pub(crate) mod season_store;

@@ -1,0 +1,189 @@
+//! `Bundles`: checks the caller, and then runs a coordinator.
+
+use std::sync::Arc;
+
+use actors::ids::{HoldId, TripId};
+use actors::seat_map::{BundleMark, Command, LatePolicy};
+use prost::Message as _;
+use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
+use proto::metadata::is_resent;
+use proto::pb::bundles_server::{Bundles, BundlesServer};
+use proto::pb::{self, Code, Problem};
+use tonic::{Request, Response, Status};
+
+use super::coordinators::{Coordinators, command_priority};
+use super::local::respond;
+use super::parts::Leaders;
+use crate::bundle::coordinator::{self, Trips as _};
+use crate::security::{Priority, scope};
+use crate::wire::{self, bundle};
+
+type Reply<T> = Result<Response<T>, Status>;
+
+/// Serves `seatgrid.v1.Bundles`.
+pub(crate) struct BundlesService {
+    coordinators: Arc<Coordinators>,
+}
+
+pub(crate) fn server(coordinators: Arc<Coordinators>) -> BundlesServer<BundlesService> {
+    BundlesServer::new(BundlesService { coordinators })
+        .max_decoding_message_size(MAX_REQUEST_BYTES)
+        .max_encoding_message_size(MAX_RESPONSE_BYTES)
+}
+
+/// What a call does with an existing bundle.
+enum Action {
+    Change { command: Command, resent: bool },
+    Confirm(Option<LatePolicy>),
+    Release,
+    Cancel,
+    Get,
+}
+
+impl Action {
+    fn priority(&self) -> Priority {
+        match self {
+            Self::Change { command, resent } if !command.body.is_checkout() => {
+                command_priority(*resent)
+            }
+            Self::Get => Priority::Read,
+            _ => Priority::Checkout,
+        }
+    }
+
+    async fn run(self, trips: &Leaders, trip: &TripId, id: HoldId) -> Result<pb::Bundle, Problem> {
+        match self {
+            Self::Change { command, resent } => {
+                coordinator::change(trips, trip, id, command, resent).await
+            }
+            Self::Confirm(late) => coordinator::confirm(trips, trip, id, late).await,
+            Self::Release => coordinator::release(trips, trip, id).await,
+            Self::Cancel => coordinator::cancel(trips, trip, id).await,
+            Self::Get => coordinator::get(trips, trip, id).await,
+        }
+    }
+}
+
+impl BundlesService {
+    async fn hold(
+        &self,
+        request: pb::HoldBundleRequest,
+        resent: bool,
+    ) -> Result<pb::HoldBundleResponse, Problem> {
+        let priority = command_priority(resent);
+        scope::admit_trips(&bundle::trips(&request)?, priority)?;
+        let new = bundle::new_bundle(request, resent)?;
+        let hold = |trips: Arc<Leaders>| async move { coordinator::hold(&*trips, new).await };
+        self.coordinators.run(priority, hold).await
+    }
+
+    async fn act(
+        &self,
+        (trip, id): (&str, &[u8]),
+        action: impl FnOnce(HoldId) -> Result<Action, Problem>,
+    ) -> Result<Option<pb::Bundle>, Problem> {
+        let trip = wire::trip_id(trip)?;
+        scope::check_trip(trip.as_str())?;
+        let id = bundle::bundle_id(id)?;
+        let action = action(id)?;
+        let priority = action.priority();
+        if scope::is_tenant()? {
+            scope::admit_trips(&[trip.as_str()], priority)?;
+            let trip = trip.clone();
+            let read = |trips: Arc<Leaders>| async move { other_trips(&trips, &trip, id).await };
+            scope::admit_trips(&self.coordinators.run(priority, read).await?, priority)?;
+        }
+        let run = |trips: Arc<Leaders>| async move { action.run(&trips, &trip, id).await };
+        self.coordinators.run(priority, run).await.map(Some)
+    }
+}
+
+/// The other trips of a bundle. A caller without a tenant may have included those of any tenant.
+async fn other_trips(trips: &Leaders, trip: &TripId, id: HoldId) -> Result<Vec<String>, Problem> {
+    let mut mark = read_mark(trips, trip, id).await?;
+    if !mark.lead_trip.is_empty() && mark.lead_trip != trip.as_str() {
+        mark.trips = match read_mark(trips, &wire::trip_id(&mark.lead_trip)?, id).await {
+            Ok(lead) if !lead.trips.is_empty() => lead.trips,
+            Err(why) if !matches!(why.code(), Code::UnknownHold | Code::TripNotFound) => {
+                return Err(why);
+            }
+            _ => vec![mark.lead_trip],
+        };
+    }
+    mark.trips.retain(|other| other != trip.as_str());
+    Ok(mark.trips)
+}
+
+async fn read_mark(trips: &Leaders, trip: &TripId, id: HoldId) -> Result<BundleMark, Problem> {
+    let part = trips.run(trip, id, None, false).await;
+    let part = part.map_err(|why| wire::at_trip(trip.as_str(), why))?;
+    BundleMark::decode(part.mark).map_err(|why| Problem::new(Code::Internal, why.to_string()))
+}
+
+#[tonic::async_trait]
+impl Bundles for BundlesService {
+    async fn hold_bundle(
+        &self,
+        request: Request<pb::HoldBundleRequest>,
+    ) -> Reply<pb::HoldBundleResponse> {
+        let resent = is_resent(request.metadata());
+        respond(self.hold(request.into_inner(), resent).await)
+    }
+
+    async fn extend_bundle(
+        &self,
+        request: Request<pb::ExtendBundleRequest>,
+    ) -> Reply<pb::ExtendBundleResponse> {
+        let (resent, r) = (is_resent(request.metadata()), request.into_inner());
+        let action = |id| Ok(Action::Change { command: bundle::extend(id, &r)?, resent });
+        let done = self.act((&r.trip_id, &r.bundle_id), action).await;
+        respond(done.map(|bundle| pb::ExtendBundleResponse { bundle }))
+    }
+
+    async fn begin_bundle_payment(
+        &self,
+        request: Request<pb::BeginBundlePaymentRequest>,
+    ) -> Reply<pb::BeginBundlePaymentResponse> {
+        let (resent, r) = (is_resent(request.metadata()), request.into_inner());
+        let action = |id| Ok(Action::Change { command: bundle::begin_payment(id, &r)?, resent });
+        let done = self.act((&r.trip_id, &r.bundle_id), action).await;
+        respond(done.map(|bundle| pb::BeginBundlePaymentResponse { bundle }))
+    }
+
+    async fn confirm_bundle(
+        &self,
+        request: Request<pb::ConfirmBundleRequest>,
+    ) -> Reply<pb::ConfirmBundleResponse> {
+        let r = request.into_inner();
+        let action = |_| bundle::late(&r).map(Action::Confirm);
+        let done = self.act((&r.trip_id, &r.bundle_id), action).await;
+        respond(done.map(|bundle| pb::ConfirmBundleResponse { bundle }))
+    }
+
+    async fn release_bundle(
+        &self,
+        request: Request<pb::ReleaseBundleRequest>,
+    ) -> Reply<pb::ReleaseBundleResponse> {
+        let r = request.into_inner();
+        let done = self.act((&r.trip_id, &r.bundle_id), |_| Ok(Action::Release)).await;
+        respond(done.map(|bundle| pb::ReleaseBundleResponse { bundle }))
+    }
+
+    async fn cancel_bundle(
+        &self,
+        request: Request<pb::CancelBundleRequest>,
+    ) -> Reply<pb::CancelBundleResponse> {
+        let r = request.into_inner();
+        let done = self.act((&r.trip_id, &r.bundle_id), |_| Ok(Action::Cancel)).await;
+        respond(done.map(|bundle| pb::CancelBundleResponse { bundle }))
+    }
+
+    async fn get_bundle(
+        &self,
+        request: Request<pb::GetBundleRequest>,
+    ) -> Reply<pb::GetBundleResponse> {
+        let r = request.into_inner();
+        let done = self.act((&r.trip_id, &r.bundle_id), |_| Ok(Action::Get)).await;
+        respond(done.map(|bundle| pb::GetBundleResponse { bundle }))
+    }
+}

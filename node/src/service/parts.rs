@@ -1,0 +1,174 @@
+//! `Parts`: the calls between nodes for bundles and seasons, and the transport that makes them.
+
+use std::time::Duration;
+
+use actors::ids::{HoldId, TripId};
+use actors::request::Answer;
+use actors::seat_map::codec::{Layouts, encode_command};
+use actors::seat_map::{Command, SeatMap};
+use bytes::Bytes;
+use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
+use proto::pb::parts_server::{Parts, PartsServer};
+use proto::pb::{self, Code, Problem};
+use tonic::{Request, Response, Status};
+
+use super::forward::{Call, CallKind, Forwarder};
+use super::local::respond;
+use crate::bundle::coordinator::Trips;
+use crate::state::NodeState;
+use crate::state::peers::Client;
+use crate::wire::query::Query;
+use crate::wire::{self, Routed, bundle, season};
+
+/// Time limit for one call to another node.
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Reaches the leaders of trips, on this node or another. Also serves `seatgrid.v1.Parts`.
+///
+/// With `[auth]`, it must be used outside the task of a client's call, so that it calls as the node.
+pub(crate) struct Leaders {
+    forwarder: Forwarder,
+}
+
+pub(crate) fn server(node: NodeState) -> PartsServer<Leaders> {
+    PartsServer::new(Leaders::new(node))
+        .max_decoding_message_size(MAX_REQUEST_BYTES)
+        .max_encoding_message_size(MAX_RESPONSE_BYTES)
+}
+
+impl Leaders {
+    pub(crate) fn new(node: NodeState) -> Self {
+        Self { forwarder: Forwarder::new(node) }
+    }
+
+    pub(super) fn node(&self) -> &NodeState {
+        &self.forwarder.node
+    }
+
+    pub(super) async fn availability(
+        &self,
+        request: pb::GetAvailabilityRequest,
+    ) -> Result<pb::GetAvailabilityResponse, Problem> {
+        let call = self.call(CallKind::Read, &wire::trip_id(&request.trip_id)?, false);
+        self.route_availability(call, request).await
+    }
+
+    fn call(&self, kind: CallKind, trip: &TripId, resent: bool) -> Call {
+        Call::own(kind, self.node().shards.shard_of(trip), CALL_TIMEOUT, resent)
+    }
+
+    async fn route_availability(
+        &self,
+        call: Call,
+        request: pb::GetAvailabilityRequest,
+    ) -> Result<pb::GetAvailabilityResponse, Problem> {
+        let local = |body| async move {
+            let found = self.node().run_query(season::query(&body, self.node().now())).await?;
+            Ok(season::availability(&body, found))
+        };
+        let remote =
+            |to: Client, request| async move { to.parts().get_availability(request).await };
+        self.forwarder.run(call, request, local, remote).await
+    }
+
+    async fn route_part(
+        &self,
+        call: Call,
+        request: pb::RunPartRequest,
+    ) -> Result<pb::RunPartResponse, Problem> {
+        let local = |body| self.node().run_part(body, call.resent);
+        let remote = |to: Client, request| async move { to.parts().run_part(request).await };
+        self.forwarder.run(call, request, local, remote).await
+    }
+}
+
+fn kind(request: &pb::RunPartRequest) -> CallKind {
+    if request.command.is_empty() { CallKind::Read } else { CallKind::Command }
+}
+
+impl Trips for Leaders {
+    async fn run(
+        &self,
+        trip: &TripId,
+        bundle: HoldId,
+        command: Option<Command>,
+        resent: bool,
+    ) -> Result<pb::RunPartResponse, Problem> {
+        let command = command.map(|command| encode_command(&command, Layouts::ByDigest));
+        let request = pb::RunPartRequest {
+            trip_id: trip.to_string(),
+            bundle_id: Bytes::copy_from_slice(bundle.as_bytes()),
+            command: command.unwrap_or_default().into(),
+        };
+        self.route_part(self.call(kind(&request), trip, resent), request).await
+    }
+}
+
+impl NodeState {
+    async fn run_part(
+        &self,
+        request: pb::RunPartRequest,
+        resent: bool,
+    ) -> Result<pb::RunPartResponse, Problem> {
+        let (trip, id) = (wire::trip_id(&request.trip_id)?, bundle::bundle_id(&request.bundle_id)?);
+        let Some(command) = bundle::part_command(id, &request.command)? else {
+            return self.read_part(trip, id, None).await;
+        };
+        let (shard, (answer, status)) =
+            self.execute(Routed { trip: trip.clone(), command }, resent).await?;
+        if let Answer::Failed(failure) = answer {
+            return Err(self.shards.failure_problem(shard, failure));
+        }
+        let executed = bundle::executed(shard, &answer, status.as_deref())?;
+        self.read_part(trip, id, Some(executed)).await.map_err(|why| match why.code() {
+            Code::UnknownHold | Code::TripNotFound => why,
+            // Other errors would promise that the command was not executed.
+            _ => Problem {
+                retry_after_ms: why.retry_after_ms,
+                ..Problem::new(Code::UnknownOutcome, why.message)
+            },
+        })
+    }
+
+    /// After a command, the local replica is already as recent as a linearizable read.
+    async fn read_part(
+        &self,
+        trip: TripId,
+        id: HoldId,
+        executed: Option<pb::RunPartResponse>,
+    ) -> Result<pb::RunPartResponse, Problem> {
+        let (name, stale) = (trip.clone(), executed.is_some());
+        let read = move |map: &SeatMap, shard| {
+            bundle::read_part(map, (&name, shard), id, executed.unwrap_or_default())
+        };
+        self.run_query(Ok(Query { trip, stale, read })).await
+    }
+}
+
+#[tonic::async_trait]
+impl Parts for Leaders {
+    async fn run_part(
+        &self,
+        request: Request<pb::RunPartRequest>,
+    ) -> Result<Response<pb::RunPartResponse>, Status> {
+        let body = request.get_ref();
+        let call = self.forwarder.call(kind(body), &body.trip_id, &request)?;
+        respond(self.route_part(call, request.into_inner()).await)
+    }
+
+    async fn get_availability(
+        &self,
+        request: Request<pb::GetAvailabilityRequest>,
+    ) -> Result<Response<pb::GetAvailabilityResponse>, Status> {
+        let call = self.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
+        respond(self.route_availability(call, request.into_inner()).await)
+    }
+
+    async fn await_metadata(
+        &self,
+        request: Request<pb::AwaitMetadataRequest>,
+    ) -> Result<Response<pb::AwaitMetadataResponse>, Status> {
+        self.node().metadata.await_applied(request.get_ref().index).await;
+        Ok(Response::new(pb::AwaitMetadataResponse {}))
+    }
+}

@@ -1,0 +1,217 @@
+//! `Seasons`: their definitions, their availability and their tickets.
+
+use std::sync::Arc;
+
+use actors::seat_map::CommandBody;
+use futures::future::join_all;
+use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
+use proto::metadata::is_resent;
+use proto::pb::seasons_server::{Seasons, SeasonsServer};
+use proto::pb::{self, Code, GetAvailabilityResponse as Availability, Problem};
+use tonic::{Request, Response, Status};
+
+use super::coordinators::{Coordinators, command_priority};
+use super::local::respond;
+use super::parts::Leaders;
+use crate::bundle::coordinator::{self, NewBundle, Trips as _};
+use crate::bundle::season_store::SeasonStore;
+use crate::security::{Priority, scope};
+use crate::state::NodeState;
+use crate::wire::query::page_size;
+use crate::wire::{at_trip, season};
+
+type Reply<T> = Result<Response<T>, Status>;
+
+/// Serves `seatgrid.v1.Seasons`.
+pub(crate) struct SeasonsService {
+    store: SeasonStore,
+    coordinators: Arc<Coordinators>,
+}
+
+pub(crate) fn server(
+    node: NodeState,
+    coordinators: Arc<Coordinators>,
+) -> SeasonsServer<SeasonsService> {
+    SeasonsServer::new(SeasonsService { store: SeasonStore::new(node), coordinators })
+        .max_decoding_message_size(MAX_REQUEST_BYTES)
+        .max_encoding_message_size(MAX_RESPONSE_BYTES)
+}
+
+fn check_name(name: &str) -> Result<(), Problem> {
+    season::check_name(name)?;
+    scope::check_trip(name)
+}
+
+impl SeasonsService {
+    async fn set(&self, new: pb::Season) -> Result<(), Problem> {
+        check_name(&new.name)?;
+        season::check_trips(&new.trip_ids)?;
+        scope::admit_trips(&new.trip_ids, Priority::Command)?;
+        let trips = new.trip_ids.clone();
+        let compare =
+            |leaders: Arc<Leaders>| async move { read_common(&leaders, &trips, "").await };
+        self.coordinators.run(Priority::Command, compare).await?;
+        self.store.set(&new).await
+    }
+
+    async fn get(&self, request: pb::GetSeasonRequest) -> Result<pb::GetSeasonResponse, Problem> {
+        check_name(&request.name)?;
+        let found = self.store.get(&request.name).await?;
+        let trips = season::select(&found, &request.trip_ids)?;
+        scope::admit_trips(&trips, Priority::Read)?;
+        let count = |leaders: Arc<Leaders>| async move { count(&leaders, trips, request).await };
+        let counted = self.coordinators.run(Priority::Read, count).await?;
+        Ok(pb::GetSeasonResponse { season: Some(found), ..counted })
+    }
+
+    async fn hold(
+        &self,
+        request: pb::HoldSeasonRequest,
+        resent: bool,
+    ) -> Result<pb::HoldBundleResponse, Problem> {
+        check_name(&request.name)?;
+        // A tenant's rate also covers calls that fail before their trips are known.
+        let priority = command_priority(resent);
+        scope::admit_trips(&[&request.name], priority)?;
+        let trips = season::select(&self.store.get(&request.name).await?, &request.trip_ids)?;
+        scope::admit_trips(&trips, priority)?;
+        let mut ticket = season::new_ticket(request, &trips, resent)?;
+        let hold = |leaders: Arc<Leaders>| async move {
+            exclude_unavailable(&leaders, &trips, &mut ticket).await?;
+            coordinator::hold(&*leaders, ticket).await
+        };
+        self.coordinators.run(priority, hold).await
+    }
+}
+
+fn request(trip: &str, channel: &str) -> pb::GetAvailabilityRequest {
+    pb::GetAvailabilityRequest {
+        trip_id: trip.into(),
+        channel: channel.into(),
+        ..Default::default()
+    }
+}
+
+async fn read(
+    leaders: &Leaders,
+    request: pb::GetAvailabilityRequest,
+) -> Result<Availability, Problem> {
+    let trip = request.trip_id.clone();
+    leaders.availability(request).await.map_err(|why| at_trip(&trip, why))
+}
+
+async fn read_each(
+    leaders: &Leaders,
+    trips: &[String],
+    channel: &str,
+) -> Vec<Result<Availability, Problem>> {
+    let mut reads = Vec::new();
+    for trip in trips {
+        reads.push(read(leaders, request(trip, channel)));
+    }
+    join_all(reads).await
+}
+
+/// The places that are available on all `trips`. They must exist and have one layout.
+async fn read_common(
+    leaders: &Leaders,
+    trips: &[String],
+    channel: &str,
+) -> Result<Availability, Problem> {
+    let each = read_each(leaders, trips, channel).await.into_iter();
+    let each = each.collect::<Result<Vec<_>, _>>()?;
+    season::intersect(trips.iter().map(String::as_str).zip(each).collect())
+}
+
+async fn count(
+    leaders: &Leaders,
+    trips: Vec<String>,
+    asked: pb::GetSeasonRequest,
+) -> Result<pb::GetSeasonResponse, Problem> {
+    let (mut counted, only_on_sale) = (Vec::new(), asked.trip_ids.is_empty());
+    for (trip, found) in trips.iter().zip(read_each(leaders, &trips, &asked.channel).await) {
+        match found {
+            Ok(found) if only_on_sale && found.closed => {}
+            Err(why) if only_on_sale && why.code() == Code::TripNotFound => {}
+            found => counted.push((trip.as_str(), found?)),
+        }
+    }
+    let counted_trip_ids = counted.iter().map(|(trip, _)| (*trip).to_owned()).collect();
+    // The layout is large, so only one trip sends it.
+    if let Some((trip, first)) = counted.first_mut() {
+        let mut with_layout = request(trip, &asked.channel);
+        (with_layout.seat_zones, with_layout.seat_names) = (true, asked.seats);
+        *first = read(leaders, with_layout).await?;
+    }
+    let (zones, free_seats) = season::free_places(season::intersect(counted)?);
+    Ok(pb::GetSeasonResponse { season: None, counted_trip_ids, zones, free_seats })
+}
+
+/// Makes a request for the best seats choose among those that are free on all trips.
+async fn exclude_unavailable(
+    leaders: &Leaders,
+    trips: &[String],
+    ticket: &mut NewBundle,
+) -> Result<(), Problem> {
+    let lead = ticket.parts.iter_mut().max_by_key(|part| part.trip.clone());
+    let Some(lead) = lead.filter(|lead| matches!(lead.hold, CommandBody::HoldBest(_))) else {
+        return Ok(());
+    };
+    match read_common(leaders, trips, &lead.options.channel).await {
+        Ok(common) => lead.conditions.unavailable = common.unavailable.into(),
+        // A retry needs no choice: the lead part repeats its first one.
+        Err(why) => match leaders.run(&lead.trip, ticket.id, None, false).await {
+            Ok(_) => {}
+            Err(lost) if matches!(lost.code(), Code::UnknownHold | Code::TripNotFound) => {
+                return Err(why);
+            }
+            Err(failure) => return Err(at_trip(lead.trip.as_str(), failure)),
+        },
+    }
+    Ok(())
+}
+
+#[tonic::async_trait]
+impl Seasons for SeasonsService {
+    async fn set_season(
+        &self,
+        request: Request<pb::SetSeasonRequest>,
+    ) -> Reply<pb::SetSeasonResponse> {
+        let new = request.into_inner().season.unwrap_or_default();
+        respond(self.set(new).await.map(|()| pb::SetSeasonResponse {}))
+    }
+
+    async fn delete_season(
+        &self,
+        request: Request<pb::DeleteSeasonRequest>,
+    ) -> Reply<pb::DeleteSeasonResponse> {
+        let name = request.into_inner().name;
+        check_name(&name).map_err(Problem::into_status)?;
+        respond(self.store.delete(&name).await.map(|()| pb::DeleteSeasonResponse {}))
+    }
+
+    async fn list_seasons(
+        &self,
+        request: Request<pb::ListSeasonsRequest>,
+    ) -> Reply<pb::ListSeasonsResponse> {
+        let mut r = request.into_inner();
+        scope::narrow(&mut r.prefix).map_err(Problem::into_status)?;
+        respond(self.store.list((&r.prefix, &r.page_token), page_size(r.page_size)).await)
+    }
+
+    async fn get_season(
+        &self,
+        request: Request<pb::GetSeasonRequest>,
+    ) -> Reply<pb::GetSeasonResponse> {
+        respond(self.get(request.into_inner()).await)
+    }
+
+    async fn hold_season(
+        &self,
+        request: Request<pb::HoldSeasonRequest>,
+    ) -> Reply<pb::HoldSeasonResponse> {
+        let resent = is_resent(request.metadata());
+        let held = self.hold(request.into_inner(), resent).await;
+        respond(held.map(|held| pb::HoldSeasonResponse { held: Some(held) }))
+    }
+}
