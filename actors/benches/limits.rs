@@ -29,12 +29,15 @@ const ROUNDS: usize = 7;
 const ENOUGH: Duration = Duration::from_millis(200);
 
 fn main() {
-    let sections: [(&str, fn()); 10] = [
+    let sections: [(&str, fn()); 13] = [
         ("release", releases),
         ("waitlist", waitlist),
         ("search", searches),
         ("legs", long_trip),
         ("channels", channels),
+        ("classes", class_holds),
+        ("class-limits", class_limits),
+        ("selection", selection),
         ("history", history),
         ("companions", companions),
         ("swap", vehicle_swaps),
@@ -235,6 +238,92 @@ fn channels() {
         command("swap the vehicle", &venue, vehicle(renamed(venue.map.layout().spec().clone())));
         read("list channels", || venue.map.channels().map(|(_, used)| used).sum::<u32>());
     }
+}
+
+/// Holds with a fare class beside plain ones, on a train with four nested classes. The kinds take
+/// turns, so that a change of load affects them alike.
+fn class_holds() {
+    const COUNT: u32 = 2000;
+    type Kind = (&'static str, fn(CommandBody) -> CommandBody);
+    type Request = (&'static str, fn(u32) -> CommandBody);
+    let kinds: [Kind; 4] = [
+        ("plain", |hold| hold),
+        ("with a reference", |hold| with(hold, |options| options.reference = "order".into())),
+        ("with a named class", |hold| in_class("c1", hold)),
+        ("with the cheapest class", cheapest),
+    ];
+    let mut train = Venue::new(hall(COUNT, 20, 1), 12);
+    for number in 0..4 {
+        train.ok(class(&format!("c{number}"), COUNT / 2, |new| new.nested = Some(true)));
+    }
+    let requests: [Request; 2] =
+        [("hold", |seat| hold(&names([seat]))), ("best 1", |_| best(1, Attributes::NONE))];
+    for (request, body) in requests {
+        let round = |(_, kind): Kind| {
+            let mut venue = train.clone();
+            let holds: Vec<_> = (0..COUNT).map(|seat| venue.command(kind(body(seat)))).collect();
+            timed(|| holds.iter().for_each(|one| assert!(venue.apply(one).is_ok()))) / COUNT
+        };
+        let rounds: Vec<_> = (0..3 * ROUNDS).map(|_| kinds.map(round)).collect();
+        let fastest = |kind: usize| rounds.iter().map(|times| times[kind]).min().unwrap();
+        for (index, (kind, _)) in kinds.iter().enumerate() {
+            let (time, ratio) = (fastest(index), fastest(0).div_duration_f64(fastest(index)));
+            println!("| {request} {kind} | {time:.2?} | {ratio:.2} of the plain throughput |");
+        }
+    }
+}
+
+fn class_limits() {
+    let closed = |mut venue: Venue| {
+        for number in 0..MAX_CLASSES {
+            let limit = u32::from(number + 1 == MAX_CLASSES) * 100;
+            venue.ok(class(&format!("c{number}"), limit, |new| new.nested = Some(true)));
+        }
+        venue
+    };
+    for (name, venue) in [("1024 legs", train()), ("1024 zones", stadium())] {
+        let mut venue = closed(venue);
+        command(&format!("{name}, 256 classes: set a limit"), &venue, class("c0", 1, |_| ()));
+        command("hold in a closed class", &venue, in_class("c0", hold("s0")));
+        command("best 2 in the cheapest", &venue, cheapest(best(2, Attributes::WINDOW)));
+        batch("holds in the cheapest", &mut venue, |seat| cheapest(hold(&names([seat]))));
+        read("list classes", || venue.map.fare_classes(venue.now, venue.map.legs()).len());
+    }
+    let rides = journeys(118);
+    let mut venue = closed(Venue::new(hall(1000, 100, 1), 118)).queue(rides.len(), |n, join| {
+        (join.request.legs, join.options.fare_class) = (Span::Legs(rides[n]), "c0".into());
+    });
+    let held = venue.ok(hold("s0"));
+    let name = format!("release while {} wait for a closed class", venue.map.waitlist().len());
+    command(&name, &venue, release(held));
+}
+
+fn selection() {
+    let mut singles = Venue::new(hall(SEATS / 3 * 3, 3, 1), 1);
+    singles.ok(selection_rules());
+    command("gap rule, no choice avoids a gap: hold 2", &singles, hold("s0 s1"));
+    command("best 2", &singles, best(2, Attributes::NONE));
+    batch("such holds", &mut singles, |row| hold(&names([3 * row, 3 * row + 1])));
+
+    let mut tables = Venue::new(hall(SEATS, 200, 1), 1);
+    tables.ok(vehicle_with_units(hall(SEATS, 200, 1), (0..SEATS).map(|n| 1 + n / 4).collect()));
+    tables.ok(selection_rules());
+    command("only tables of 4: best 99", &tables, best(99, Attributes::NONE));
+    command("best 100", &tables, best(100, Attributes::NONE));
+    batch("of the same", &mut tables, |_| best(100, Attributes::NONE));
+
+    // Each seat is free on one eighth of the trip.
+    let (mut venue, share) = (train(), LEGS / MAX_SEGMENTS as u16);
+    for (first, part) in (0..65_536).step_by(128).zip((0..MAX_SEGMENTS as u16).cycle()) {
+        let seats = names(first..first + 128);
+        for (from, to) in [(0, part * share), ((part + 1) * share, LEGS)] {
+            if from < to {
+                venue.ok(hold_on(&seats, from, to));
+            }
+        }
+    }
+    command("1024 legs, 65,536 seats: best 2 with 7 changes", &venue, split(2));
+    command("best 100 with 7 changes", &venue, split(100));
 }
 
 fn history() {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use proto::ids::{BuyerId, HoldId, Legs, Timestamp};
+use proto::ids::{BuyerId, HoldId, Legs, Timestamp, TripId};
 use seatgrid_actors::seat_map::*;
 
 pub(crate) const HOUR_MS: u64 = 3_600_000;
@@ -188,4 +188,43 @@ pub(crate) fn by_agent(hold: CommandBody) -> CommandBody {
 
 pub(crate) fn without_id(body: CommandBody) -> Command {
     Command { id: derived_id::of(&body).unwrap(), body }
+}
+
+/// Sets a limit for all zones and legs, unless `set` changes that.
+pub(crate) fn class(name: &str, limit: u32, set: impl FnOnce(&mut ClassUpdate)) -> CommandBody {
+    let mut update = ClassUpdate::default();
+    (update.name, update.limit) = (name.into(), Some(limit));
+    set(&mut update);
+    Manage::SetClass(update).into()
+}
+
+pub(crate) fn in_class(name: &str, hold: CommandBody) -> CommandBody {
+    with(hold, |options| options.fare_class = name.into())
+}
+
+pub(crate) fn cheapest(hold: CommandBody) -> CommandBody {
+    with(hold, |options| options.cheapest_class = true)
+}
+
+/// A best-available hold that may change seats.
+pub(crate) fn split(quantity: u32) -> CommandBody {
+    with(best(quantity, Attributes::NONE), |options| options.split_seats = true)
+}
+
+pub(crate) fn selection_rules() -> CommandBody {
+    rules(|_, policy| (policy.whole_units, policy.no_single_gaps) = (true, true))
+}
+
+pub(crate) fn vehicle_with_units(spec: LayoutSpec, units: Vec<u32>) -> CommandBody {
+    let layout = Layout::new(spec).unwrap().with_units(units).unwrap();
+    update(|update| update.layout = Some(Arc::new(layout)))
+}
+
+/// Makes a hold a part of a bundle that the trip `lead` decides.
+pub(crate) fn as_part(options: &mut HoldOptions) {
+    options.bundle.get_or_insert_default().lead_trip = "lead".into();
+}
+
+pub(crate) fn step(bundle: HoldId, action: BundleAction) -> CommandBody {
+    Manage::Bundle(BundleStep::new(bundle, TripId::new("lead").unwrap(), action)).into()
 }

@@ -7,6 +7,7 @@ use seatgrid_actors::seat_map::*;
 
 use crate::commands::*;
 use crate::guards::{as_planned, cancel_as_seen, fenced};
+use crate::inventory;
 use crate::layouts::rows;
 use crate::stops::{between, route};
 use crate::trip::Trip;
@@ -140,12 +141,16 @@ fn encodings_and_derived_ids_are_stable() {
         line(name, &codec::encode_command(&command, codec::Layouts::Inline));
     }
     line("waitlist-state", &codec::encode_state(&trip.map));
-    let (trip, commands) = v4_fixture();
-    for (name, command) in commands {
-        assert_eq!(command.body.min_version(), ClusterVersion::V4, "{name}");
-        line(name, &codec::encode_command(&command, codec::Layouts::Inline));
+    for (state, (trip, commands)) in
+        [("v4-state", v4_fixture()), ("inventory-state", inventory::fixture())]
+    {
+        for (name, command) in commands {
+            assert_eq!(command.body.min_version(), ClusterVersion::V4, "{name}");
+            line(name, &codec::encode_command(&command, codec::Layouts::Inline));
+        }
+        line(state, &codec::encode_state(&trip.map));
     }
-    line("v4-state", &codec::encode_state(&trip.map));
+    line("id-segment", derived_id::of_segment(hold, 1).as_bytes());
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/seat_map_cases/golden.txt");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(path, &text).unwrap();
@@ -166,6 +171,7 @@ fn damaged_input_is_rejected_or_keeps_the_invariants() {
     damage(fixture());
     damage(waitlist_fixture());
     damage(v4_fixture());
+    damage(inventory::fixture());
 }
 
 fn damage((mut trip, commands): (Trip, Vec<(&'static str, Command)>)) {

@@ -6,6 +6,7 @@ mod channels;
 mod commands;
 mod encodings;
 mod guards;
+mod inventory;
 mod layouts;
 mod retries;
 mod sale_rules;

@@ -8,7 +8,7 @@ use actors::seat_map::codec::{
 };
 use actors::seat_map::{ClusterVersion, Command, SeatMap, invariants};
 
-use crate::{Seed, managed, trip_state, world};
+use crate::{Seed, inventory, managed, trip_state, world};
 
 /// Reads a command, writes it, and applies it.
 pub fn run(bytes: &[u8]) {
@@ -21,6 +21,7 @@ pub fn run(bytes: &[u8]) {
         apply(managed::trip(), ClusterVersion::V3, &command);
     }
     apply(managed::trip(), ClusterVersion::V4, &command);
+    apply(inventory::trip(), ClusterVersion::V4, &command);
 }
 
 /// Asserts that a command round-trips.
@@ -49,6 +50,7 @@ fn apply(mut map: SeatMap, version: ClusterVersion, command: &Command) {
 
 /// A command of every kind.
 pub fn seeds() -> Vec<Seed> {
-    let commands = world::commands().into_iter().chain(managed::commands());
+    let commands =
+        world::commands().into_iter().chain(managed::commands()).chain(inventory::commands());
     commands.map(|(name, command)| (name, encode_command(&command, Layouts::Inline))).collect()
 }

@@ -13,6 +13,7 @@ pub mod feed_page;
 pub mod gtfs_records;
 pub mod history;
 pub mod identity;
+mod inventory;
 pub mod layout_file;
 pub mod log_line;
 mod managed;

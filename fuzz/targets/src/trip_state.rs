@@ -7,7 +7,7 @@ use actors::ids::Timestamp;
 use actors::seat_map::codec::{decode_state, encode_state, layout_of_state};
 use actors::seat_map::{CommandBody, SeatMap, invariants};
 
-use crate::{Seed, managed, world};
+use crate::{Seed, inventory, managed, world};
 
 /// Decodes a state, checks it, re-encodes it and expires its holds.
 pub fn run(bytes: &[u8]) {
@@ -29,13 +29,17 @@ pub(crate) fn is_sound(map: &SeatMap) {
     let next = world::position(u64::from(u32::MAX));
     if map.position() < next {
         let expire = world::command(999, CommandBody::Expire);
-        // Expire all holds.
-        let _ = map.apply(Timestamp::from_unix_ms(u64::MAX), next, &expire);
+        // Expire all holds, and leave time for the next deadline of a pinned part.
+        let _ = map.apply(Timestamp::from_unix_ms(u64::MAX - 1), next, &expire);
         invariants::check(&map).expect("invariants hold after expiry");
     }
 }
 
-/// A busy trip before and after management commands.
+/// A busy trip before and after management commands, and one with fare classes and parts.
 pub fn seeds() -> Vec<Seed> {
-    vec![("busy", encode_state(&world::busy())), ("managed", encode_state(&managed::trip()))]
+    vec![
+        ("busy", encode_state(&world::busy())),
+        ("managed", encode_state(&managed::trip())),
+        ("inventory", encode_state(&inventory::trip())),
+    ]
 }

@@ -33,7 +33,7 @@ pub(crate) fn open() -> Arc<Open> {
 
 /// Finds a layout of the trip.
 pub(crate) fn find(digest: LayoutDigest) -> Option<Arc<Layout>> {
-    [&OPEN.layout, &*crate::managed::LAYOUT]
+    [&OPEN.layout, &*crate::managed::LAYOUT, &*crate::inventory::LAYOUT]
         .into_iter()
         .find(|layout| layout.digest() == digest)
         .cloned()

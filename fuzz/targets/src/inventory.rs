@@ -1,0 +1,110 @@
+//! The fixture's trip and commands for fare classes, selection rules, split seats and bundles.
+
+use std::sync::{Arc, LazyLock};
+
+use actors::ids::{BuyerId, Legs};
+use actors::seat_map::{
+    Adjacent, Attributes, BundleAction, BundleStep, ClassUpdate, ClusterVersion, Command,
+    CommandBody, Hold, HoldBest, HoldOptions, LatePolicy, Layout, Manage, Rules, SeatMap, Span,
+    TripPolicy, Update,
+};
+
+use crate::world;
+
+/// The seat 1C is a unit.
+pub(crate) static LAYOUT: LazyLock<Arc<Layout>> = LazyLock::new(|| {
+    let layout = Layout::clone(&world::open().layout).with_units(vec![0, 0, 300]);
+    Arc::new(layout.expect("the unit is valid"))
+});
+
+/// How many of [`commands`] make the trip. The last of them pins the part.
+const APPLIED: usize = 7;
+
+/// The id of the command `hold-part`.
+const PART: u128 = 805;
+
+static TRIP: LazyLock<SeatMap> = LazyLock::new(|| {
+    let id = world::command(800, CommandBody::Freeze).id;
+    let opened = SeatMap::open(world::at(0), world::position(1), id, &world::open());
+    let mut map = opened.expect("the trip is valid");
+    map.configure(ClusterVersion::V4.into());
+    for (number, (_, command)) in (2..).zip(commands()).take(APPLIED) {
+        map.apply(map.clock(), world::position(number), &command).expect("the command is valid");
+    }
+    map
+});
+
+/// A trip with a fare class, a unit, selection rules, a split booking and a pinned part.
+pub(crate) fn trip() -> SeatMap {
+    TRIP.clone()
+}
+
+/// A command of every kind, and a name for each.
+pub(crate) fn commands() -> Vec<(&'static str, Command)> {
+    let part = |options: &mut HoldOptions| {
+        let (mark, trip) = (options.bundle.get_or_insert_default(), world::trip_id());
+        (mark.lead_trip, mark.trips) = (trip.as_str().into(), vec![trip.as_str().into()]);
+    };
+    let split = |new: &mut HoldOptions| (new.split_seats, new.cheapest_class) = (true, true);
+    let abort = BundleAction::Abort { failure: vec![1], failed_to_confirm: true };
+    let bodies = [
+        ("update-selection", selection_rules()),
+        ("class", class()),
+        ("hold-class", with(hold("1A", 0), |new| new.fare_class = "saver".into())),
+        ("hold-override", with(hold("1B", 1), |new| new.override_rules = true)),
+        ("hold-part", with(hold("1C", 0), part)),
+        ("hold-split", with(best(), split)),
+        ("bundle-pin", step(BundleAction::Pin(Some(LatePolicy::Reacquire)))),
+        ("bundle-commit", step(BundleAction::Commit)),
+        ("bundle-confirm", step(BundleAction::Confirm)),
+        ("bundle-abort", step(abort)),
+    ];
+    (801..).zip(bodies).map(|(number, (name, body))| (name, world::command(number, body))).collect()
+}
+
+fn selection_rules() -> CommandBody {
+    let (mut update, mut policy) = (Box::<Update>::default(), TripPolicy::default());
+    (policy.whole_units, policy.no_single_gaps) = (true, true);
+    (update.layout, update.rules) = (Some(Arc::clone(&LAYOUT)), Some((Rules::default(), policy)));
+    Manage::Update(update).into()
+}
+
+fn class() -> CommandBody {
+    let mut class = ClassUpdate::default();
+    (class.name, class.zone, class.nested) = ("saver".into(), "main".into(), Some(true));
+    (class.limit, class.to_stop, class.closes_at_ms) = (Some(2), 1, Some(900_000));
+    Manage::SetClass(class).into()
+}
+
+fn buyer() -> BuyerId {
+    BuyerId::new("ann").expect("it is a valid name")
+}
+
+fn hold(seat: &str, leg: u16) -> CommandBody {
+    let legs = Span::Legs(Legs::new(leg, leg + 1).expect("from is smaller"));
+    CommandBody::Hold(Hold { buyer: buyer(), seats: world::names(&[seat]), legs, ttl_ms: 0 })
+}
+
+fn best() -> CommandBody {
+    CommandBody::HoldBest(HoldBest {
+        buyer: buyer(),
+        quantity: 1,
+        zone: None,
+        required: Attributes::NONE,
+        wanted: Attributes::NONE,
+        avoided: Attributes::NONE,
+        adjacent: Adjacent::Preferred,
+        legs: Span::Whole,
+        ttl_ms: 0,
+    })
+}
+
+fn with(hold: CommandBody, set: impl FnOnce(&mut HoldOptions)) -> CommandBody {
+    let mut options = HoldOptions::default();
+    set(&mut options);
+    hold.with_options(options).expect("the options are valid")
+}
+
+fn step(action: BundleAction) -> CommandBody {
+    Manage::Bundle(BundleStep::new(world::hold_id(PART), world::trip_id(), action)).into()
+}
