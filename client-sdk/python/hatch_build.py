@@ -10,7 +10,10 @@ from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 HERE = Path(__file__).resolve().parent
 PROTOS = HERE.parent.parent / "proto" / "proto"
-MODULES = ("changes", "cluster", "feed", "inventory", "management", "types", "waitlist")
+MODULES = (
+    *("bundles", "changes", "cluster", "feed", "inventory"),
+    *("management", "seasons", "types", "waitlist"),
+)
 IS_SDIST = (HERE / "PKG-INFO").exists()
 
 

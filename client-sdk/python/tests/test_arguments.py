@@ -9,6 +9,7 @@ import pytest
 
 from seatgrid import (
     AsyncClient,
+    BundleRef,
     Channel,
     Client,
     Credentials,
@@ -132,6 +133,10 @@ def test_every_parameter_of_a_command_is_named_if_its_type_is_wrong(command):
         "channel": Channel("agent"),
         "action": SaleAction.CLOSE,
         "commands": [commands.release(BOOKING)],
+        "bundle": BundleRef("trip", new_id()),
+        "parts": [commands.hold("trip", "1A")],
+        "places": commands.hold("season", "1A"),
+        "trips": ["trip"],
     }
     build = getattr(commands, command)
     parameters = inspect.signature(build).parameters

@@ -21,6 +21,7 @@ RARE_JSON = """/* What the samples do not use. */ {
   "format": "1", "name": "a // b", "first_number": 7.0, "zone": "Z", # A comment.
   "zones": [{"name": "Z"}, {"name": "Y", "seats": ["E\u0301"]}, {"name": "S", "capacity": 3},],
   "columns": {"3": ["Power"]}, "ranks": {"2": ["É"]}, "focal_point": ["x", 5],
+  "units": [["x", "É"], [5]],
   "sections": [
     {"names": [1, "b"], "seat_name": "{section}{row:02}-{number:3}", "derive": ["aisle"], "rows":
       {"from": "A", "to": "G", "step": 2, "except": ["C"], "pattern": "3..1 __ L1"}},

@@ -3,11 +3,13 @@
 from seatgrid import commands
 from seatgrid._async_client import AsyncClient, AsyncPages
 from seatgrid._blocking import Consumer, Delivery, HoldGuard, Tail, Watch
+from seatgrid._bundles import Bundle, BundleRef, Season, SeasonAvailability, SeasonZone
 from seatgrid._client import Client
 from seatgrid._command import Command
 from seatgrid._consumer import AsyncConsumer
 from seatgrid._definition import (
     Channel,
+    FareClass,
     Layout,
     Place,
     Row,
@@ -62,6 +64,7 @@ from seatgrid._results import (
     Position,
     Receipt,
     Reduced,
+    Segment,
 )
 from seatgrid._seat_map import SeatMapView
 from seatgrid._trace import trace_context
@@ -94,6 +97,8 @@ __all__ = [
     "BlockInfo",
     "Blocked",
     "BlockingSeat",
+    "Bundle",
+    "BundleRef",
     "Change",
     "ChangeKind",
     "Changed",
@@ -108,6 +113,7 @@ __all__ = [
     "Delivery",
     "Done",
     "Extended",
+    "FareClass",
     "FeedBatch",
     "FeedChange",
     "FeedStart",
@@ -141,12 +147,16 @@ __all__ = [
     "Row",
     "SaleAction",
     "SaleRules",
+    "Season",
+    "SeasonAvailability",
+    "SeasonZone",
     "Seat",
     "SeatHistory",
     "SeatMapView",
     "SeatOwner",
     "SeatState",
     "SeatgridError",
+    "Segment",
     "ShardFeed",
     "Stop",
     "Tail",

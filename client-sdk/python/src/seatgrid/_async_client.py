@@ -13,6 +13,7 @@ from seatgrid import _views as views
 from seatgrid import _wire as wire
 from seatgrid import commands
 from seatgrid._arguments import check, checked
+from seatgrid._bundles import Bundle, Season, SeasonAvailability, from_availability, from_bundle
 from seatgrid._command import Command
 from seatgrid._compatibility import LIST_BLOCKS
 from seatgrid._consumer import AsyncConsumer
@@ -34,7 +35,7 @@ from seatgrid._transport import Method
 from seatgrid._views import BlockInfo, HoldInfo, SeatHistory, Trip, TripSummary, WaitlistEntry
 from seatgrid._watch import AsyncWatch
 from seatgrid._wire import Duration
-from seatgrid.v1 import feed_pb2, waitlist_pb2
+from seatgrid.v1 import bundles_pb2, feed_pb2, seasons_pb2, waitlist_pb2
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2 as management
 
@@ -49,6 +50,9 @@ _LIST_TRIPS = Method("Inventory/ListTrips", pb.ListTripsResponse)
 _LIST_HOLDS = Method("Management/ListHolds", management.ListHoldsResponse)
 _GET_ENTRY = Method("Waitlist/GetWaitlistEntry", waitlist_pb2.GetWaitlistEntryResponse)
 _LIST_WAITLIST = Method("Waitlist/ListWaitlist", waitlist_pb2.ListWaitlistResponse)
+_GET_BUNDLE = Method("Bundles/GetBundle", bundles_pb2.GetBundleResponse)
+_GET_SEASON = Method("Seasons/GetSeason", seasons_pb2.GetSeasonResponse)
+_LIST_SEASONS = Method("Seasons/ListSeasons", seasons_pb2.ListSeasonsResponse)
 _PAGE_SIZE = 1000
 
 
@@ -134,10 +138,20 @@ class AsyncClient:
     unblock = _sends(commands.unblock)
     set_sale = _sends(commands.set_sale)
     set_channel = _sends(commands.set_channel)
+    set_class = _sends(commands.set_class)
     open_trip = _sends(commands.open_trip)
     update_trip = _sends(commands.update_trip)
     cancel_trip = _sends(commands.cancel_trip)
     delete_trip = _sends(commands.delete_trip)
+    hold_bundle = _sends(commands.hold_bundle)
+    extend_bundle = _sends(commands.extend_bundle)
+    begin_bundle_payment = _sends(commands.begin_bundle_payment)
+    confirm_bundle = _sends(commands.confirm_bundle)
+    release_bundle = _sends(commands.release_bundle)
+    cancel_bundle = _sends(commands.cancel_bundle)
+    set_season = _sends(commands.set_season)
+    delete_season = _sends(commands.delete_season)
+    hold_season = _sends(commands.hold_season)
 
     @checked
     def guard(
@@ -186,6 +200,40 @@ class AsyncClient:
         """Returns a hold or booking."""
         request = pb.GetHoldRequest(trip_id=trip, hold_id=parse_id("hold_id", hold_id).bytes)
         return views.from_hold(await self._session.call(trip, _GET_HOLD, request), trip)
+
+    @checked
+    async def get_bundle(self, trip: str, bundle_id: Id) -> Bundle:
+        """Returns a bundle and its parts. `trip` is any of its trips."""
+        key = parse_id("bundle_id", bundle_id).bytes
+        request = bundles_pb2.GetBundleRequest(trip_id=trip, bundle_id=key)
+        response = await self._session.call(trip, _GET_BUNDLE, request, timeout=self._scan_timeout)
+        return from_bundle(response.bundle)
+
+    @checked
+    async def get_season(
+        self,
+        name: str,
+        *,
+        seats: bool = False,
+        trips: Iterable[str] | None = None,
+        channel: str = "",
+    ) -> SeasonAvailability:
+        """Returns the places that are free on all of `trips`, or on all trips that are on sale."""
+        request = seasons_pb2.GetSeasonRequest(
+            name=name, trip_ids=wire.to_trips(trips), seats=seats, channel=channel
+        )
+        response = await self._session.call(name, _GET_SEASON, request, timeout=self._scan_timeout)
+        return from_availability(response)
+
+    @checked
+    def list_seasons(self, prefix: str = "") -> AsyncPages[Season]:
+        """Iterates over the seasons in name order."""
+        return self._pages(
+            0,
+            _LIST_SEASONS,
+            seasons_pb2.ListSeasonsRequest(prefix=prefix),
+            lambda page: [Season(it.name, tuple(it.trip_ids)) for it in page.seasons],
+        )
 
     @checked
     async def explain_seat(
@@ -252,7 +300,12 @@ class AsyncClient:
         """
         before = await self.get_trip(trip)
         listed = self.list_holds(trip, states=[HoldState.CONFIRMED], legs=legs)
-        bookings = [booking async for booking in listed]
+        holds = [hold async for hold in listed]
+        bookings = [hold for hold in holds if not hold.split_of]
+        # The first segment of a split booking may lie outside `legs`.
+        for key in {it.split_of for it in holds if it.split_of} - {it.id for it in bookings}:
+            if (booking := await self.get_hold(trip, key)).state is HoldState.CONFIRMED:
+                bookings.append(booking)
         after = await self.get_trip(trip)
         if (before.stops, before.incarnation) != (after.stops, after.incarnation):
             message = "the trip changed while its manifest was read"

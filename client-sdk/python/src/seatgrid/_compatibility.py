@@ -26,6 +26,10 @@ def definition_v4_field(definition: OpenTripRequest | pb.TripUpdate) -> str:
     """A field of a trip's definition that needs cluster version 4, or an empty string."""
     if any(first_set(stop, *_STOP_FIELDS) for stop in definition.stops):
         return "stops"
+    if rule := first_set(definition.rules, "whole_units", "no_single_gaps"):
+        return rule
+    if any(place.unit for row in definition.layout.rows for place in row.places):
+        return "unit"
     if isinstance(definition, pb.TripUpdate) and definition.zone_mapping:
         return "zone_mapping"
     return first_set(definition, "source_key")

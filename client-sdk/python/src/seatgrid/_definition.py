@@ -32,6 +32,8 @@ class Place:
     attributes: Attribute = Attribute.NONE
     #: `hold_best` prefers lower ranks. 0 is unranked and comes last.
     rank: int = 0
+    #: Seats with the same number form a table or compartment; 0 for none. Needs cluster version 4.
+    unit: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,6 +114,11 @@ class SaleRules:
     companion_needs_accessible: bool = False
     #: Archives the trip this long after the last time in its stops.
     archive_after: Duration | None = None
+    # The selection rules need cluster version 4.
+    #: Sells the seats of a `Place.unit` only all together.
+    whole_units: bool = False
+    #: Refuses a choice that leaves a free seat without a free neighbour, if another would not.
+    no_single_gaps: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,6 +136,27 @@ class Channel:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class FareClass:
+    """A limit on the places that are sold at one fare. See `set_class`."""
+
+    name: str
+    #: Empty if it counts all zones together.
+    zone: str
+    #: Places per leg, or `None` for no limit.
+    limit: int | None
+    #: The legs that have another limit. Leg n starts at stop n.
+    leg_limits: Mapping[int, int] = field(hash=False)
+    #: Lower is cheaper.
+    rank: int
+    nested: bool
+    opens_at: datetime | None
+    closes_at: datetime | None
+    #: Only from `get_trip`: the places held or booked on the fullest leg, and those still on sale.
+    used: int
+    available: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class TripUpdate:
     """Absent or empty fields keep their value."""
 
@@ -136,7 +164,7 @@ class TripUpdate:
     #: All stops, matched to the old ones by id, station or name, or by index with `rename_stops`.
     stops: Sequence[Stop | str] = ()
     rename_stops: bool = False
-    #: Replaces all rules.
+    #: Replaces all rules, also the selection rules. To change one, use `replace(trip.rules, ...)`.
     rules: SaleRules | None = None
     #: New capacities of general-admission zones.
     capacities: Mapping[str, int] = field(default_factory=dict)
@@ -169,6 +197,8 @@ class TripDefinition:
     incarnation: int
     source: int
     source_key: str
+    #: All fare classes, without their counts.
+    classes: tuple[FareClass, ...] = ()
 
 
 def to_layout(layout: Layout) -> types_pb2.Layout:
@@ -185,6 +215,7 @@ def to_layout(layout: Layout) -> types_pb2.Layout:
             zone=indexes[place.zone],
             attributes=place.attributes,
             rank=wire.to_uint("rank", place.rank),
+            unit=wire.to_uint("unit", place.unit),
         )
 
     def to_zone(zone: Zone) -> types_pb2.Zone:
@@ -210,7 +241,7 @@ def _from_layout(encoded: bytes) -> Layout:
     def from_place(it: types_pb2.Place) -> Place | None:
         if not it.seat:
             return None
-        return Place(it.seat, zones[it.zone].name, Attribute(it.attributes), it.rank)
+        return Place(it.seat, zones[it.zone].name, Attribute(it.attributes), it.rank, it.unit)
 
     zones = tuple(map(from_zone, layout.zones))
     rows = tuple(Row(tuple(map(from_place, row.places)), row.deck) for row in layout.rows)
@@ -274,6 +305,8 @@ def to_rules(rules: SaleRules | None) -> types_pb2.SaleRules | None:
         entitlements=rules.entitlements,
         companion_needs_accessible=rules.companion_needs_accessible,
         archive_after_ms=wire.to_ms("archive_after", rules.archive_after or None),
+        whole_units=rules.whole_units,
+        no_single_gaps=rules.no_single_gaps,
     )
 
 
@@ -294,6 +327,8 @@ def from_rules(rules: types_pb2.SaleRules) -> SaleRules:
         entitlements=Attribute(rules.entitlements),
         companion_needs_accessible=rules.companion_needs_accessible,
         archive_after=wire.from_ms(rules.archive_after_ms),
+        whole_units=rules.whole_units,
+        no_single_gaps=rules.no_single_gaps,
     )
 
 
@@ -310,6 +345,21 @@ def to_channel(channel: Channel) -> types_pb2.Channel:
 def from_channel(channel: types_pb2.Channel) -> Channel:
     seats, release_at = tuple(channel.seats), wire.from_optional_unix_ms(channel.release_at_ms)
     return Channel(channel.name, seats, channel.zone, channel.quota, release_at, channel.used)
+
+
+def from_class(it: types_pb2.FareClass) -> FareClass:
+    return FareClass(
+        name=it.name,
+        zone=it.zone,
+        limit=it.limit if it.HasField("limit") else None,
+        leg_limits={leg.leg: leg.limit for leg in it.leg_limits},
+        rank=it.rank,
+        nested=it.nested,
+        opens_at=wire.from_optional_unix_ms(it.opens_at_ms),
+        closes_at=wire.from_optional_unix_ms(it.closes_at_ms),
+        used=it.used,
+        available=it.available,
+    )
 
 
 def to_update(update: TripUpdate) -> management_pb2.TripUpdate:
@@ -349,4 +399,5 @@ def from_definition(it: feed_pb2.TripDefinition) -> TripDefinition:
         incarnation=it.incarnation,
         source=it.source,
         source_key=it.source_key,
+        classes=tuple(map(from_class, it.classes)),
     )

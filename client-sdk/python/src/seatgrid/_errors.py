@@ -39,8 +39,12 @@ class RefusedError(SeatgridError):
     field: str = ""
     #: Conflicting seats, at most 16.
     blocking: tuple[BlockingSeat, ...] = ()
-    #: Free seats to try instead.
+    #: Free seats to try instead. For SELECTION_RULE: the nearest valid choice as a whole.
     alternatives: tuple[str, ...] = ()
+    #: For CLASS_CLOSED: the cheapest class that has the places, or empty.
+    next_class: str = ""
+    #: For a bundle or season: the trip that refused.
+    trip: str = ""
     #: When the first conflicting hold expires.
     retry_at: datetime | None = None
     #: The conflicting fencing token, for HOLD_FENCED and HOLD_LOST.

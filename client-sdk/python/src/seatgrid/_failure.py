@@ -102,6 +102,7 @@ def to_error(failure: AttemptError, *, in_doubt: bool = False) -> SeatgridError:
         for it in problem.blocking
     )
     refused.alternatives = tuple(problem.alternatives)
+    refused.next_class, refused.trip = problem.next_class, problem.trip_id
     refused.retry_at = wire.from_optional_unix_ms(problem.retry_at_ms)
     refused.fence = problem.fence
     refused.requested, refused.available = problem.requested, problem.available

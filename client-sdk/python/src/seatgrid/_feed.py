@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Literal, TypeAlias, TypeVar
+from uuid import UUID
 
 from google.protobuf.message import Message
 
@@ -48,6 +49,10 @@ class FeedChange:
     channel: str
     #: For OPENED and UPDATED, from cluster version 4 on.
     definition: TripDefinition | None = None
+    #: See `HoldInfo`.
+    fare_class: str = ""
+    split_of: UUID | None = None
+    bundle_trip: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,10 +104,18 @@ def from_group(state: pb.GroupState) -> GroupState:
 
 def _from_batch(shard: int, batch: pb.ReadFeedResponse) -> FeedBatch:
     def convert(it: pb.FeedChange) -> FeedChange:
-        change, seats = from_change(it.change), tuple(it.seat_names)
-        definition = from_definition(it.definition) if it.HasField("definition") else None
         return FeedChange(
-            shard, it.offset, it.trip_id, change, seats, it.reference, it.channel, definition
+            shard=shard,
+            offset=it.offset,
+            trip=it.trip_id,
+            change=from_change(it.change),
+            seats=tuple(it.seat_names),
+            reference=it.reference,
+            channel=it.channel,
+            definition=from_definition(it.definition) if it.HasField("definition") else None,
+            fare_class=it.fare_class,
+            split_of=wire.from_optional_id(it.split_of),
+            bundle_trip=it.bundle_trip_id,
         )
 
     return FeedBatch(shard, tuple(map(convert, batch.changes)), batch.next_offset, batch.end_offset)

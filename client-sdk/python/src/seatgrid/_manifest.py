@@ -23,12 +23,19 @@ class Manifest:
 
     #: Without its seats.
     trip: Trip
-    #: Ordered by boarding stop, then by time of sale.
+    #: Ordered by boarding stop, then by time of sale. A split booking is one entry.
     bookings: tuple[HoldInfo, ...]
 
     def stops_of(self, booking: HoldInfo) -> tuple[Stop, Stop]:
         """A booking's origin and destination."""
-        return self.trip.stops[booking.legs.start], self.trip.stops[booking.legs.end]
+        return self.trip.stops[booking.ride.start], self.trip.stops[booking.ride.end]
+
+    def seat_changes(self, booking: HoldInfo) -> list[str]:
+        """Where a split booking changes seats, as in `change to 4B at Bonn`."""
+        return [
+            f"change to {' '.join(it.seats)} at {self.trip.stops[it.legs.start].name}"
+            for it in booking.segments[1:]
+        ]
 
     def to_csv(self) -> str:
         """One row per booking. Text that a spreadsheet would evaluate starts with an apostrophe."""
@@ -36,7 +43,8 @@ class Manifest:
         writer = csv.writer(output, quoting=csv.QUOTE_NONNUMERIC, lineterminator="\n")
         for it in self.bookings:
             origin, destination = self.stops_of(it)
-            places = map(_text_cell, (" ".join(it.seats), it.zone))
+            seats = "; ".join([" ".join(it.seats), *self.seat_changes(it)])
+            places = map(_text_cell, (seats, it.zone))
             texts = origin.name, destination.name, it.buyer, it.reference, it.channel
             count = len(it.seats) or it.quantity
             writer.writerow([*places, count, *map(_text_cell, texts), str(it.id)])

@@ -3,6 +3,7 @@
 from typing import Any, Protocol
 from uuid import UUID
 
+from seatgrid._bundles import Bundle, from_bundle
 from seatgrid._command import Command
 from seatgrid._enums import Code, HoldState
 from seatgrid._errors import InternalError, RefusedError
@@ -21,9 +22,9 @@ from seatgrid._results import (
     Receipt,
     Reduced,
 )
-from seatgrid._wire import from_legs, from_position, from_unix_ms
+from seatgrid._wire import from_legs, from_position, from_segment, from_unix_ms
+from seatgrid.v1 import bundles_pb2, management_pb2, seasons_pb2, waitlist_pb2
 from seatgrid.v1 import inventory_pb2 as pb
-from seatgrid.v1 import management_pb2, waitlist_pb2
 
 _ENDINGS = {
     HoldState.CANCELLED: (Code.HOLD_CANCELLED, "the booking has been cancelled"),
@@ -49,17 +50,25 @@ class _HasReceipt(Protocol):
     def receipt(self) -> management_pb2.Receipt: ...
 
 
+class _HasBundle(Protocol):
+    @property
+    def bundle(self) -> bundles_pb2.Bundle: ...
+
+
 def _superseded(code: Code, reason: str, state: HoldState) -> RefusedError:
     error = RefusedError(code, f"the command succeeded earlier, but {reason} since")
     error.replayed, error.superseded, error.state = True, True, state
     return error
 
 
+def _superseded_hold(state: HoldState, if_live: Code = Code.HOLD_FENCED) -> RefusedError:
+    code, reason = _ENDINGS.get(state, (if_live, "its places or buyer have changed"))
+    return _superseded(code, reason, state)
+
+
 def _check_current(response: _Promise, if_live: Code = Code.HOLD_FENCED) -> None:
     if response.superseded:
-        state = HoldState(response.state)
-        code, reason = _ENDINGS.get(state, (if_live, "its places or buyer have changed"))
-        error = _superseded(code, reason, state)
+        error = _superseded_hold(HoldState(response.state), if_live)
         error.places = _places(response)
         raise error
 
@@ -68,8 +77,14 @@ def _places(response: _Promise) -> HoldPlaces | None:
     it = response.places
     if not it.HasField("legs"):
         return None
-    seats, legs = tuple(it.seats), from_legs(it.legs)
-    return HoldPlaces(seats=seats, zone=it.zone, quantity=it.quantity, legs=legs, moved=it.moved)
+    return HoldPlaces(
+        seats=tuple(it.seats),
+        zone=it.zone,
+        quantity=it.quantity,
+        legs=from_legs(it.legs),
+        moved=it.moved,
+        segments=tuple(map(from_segment, it.segments)),
+    )
 
 
 def _expect(reply: pb.PipelineReply, kind: str) -> pb.PipelineReply:
@@ -96,6 +111,7 @@ def held(command: Command[Any], reply: pb.PipelineReply) -> Held:
         position=from_position(it.position),
         replayed=it.replayed,
         places=_places(it),
+        fare_class=it.fare_class,
     )
 
 
@@ -176,6 +192,7 @@ def joined(command: Command[Any], it: waitlist_pb2.JoinWaitlistResponse) -> Join
         position=from_position(it.receipt.position),
         replayed=it.receipt.replayed,
         places=_places(it),
+        fare_class=it.fare_class,
     )
 
 
@@ -222,3 +239,28 @@ def batched(command: Command[Any], reply: pb.PipelineReply) -> Batched:
             ended.add(part.subject)
         results.append(result)
     return Batched(from_position(it.position), it.replayed, tuple(reversed(results)))
+
+
+def bundle_held(_: Command[Any], it: bundles_pb2.HoldBundleResponse) -> Bundle:
+    if it.superseded:
+        raise _superseded_hold(HoldState(it.bundle.state))
+    return from_bundle(it.bundle, replayed=it.replayed)
+
+
+def season_held(command: Command[Any], it: seasons_pb2.HoldSeasonResponse) -> Bundle:
+    return bundle_held(command, it.held)
+
+
+def bundle_kept(_: Command[Any], it: _HasBundle) -> Bundle:
+    """For a command that promises the bundle's places."""
+    if (state := HoldState(it.bundle.state)) in _ENDINGS:
+        raise _superseded_hold(state)
+    return from_bundle(it.bundle)
+
+
+def bundle_ended(_: Command[Any], it: _HasBundle) -> Bundle:
+    return from_bundle(it.bundle)
+
+
+def nothing(_: Command[Any], __: object) -> None:
+    return None

@@ -32,6 +32,16 @@ class BlockingSeat:
     state: SeatState
 
 
+@dataclass(frozen=True, slots=True)
+class Segment:
+    """The seats of a split booking between two changes."""
+
+    #: Its id in listings and in the feed. The first segment has the id of the booking.
+    id: UUID
+    seats: tuple[str, ...]
+    legs: Legs
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HoldPlaces:
     """The places that a hold or booking had when a reply was sent."""
@@ -44,6 +54,8 @@ class HoldPlaces:
     legs: Legs
     #: Whether a trip update or a swap has given it other places than it was granted.
     moved: bool
+    #: For a split booking: all segments in travel order. `seats` and `legs` are those of the first.
+    segments: tuple[Segment, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, init=False)
@@ -70,10 +82,17 @@ class Held(HoldRef):
     position: Position
     #: Whether an earlier attempt or call with the same id executed the command.
     replayed: bool
-    #: Set if the hold names a stop, or its places may have changed since they were granted.
+    #: Set if the hold names a stop, is split, or its places may have changed since the grant.
     places: HoldPlaces | None = field(default=None, compare=False)
     #: Whether this client lost the reply to an earlier attempt, which explains a replay.
     resent: bool = field(default=False, compare=False)
+    #: The class that the places count against, or empty.
+    fare_class: str = ""
+
+    @property
+    def segments(self) -> tuple[Segment, ...]:
+        """Empty unless the hold is split. `seats` are then those of the first segment."""
+        return self.places.segments if self.places else ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -107,6 +126,8 @@ class Joined(HoldRef):
     replayed: bool
     #: The places of the offer, if there is one.
     places: HoldPlaces | None = field(default=None, compare=False)
+    #: The class of the offer, if it has one.
+    fare_class: str = ""
 
 
 @dataclass(frozen=True, slots=True)

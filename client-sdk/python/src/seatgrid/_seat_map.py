@@ -238,6 +238,6 @@ def _seats_of(layout: Layout) -> dict[int, Seat]:
         if isinstance(place, Place)
     )
     return {
-        number: Seat(number, it.name, it.zone or "", SeatState.FREE, it.attributes, *at, it.rank)
-        for number, (it, at) in enumerate(places)
+        n: Seat(n, it.name, it.zone or "", SeatState.FREE, it.attributes, *at, it.rank, it.unit)
+        for n, (it, at) in enumerate(places)
     }

@@ -6,9 +6,18 @@ from datetime import datetime
 from uuid import UUID
 
 from seatgrid import _wire as wire
-from seatgrid._definition import Channel, SaleRules, Stop, from_channel, from_rules, from_stop
+from seatgrid._definition import (
+    Channel,
+    FareClass,
+    SaleRules,
+    Stop,
+    from_channel,
+    from_class,
+    from_rules,
+    from_stop,
+)
 from seatgrid._enums import Attribute, ChangeKind, HoldState, SeatState
-from seatgrid._results import HoldRef, Legs, Position
+from seatgrid._results import HoldRef, Legs, Position, Segment
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2, waitlist_pb2
 
@@ -38,6 +47,8 @@ class Seat:
     row: int | None
     place: int
     rank: int
+    #: See `Place.unit`.
+    unit: int = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -85,6 +96,8 @@ class Trip:
     source_key: str = ""
     #: Only in the snapshots of a watch with `owners`.
     owners: tuple[Owner, ...] = ()
+    #: By zone, then cheapest first. Empty with `as_of`. A watch does not update their counts.
+    classes: tuple[FareClass, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,6 +124,19 @@ class HoldInfo(HoldRef):
     reference: str
     channel: str
     entitlements: Attribute
+    fare_class: str = ""
+    #: For a split booking: all segments in travel order. `seats` and `legs` are those of one.
+    segments: tuple[Segment, ...] = ()
+    #: For a later segment of a split booking: the id of the booking.
+    split_of: UUID | None = None
+    #: For a part of a bundle: the bundle's lead trip. The bundle has the same id.
+    bundle_trip: str = ""
+
+    @property
+    def ride(self) -> Legs:
+        """The legs of all its segments."""
+        parts = self.segments or (self,)
+        return Legs(parts[0].legs.start, parts[-1].legs.end)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -127,6 +153,8 @@ class WaitlistEntry(HoldRef):
     reference: str
     channel: str
     joined_at: datetime
+    fare_class: str = ""
+    cheapest_class: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,8 +228,8 @@ def _from_totals(it: pb.Totals) -> Totals:
 
 def _from_seat(it: pb.SeatInfo) -> Seat:
     state, attributes = SeatState(it.state), Attribute(it.attributes)
-    row = it.row if it.HasField("row") else None
-    return Seat(it.number, it.name, it.zone, state, attributes, it.deck, row, it.place, it.rank)
+    at = it.deck, it.row if it.HasField("row") else None, it.place
+    return Seat(it.number, it.name, it.zone, state, attributes, *at, it.rank, it.unit)
 
 
 def _from_trip_owner(it: pb.Owner, seats: tuple[Seat, ...]) -> Owner:
@@ -241,6 +269,7 @@ def from_trip(trip: pb.GetTripResponse) -> Trip:
         source=trip.source,
         source_key=trip.source_key,
         owners=tuple(_from_trip_owner(owner, seats) for owner in trip.owners),
+        classes=tuple(map(from_class, trip.classes)),
     )
 
 
@@ -261,6 +290,10 @@ def from_hold(hold: pb.GetHoldResponse, trip: str) -> HoldInfo:
         reference=hold.reference,
         channel=hold.channel,
         entitlements=Attribute(hold.entitlements),
+        fare_class=hold.fare_class,
+        segments=tuple(map(wire.from_segment, hold.segments)),
+        split_of=wire.from_optional_id(hold.split_of),
+        bundle_trip=hold.bundle_trip_id,
     )
 
 
@@ -277,6 +310,8 @@ def from_entry(entry: waitlist_pb2.WaitlistEntry, trip: str) -> WaitlistEntry:
         reference=entry.reference,
         channel=entry.channel,
         joined_at=wire.from_unix_ms(entry.joined_at_ms),
+        fare_class=entry.fare_class,
+        cheapest_class=entry.cheapest_class,
     )
 
 

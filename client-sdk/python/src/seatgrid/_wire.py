@@ -7,8 +7,8 @@ from typing import TypeAlias
 from uuid import UUID
 
 from seatgrid._errors import invalid
-from seatgrid._results import Legs, Position
-from seatgrid.v1 import types_pb2
+from seatgrid._results import Legs, Position, Segment
+from seatgrid.v1 import inventory_pb2, types_pb2
 
 #: A number is in seconds.
 Duration: TypeAlias = float | timedelta
@@ -26,6 +26,17 @@ def to_names(field: str, seats: Seats) -> list[str]:
         if not isinstance(name, str):
             raise invalid(field, f"{name!r} is not a seat name")
     return names
+
+
+def to_trips(trips: Iterable[str] | None) -> list[str]:
+    """Rejects an empty selection, which on the wire would mean all trips."""
+    if trips is None:
+        return []
+    if isinstance(trips, str):
+        raise invalid("trips", f"{trips!r} is one string, not a list of trips")
+    if not (listed := list(trips)):
+        raise invalid("trips", "is empty")
+    return listed
 
 
 def to_uint(field: str, value: int, bits: int = 32) -> int:
@@ -74,6 +85,10 @@ def to_legs(legs: tuple[int, int] | None) -> types_pb2.Legs | None:
 
 def from_legs(legs: types_pb2.Legs) -> Legs:
     return Legs(getattr(legs, "from"), legs.to)
+
+
+def from_segment(it: inventory_pb2.SeatSegment) -> Segment:
+    return Segment(UUID(bytes=it.hold_id), tuple(it.seats), from_legs(it.legs))
 
 
 def from_position(position: types_pb2.Position) -> Position:

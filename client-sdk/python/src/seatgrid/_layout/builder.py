@@ -38,6 +38,8 @@ class Mark:
     zone: str | None = None
     rank: int = 0
     is_focal_point: bool = False
+    #: Must follow all marks that set zones.
+    unit: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,7 +153,10 @@ class Builder:
             for y, x in (positions[canonical(name)] for name in mark.seats):
                 old = seats[y, x]
                 attributes = old.attributes | mark.attributes
-                new = Place(old.name, mark.zone or old.zone, attributes, mark.rank or old.rank)
+                if mark.unit:
+                    _check_unit(old, seats[positions[canonical(mark.seats[0])]], mark.at)
+                rank, unit = mark.rank or old.rank, mark.unit or old.unit
+                new = Place(old.name, mark.zone or old.zone, attributes, rank, unit)
                 self._rows[y].places[x] = seats[y, x] = new
                 if mark.is_focal_point:
                     focus.append((y, x))
@@ -174,6 +179,13 @@ class Builder:
         keys_per_rank = math.ceil(len(order) / limits.RANK)
         for (y, x), key in keys.items():
             self._rows[y].places[x] = replace(seats[y, x], rank=order[key] // keys_per_rank + 1)
+
+
+def _check_unit(seat: Place, first: Place, at: Location) -> None:
+    if seat.unit:
+        raise ParseError(f"seat {seat.name!r} is already in a unit", at)
+    if seat.zone != first.zone:
+        raise ParseError(f"seat {seat.name!r} is not in the zone of the unit's first seat", at)
 
 
 def _derive_attributes(places: list[Place | None], derive: Attribute) -> None:

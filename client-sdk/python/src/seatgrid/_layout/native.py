@@ -17,7 +17,7 @@ _DECKS = ("decks", "coaches", "sections")
 _DEFAULTS = ("zone", "attributes", "columns", "derive", "seat_name", "rank", "comment")
 _ROW_KEYS = ("row", "from", "to", "step", "except", "pattern", "places", *_DEFAULTS)
 _AREA_KEYS = ("name", "rows", "first_number", *_DEFAULTS)
-_LAYOUT_KEYS = ("format", "zones", "marks", "ranks", "focal_point", *_DECKS, *_AREA_KEYS)
+_LAYOUT_KEYS = ("format", "zones", "marks", "ranks", "focal_point", "units", *_DECKS, *_AREA_KEYS)
 _MAX_NUMBER = 1_000_000
 
 
@@ -116,6 +116,11 @@ def _read_marks(root: Cursor, builder: Builder) -> None:
     if focus := root.get("focal_point"):
         names = focus.labels() if isinstance(focus.value, list) else [focus.label()]
         builder.mark(Mark(names, focus.path, is_focal_point=True))
+    if units := root.get("units"):
+        for number, unit in enumerate(units.items(), 1):
+            names = unit.labels()
+            to_integer("seats in the unit", str(len(names)), 1, limits.UNIT_SEATS, unit.path)
+            builder.mark(Mark(names, unit.path, unit=number))
 
 
 class _Deck:

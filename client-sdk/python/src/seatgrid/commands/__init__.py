@@ -1,9 +1,20 @@
-"""Builds commands for `send`, `submit`, `guard` and `batch`.
+"""Builds commands for `send`, `submit`, `guard`, `batch` and `hold_bundle`.
 
 Each function is also a method of `Client` and `AsyncClient`, which sends the command at once. An
 omitted id is generated when the command is built.
 """
 
+from seatgrid.commands._bundles import (
+    begin_bundle_payment,
+    cancel_bundle,
+    confirm_bundle,
+    delete_season,
+    extend_bundle,
+    hold_bundle,
+    hold_season,
+    release_bundle,
+    set_season,
+)
 from seatgrid.commands._holds import (
     begin_payment,
     cancel,
@@ -23,6 +34,7 @@ from seatgrid.commands._trips import (
     delete_trip,
     open_trip,
     set_channel,
+    set_class,
     set_sale,
     unblock,
     update_trip,
@@ -31,22 +43,32 @@ from seatgrid.commands._waitlist import join_waitlist, leave_waitlist
 
 __all__ = [
     "batch",
+    "begin_bundle_payment",
     "begin_payment",
     "block",
     "cancel",
+    "cancel_bundle",
     "cancel_trip",
     "confirm",
+    "confirm_bundle",
+    "delete_season",
     "delete_trip",
     "extend",
+    "extend_bundle",
     "hold",
     "hold_best",
+    "hold_bundle",
     "hold_quantity",
+    "hold_season",
     "join_waitlist",
     "leave_waitlist",
     "open_trip",
     "release",
+    "release_bundle",
     "set_channel",
+    "set_class",
     "set_sale",
+    "set_season",
     "swap",
     "transfer",
     "unblock",

@@ -25,6 +25,8 @@ from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2
 
 _TRANSFER = Method("Management/Transfer", management_pb2.TransferResponse)
+_V4_FIELDS = ("from_stop", "to_stop", "fare_class", "cheapest_class", "override_rules")
+_V4_BEST_FIELDS = (*_V4_FIELDS, "split_seats")
 
 
 @checked
@@ -40,6 +42,9 @@ def hold(
     reference: str = "",
     channel: str = "",
     after_departure: bool = False,
+    fare_class: str = "",
+    cheapest_class: bool = False,
+    override_rules: bool = False,
     entitlements: Attribute = Attribute.NONE,
     hold_id: Id | None = None,
 ) -> Command[Held]:
@@ -47,6 +52,9 @@ def hold(
 
     `from_stop` and `to_stop` select the legs by stop id, station or name. Together with `legs`,
     they make the hold fail with VERSION_MISMATCH unless those legs connect them.
+
+    The places count against `fare_class`, or with `cheapest_class` against the cheapest one that is
+    open. `override_rules` skips the selection rules, and the class's limit and sale window.
     """
     key = id_or_new("hold_id", hold_id)
     request = pb.HoldRequest(
@@ -61,6 +69,9 @@ def hold(
         reference=reference,
         channel=channel,
         after_departure=after_departure,
+        fare_class=fare_class,
+        cheapest_class=cheapest_class,
+        override_rules=override_rules,
         entitlements=entitlements,
     )
     return _new_hold(request, pb.PipelineCommand(hold=request), key, hold_id is None)
@@ -76,6 +87,7 @@ def hold_best(
     require: Attribute = Attribute.NONE,
     avoid: Attribute = Attribute.NONE,
     prefer: Attribute = Attribute.NONE,
+    split_seats: bool = False,
     buyer: str = "",
     ttl: Duration | None = None,
     legs: tuple[int, int] | None = None,
@@ -84,10 +96,16 @@ def hold_best(
     reference: str = "",
     channel: str = "",
     after_departure: bool = False,
+    fare_class: str = "",
+    cheapest_class: bool = False,
+    override_rules: bool = False,
     entitlements: Attribute = Attribute.NONE,
     hold_id: Id | None = None,
 ) -> Command[Held]:
-    """Holds seats that the cluster chooses."""
+    """Holds seats that the cluster chooses.
+
+    With `split_seats`, the party changes seats on the way if none are free for the whole ride.
+    """
     key = id_or_new("hold_id", hold_id)
     request = pb.HoldBestRequest(
         trip_id=trip,
@@ -99,6 +117,7 @@ def hold_best(
         avoid=avoid,
         prefer=prefer,
         adjacent=adjacent,
+        split_seats=split_seats,
         legs=wire.to_legs(legs),
         ttl_ms=wire.to_ms("ttl", ttl),
         from_stop=from_stop,
@@ -106,6 +125,9 @@ def hold_best(
         reference=reference,
         channel=channel,
         after_departure=after_departure,
+        fare_class=fare_class,
+        cheapest_class=cheapest_class,
+        override_rules=override_rules,
         entitlements=entitlements,
     )
     return _new_hold(request, pb.PipelineCommand(hold_best=request), key, hold_id is None)
@@ -125,6 +147,9 @@ def hold_quantity(
     reference: str = "",
     channel: str = "",
     after_departure: bool = False,
+    fare_class: str = "",
+    cheapest_class: bool = False,
+    override_rules: bool = False,
     hold_id: Id | None = None,
 ) -> Command[Held]:
     """Holds places in a general-admission zone."""
@@ -142,6 +167,9 @@ def hold_quantity(
         reference=reference,
         channel=channel,
         after_departure=after_departure,
+        fare_class=fare_class,
+        cheapest_class=cheapest_class,
+        override_rules=override_rules,
     )
     return _new_hold(request, pb.PipelineCommand(hold_quantity=request), key, hold_id is None)
 
@@ -152,6 +180,7 @@ def _new_hold(
     key: UUID,
     is_provisional: bool,
 ) -> Command[Held]:
+    v4_fields = _V4_BEST_FIELDS if isinstance(request, pb.HoldBestRequest) else _V4_FIELDS
     return Command(
         request.trip_id,
         key,
@@ -159,7 +188,7 @@ def _new_hold(
         replies.held,
         subject=key,
         is_provisional=is_provisional,
-        v4_field=first_set(request, "from_stop", "to_stop"),
+        v4_field=first_set(request, *v4_fields),
     )
 
 

@@ -1,7 +1,8 @@
 """Commands that act on a whole trip."""
 
 from collections.abc import Iterable, Iterator
-from typing import Any
+from datetime import datetime
+from typing import Any, Literal
 from uuid import UUID
 
 from grpclib.const import Cardinality
@@ -30,6 +31,7 @@ _UPDATE = Method("Management/UpdateTrip", management.UpdateTripResponse)
 _CANCEL = Method("Management/CancelTrip", management.CancelTripResponse)
 _DELETE = Method("Management/DeleteTrip", management.DeleteTripResponse)
 _SET_CHANNEL = Method("Management/SetChannel", management.SetChannelResponse)
+_SET_CLASS = Method("Management/SetClass", management.SetClassResponse)
 
 # A larger layout is streamed, so that it neither delays other commands nor hits the size limit.
 _CHUNK_BYTES = 256 << 10
@@ -258,3 +260,48 @@ def set_channel(trip: str, channel: Channel, *, command_id: Id | None = None) ->
         trip_id=trip, command_id=key.bytes, channel=definition.to_channel(channel)
     )
     return Command(trip, key, (request,), replies.receipt, _SET_CHANNEL)
+
+
+@checked
+def set_class(
+    trip: str,
+    name: str,
+    *,
+    zone: str = "",
+    limit: int | None = None,
+    legs: tuple[int, int] | None = None,
+    unlimited: bool = False,
+    rank: int | None = None,
+    nested: bool | None = None,
+    opens_at: datetime | Literal[0] | None = None,
+    closes_at: datetime | Literal[0] | None = None,
+    remove: bool = False,
+    command_id: Id | None = None,
+) -> Command[Receipt]:
+    """Creates, changes or removes a fare class of one zone, or of all zones together.
+
+    `None` keeps a setting. `limit` counts places per leg, on `legs` or else on all. A lower `rank`
+    is cheaper, and a new class is the dearest. A `nested` class may also sell the places of cheaper
+    nested ones. A time of 0 removes that bound of the sale window.
+    """
+
+    def bound(field: str, value: datetime | Literal[0] | None) -> int | None:
+        return None if value is None else wire.to_unix_ms(field, value or None)
+
+    key = id_or_new("command_id", command_id)
+    request = management.SetClassRequest(
+        trip_id=trip,
+        command_id=key.bytes,
+        name=name,
+        zone=zone,
+        limit=None if limit is None else wire.to_uint("limit", limit),
+        legs=wire.to_legs(legs),
+        unlimited=unlimited,
+        rank=None if rank is None else wire.to_uint("rank", rank),
+        opens_at_ms=bound("opens_at", opens_at),
+        closes_at_ms=bound("closes_at", closes_at),
+        remove=remove,
+    )
+    if nested is not None:
+        request.nested = nested
+    return Command(trip, key, (request,), replies.receipt, _SET_CLASS)

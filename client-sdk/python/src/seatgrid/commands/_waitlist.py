@@ -33,6 +33,8 @@ def join_waitlist(
     to_stop: str = "",
     reference: str = "",
     channel: str = "",
+    fare_class: str = "",
+    cheapest_class: bool = False,
     entitlements: Attribute = Attribute.NONE,
     hold_id: Id | None = None,
 ) -> Command[Joined]:
@@ -54,9 +56,11 @@ def join_waitlist(
         to_stop=to_stop,
         reference=reference,
         channel=channel,
+        fare_class=fare_class,
+        cheapest_class=cheapest_class,
         entitlements=entitlements,
     )
-    v4_field = first_set(request, "from_stop", "to_stop")
+    v4_field = first_set(request, "from_stop", "to_stop", "fare_class", "cheapest_class")
     return Command(trip, key, (request,), replies.joined, _JOIN, key, v4_field=v4_field)
 
 
