@@ -34,14 +34,19 @@ function command(request) {
     blockId: request.block_id,
     action: request.action,
     stops: request.stops,
+    fareClass: request.fare_class,
+    cheapestClass: request.cheapest_class,
+    overrideRules: request.override_rules,
+    splitSeats: request.split_seats,
     layout: request.rows && layout(request),
   };
 }
 
-function layout({ rows, standing }) {
+function layout({ rows, standing, units = [] }) {
   const zones = [{ name: "Standard" }];
   if (standing !== undefined) zones.push({ name: "Standing", capacity: standing });
-  return { name: "conformance", zones, rows: rows.map((places) => ({ places })) };
+  const place = (seat) => ({ seat, unit: units.findIndex((unit) => unit.includes(seat)) + 1 });
+  return { name: "conformance", zones, rows: rows.map((row) => ({ places: row.map(place) })) };
 }
 
 const call = (method, fields) => (request, client) =>
@@ -49,8 +54,23 @@ const call = (method, fields) => (request, client) =>
 
 // The scenarios compare a replay with the first result.
 const newHold = (method) => async (request, client) => {
-  const { holdId, fence, expiresAtMs, seats } = await client[method](command(request));
-  return { holdId, fence, expiresAtMs, seats };
+  const held = await client[method](command(request));
+  const { holdId, fence, expiresAtMs, seats, fareClass = "" } = held;
+  return { holdId, fence, expiresAtMs, seats, fareClass, segments: segments(held.places) };
+};
+
+function segments({ segments = [] } = {}) {
+  return segments.map(({ seats, legs }) => ({ seats, legs: [legs.from, legs.to] }));
+}
+
+function bundle({ bundleId, state, expiresAtMs = 0, parts }) {
+  const seats = Object.fromEntries(parts.map((part) => [part.tripId, part.seats]));
+  return { bundleId, state, expiresAtMs, parts: seats };
+}
+
+const onBundle = (method) => (request, client) => {
+  const { tripId, commandId, ttlMs } = command(request);
+  return client[method]({ tripId, commandId, ttlMs, bundleId: request.bundle_id }).then(bundle);
 };
 
 async function collect(items, pick) {
@@ -108,7 +128,35 @@ const operations = {
     return { fences: results.map(({ fence }) => fence) };
   },
 
-  open_trip: call("openTrip"),
+  hold_bundle({ trips, seats, bundle_id: bundleId }, client) {
+    const parts = trips.map((tripId) => ({ type: "hold", tripId, seats }));
+    return client.holdBundle({ bundleId, parts }).then(bundle);
+  },
+  extend_bundle: onBundle("extendBundle"),
+  begin_bundle_payment: onBundle("beginBundlePayment"),
+  confirm_bundle: onBundle("confirmBundle"),
+  release_bundle: onBundle("releaseBundle"),
+  cancel_bundle: onBundle("cancelBundle"),
+  get_bundle: onBundle("getBundle"),
+
+  set_season: ({ season, trips }, client) => client.setSeason({ name: season, tripIds: trips }),
+  delete_season: ({ season }, client) => client.deleteSeason({ name: season }),
+  list_seasons: async ({ prefix }, client) => ({
+    seasons: await collect(client.listSeasons({ prefix }), (season) => season.name),
+  }),
+  async get_season({ season }, client) {
+    const { tripIds, freeSeats } = await client.getSeason({ name: season, seats: true });
+    return { trips: tripIds, freeSeats };
+  },
+  hold_season({ season, seats, quantity, bundle_id: bundleId }, client) {
+    const places = seats ? { type: "hold", seats } : { type: "holdBest", quantity };
+    return client.holdSeason({ name: season, bundleId, places }).then(bundle);
+  },
+
+  open_trip: call("openTrip", (request) => ({
+    rules: { wholeUnits: request.whole_units, noSingleGaps: request.no_single_gaps },
+  })),
+  set_class: call("setClass", ({ name, limit, rank, nested }) => ({ name, limit, rank, nested })),
   update_trip: call("updateTrip"),
   cancel_trip: call("cancelTrip"),
   delete_trip: call("deleteTrip"),
@@ -122,12 +170,22 @@ const operations = {
   reset_group: ({ group, shard, start }, client) => client.resetGroup({ group, shard, to: start }),
 
   async get_trip({ trip }, client) {
-    const { version, totals, seats } = await client.getTrip({ tripId: trip, seats: true });
-    return { version, ...totals, seats: Object.fromEntries(seats.map((s) => [s.name, s.state])) };
+    const {
+      version,
+      totals,
+      seats,
+      classes = [],
+    } = await client.getTrip({ tripId: trip, seats: true });
+    return {
+      version,
+      ...totals,
+      seats: Object.fromEntries(seats.map(({ name, state }) => [name, state])),
+      classes: Object.fromEntries(classes.map(({ name, available }) => [name, available])),
+    };
   },
   async get_hold(request, client) {
     const hold = await client.getHold(command(request));
-    return { ...hold, buyer: hold.buyerId };
+    return { fareClass: "", ...hold, buyer: hold.buyerId, segments: segments(hold) };
   },
   list_trips: async ({ prefix }, client) => ({
     trips: await collect(client.listTrips({ prefix }), (trip) => trip.tripId),
@@ -191,7 +249,9 @@ function snakeCaseKeys(result = {}) {
 
 function describe(error) {
   if (!isSeatgridError(error)) return { kind: "driver", code: "", message: String(error?.stack) };
-  return { ...error, message: error.message, blocking: error.blocking?.map(({ seat }) => seat) };
+  const { message, blocking, nextClass = "", tripId = "" } = error;
+  const seats = blocking?.map(({ seat }) => seat);
+  return { ...error, message, blocking: seats, next_class: nextClass, trip: tripId };
 }
 
 async function answer(request) {

@@ -1,6 +1,7 @@
 // The public client. Each method delegates to the module of its subject.
 
 import { checkArguments, type SchemaName } from "./arguments/schemas.js";
+import * as bundles from "./bundles.js";
 import { buildBatch, builders } from "./commands/build.js";
 import { openTrip } from "./commands/open-trip.js";
 import type * as api from "./commands/types.js";
@@ -18,6 +19,7 @@ import type { Block, Hold, SeatExplanation, Trip, TripSummary } from "./model/st
 import type { CallOptions, ClientOptions } from "./options.js";
 import { previewUpdate, type UpdatePreview } from "./plan.js";
 import * as queries from "./queries.js";
+import * as seasons from "./seasons.js";
 import type { SubscriptionOptions } from "./subscription.js";
 import * as waitlist from "./waitlist.js";
 import { Watch, type WatchQuery } from "./watch.js";
@@ -201,6 +203,11 @@ export class Client implements AsyncDisposable {
     return this.#call("setChannel", manage.setChannel, request, options);
   }
 
+  /** Creates, changes or removes a fare class, also during the sale. */
+  setClass(request: manage.SetClassRequest, options?: CallOptions): Promise<manage.Receipt> {
+    return this.#call("setClass", manage.setClass, request, options);
+  }
+
   /** Gives a booking to another buyer. */
   transfer(request: manage.TransferRequest, options?: CallOptions): Promise<manage.Transferred> {
     return this.#call("transfer", manage.transfer, request, options);
@@ -230,6 +237,87 @@ export class Client implements AsyncDisposable {
     options?: CallOptions,
   ): AsyncIterableIterator<waitlist.WaitlistEntry> {
     return this.#list("listWaitlist", waitlist.listWaitlist, filter, options);
+  }
+
+  /** Holds places on up to 64 trips, all or none. */
+  holdBundle(
+    request: bundles.HoldBundleRequest,
+    options?: CallOptions,
+  ): Promise<bundles.HeldBundle> {
+    return this.#call("holdBundle", bundles.holdBundle, request, options);
+  }
+
+  /** Sets the TTL of every part. */
+  extendBundle(
+    request: bundles.ExtendBundleRequest,
+    options?: CallOptions,
+  ): Promise<bundles.Bundle> {
+    return this.#call("extendBundle", bundles.extendBundle, request, options);
+  }
+
+  /** Keeps every part from expiring until the payment window ends. Call it before charging. */
+  beginBundlePayment(
+    request: bundles.BeginBundlePaymentRequest,
+    options?: CallOptions,
+  ): Promise<bundles.Bundle> {
+    return this.#call("beginBundlePayment", bundles.beginBundlePayment, request, options);
+  }
+
+  /** Confirms every part or none. A refusal is final, and releases the bundle. */
+  confirmBundle(
+    request: bundles.ConfirmBundleRequest,
+    options?: CallOptions,
+  ): Promise<bundles.Bundle> {
+    return this.#call("confirmBundle", bundles.confirmBundle, request, options);
+  }
+
+  /** Releases every part of a bundle that is not confirmed. */
+  releaseBundle(bundle: bundles.BundleRef, options?: CallOptions): Promise<bundles.Bundle> {
+    return this.#call("releaseBundle", bundles.releaseBundle, bundle, options);
+  }
+
+  /** Cancels the remaining parts of a confirmed bundle. Retry it until it succeeds. */
+  cancelBundle(bundle: bundles.BundleRef, options?: CallOptions): Promise<bundles.Bundle> {
+    return this.#call("cancelBundle", bundles.cancelBundle, bundle, options);
+  }
+
+  /** Returns a bundle and its parts. */
+  getBundle(bundle: bundles.BundleRef, options?: CallOptions): Promise<bundles.Bundle> {
+    return this.#call("getBundle", bundles.getBundle, bundle, options);
+  }
+
+  /** Creates or replaces a season. Its tickets are not affected. */
+  setSeason(season: seasons.Season, options?: CallOptions): Promise<void> {
+    return this.#call("setSeason", seasons.setSeason, season, options);
+  }
+
+  /** Removes a season, but not its trips or tickets. Succeeds if there is none. */
+  deleteSeason(season: { name: string }, options?: CallOptions): Promise<void> {
+    return this.#call("deleteSeason", seasons.deleteSeason, season, options);
+  }
+
+  /** Returns a season and the places that are free on all its trips. */
+  getSeason(
+    query: seasons.SeasonQuery,
+    options?: CallOptions,
+  ): Promise<seasons.SeasonAvailability> {
+    return this.#call("getSeason", seasons.getSeason, query, options);
+  }
+
+  /** Holds the same places on all trips of a season, as one bundle. */
+  holdSeason(
+    request: seasons.HoldSeasonRequest,
+    options?: CallOptions,
+  ): Promise<bundles.HeldBundle> {
+    return this.#call("holdSeason", seasons.holdSeason, request, options);
+  }
+
+  /** Lists seasons by name. Each page is read when it is needed. */
+  listSeasons(
+    filter: { prefix?: string } = {},
+    options?: CallOptions,
+  ): AsyncIterableIterator<seasons.Season> {
+    return this.#list("listSeasons", seasons.listSeasons, filter, options);
   }
 
   /** Returns a trip, its totals and optionally its seats. Linearizable by default. */

@@ -55,8 +55,12 @@ export class RefusedError extends SeatgridError {
   readonly field: string = "";
   /** Conflicting seats, at most 16. */
   readonly blocking: BlockingSeat[] = [];
-  /** Names of free seats to try instead. */
+  /** Names of free seats to try instead. For `SELECTION_RULE`: the nearest valid choice. */
   readonly alternatives: string[] = [];
+  /** For `CLASS_CLOSED`: the cheapest class that has the places, if any. */
+  readonly nextClass: string | undefined;
+  /** For a bundle or season: the trip that refused. */
+  readonly tripId: string | undefined;
   /** When the first conflicting hold expires. */
   readonly retryAtMs: number | undefined;
   /** The conflicting fencing token, for `HOLD_FENCED` and `HOLD_LOST`. */

@@ -2,6 +2,16 @@
 
 /// <reference lib="esnext.disposable" preserve="true" />
 
+export type {
+  BeginBundlePaymentRequest,
+  Bundle,
+  BundlePart,
+  BundleRef,
+  ConfirmBundleRequest,
+  ExtendBundleRequest,
+  HeldBundle,
+  HoldBundleRequest,
+} from "./bundles.js";
 export { Client } from "./client.js";
 export type * from "./commands/types.js";
 export {
@@ -32,6 +42,7 @@ export type {
   DeleteTripRequest,
   Receipt,
   SetChannelRequest,
+  SetClassRequest,
   Transferred,
   TransferRequest,
   TripUpdate,
@@ -50,6 +61,7 @@ export type {
 } from "./model/basics.js";
 export type {
   Channel,
+  FareClass,
   Layout,
   Place,
   Row,
@@ -59,11 +71,12 @@ export type {
   Zone,
   ZoneMapping,
 } from "./model/definition.js";
-export type { HoldPlaces, ListsPlaces, Part } from "./model/places.js";
+export type { HoldPlaces, ListsPlaces, Part, Segment } from "./model/places.js";
 export type {
   Block,
   Change,
   Hold,
+  HoldLinks,
   Owner,
   OwnerState,
   Seat,
@@ -76,6 +89,7 @@ export type {
 export type { CallOptions, ClientOptions, TlsOptions } from "./options.js";
 export type { AllocationChange, Move, Retiming, UpdatePlan, UpdatePreview } from "./plan.js";
 export type { HoldFilter, SeatQuery, TripQuery } from "./queries.js";
+export type { HoldSeasonRequest, Season, SeasonAvailability, SeasonQuery } from "./seasons.js";
 export type { Subscription, SubscriptionOptions } from "./subscription.js";
 export { SeatMapView, type ViewedTrip } from "./view/seat-map.js";
 export type { Joined, WaitlistEntry, WaitlistFilter, WaitlistStatus } from "./waitlist.js";

@@ -7,7 +7,14 @@ import type { Dispatcher } from "./dispatcher.js";
 import { invalid } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/management.js";
 import { newId, parseId } from "./ids.js";
-import { attributeBits, required, wireText, type SeatAttribute } from "./model/basics.js";
+import {
+  attributeBits,
+  required,
+  wireMs,
+  wireText,
+  type Legs,
+  type SeatAttribute,
+} from "./model/basics.js";
 import * as definition from "./model/definition.js";
 import { presentPlaces, type HoldPlaces } from "./model/places.js";
 import type { CallOptions } from "./options.js";
@@ -21,7 +28,7 @@ export interface TripUpdate {
   /** All stops. They match the old ones by id, station or name, or by index with `renameStops`. */
   stops?: readonly (definition.Stop | string)[];
   renameStops?: boolean;
-  /** Replaces all rules. */
+  /** Replaces all rules, also the selection rules. To change one, spread `trip.rules`. */
   rules?: definition.SaleRules;
   /** New capacities of general-admission zones. */
   capacities?: readonly { zone: string; capacity: number }[];
@@ -61,6 +68,27 @@ export interface SetChannelRequest extends TripCommand {
   channel: definition.Channel;
 }
 
+/** Omitted fields keep their value. A new class has no limit or window, and is the dearest. */
+export interface SetClassRequest extends TripCommand {
+  name: string;
+  /** Default: the class counts all zones together. */
+  zone?: string;
+  /** Places per leg, on `legs` or else on all. */
+  limit?: number;
+  legs?: Legs;
+  /** Removes the limits of all legs. */
+  unlimited?: boolean;
+  /** Lower is cheaper. */
+  rank?: number;
+  /** Whether it may also sell the places of cheaper nested classes. */
+  nested?: boolean;
+  /** The sale window. 0 removes a bound. */
+  opensAtMs?: number;
+  closesAtMs?: number;
+  /** Removes the class. Its holds and bookings stay. */
+  remove?: boolean;
+}
+
 export interface TransferRequest extends HoldCommand {
   /** The new buyer. */
   buyerId: string;
@@ -91,13 +119,13 @@ export async function updateTrip(
   const { tripId, force, ifVersion, ifPlan } = request;
   // On the wire, the `planId` of an older cluster would skip the check.
   if (ifPlan === 0n) throw invalid("ifPlan", "needs cluster version 4; use ifVersion");
-  const needs = feature(tripId, { ifPlan }) ?? updateFeature(request);
   const wire = pb.UpdateTripRequest.create({
     update: wireUpdate(request),
     force,
     ifVersion,
     ifPlan,
   });
+  const needs = feature(tripId, { ifPlan }) ?? updateFeature(request);
   return receipt(await sendCommand(dispatcher, methods.updateTrip, request, wire, options, needs));
 }
 
@@ -128,6 +156,28 @@ export async function setChannel(
 ): Promise<Receipt> {
   const wire = pb.SetChannelRequest.create({ channel: definition.wireChannel(request.channel) });
   return receipt(await sendCommand(dispatcher, methods.setChannel, request, wire, options));
+}
+
+export async function setClass(
+  dispatcher: Dispatcher,
+  request: SetClassRequest,
+  options?: CallOptions,
+): Promise<Receipt> {
+  const { name, zone, limit, legs, unlimited, rank, nested, remove } = request;
+  const wire = pb.SetClassRequest.create({
+    name,
+    zone,
+    limit,
+    legs,
+    unlimited,
+    rank,
+    nested,
+    remove,
+  });
+  for (const bound of ["opensAtMs", "closesAtMs"] as const) {
+    if (request[bound] !== undefined) wire[bound] = wireMs(bound, request[bound]);
+  }
+  return receipt(await sendCommand(dispatcher, methods.setClass, request, wire, options));
 }
 
 export async function transfer(
@@ -168,6 +218,7 @@ export function updateFeature(update: TripUpdate): Feature | undefined {
     sourceKey: update.sourceKey,
     zoneMapping: update.zoneMapping?.length,
     ...definition.newStopFields(update.stops),
+    ...definition.selectionFields(update),
   });
 }
 

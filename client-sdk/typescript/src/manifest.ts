@@ -7,7 +7,7 @@ import { RefusedError } from "./errors.js";
 import type { Legs } from "./model/basics.js";
 import type { Hold, Trip } from "./model/state.js";
 import type { CallOptions } from "./options.js";
-import { getTrip, listHolds, READ_ATTEMPTS } from "./queries.js";
+import { getHold, getTrip, listHolds, READ_ATTEMPTS } from "./queries.js";
 
 /** Excel needs the byte order mark to read UTF-8. */
 const CSV_HEADER =
@@ -29,8 +29,11 @@ export interface ManifestQuery {
 export interface Manifest {
   /** The trip, without its seats. */
   trip: Trip;
-  /** With the names of their stops. Ordered by boarding stop, then by time of sale. */
-  bookings: (Hold & { origin: string; destination: string })[];
+  /**
+   * With the names of their stops. Ordered by boarding stop, then by time of sale. A split booking
+   * is one entry, whose `seatChanges` read like `change to 4B at Bonn`.
+   */
+  bookings: (Hold & { origin: string; destination: string; seatChanges?: string[] })[];
 }
 
 export async function manifest(
@@ -39,21 +42,49 @@ export async function manifest(
   options?: CallOptions,
 ): Promise<Manifest> {
   const readTrip = (): Promise<Trip> => getTrip(dispatcher, { tripId, seats: true }, options);
-  const filter = { tripId, legs, states: ["CONFIRMED" as const] };
   for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) {
     const before = await readTrip();
-    const stopName = (index: number): string => before.stops[index]?.name ?? "";
-    const bookings: Manifest["bookings"] = [];
-    for await (const booking of listHolds(dispatcher, filter, options)) {
-      const { from, to } = booking.legs;
-      bookings.push({ ...booking, origin: stopName(from), destination: stopName(to) });
-    }
+    const holds = await readBookings(dispatcher, { tripId, legs }, options);
+    const bookings = holds.map((booking) => withStops(booking, before));
     const trip = await readTrip();
     if (!isDeepStrictEqual(placeNames(before), placeNames(trip))) continue;
     bookings.sort((a, b) => a.legs.from - b.legs.from || a.grantedAtMs - b.grantedAtMs);
     return { trip: { ...trip, seats: [] }, bookings };
   }
   throw new RefusedError("VERSION_MISMATCH", "the trip changed while its manifest was read");
+}
+
+async function readBookings(
+  dispatcher: Dispatcher,
+  query: ManifestQuery,
+  options?: CallOptions,
+): Promise<Hold[]> {
+  const bookings = new Map<string, Hold>();
+  const split = new Set<string>();
+  for await (const hold of listHolds(dispatcher, { ...query, states: ["CONFIRMED"] }, options)) {
+    if (hold.splitOf === undefined) bookings.set(hold.holdId, hold);
+    else split.add(hold.splitOf);
+  }
+  // The first segment of a split booking may lie outside the legs.
+  for (const holdId of [...split].filter((id) => !bookings.has(id))) {
+    const booking = await getHold(dispatcher, { tripId: query.tripId, holdId }, options);
+    if (booking.state === "CONFIRMED") bookings.set(holdId, booking);
+  }
+  return [...bookings.values()];
+}
+
+function withStops(booking: Hold, { stops }: Trip): Manifest["bookings"][number] {
+  const stopName = (index: number): string => stops[index]?.name ?? "";
+  const later = booking.segments?.slice(1) ?? [];
+  const seatChanges = later.map(
+    ({ seats, legs }) => `change to ${seats.join(" ")} at ${stopName(legs.from)}`,
+  );
+  return {
+    ...booking,
+    origin: stopName(booking.legs.from),
+    destination: stopName((later.at(-1) ?? booking).legs.to),
+    ...(later.length > 0 && { seatChanges }),
+  };
 }
 
 /** What the legs and places of a booking refer to. */
@@ -69,7 +100,7 @@ export function manifestCsv({ bookings }: Manifest): string {
   const rows = bookings.map((booking) => {
     const { seats, zone, quantity, origin, destination, buyerId, reference, channel } = booking;
     const cells = [
-      ...[seats.join(" "), zone].map(textCell),
+      ...[[seats.join(" "), ...(booking.seatChanges ?? [])].join("; "), zone].map(textCell),
       Math.max(seats.length, quantity),
       ...[origin, destination, buyerId, reference, channel].map(textCell),
       `"${booking.holdId}"`,

@@ -1,9 +1,10 @@
 // Joins, leaves and reads the waitlists of trips.
 
-import { stopsFeature, wireHoldBest } from "./commands/build.js";
+import { holdFeature, wireHoldBest } from "./commands/build.js";
 import { supersededHold } from "./commands/superseded.js";
 import type { HoldBestRequest, HoldCommand, HoldRef } from "./commands/types.js";
 import type { Dispatcher } from "./dispatcher.js";
+import { RefusedError } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/waitlist.js";
 import { formatId, newId, parseId } from "./ids.js";
 import { receipt, sendCommand, type Receipt } from "./management.js";
@@ -20,6 +21,8 @@ export interface Joined extends Receipt, HoldRef {
   queuePosition: number | undefined;
   /** The places of the offer, if there is one. */
   places?: HoldPlaces;
+  /** The class of the offer, if it has one. */
+  fareClass?: string;
 }
 
 /** A waiting party, with the fields of its request. */
@@ -45,10 +48,14 @@ export async function joinWaitlist(
   options?: CallOptions,
 ): Promise<Joined> {
   const { id, value } = wireHoldBest(request, newId);
+  if (value.splitSeats || value.overrideRules) {
+    const option = value.splitSeats ? "splitSeats" : "overrideRules";
+    throw new RefusedError("NOT_SUPPORTED", `a waitlist entry cannot have ${option}`);
+  }
   const rpc = {
     shard: dispatcher.shardOf(value.tripId),
     write: { id },
-    needs: stopsFeature(value),
+    needs: holdFeature(value),
   };
   const wire = pb.JoinWaitlistRequest.create(value);
   const reply = await dispatcher.call(methods.joinWaitlist, wire, rpc, options);
@@ -56,7 +63,8 @@ export async function joinWaitlist(
   const refusal = supersededHold({ ...reply, position: result.position }, "HOLD_FENCED");
   if (refusal !== undefined) throw refusal;
   const queuePosition = reply.queuePosition || undefined;
-  return { ...result, ...presentPlaces(reply), tripId: value.tripId, holdId: id, queuePosition };
+  const offer = { ...presentPlaces(reply), ...(reply.fareClass && { fareClass: reply.fareClass }) };
+  return { ...result, ...offer, tripId: value.tripId, holdId: id, queuePosition };
 }
 
 export async function leaveWaitlist(

@@ -25,6 +25,7 @@ const RARE_FORMS = [
   { "name": "A \\" # b", /* " # */ "zones": [{"name": "A"}, {"name": "B", "seats": ["x"]},], // "
     "zone": "A", "first_number": "7", "columns": {"2": ["Quiet "]}, "derive": ["aisle"], # c
     "ranks": {"9": ["x"], "2": ["x", "e\\u0301"]}, "focal_point": ["x", 9007199254740993],
+    "units": [["x"], ["é", 9007199254740993]],
     "sections": [
       {"names": [1.0, "𝒜"], "seat_name": "{deck:02}{row}-{number:3}", "rank": 4,
        "rows": {"from": "A", "to": "G", "step": 2, "except": ["C"], "pattern": "3..1 __ L"}},

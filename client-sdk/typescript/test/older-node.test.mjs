@@ -33,6 +33,9 @@ test("an option is not sent to a node that would ignore it", async (t) => {
   const calls = {
     fromStop: client.hold({ tripId, seats: ["1A"], fromStop: "B" }),
     toStop: client.joinWaitlist({ tripId, quantity: 1, toStop: "B" }),
+    fareClass: client.hold({ tripId, seats: ["1A"], fareClass: "Saver" }),
+    splitSeats: client.holdBest({ tripId, quantity: 1, splitSeats: true }),
+    noSingleGaps: client.updateTrip({ tripId, rules: { noSingleGaps: true } }),
     ifFence: client.batch({ tripId, commands: [{ type: "cancel", holdId, ifFence: 1n }] }),
     ifPlan: client.updateTrip({ tripId, force: true, ifPlan: 1n }),
     ifVersion: client.cancelTrip({ tripId, ifVersion: 1n }),

@@ -97,6 +97,12 @@ test("every method refuses an unknown option by name", async () => {
   const valid = {
     batch: [{ commands: [] }],
     setChannel: [{ channel: {} }],
+    setClass: [{ name: "Saver" }],
+    holdBundle: [{ parts: [] }],
+    setSeason: [{ name: "opera" }],
+    deleteSeason: [{ name: "opera" }],
+    getSeason: [{ name: "opera" }],
+    holdSeason: [{ name: "opera", places: { type: "hold" } }],
     readFeed: [{ from: "end" }],
     resetGroup: [{ to: "end" }],
     guard: [{ holdId: newId() }],

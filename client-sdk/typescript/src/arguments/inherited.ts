@@ -6,8 +6,9 @@ import type { Given, Rules } from "./checks.js";
 const words = (list: string): Set<string> => new Set(list.split(/\s+/));
 
 const PLACES = "tripId holdId buyerId seats zone quantity legs allPlaces";
+const LINKS = "fareClass splitOf bundleTripId";
 const OUTCOME = `tripId holdId blockId seats allPlaces places position replayed state fence left
-  expiresAtMs pinnedUntilMs reacquired results version moved ended queuePosition`;
+  expiresAtMs pinnedUntilMs reacquired results version moved ended queuePosition fareClass`;
 const OWNER = words(`${PLACES} seatNumbers state fence expiresAtMs reason`);
 
 /** The fields of each kind of result, and of `openTrip`, by a field that identifies the kind. */
@@ -17,14 +18,14 @@ const RESULTS = Object.entries({
   replayed: OUTCOME,
   position: OUTCOME,
   grantedAtMs: `${PLACES} position state fence expiresAtMs reference channel entitlements origin
-    destination`,
+    destination segments seatChanges ${LINKS}`,
   joinedAtMs: `${PLACES} queuePosition require avoid prefer adjacent ttlMs reference channel
-    entitlements`,
+    entitlements fareClass cheapestClass`,
   createdAtMs: `${PLACES} blockId reason`,
   atMs: `${PLACES} version position kind seatNumbers after previousBuyerId offset reference channel
-    definition`,
+    definition ${LINKS}`,
   liveHolds: `tripId title stops rules version incarnation position frozen closed cancelled totals
-    zones seats channels source sourceKey owners`,
+    zones seats channels source sourceKey owners classes`,
   layout: "title stops rules source sourceKey",
   active: "tripId shard",
   moves: `version kept moved unfit planId retimed shrunk allocations retimings zoneMapping
@@ -37,7 +38,7 @@ const RESULTS = Object.entries({
 /** The options of related requests, which programs build from one object. */
 export const SALE = `tripId commandId holdId blockId buyerId legs fromStop toStop ttlMs reference
   channel entitlements seats seatNumbers zone quantity require avoid prefer adjacent windowMs fence
-  late give take reason type expiresAtMs state`;
+  late give take reason type expiresAtMs state fareClass cheapestClass overrideRules splitSeats`;
 export const TRIP = `tripId commandId title layout stops renameStops rules capacities source
   sourceKey zoneMapping force archive`;
 export const READ = `${SALE} ${TRIP} ifVersion ifPlan ifFence ifIncarnation action commands seat

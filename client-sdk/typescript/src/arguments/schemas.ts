@@ -1,5 +1,6 @@
 // The options of every method.
 
+import type * as bundles from "../bundles.js";
 import type * as api from "../commands/types.js";
 import type { GroupOptions } from "../feed/consumer.js";
 import type { ResetGroupRequest } from "../feed/groups.js";
@@ -12,6 +13,7 @@ import { wireEnum, type Legs } from "../model/basics.js";
 import type * as definition from "../model/definition.js";
 import type { CallOptions, ClientOptions, TlsOptions } from "../options.js";
 import type { HoldFilter, SeatQuery, TripQuery } from "../queries.js";
+import type * as seasons from "../seasons.js";
 import type { WaitlistFilter } from "../waitlist.js";
 import type { WatchQuery } from "../watch.js";
 import {
@@ -43,7 +45,7 @@ const legs = object<Legs>({ from: stopIndex, to: stopIndex });
 
 const seat = textOr(
   object<definition.Place>(
-    { ...named("seat", "zone"), attributes: names, rank: count },
+    { ...named("seat", "zone"), attributes: names, rank: count, unit: count },
     ignoring("number", "name", "state", "row", "place", "deck"),
   ),
 );
@@ -71,6 +73,8 @@ const rules = object<definition.SaleRules>({
   ...named("closeOffsetMs", "archiveAfterMs"),
   closeAtDeparture: flag,
   companionNeedsAccessible: flag,
+  wholeUnits: flag,
+  noSingleGaps: flag,
   entitlements: names,
 });
 const channel = object<definition.Channel>(
@@ -100,6 +104,9 @@ const update = {
 const newHold = {
   ...named("tripId", "holdId", "buyerId", "ttlMs", "reference", "channel", "fromStop", "toStop"),
   afterDeparture: flag,
+  fareClass: converted,
+  cheapestClass: flag,
+  overrideRules: flag,
   legs,
 };
 
@@ -132,6 +139,7 @@ const commands: Record<keyof api.Commands, Check> = {
       prefer: names,
       entitlements: names,
       adjacent: flag,
+      splitSeats: flag,
     },
     holding,
   ),
@@ -162,9 +170,23 @@ const commands: Record<keyof api.Commands, Check> = {
   ),
 };
 
-const batchCommand: Check = (name, value, lenient) => {
-  const type = (value as api.BatchCommand | null)?.type;
-  wireEnum("type", commands, type!)(name, value, lenient);
+/** For a request that has the name of its method as `type`. */
+function typed(checks: Record<string, Check>): Check {
+  return (name, value, lenient) => {
+    const type = (value as { type: string } | null)?.type;
+    wireEnum("type", checks, type!)(name, value, lenient);
+  };
+}
+
+const batchCommand = typed(commands);
+const { hold, holdBest, holdQuantity } = commands;
+const bundlePart = typed({ hold, holdBest, holdQuantity });
+const bundle = named("tripId", "bundleId");
+const ofBundle = ignoring("state", "parts", "expiresAtMs", "replayed");
+const bundleRef = object<bundles.BundleRef>(bundle, ofBundle);
+const ofSeason = {
+  ...ignoring("tripIds", "countedTripIds", "zones", "freeSeats"),
+  required: ["name"],
 };
 
 const start = textOr(object({ offset: uint64, timeMs: converted }, inherits(FEED)));
@@ -198,6 +220,48 @@ const schemas = {
   setChannel: object<manage.SetChannelRequest>(
     { ...tripCommand, channel },
     { ...inherits(TRIP), required: ["channel"] },
+  ),
+  setClass: object<manage.SetClassRequest>(
+    {
+      ...tripCommand,
+      ...named("opensAtMs", "closesAtMs"),
+      name: text,
+      zone: text,
+      limit: count,
+      legs,
+      unlimited: flag,
+      rank: count,
+      nested: flag,
+      remove: flag,
+    },
+    { required: ["name"] },
+  ),
+  holdBundle: object<bundles.HoldBundleRequest>(
+    { bundleId: converted, parts: list(bundlePart) },
+    { required: ["parts"] },
+  ),
+  extendBundle: object<bundles.ExtendBundleRequest>(
+    { ...bundle, ...named("commandId", "ttlMs") },
+    ofBundle,
+  ),
+  beginBundlePayment: object<bundles.BeginBundlePaymentRequest>(
+    { ...bundle, ...named("commandId", "windowMs") },
+    ofBundle,
+  ),
+  confirmBundle: object<bundles.ConfirmBundleRequest>({ ...bundle, late: converted }, ofBundle),
+  releaseBundle: bundleRef,
+  cancelBundle: bundleRef,
+  getBundle: bundleRef,
+  setSeason: object<seasons.Season>({ name: text, tripIds: converted }, ofSeason),
+  deleteSeason: object({ name: text }, ofSeason),
+  listSeasons: object(named("prefix")),
+  getSeason: object<seasons.SeasonQuery>(
+    { name: text, onlyTripIds: converted, seats: flag, channel: text },
+    { required: ["name"] },
+  ),
+  holdSeason: object<seasons.HoldSeasonRequest>(
+    { ...named("bundleId", "onlyTripIds"), name: text, places: bundlePart },
+    { required: ["name", "places"] },
   ),
   transfer: object<manage.TransferRequest>(
     { ...holdCommand, buyerId: converted, fence: uint64, entitlements: names },

@@ -214,6 +214,7 @@ export function wireHoldBest(
     avoid: attributeBits("avoid", request.avoid),
     prefer: attributeBits("prefer", request.prefer),
     adjacent: request.adjacent,
+    splitSeats: request.splitSeats,
     entitlements: attributeBits("entitlements", request.entitlements),
   });
   const id = setHoldFields(value, request, generateId);
@@ -237,6 +238,9 @@ function setHoldFields(
   wire.reference = wireText("reference", request.reference);
   wire.channel = wireText("channel", request.channel);
   wire.afterDeparture = request.afterDeparture ?? false;
+  wire.fareClass = wireText("fareClass", request.fareClass);
+  wire.cheapestClass = request.cheapestClass ?? false;
+  wire.overrideRules = request.overrideRules ?? false;
   return request.holdId === undefined ? id : formatId(wire.holdId);
 }
 
@@ -249,7 +253,7 @@ function holdCommand(
     const reply = unwrap("held", answer);
     const seats =
       reply.seats.length === 0 && wire.$case === "hold" ? wire.value.seats : reply.seats;
-    const held = {
+    const held: api.Held = {
       tripId: wire.value.tripId,
       holdId: id,
       fence: reply.fence,
@@ -260,9 +264,10 @@ function holdCommand(
       position: position(reply.position),
       replayed: reply.replayed,
     };
+    if (reply.fareClass !== "") held.fareClass = reply.fareClass;
     return reply.places === undefined ? held : { ...held, ...presentPlaces(reply) };
   };
-  return { id, wire, needs: stopsFeature(wire.value), result };
+  return { id, wire, needs: holdFeature(wire.value), result };
 }
 
 /** The ids in a batch are derived, so a duplicate of the batch has them too. */
@@ -270,12 +275,20 @@ function isPrivate(request: api.NewHold, generateId: () => string): boolean {
   return !request.holdId && generateId === newId;
 }
 
-export function stopsFeature({
-  tripId,
-  fromStop,
-  toStop,
-}: Pick<api.NewHold, "tripId" | "fromStop" | "toStop">): Feature | undefined {
-  return fromStop || toStop ? feature(tripId, { fromStop, toStop }) : undefined;
+export function holdFeature(
+  wire: (pb.HoldRequest | pb.HoldBestRequest | pb.HoldQuantityRequest) & { splitSeats?: boolean },
+): Feature | undefined {
+  const { tripId, fromStop, toStop, fareClass, cheapestClass, overrideRules, splitSeats } = wire;
+  const isPlain = !(
+    fromStop ||
+    toStop ||
+    fareClass ||
+    cheapestClass ||
+    overrideRules ||
+    splitSeats
+  );
+  if (isPlain) return undefined;
+  return feature(tripId, { fromStop, toStop, fareClass, cheapestClass, overrideRules, splitSeats });
 }
 
 function target(request: api.HoldRef, id: string | undefined): Partial<pb.ReleaseRequest> {

@@ -5,7 +5,13 @@ import * as pb from "../generated/seatgrid/v1/inventory.js";
 import { Row } from "../generated/seatgrid/v1/types.js";
 import { parseOptionalId } from "../ids.js";
 import { required, wireText } from "../model/basics.js";
-import { newStopFields, wireLayout, wireRules, wireStop } from "../model/definition.js";
+import {
+  newStopFields,
+  selectionFields,
+  wireLayout,
+  wireRules,
+  wireStop,
+} from "../model/definition.js";
 import type { CallOptions } from "../options.js";
 import { feature } from "../routing/features.js";
 import { encode, methods } from "../transport/methods.js";
@@ -30,8 +36,12 @@ export async function openTrip(
     source: request.source,
     sourceKey,
   });
-  const needs = feature(tripId, { sourceKey, ...newStopFields(request.stops) });
   const layout = wireLayout(request.layout);
+  const needs = feature(tripId, {
+    sourceKey,
+    ...newStopFields(request.stops),
+    ...selectionFields(request),
+  });
   value.layout = layout;
   if (encode(pb.OpenTripRequest, value).length <= CHUNK_BYTES) {
     const open = command(id, { $case: "openTrip", value }, "opened", opened);

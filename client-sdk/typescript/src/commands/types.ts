@@ -41,6 +41,12 @@ export interface NewHold {
   channel?: string;
   /** Exempts a hold, but not a waitlist entry, from `closeAtDeparture`. Needs cluster version 4. */
   afterDeparture?: boolean;
+  /** The class that the places count against. The fields from here on need cluster version 4. */
+  fareClass?: string;
+  /** Takes the cheapest class that is open on all legs. */
+  cheapestClass?: boolean;
+  /** Skips the selection rules, and the limit and sale window of `fareClass`. */
+  overrideRules?: boolean;
 }
 
 export type HoldRequest = NewHold & {
@@ -61,6 +67,11 @@ export interface HoldBestRequest extends NewHold {
   prefer?: readonly SeatAttribute[];
   /** Requires adjacent seats, which are otherwise only preferred. */
   adjacent?: boolean;
+  /**
+   * If no seats are free for the whole ride, grants it with the fewest seat changes, which
+   * `places.segments` lists. Needs cluster version 4.
+   */
+  splitSeats?: boolean;
   entitlements?: readonly SeatAttribute[];
 }
 
@@ -155,8 +166,13 @@ export interface Held extends HoldResult, HoldRef, ListsPlaces {
   /** The fencing token, checked on confirm. */
   fence: bigint;
   expiresAtMs: number;
-  /** The seat names chosen by the server, or else the names in the request. */
+  /**
+   * The seat names chosen by the server, or else the names in the request. For a split hold, those
+   * of the first of `places.segments`.
+   */
   seats: string[];
+  /** The class that the places count against, if any. */
+  fareClass?: string;
 }
 
 export interface Extended extends HoldResult {

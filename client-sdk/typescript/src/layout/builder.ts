@@ -86,6 +86,19 @@ export class Builder {
     this.mark(at, names, (seat) => this.#focus.push(seat));
   }
 
+  /** Must follow all marks that set zones. */
+  markUnit(at: Source, names: string[], unit: number): void {
+    checkRange(at, "seats in the unit", names.length, limits.MAX_UNIT_SEATS, 1);
+    let zone: number | undefined;
+    this.mark(at, names, (seat) => {
+      const error = (why: string): Error => at.error(`seat ${JSON.stringify(seat.seat)} ${why}`);
+      if (seat.unit !== 0) throw error("is already in a unit");
+      if (seat.zone !== (zone ??= seat.zone))
+        throw error("is not in the zone of the unit's first seat");
+      seat.unit = unit;
+    });
+  }
+
   /** Limits the work spent on names that refer to seats or rows without adding any. */
   countReferences(at: Source, count: number): void {
     checkRange(at, "references to seats and rows", (this.#references += count), limits.MAX_VALUES);

@@ -67,7 +67,7 @@ class Drawing {
       if (/[,;](?:$|[^,;]*[,;])/.test(word))
         throw unexpected(at, word, "seat names separated by spaces");
       if (gaps > 0) places.push(...Array<null>(gaps).fill(null));
-      else places.push({ seat: word, zone, attributes: 0, rank: 0 });
+      else places.push({ seat: word, zone, attributes: 0, rank: 0, unit: 0 });
     }
     this.builder.addRow(at, { name: trim(name), deck: this.#deck.name, places }, this.#derive);
   }

@@ -9,6 +9,7 @@ export const MAX_PLACES_PER_ROW = 4_096;
 export const MAX_ZONES = 1_024;
 export const MAX_CAPACITY = 1_000_000;
 export const MAX_RANK = 65_535;
+export const MAX_UNIT_SEATS = 32;
 
 export const MAX_SEAT_NAME_BYTES = 32;
 export const MAX_ZONE_NAME_BYTES = 64;

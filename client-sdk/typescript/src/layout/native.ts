@@ -11,7 +11,7 @@ import { defaultScope, narrow, SCOPE_KEYS, type Scope } from "./scope.js";
 /** A layout has rows, or decks under one of three synonyms. */
 const CONTENT_KEYS = ["rows", "decks", "coaches", "sections"];
 const LAYOUT_KEYS = [
-  ...["format", "name", "zones", "first_number", "marks", "ranks", "focal_point"],
+  ...["format", "name", "zones", "first_number", "marks", "ranks", "focal_point", "units"],
   ...CONTENT_KEYS,
   ...SCOPE_KEYS,
 ];
@@ -58,4 +58,7 @@ function readMarks(root: Cursor, builder: Builder): void {
   }
   const focus = root.get("focal_point");
   if (focus) builder.markFocalPoint(focus, focus.isList ? focus.labels() : [focus.label()]);
+  for (const [index, unit] of root.get("units")?.items().entries() ?? []) {
+    builder.markUnit(unit, unit.labels(), index + 1);
+  }
 }

@@ -85,7 +85,7 @@ class Plan {
         const long = `${prefixes.long}-${number}`;
         name = this.#unusedName(fitsSeatName(long) ? long : `${prefixes.short}-${number}`);
       }
-      return { seat: name, zone, attributes: 0, rank: 0, x, y };
+      return { seat: name, zone, attributes: 0, rank: 0, unit: 0, x, y };
     });
   }
 

@@ -52,7 +52,7 @@ function patternPlaces(pattern: Cursor, scope: Scope, zone: number): Definition[
     const attributes = scope.attributes | scope.column(place);
     return (deck, row, number) => {
       const seat = scope.seatName({ deck, row, place, number: String(number) });
-      return { seat, zone, attributes, rank: scope.rank };
+      return { seat, zone, attributes, rank: scope.rank, unit: 0 };
     };
   });
 }
@@ -63,7 +63,7 @@ function listedPlaces(list: Cursor, outer: Scope, builder: Builder): Definition[
     const scope = item.isObject ? narrow(outer, item.only(SEAT_KEYS), builder) : outer;
     const seat = (item.isObject ? item.need("name") : item).label();
     const zone = zoneOf(item, scope, builder);
-    return () => ({ seat, zone, attributes: scope.attributes, rank: scope.rank });
+    return () => ({ seat, zone, attributes: scope.attributes, rank: scope.rank, unit: 0 });
   });
 }
 

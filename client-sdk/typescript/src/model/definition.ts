@@ -45,6 +45,8 @@ export interface Place {
   attributes?: readonly SeatAttribute[];
   /** `holdBest` prefers lower ranks. Unranked seats come last. */
   rank?: number;
+  /** Seats with the same number, from 1, form a table or compartment. Needs cluster version 4. */
+  unit?: number;
 }
 
 export interface Stop {
@@ -88,6 +90,8 @@ export interface TripDefinition {
   incarnation: bigint;
   source: bigint;
   sourceKey: string;
+  /** All fare classes, if it has any. */
+  classes?: FareClass[];
 }
 
 export interface SaleRules {
@@ -118,6 +122,10 @@ export interface SaleRules {
   companionNeedsAccessible?: boolean;
   /** Archives the trip this long after the last time in its stops. */
   archiveAfterMs?: number;
+  /** Sells the seats of a `Place.unit` only all together. This and the next need version 4. */
+  wholeUnits?: boolean;
+  /** Refuses a choice that leaves a free seat without a free neighbour, if another would not. */
+  noSingleGaps?: boolean;
 }
 
 /** Seats or a quota reserved for a box office or agent. */
@@ -131,19 +139,36 @@ export interface Channel {
   releaseAtMs?: number;
 }
 
+/** A limit on the places that are sold at one fare. */
+export interface FareClass {
+  name: string;
+  /** Empty if it counts all zones together. */
+  zone: string;
+  /** Places per leg. Undefined for no limit. */
+  limit: number | undefined;
+  /** The legs that have another limit. Leg n starts at stop n. */
+  legLimits: { leg: number; limit: number }[];
+  /** Lower is cheaper. */
+  rank: number;
+  /** Whether it may also sell the places of cheaper nested classes. */
+  nested: boolean;
+  opensAtMs: number | undefined;
+  closesAtMs: number | undefined;
+}
+
 export function wireLayout(layout: Layout): pb.Layout {
   if (!Array.isArray((layout as Partial<Layout> | undefined)?.zones)) {
     throw invalid("layout", "must have a list of zones");
   }
   const zones = new Map(layout.zones.map((zone, index) => [zone.name, index]));
   const place = (given: Place | string | null): pb.Place => {
-    const { seat, zone, attributes, rank }: Place =
+    const { seat, zone, attributes, rank, unit }: Place =
       typeof given === "string" || given === null ? { seat: given ?? "" } : given;
     const index = zone === undefined ? 0 : zones.get(zone);
     if (index === undefined) throw invalid("layout", `has no zone ${JSON.stringify(zone)}`);
     if (typeof seat !== "string") throw invalid("layout", "has a place without a seat name");
     const bits = attributeBits("attributes", attributes);
-    return pb.Place.create({ seat, zone: index, attributes: bits, rank });
+    return pb.Place.create({ seat, zone: index, attributes: bits, rank, unit });
   };
   const row = ({ deck, places }: Partial<Row>): Partial<pb.Row> => {
     if (places === undefined) throw invalid("layout", "has a row without places");
@@ -160,10 +185,16 @@ export function wireLayout(layout: Layout): pb.Layout {
 }
 
 export function layout({ name, zones, rows }: pb.Layout): Layout {
-  const place = ({ seat, zone, attributes, rank }: pb.Place): Place | null =>
+  const place = ({ seat, zone, attributes, rank, unit }: pb.Place): Place | null =>
     seat === ""
       ? null
-      : { seat, zone: zones[zone]?.name, attributes: attributeNames(attributes), rank };
+      : {
+          seat,
+          zone: zones[zone]?.name,
+          attributes: attributeNames(attributes),
+          rank,
+          ...(unit > 0 && { unit }),
+        };
   return {
     name,
     zones: zones.map((zone) => ({ name: zone.name, capacity: zone.generalAdmissionCapacity })),
@@ -204,6 +235,23 @@ export function newStopFields(stops?: readonly (Stop | string)[]): Record<string
   return Object.fromEntries(names.map((name) => [`stops.${name}`, isUsed(name)]));
 }
 
+/** Like `newStopFields`, for the selection rules and the units of a layout. */
+export function selectionFields({
+  rules,
+  layout,
+}: {
+  rules?: SaleRules;
+  layout?: Layout;
+}): Record<string, unknown> {
+  const hasUnit = (place: Place | string | null): unknown =>
+    typeof place !== "string" && place?.unit;
+  return {
+    wholeUnits: rules?.wholeUnits,
+    noSingleGaps: rules?.noSingleGaps,
+    unit: layout?.rows?.some((row) => row.places.some(hasUnit)),
+  };
+}
+
 const RULE_TIMES = [
   "saleOpensAtMs",
   "saleClosesAtMs",
@@ -226,6 +274,8 @@ export function wireRules(rules: SaleRules): pb.SaleRules {
     closeOffsetMs: BigInt(closeOffsetMs),
     entitlements: attributeBits("entitlements", rules.entitlements),
     companionNeedsAccessible: rules.companionNeedsAccessible,
+    wholeUnits: rules.wholeUnits,
+    noSingleGaps: rules.noSingleGaps,
   });
   for (const name of RULE_TIMES) wire[name] = wireMs(name, rules[name]);
   return wire;
@@ -240,6 +290,8 @@ export function saleRules(wire: pb.SaleRules = pb.SaleRules.create()): SaleRules
     closeOffsetMs: Number(wire.closeOffsetMs),
     entitlements: attributeNames(wire.entitlements),
     companionNeedsAccessible: wire.companionNeedsAccessible,
+    wholeUnits: wire.wholeUnits,
+    noSingleGaps: wire.noSingleGaps,
   };
   for (const name of RULE_TIMES) rules[name] = optionalMs(wire[name]);
   return rules;
@@ -259,12 +311,19 @@ export function channel({ name, seats, zone, quota, releaseAtMs }: pb.Channel): 
   return { name, seats, zone, quota, releaseAtMs: optionalMs(releaseAtMs) };
 }
 
-export function tripDefinition(wire: WireDefinition): TripDefinition {
+export function fareClass(wire: pb.FareClass): FareClass {
+  const { name, zone, limit, legLimits, rank, nested } = wire;
+  const [opensAtMs, closesAtMs] = [wire.opensAtMs, wire.closesAtMs].map(optionalMs);
+  return { name, zone, limit, legLimits, rank, nested, opensAtMs, closesAtMs };
+}
+
+export function tripDefinition({ classes, ...wire }: WireDefinition): TripDefinition {
   return {
     ...wire,
     stops: wire.stops.map(stop),
     rules: saleRules(wire.rules),
     layout: wire.layout && layout(wire.layout),
     channels: wire.channels.map(channel),
+    ...(classes.length > 0 && { classes: classes.map(fareClass) }),
   };
 }

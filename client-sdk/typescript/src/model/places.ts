@@ -1,6 +1,7 @@
 // The places of a hold, and how a result's own places differ from a caller's selection.
 
 import type * as pb from "../generated/seatgrid/v1/inventory.js";
+import { formatId } from "../ids.js";
 import { legs, type Legs } from "./basics.js";
 
 /** The places that a hold or booking had when the reply was sent. */
@@ -13,6 +14,16 @@ export interface HoldPlaces {
   legs: Legs;
   /** Whether a trip update or a swap has given the hold other places than it was granted. */
   moved: boolean;
+  /** For a split booking: all segments in travel order. `seats` and `legs` are the first's. */
+  segments?: Segment[];
+}
+
+/** The seats of a split booking between two changes. */
+export interface Segment {
+  /** Its id in listings and in the feed. The first segment has the id of the booking. */
+  holdId: string;
+  seats: string[];
+  legs: Legs;
 }
 
 /** Selects seats or general-admission places. Omit both for all of them. */
@@ -67,5 +78,17 @@ export class AllPlaces {
 
 /** Returns the `places` property of a result, or no property if the reply has none. */
 export function presentPlaces({ places }: { places?: pb.HoldPlaces }): { places?: HoldPlaces } {
-  return places === undefined ? {} : { places: { ...places, legs: legs(places.legs) } };
+  if (places === undefined) return {};
+  const { segments, ...first } = places;
+  return { places: { ...first, legs: legs(first.legs), ...presentSegments(segments) } };
+}
+
+/** Returns the `segments` property of a result, or no property if the hold is not split. */
+export function presentSegments(wire: pb.SeatSegment[]): { segments?: Segment[] } {
+  const segment = (each: pb.SeatSegment): Segment => ({
+    holdId: formatId(each.holdId),
+    seats: each.seats,
+    legs: legs(each.legs),
+  });
+  return wire.length === 0 ? {} : { segments: wire.map(segment) };
 }

@@ -18,8 +18,17 @@ import {
   type SeatAttribute,
   type SeatState,
 } from "./basics.js";
-import { channel, saleRules, stop, type Channel, type SaleRules, type Stop } from "./definition.js";
-import { AllPlaces, type ListsPlaces } from "./places.js";
+import {
+  channel,
+  fareClass,
+  saleRules,
+  stop,
+  type Channel,
+  type FareClass,
+  type SaleRules,
+  type Stop,
+} from "./definition.js";
+import { AllPlaces, presentSegments, type ListsPlaces, type Segment } from "./places.js";
 
 export interface Trip {
   tripId: string;
@@ -47,6 +56,12 @@ export interface Trip {
   sourceKey?: string;
   /** Only in the snapshots of a watch that has `withOwners`. */
   owners?: Owner[];
+  /**
+   * Its fare classes, if it has any: by zone, then cheapest first. Over the requested legs, `used`
+   * counts the places held or booked on the fullest leg, and `available` those still on sale. A
+   * watch does not update the counts.
+   */
+  classes?: (FareClass & { used: number; available: number })[];
 }
 
 export interface Totals {
@@ -69,6 +84,8 @@ export interface Seat {
   place: number;
   deck: number;
   rank: number;
+  /** Its table or compartment, if it has one. */
+  unit?: number;
 }
 
 export interface TripSummary {
@@ -78,8 +95,17 @@ export interface TripSummary {
   active: boolean;
 }
 
+/** What a hold belongs to. Each field is set only if it applies. */
+export interface HoldLinks {
+  fareClass?: string;
+  /** For a later segment of a split booking: the id of the booking. */
+  splitOf?: string;
+  /** For a part of a bundle: the bundle's lead trip. The bundle has the same id as the hold. */
+  bundleTripId?: string;
+}
+
 /** A hold or booking. */
-export interface Hold extends ListsPlaces {
+export interface Hold extends ListsPlaces, HoldLinks {
   tripId: string;
   holdId: string;
   buyerId: string;
@@ -97,6 +123,8 @@ export interface Hold extends ListsPlaces {
   reference: string;
   channel: string;
   entitlements: SeatAttribute[];
+  /** For a split booking: all segments in travel order. `seats` and `legs` are those of one. */
+  segments?: Segment[];
 }
 
 /** Places that are withdrawn from sale. */
@@ -168,6 +196,11 @@ export interface SeatOwner extends OwnerState {
 }
 
 export function trip(wire: pb.GetTripResponse): Trip {
+  const classes = wire.classes.map((each) => ({
+    ...fareClass(each),
+    used: each.used,
+    available: each.available,
+  }));
   return {
     tripId: wire.tripId,
     title: wire.title,
@@ -181,8 +214,9 @@ export function trip(wire: pb.GetTripResponse): Trip {
     cancelled: wire.cancelled,
     totals: pb.Totals.create(wire.totals),
     zones: wire.zones.map((zone) => ({ ...zone, totals: pb.Totals.create(zone.totals) })),
-    seats: wire.seats.map((seat) => ({
+    seats: wire.seats.map(({ unit, ...seat }) => ({
       ...seat,
+      ...(unit > 0 && { unit }),
       state: seatState(seat.state),
       attributes: attributeNames(seat.attributes),
     })),
@@ -190,10 +224,12 @@ export function trip(wire: pb.GetTripResponse): Trip {
     channels: wire.channels.map((each) => ({ ...channel(each), used: each.used })),
     source: wire.source,
     ...(wire.sourceKey && { sourceKey: wire.sourceKey }),
+    ...(classes.length > 0 && { classes }),
   };
 }
 
-export function hold(wire: pb.GetHoldResponse): Hold {
+export function hold(response: pb.GetHoldResponse): Hold {
+  const { fareClass, splitOf, bundleTripId, segments, ...wire } = response;
   const holdId = formatId(wire.holdId);
   return {
     ...wire,
@@ -205,6 +241,20 @@ export function hold(wire: pb.GetHoldResponse): Hold {
     expiresAtMs: Number(wire.expiresAtMs),
     position: position(wire.position),
     entitlements: attributeNames(wire.entitlements),
+    ...holdLinks({ fareClass, splitOf, bundleTripId }),
+    ...presentSegments(segments),
+  };
+}
+
+export function holdLinks({
+  fareClass,
+  splitOf,
+  bundleTripId,
+}: Pick<pb.GetHoldResponse, keyof HoldLinks>): HoldLinks {
+  return {
+    ...(fareClass && { fareClass }),
+    ...(splitOf.length > 0 && { splitOf: formatId(splitOf) }),
+    ...(bundleTripId && { bundleTripId }),
   };
 }
 

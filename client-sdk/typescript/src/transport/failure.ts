@@ -128,6 +128,8 @@ export class Failure {
         state: seatState(each.state),
       })),
       alternatives: problem.alternatives,
+      nextClass: problem.nextClass || undefined,
+      tripId: problem.tripId || undefined,
       retryAtMs: optionalMs(problem.retryAtMs),
       fence: problem.fence || undefined,
       requested: problem.requested,

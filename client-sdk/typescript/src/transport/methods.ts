@@ -3,11 +3,13 @@
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 
 import { InvalidRequestError, messageOf } from "../errors.js";
+import { BundlesDefinition as bundles } from "../generated/seatgrid/v1/bundles.js";
 import { ChangesDefinition as changes } from "../generated/seatgrid/v1/changes.js";
 import { ClusterDefinition as cluster } from "../generated/seatgrid/v1/cluster.js";
 import { FeedDefinition as feed } from "../generated/seatgrid/v1/feed.js";
 import { InventoryDefinition as inventory } from "../generated/seatgrid/v1/inventory.js";
 import { ManagementDefinition as management } from "../generated/seatgrid/v1/management.js";
+import { SeasonsDefinition as seasons } from "../generated/seatgrid/v1/seasons.js";
 import { WaitlistDefinition as waitlist } from "../generated/seatgrid/v1/waitlist.js";
 
 /** A node's limit of 4 MiB per message, less space for a pipelined command's envelope. */
@@ -45,6 +47,7 @@ export const methods = {
   cancelTrip: method(management, management.methods.cancelTrip),
   deleteTrip: method(management, management.methods.deleteTrip),
   setChannel: method(management, management.methods.setChannel),
+  setClass: method(management, management.methods.setClass),
   transfer: method(management, management.methods.transfer),
   listHolds: method(management, management.methods.listHolds),
   listBlocks: method(management, management.methods.listBlocks),
@@ -52,6 +55,18 @@ export const methods = {
   leaveWaitlist: method(waitlist, waitlist.methods.leaveWaitlist),
   getWaitlistEntry: method(waitlist, waitlist.methods.getWaitlistEntry),
   listWaitlist: method(waitlist, waitlist.methods.listWaitlist),
+  holdBundle: method(bundles, bundles.methods.holdBundle),
+  extendBundle: method(bundles, bundles.methods.extendBundle),
+  beginBundlePayment: method(bundles, bundles.methods.beginBundlePayment),
+  confirmBundle: method(bundles, bundles.methods.confirmBundle),
+  releaseBundle: method(bundles, bundles.methods.releaseBundle),
+  cancelBundle: method(bundles, bundles.methods.cancelBundle),
+  getBundle: method(bundles, bundles.methods.getBundle),
+  setSeason: method(seasons, seasons.methods.setSeason),
+  deleteSeason: method(seasons, seasons.methods.deleteSeason),
+  listSeasons: method(seasons, seasons.methods.listSeasons),
+  getSeason: method(seasons, seasons.methods.getSeason),
+  holdSeason: method(seasons, seasons.methods.holdSeason),
   watch: method(changes, changes.methods.watch),
   readFeed: method(feed, feed.methods.readFeed),
   updateGroup: method(feed, feed.methods.updateGroup),

@@ -30,9 +30,19 @@ export class Vehicle {
       for (const [place, given] of places.entries()) {
         if (given === null) continue;
         const seat = typeof given === "string" ? { seat: given } : given;
-        const { seat: name, zone = zones[0]!.name, rank = 0 } = seat;
+        const { seat: name, zone = zones[0]!.name, rank = 0, unit = 0 } = seat;
         const attributes = [...(seat.attributes ?? [])];
-        seats.push({ number: seats.length, name, zone, attributes, row, place, deck, rank });
+        seats.push({
+          number: seats.length,
+          name,
+          zone,
+          attributes,
+          row,
+          place,
+          deck,
+          rank,
+          ...(unit > 0 && { unit }),
+        });
       }
     }
     return new Vehicle(seats, zones);

@@ -1,0 +1,119 @@
+// Named sets of trips with one layout. Needs cluster version 4.
+
+import { heldBundle, wirePart, type BundlePart, type HeldBundle } from "./bundles.js";
+import type { Dispatcher } from "./dispatcher.js";
+import { invalid } from "./errors.js";
+import * as pb from "./generated/seatgrid/v1/seasons.js";
+import { newId, parseId } from "./ids.js";
+import { required, wireNames, wireText } from "./model/basics.js";
+import type { CallOptions } from "./options.js";
+import { PAGE_SIZE } from "./queries.js";
+import { methods } from "./transport/methods.js";
+
+export interface Season {
+  /** Has the syntax of a trip id. */
+  name: string;
+  /** 1 to 64 trips that have the same seats and zones. */
+  tripIds: readonly string[];
+}
+
+export interface SeasonQuery {
+  name: string;
+  /** Counts only these trips of the season. Default: those that are on sale. */
+  onlyTripIds?: readonly string[];
+  /** Whether to list the free seats. */
+  seats?: boolean;
+  /** Counts the places of this channel instead of those on general sale. */
+  channel?: string;
+}
+
+/** A season, and the places that are free on all legs of all its `countedTripIds`. */
+export interface SeasonAvailability extends Season {
+  countedTripIds: string[];
+  /** `capacity` is the smallest on any counted trip. */
+  zones: { zone: string; generalAdmission: boolean; capacity: number; free: number }[];
+  /** In layout order. Empty unless requested. */
+  freeSeats: string[];
+}
+
+type WithoutTrip<Part> = Part extends unknown ? Omit<Part, "tripId"> : never;
+
+export interface HoldSeasonRequest {
+  name: string;
+  /** The bundle's id and idempotency key, a UUID. Default: a new one. */
+  bundleId?: string;
+  /** The request for each trip. It cannot name legs, stops or seat numbers. */
+  places: WithoutTrip<BundlePart>;
+  /** Holds only these trips of the season, such as its `countedTripIds`. Default: all. */
+  onlyTripIds?: readonly string[];
+}
+
+export async function setSeason(
+  dispatcher: Dispatcher,
+  { name, tripIds }: Season,
+  options?: CallOptions,
+): Promise<void> {
+  const request = { season: { name, tripIds: wireNames("tripIds", tripIds) } };
+  const rpc = { ...route(dispatcher, name), write: { id: undefined } };
+  await dispatcher.call(methods.setSeason, request, rpc, options);
+}
+
+export async function deleteSeason(
+  dispatcher: Dispatcher,
+  { name }: { name: string },
+  options?: CallOptions,
+): Promise<void> {
+  const rpc = { ...route(dispatcher, name), write: { id: undefined } };
+  await dispatcher.call(methods.deleteSeason, { name }, rpc, options);
+}
+
+export async function* listSeasons(
+  dispatcher: Dispatcher,
+  { prefix }: { prefix?: string },
+  options?: CallOptions,
+): AsyncGenerator<Season, void> {
+  const request = { prefix: wireText("prefix", prefix), pageSize: PAGE_SIZE, pageToken: "" };
+  do {
+    const page = await dispatcher.call(methods.listSeasons, request, { shard: 0 }, options);
+    yield* page.seasons;
+    request.pageToken = page.nextPageToken;
+  } while (request.pageToken !== "");
+}
+
+export async function getSeason(
+  dispatcher: Dispatcher,
+  { name, onlyTripIds, seats, channel }: SeasonQuery,
+  options?: CallOptions,
+): Promise<SeasonAvailability> {
+  const request = pb.GetSeasonRequest.create({ name, tripIds: only(onlyTripIds), seats, channel });
+  const rpc = route(dispatcher, name);
+  const { season, ...free } = await dispatcher.call(methods.getSeason, request, rpc, options);
+  return { ...required("season", season), ...free };
+}
+
+export async function holdSeason(
+  dispatcher: Dispatcher,
+  { name, bundleId: id = newId(), places, onlyTripIds }: HoldSeasonRequest,
+  options?: CallOptions,
+): Promise<HeldBundle> {
+  const request = {
+    name,
+    bundleId: parseId("bundleId", id),
+    places: wirePart({ ...places, tripId: "" }),
+    tripIds: only(onlyTripIds),
+  };
+  const rpc = { ...route(dispatcher, name), write: { id } };
+  const { held } = await dispatcher.call(methods.holdSeason, request, rpc, options);
+  return heldBundle(id, required("bundle", held));
+}
+
+/** Any node answers, and checks the name. Its hash spreads seasons over the leaders. */
+function route(dispatcher: Dispatcher, name: string): { shard: number; timeoutMs: number } {
+  return { shard: dispatcher.shardOf(dispatcher.hash(name)), timeoutMs: dispatcher.longTimeoutMs };
+}
+
+/** On the wire an empty list means all trips, which a computed empty selection never intends. */
+function only(tripIds: readonly string[] | undefined): string[] {
+  if (tripIds?.length === 0) throw invalid("onlyTripIds", "is empty; omit it to select all trips");
+  return wireNames("onlyTripIds", tripIds);
+}
