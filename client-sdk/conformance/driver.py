@@ -31,6 +31,8 @@ KINDS = {
 KEYWORDS = (
     *("seats", "quantity", "zone", "adjacent", "buyer", "legs", "from_stop", "to_stop", "ttl_ms"),
     *("reference", "give", "take", "stops", "hold_id", "block_id", "command_id", "fence"),
+    *("fare_class", "cheapest_class", "override_rules", "split_seats"),
+    *("name", "limit", "rank", "nested"),
 )
 ON_A_HOLD = ("extend", "begin_payment", "confirm", "cancel", "swap", "transfer", "leave_waitlist")
 
@@ -61,19 +63,44 @@ def unix_ms(time: datetime) -> int:
 
 
 def held_json(held: seatgrid.Held) -> Json:
-    times = {"expires_at_ms": unix_ms(held.expires_at)}
-    return {"hold_id": str(held.id), "fence": held.fence, "seats": held.seats} | times
+    details = {"expires_at_ms": unix_ms(held.expires_at)} | product_json(held)
+    return {"hold_id": str(held.id), "fence": held.fence, "seats": held.seats} | details
+
+
+def product_json(hold: seatgrid.Held | seatgrid.HoldInfo) -> Json:
+    segments = [{"seats": it.seats, "legs": it.legs} for it in hold.segments]
+    return {"fare_class": hold.fare_class, "segments": segments}
 
 
 def layout(request: Json) -> seatgrid.Layout:
     zones = [seatgrid.Zone("Standard")]
     if "standing" in request:
         zones.append(seatgrid.Zone("Standing", request["standing"]))
-    return seatgrid.Layout([seatgrid.Row(row) for row in request["rows"]], zones)
+    units = {seat: n for n, unit in enumerate(request.get("units", ()), 1) for seat in unit}
+    rows = ([seatgrid.Place(it, unit=units.get(it, 0)) for it in row] for row in request["rows"])
+    return seatgrid.Layout([seatgrid.Row(row) for row in rows], zones)
+
+
+def bundle_arguments(request: Json) -> tuple[list[object], Json]:
+    """Like `arguments`, for bundles and seasons."""
+    match request["op"]:
+        case "hold_bundle":
+            parts = [commands.hold(trip, request["seats"]) for trip in request["trips"]]
+            return [parts], pick(request, "bundle_id")
+        case "hold_season":
+            build = commands.hold if "seats" in request else commands.hold_best
+            hold = build(request["season"], **pick(request, "seats", "quantity"))
+            return [hold], pick(request, "bundle_id")
+        case "set_season" | "delete_season":
+            return [request["season"]], pick(request, "trips")
+    bundle = seatgrid.BundleRef(request["trip"], request["bundle_id"])
+    return [bundle], pick(request, "ttl_ms", "command_id")
 
 
 def arguments(request: Json) -> tuple[list[object], Json]:
     """The positional and keyword arguments of a command's method."""
+    if {"bundle", "season"} & set(request["op"].split("_")):
+        return bundle_arguments(request)
     op, trip, fields = request["op"], request["trip"], pick(request, *KEYWORDS)
     if op in ON_A_HOLD:
         fence = 0 if op == "cancel" else fields.pop("fence", 0)
@@ -82,6 +109,8 @@ def arguments(request: Json) -> tuple[list[object], Json]:
         return [seatgrid.HoldRef(trip, UUID(request["hold_id"]))], {}
     if op == "block":
         fields["block_id"] = fields.pop("command_id", None)
+    if rules := pick(request, "whole_units", "no_single_gaps"):
+        fields["rules"] = seatgrid.SaleRules(**rules)
     positional = {
         "open_trip": lambda: [trip, layout(request)],
         "update_trip": lambda: [trip, seatgrid.TripUpdate(layout=layout(request))],
@@ -97,6 +126,10 @@ def result_json(result: object) -> Json:
     match result:
         case seatgrid.Held():
             return held_json(result)
+        case seatgrid.Bundle(bundle_id=key, state=state, parts=parts, expires_at=time):
+            times = {"expires_at_ms": unix_ms(time) if time else 0}
+            seats = {part.trip: part.seats for part in parts}
+            return {"bundle_id": str(key), "state": state.name, "parts": seats} | times
         case seatgrid.Extended(expires_at=time):
             return {"expires_at_ms": unix_ms(time)}
         case seatgrid.PaymentBegun(pinned_until=time):
@@ -125,6 +158,7 @@ def batch_json(batch: seatgrid.FeedBatch | seatgrid.Delivery) -> Json:
 
 def error_json(error: seatgrid.SeatgridError) -> Json:
     details = ("field", "replayed", "alternatives", "requested", "available", "superseded")
+    details += ("next_class", "trip")
     return {
         "kind": KINDS[type(error)],
         "code": error.code.name,
@@ -171,11 +205,22 @@ class Driver:
                 trip = await call(client.get_trip, request["trip"], seats=True)
                 totals = {name: getattr(trip.totals, name) for name in ("free", "held", "sold")}
                 seats = {seat.name: seat.state.name for seat in trip.seats}
-                return {"version": trip.version, "seats": seats} | totals
+                classes = {it.name: it.available for it in trip.classes}
+                return {"version": trip.version, "seats": seats, "classes": classes} | totals
             case "get_hold":
                 hold = await call(client.get_hold, request["trip"], request["hold_id"])
                 names = ("seats", "buyer", "reference", "fence")
-                return {"state": hold.state.name} | {name: getattr(hold, name) for name in names}
+                fields = {name: getattr(hold, name) for name in names}
+                return {"state": hold.state.name} | fields | product_json(hold)
+            case "get_bundle":
+                bundle = await call(client.get_bundle, request["trip"], request["bundle_id"])
+                return result_json(bundle)
+            case "get_season":
+                season = await call(client.get_season, request["season"], seats=True)
+                return {"trips": season.trips, "free_seats": season.free_seats}
+            case "list_seasons":
+                seasons = await collect(client.list_seasons(request["prefix"]))
+                return {"seasons": [it.name for it in seasons]}
             case "list_trips":
                 return {
                     "trips": [it.id for it in await collect(client.list_trips(request["prefix"]))]

@@ -48,6 +48,34 @@ def new_group(observer, trip):
     return opened(observer, trip) | {"group": trip, "shard": observer.shard(trip)}
 
 
+def two_trips(observer, trip):
+    """`trip` is the lead trip of their bundles, so it is the last to be confirmed."""
+    return {"trips": [observer.open_trip(it, rows=1) for it in (f"also-{trip}", trip)]}
+
+
+def bundled(observer, trip):
+    bundle_id = new_id()
+    parts = [{"seats": {"trip_id": it} | ONE_SEAT} for it in two_trips(observer, trip)["trips"]]
+    observer.call("Bundles/HoldBundle", bundle_id=id_bytes(bundle_id), parts=parts)
+    return {"bundle_id": bundle_id}
+
+
+def booked_bundle(observer, trip):
+    bundle = bundled(observer, trip)
+    observer.call("Bundles/ConfirmBundle", trip_id=trip, bundle_id=id_bytes(bundle["bundle_id"]))
+    return bundle
+
+
+def new_season(observer, trip):
+    return two_trips(observer, trip) | {"season": trip}
+
+
+def season(observer, trip):
+    trips = two_trips(observer, trip)["trips"]
+    observer.call("Seasons/SetSeason", season={"name": trip, "trip_ids": trips})
+    return {"season": trip}
+
+
 def changes(observer, trip, shard):
     """Returns a function that lists the kinds of the trip's changes from now on."""
     offset = observer.read_feed(shard, end=True).next_offset
@@ -56,6 +84,14 @@ def changes(observer, trip, shard):
 
 def group_offsets(observer, trip, shard):
     return lambda: [state.offset for state in observer.groups(trip).values()]
+
+
+def season_changes(observer, trip, shard):
+    def count():
+        return len(observer.call("Seasons/ListSeasons", prefix=trip).seasons)
+
+    before = count()
+    return lambda: {1: ["SET"], 0: [], -1: ["DELETED"]}[count() - before]
 
 
 @dataclass(frozen=True)
@@ -76,6 +112,20 @@ LARGE = [[f"{row:016}{seat:016}" for seat in range(100)] for row in range(75)]
 ONE_SEAT = {"seats": ["1A"]}
 
 CASES = {
+    "Bundles/BeginBundlePayment": Case(
+        bundled, "begin_bundle_payment", {}, ["PAYMENT_BEGUN"], {"state": "PAYING"}
+    ),
+    "Bundles/CancelBundle": Case(
+        booked_bundle, "cancel_bundle", {}, ["CANCELLED"], {"state": "CANCELLED"}
+    ),
+    "Bundles/ConfirmBundle": Case(
+        bundled, "confirm_bundle", {}, ["PAYMENT_BEGUN", "CONFIRMED"], {"state": "CONFIRMED"}
+    ),
+    "Bundles/ExtendBundle": Case(bundled, "extend_bundle", {"ttl_ms": 900_000}, ["EXTENDED"]),
+    "Bundles/HoldBundle": Case(two_trips, "hold_bundle", ONE_SEAT, ["HELD"], {"state": "HELD"}),
+    "Bundles/ReleaseBundle": Case(
+        bundled, "release_bundle", {}, ["RELEASED"], {"state": "RELEASED"}
+    ),
     "Feed/UpdateGroup": Case(
         new_group, "reset_group", {"start": "oldest"}, [0], {"offset": 0}, group_offsets
     ),
@@ -107,6 +157,7 @@ CASES = {
     "Management/SetChannel": Case(
         opened, "set_channel", {"channel": "agent"} | ONE_SEAT, ["UPDATED"]
     ),
+    "Management/SetClass": Case(opened, "set_class", {"name": "Saver", "limit": 1}, ["UPDATED"]),
     "Management/Transfer": Case(booked, "transfer", {"buyer": "bob"}, ["TRANSFERRED"]),
     "Management/UpdateTrip": Case(
         nearly_full,
@@ -115,6 +166,9 @@ CASES = {
         ["SWAPPED_OUT", "UPDATED", "SWAPPED_IN"],
         {"moved": 1},
     ),
+    "Seasons/DeleteSeason": Case(season, "delete_season", {}, ["DELETED"], observe=season_changes),
+    "Seasons/HoldSeason": Case(season, "hold_season", {"quantity": 1}, ["HELD"], {"state": "HELD"}),
+    "Seasons/SetSeason": Case(new_season, "set_season", {}, ["SET"], observe=season_changes),
     "Waitlist/JoinWaitlist": Case(
         nearly_full, "join_waitlist", {"quantity": 3}, ["WAITLIST_JOINED"], {"queue_position": 1}
     ),

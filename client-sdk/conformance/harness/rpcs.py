@@ -11,6 +11,7 @@ def _names(**methods):
 EXEMPT = {
     "It changes nothing.": _names(
         Backup="ExportShard ReadLog ExportMetadata",
+        Bundles="GetBundle",
         Changes="Watch",
         Cluster="GetTopology GetStatus GetAudit",
         Faults="ListFaults",
@@ -19,11 +20,13 @@ EXEMPT = {
         Management="PreviewUpdate ListHolds ListBlocks",
         Membership="ListMembers GetRebalance",
         Monitoring="GetActivity",
+        Seasons="GetSeason ListSeasons",
         Security="ListTokens ListRevokedCertificates ListTenants GetUsage ListAuditLog",
         Waitlist="GetWaitlistEntry ListWaitlist",
     ),
     "Only nodes call it.": _names(
         Control="DescribeCluster RegisterNode ProposeMetadata OpenLink",
+        Parts="RunPart GetAvailability AwaitMetadata",
         Peer="Replicate Vote HandOver Recall InstallSnapshot",
     ),
     "It carries the requests of other RPCs, whose cases run over it.": _names(Inventory="Pipeline"),
@@ -56,4 +59,4 @@ def mutating():
 def id_field(rpc):
     """The request field that makes a retry recognisable, if there is one."""
     fields = requests()[rpc].fields_by_name
-    return next((name for name in ("command_id", "hold_id") if name in fields), None)
+    return next((name for name in ("command_id", "hold_id", "bundle_id") if name in fields), None)

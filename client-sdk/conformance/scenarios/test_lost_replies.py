@@ -30,7 +30,7 @@ def test_a_command_whose_reply_is_lost_executes_once(connect, observer, proxies,
         trip = f"trip-{new_id()}"
         request = {"trip": trip} | case.prepare(observer, trip) | case.fields
         if resender == "application" and (key := rpcs.id_field(rpc)):
-            request[key] = new_id()
+            request.setdefault(key, new_id())
         effect = case.observe(observer, trip, client.shard_of(trip=trip).shard)
         client.warm_up(trip)
 
