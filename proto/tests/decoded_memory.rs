@@ -128,10 +128,13 @@ fn decoding_allocation_is_bounded() {
     let command = size_of::<pb::PipelineCommand>();
     let hold_of_one = field(1, &field(2, &field(4, b"")));
     let holds = fit(command + size_of::<String>());
+    // The list that exceeds the limit depends on whether the last command still fits.
+    let room = MAX_DECODED_LIST_BYTES % (command + size_of::<String>());
+    let last_list = if room < command { "commands" } else { "seats" };
     let nested = (0..49).fold(Vec::new(), |inner, _| field(15, &field(3, &inner)));
     for case in [
         ("commands", elements(field(1, b""), &[]), fit(command), "commands"),
-        ("holds of a seat", elements(hold_of_one, &[]), holds, "commands"),
+        ("holds of a seat", elements(hold_of_one, &[]), holds, last_list),
         ("nested batches", elements(field(1, &nested), &[]), fit(50 * command), "commands"),
     ] {
         bounded::<pb::PipelineRequest>(case);
