@@ -34,6 +34,8 @@ const MIGRATIONS: &[Migration] = &[
     ("order search", include_str!("../migrations/0023_order_search.sql")),
     ("counter", include_str!("../migrations/0024_counter.sql")),
     ("sellers", include_str!("../migrations/0025_sellers.sql")),
+    ("fare classes", include_str!("../migrations/0026_fare_classes.sql")),
+    ("bundles", include_str!("../migrations/0027_bundles.sql")),
 ];
 
 #[base::boxed]

@@ -6,6 +6,8 @@ use serde::{Deserialize, Deserializer};
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Booking {
     pub id: String,
+    /// Absent in the responses of earlier releases.
+    hold_id: Option<String>,
     journey_id: Option<String>,
     pub trip_id: String,
     pub title: String,
@@ -48,6 +50,11 @@ fn unix_ms<'de, D: Deserializer<'de>>(value: D) -> Result<i64, D::Error> {
 impl Booking {
     pub fn order_id(&self) -> &str {
         self.journey_id.as_ref().unwrap_or(&self.id)
+    }
+
+    /// The id of its hold, which is unique only on its trip.
+    pub fn hold_id(&self) -> &str {
+        self.hold_id.as_ref().unwrap_or(&self.id)
     }
 
     pub fn is_confirmed(&self) -> bool {

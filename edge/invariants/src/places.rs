@@ -15,6 +15,7 @@ pub struct Hold {
     pub trip_id: String,
     pub buyer_id: String,
     pub confirmed: bool,
+    pub fare_class: String,
     pub ride: Ride,
 }
 
@@ -33,6 +34,7 @@ impl Hold {
                 times_ms: [from.departure_ms, to.arrival_ms].map(u64::cast_signed),
             },
             buyer_id: hold.buyer_id,
+            fare_class: hold.fare_class,
         })
     }
 }

@@ -13,6 +13,7 @@ use crate::guests::GuestCheckout;
 use crate::hooks::Hooks;
 use crate::payments::Provider;
 use crate::pricing::Pricing;
+use crate::seasons::AvailabilityCache;
 use crate::tickets;
 
 pub type App = Arc<Services>;
@@ -31,6 +32,7 @@ pub const SERVICES: &[Service] = &[
     crate::orders::SERVICE,
     crate::pricing::SERVICE,
     crate::receipts::SERVICE,
+    crate::seasons::SERVICE,
     crate::seat_maps::SERVICE,
     crate::tickets::SERVICE,
 ];
@@ -44,6 +46,7 @@ pub struct Services {
     pub load: Load,
     pub(crate) guest_checkout: GuestCheckout,
     pub pricing: Pricing,
+    pub(crate) seasons: AvailabilityCache,
     pub provider: Option<Provider>,
     /// Weak, because the layer above owns this one.
     hooks: OnceLock<Weak<dyn Hooks>>,
@@ -65,6 +68,7 @@ impl Services {
             load: Load::default(),
             guest_checkout: GuestCheckout::default(),
             pricing: Pricing::new(store),
+            seasons: AvailabilityCache::default(),
             provider: Provider::new(config, store)?,
             hooks: OnceLock::new(),
             below,

@@ -10,7 +10,6 @@ use std::time::Duration;
 use base::cluster::Gate;
 use base::error::Result;
 use base::jobs::Payload as _;
-use base::store::sql;
 use base::time::Time;
 use client_sdk::ids::{HoldId, ShardId, TripId};
 use client_sdk::pb::{self, ChangeKind};
@@ -21,7 +20,7 @@ use crate::app::{App, Service, Tasks};
 use crate::catalog::offsets::{self, Checkpoint};
 use crate::catalog::sync::{self, FollowShow};
 use crate::catalog::{definitions, shows};
-use crate::orders::bookings::Booking;
+use crate::orders::bookings;
 use crate::orders::jobs::FollowBooking;
 
 /// Lets the changes of a busy shard accumulate between reads.
@@ -159,18 +158,15 @@ async fn follow_booking(app: &App, record: &pb::FeedChange) -> Result<()> {
         ChangeKind::SwappedIn => None,
         _ => return Ok(()),
     };
-    let Ok(booking) = HoldId::from_slice(&change.hold_id) else { return Ok(()) };
-    // Hold ids are unique only within a trip.
-    let select = "SELECT * FROM bookings
-        WHERE id = $1 AND show_id = $2 AND status NOT IN ('cancelled', 'expired')";
-    let select = sql!(select, booking, shows::id_of(&record.trip_id));
-    let Some(row) = select.optional::<Booking>(&app.store.reader).await? else { return Ok(()) };
+    let Ok(hold) = HoldId::from_slice(&change.hold_id) else { return Ok(()) };
+    let row = bookings::by_hold(&app.store, &shows::id_of(&record.trip_id), hold).await?;
+    let Some(row) = row.filter(|row| !row.has_ended()) else { return Ok(()) };
     // An archived trip has run, unless its times say otherwise.
     if change.kind() == ChangeKind::Archived && row.ride.starts_at <= Time::from_wire(change.at_ms)
     {
         return Ok(());
     }
-    FollowBooking { booking, ended_at_ms }.job(&row.tenant_id).submit(&app.store).await
+    FollowBooking { booking: row.id, ended_at_ms }.job(&row.tenant_id).submit(&app.store).await
 }
 
 /// An opened trip has no show yet, or one that the deletion of its predecessor has ended.

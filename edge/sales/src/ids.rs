@@ -1,4 +1,4 @@
-//! The ids of orders and their parts. A booking has the id of its hold.
+//! The ids of orders and their parts.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,8 +7,8 @@ use base::error::{Error, Result};
 use base::ids;
 use client_sdk::ids::{CommandId, HoldId};
 
-/// A return trip with two changes each way.
-pub const MAX_BOOKINGS: usize = 6;
+/// The most parts that a bundle can have.
+pub const MAX_BOOKINGS: usize = 64;
 
 /// Stores and serialises an id by its text.
 macro_rules! as_text {
@@ -58,6 +58,11 @@ impl OrderId {
 
     pub fn booking(self, position: usize) -> HoldId {
         if position == 0 { self.0 } else { self.derive("journey", position).into() }
+    }
+
+    /// The id of the order's bundle, and so of the hold on each of its trips.
+    pub fn bundle(self) -> HoldId {
+        self.0
     }
 
     /// The ids that the order's bookings can have, in travel order.

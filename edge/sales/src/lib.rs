@@ -17,5 +17,6 @@ pub mod payments;
 pub mod pricing;
 pub mod receipts;
 pub mod rules;
+mod seasons;
 mod seat_maps;
 pub mod tickets;

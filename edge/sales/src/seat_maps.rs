@@ -37,6 +37,7 @@ fn routes() -> Routes {
         .routes(routes!(set_own_channel, remove_own_channel))
         .routes(routes!(pause_sale))
         .routes(routes!(keep_wheelchair_places))
+        .routes(routes!(set_selection_rules))
 }
 
 /// Read the state of a trip's seats with its channels, also if it is not on sale
@@ -235,4 +236,28 @@ async fn keep_wheelchair_places(
     let update = pb::TripUpdate { rules: Some(rules), ..Default::default() };
     edit::send(&call.app, UpdateTrip::new(&call.show.trip_id, update).id(call.id)).await?;
     call.record("wheelchair_places.update", json!({"kept": body.kept})).await
+}
+
+/// An absent rule stays as it is.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct SelectionRules {
+    /// Sells the seats of a unit, such as a table, only all together.
+    whole_units: Option<bool>,
+    /// Refuses a choice that isolates a free seat if another choice would not.
+    no_single_gaps: Option<bool>,
+}
+
+/// Switch the rules for buyers' choice of seats on or off
+#[utoipa::path(put, path = "/api/v1/operator/seat-maps/{id}/selection-rules",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Empty>)))]
+async fn set_selection_rules(call: Edit, Json(body): Json<SelectionRules>) -> Result<Data<Empty>> {
+    let rules = pb::SaleRules {
+        whole_units: body.whole_units.unwrap_or(call.rules.whole_units),
+        no_single_gaps: body.no_single_gaps.unwrap_or(call.rules.no_single_gaps),
+        ..call.rules
+    };
+    let update = pb::TripUpdate { rules: Some(rules), ..Default::default() };
+    edit::update(&call.app, UpdateTrip::new(&call.show.trip_id, update).id(call.id), None).await?;
+    call.record("selection_rules.update", json!(body)).await
 }

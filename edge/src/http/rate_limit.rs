@@ -82,6 +82,7 @@ impl RateLimits {
             (_, id) if method.is_safe() && under(&self.browse_prefixes) => (&self.browse, id),
             (_, None) => (&self.general, None),
             ("/bookings/reserve" | "/v1/inventory/lock" | "/journeys", id) => (&self.reserve, id),
+            ("/seasons/{id}/reserve", id) => (&self.reserve, id),
             ("/bookings/{id}/exchanges" | "/bookings/{id}/seat-changes", id) => (&self.reserve, id),
             ("/bookings/{id}/returns" | "/exchanges/{id}/cancel", id) => (&self.cancel, id),
             ("/waitlist", id) if !method.is_safe() => (&self.reserve, id),

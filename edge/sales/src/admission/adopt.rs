@@ -44,6 +44,7 @@ pub async fn reservation(
         let items = [Item::new(show.clone(), request)?];
         let admitted = gate::admit(app, user_id, &items, Access::Waitlist).await?;
         let quote = items[0].quote(app, true).await?;
+        let quote = items[0].granted(app, quote, &hold.fare_class).await?;
         let (seats, expires_at_ms) = (hold.seats.clone(), hold.expires_at_ms);
         let grant = Grant { id, fence: hold.fence, seats, expires_at_ms };
         let order = Order::new(vec![grant.into_booking(&app.config, user_id, &items[0], quote)]);

@@ -40,14 +40,17 @@ pub async fn admit<'a>(
     access: Access<'_>,
 ) -> Result<Admitted<'a>> {
     if let Access::Pass(headers) = access {
-        for Item { show, replaces, .. } in items {
+        let mut has_passed = false;
+        for Item { show, replaces, season, .. } in items {
             if let Some(seller) = guests::seller(user).filter(|_| !replaces) {
                 app.guest_checkout.admit(&app.store, seller, show).await?;
             }
-            if show.needs_pass() {
-                Box::pin(headers.check_pass(app, user, show)).await?;
-            } else {
+            if !show.needs_pass() {
                 app.load.count(&app.config, show);
+            } else if !has_passed {
+                Box::pin(headers.check_pass(app, user, show)).await?;
+                // A request has one pass, so a season ticket queues for its first such date.
+                has_passed = season.is_some();
             }
         }
     }

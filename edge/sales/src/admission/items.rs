@@ -15,12 +15,14 @@ use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
 use crate::app::App;
+use crate::catalog::classes::REGULAR;
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::{self, Show};
 use crate::orders::bookings;
 use crate::orders::ride::Ride;
 use crate::payments::records::PaymentMethod;
 use crate::pricing::{Fares, Passenger, Places, Tariff};
+use crate::seasons::SeasonDate;
 
 /// A trip or show, with named seats or a quantity in a zone.
 #[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
@@ -68,7 +70,10 @@ pub struct Item {
     pub(crate) method: PaymentMethod,
     /// Whether the places replace tickets that the buyer has from this seller.
     pub(crate) replaces: bool,
-    after_departure: bool,
+    /// Staff sell after the departure, and are exempt from the selection rules.
+    by_staff: bool,
+    /// Set if the places are one date of a season ticket.
+    pub(crate) season: Option<SeasonDate>,
 }
 
 pub struct Quote {
@@ -76,6 +81,8 @@ pub struct Quote {
     pub zone: Option<String>,
     general_admission: bool,
     pub fares: Fares,
+    /// The class that the cluster has granted.
+    pub(super) fare_class: Option<String>,
 }
 
 impl Item {
@@ -95,7 +102,7 @@ impl Item {
             Ride::new(show, legs.from(), legs.to(), &app.config).is_over(Time::now())
         })?;
         // Also before the departure, so that a later retry is the same command.
-        Ok(Self { after_departure: true, ..item })
+        Ok(Self { by_staff: true, ..item })
     }
 
     fn checked(
@@ -140,15 +147,46 @@ impl Item {
             channel: None,
             method: PaymentMethod::Online,
             replaces: false,
-            after_departure: false,
+            by_staff: false,
+            season: None,
         })
     }
 
-    /// The price does not depend on whether the cluster has granted the hold already.
+    /// Complimentary and season tickets have their own price, and use up no limited places.
+    pub(crate) fn takes_class(&self) -> bool {
+        self.show.terms.sells_by_class
+            && self.method != PaymentMethod::Complimentary
+            && self.season.is_none()
+    }
+
+    /// The ordinary fare. It does not depend on whether the cluster has granted the hold already.
     pub(crate) async fn quote(&self, app: &App, is_held: bool) -> Result<Quote> {
+        self.priced(app, is_held, None).await
+    }
+
+    /// Turns the ordinary `quote` into that of the class that the hold has, if it has one.
+    pub(crate) async fn granted(&self, app: &App, mut quote: Quote, class: &str) -> Result<Quote> {
+        if !class.is_empty() && class != REGULAR {
+            let mut price = self.show.class_prices.of(class);
+            if price.is_none() {
+                // The class can be newer than the cached show.
+                let stored = Box::pin(shows::get(&app.store, &self.show.id)).await?;
+                price = stored.class_prices.of(class);
+            }
+            quote = Box::pin(self.priced(app, true, price)).await?;
+        }
+        Ok(Quote { fare_class: (!class.is_empty()).then(|| class.to_owned()), ..quote })
+    }
+
+    async fn priced(&self, app: &App, is_held: bool, class_price: Option<u32>) -> Result<Quote> {
         let places = self.places(app).await?;
         let held = if is_held { places.as_slice() } else { &[] };
-        let mut fares = Tariff::load(app, &self.show, self.legs, held).await?.fares(&places)?;
+        let mut fares = match &self.season {
+            Some(date) => date.fares(&app.config, &places)?,
+            None => {
+                Tariff::load(app, &self.show, self.legs, held).await?.fares(&places, class_price)?
+            }
+        };
         if self.method == PaymentMethod::Complimentary {
             fares.0.iter_mut().for_each(|fare| fare.price = 0);
         }
@@ -158,6 +196,7 @@ impl Item {
             zone: zone.map(|zone| zone.name.clone()),
             general_admission: zone.is_some_and(|zone| zone.general_admission),
             fares,
+            fare_class: None,
         })
     }
 
@@ -203,7 +242,9 @@ impl Item {
             from_stop: Some(self.legs.from()),
             to_stop: Some(self.legs.to()),
             channel: self.channel.clone(),
-            after_departure: self.after_departure,
+            after_departure: self.by_staff,
+            cheapest_class: self.takes_class(),
+            override_rules: self.by_staff && terms.has_selection_rules,
             ..HoldRequest::default()
         };
         if self.request.wheelchair {

@@ -5,6 +5,7 @@
 //! the buyer's limits.
 
 pub mod adopt;
+mod bundle;
 mod fingerprint;
 pub mod gate;
 pub mod incarnation;

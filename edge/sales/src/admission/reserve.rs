@@ -1,27 +1,27 @@
-//! Reserve, the shop's fast path: one hold per trip in the cluster, then one batched write.
+//! Reserve, the shop's fast path: one hold or bundle in the cluster, then one batched write.
 //!
-//! An order's rows are written together after all of its holds were granted. After a temporary
-//! failure in between, a retry with the same key recovers the holds. Without a key, or after a
-//! refusal, they are released.
+//! After a temporary failure in between, a retry with the same key recovers the places. Without a
+//! key they are released.
 
 use std::sync::Arc;
 
 use base::config::Config;
-use base::error::{Error, Result};
+use base::error::{Code, Error, Result};
 use base::time::Time;
 use base::{crash, spans};
 use client_sdk::ids::HoldId;
 use client_sdk::new_command_id;
+use client_sdk::pb::pipeline_command::Command;
 use client_sdk::pb::pipeline_reply::Reply;
 use client_sdk::pb::{self, HoldState};
 use gateway::inventory::holds;
 use metrics::counter;
 
-use super::fingerprint;
 use super::gate::Admitted;
 use super::items::{Item, Quote, in_trip};
 use super::surplus::{self, Surplus};
 use super::writer::Written;
+use super::{bundle, fingerprint};
 use crate::app::App;
 use crate::ids::OrderId;
 use crate::orders::bookings::{self, Booking, BookingStatus};
@@ -34,14 +34,6 @@ pub(crate) struct Placed {
     pub order: Arc<Order>,
     /// Whether an earlier request with this id placed the order.
     pub replayed: bool,
-}
-
-/// The holds that the cluster has granted so far, in the order of the items.
-#[derive(Default)]
-struct Grants {
-    bookings: Vec<Booking>,
-    /// Whether each was granted to an earlier request.
-    replayed: Vec<bool>,
 }
 
 /// Reserves all items or none. Safe to repeat with the same `key`, which is the order's id.
@@ -61,6 +53,11 @@ pub(crate) async fn place(
     if items.iter().all(|item| item.tickets > 0 && item.method == PaymentMethod::Online) {
         amounts::check_minimum(&app.config, &items[0].show.terms.currency, total)?;
     }
+    let zones = Vec::from_iter(quotes.iter().map(|quote| quote.zone.clone()));
+    // The cluster's answer for a bundle cannot tell whether it is still the stored order's.
+    if items.len() > 1 && key.is_some() && Box::pin(bookings::exists(&app.store, id)).await? {
+        return Box::pin(replay(app, items, &zones, id, None)).await;
+    }
     // Refuses before the hold, so that a buyer over a limit cannot take seats even briefly.
     if admitted.was_over_limit(app)
         && let Some(refusal) = Box::pin(admitted.refusal(app)).await?
@@ -69,32 +66,21 @@ pub(crate) async fn place(
         return Err(refusal);
     }
     let slot = app.booking_writer.slot()?;
-    let (id, mut grants) = (OrderId::of_first_booking(id), Grants::default());
-    for (position, (item, quote)) in items.iter().zip(quotes).enumerate() {
-        match hold(app, user, id.booking(position), item, quote).await {
-            Ok((booking, replayed)) => {
-                grants.bookings.push(booking);
-                grants.replayed.push(replayed);
-                crash::point("hold_granted");
-            }
-            Err(error) => {
-                let is_temporary = error.status() >= 500;
-                if is_temporary && key.is_none() && !error.is(pb::Code::Overloaded) {
-                    let (trip, id) = (item.show.trip_id.clone(), id.booking(position));
-                    Surplus { trip, id, fence: None }.release_later(app);
-                }
-                if position > 0 && !(is_temporary && key.is_some()) {
-                    Box::pin(grants.abandon(app, items)).await?;
-                }
-                return Err(in_trip(error, position, items.len()));
-            }
+    let order = OrderId::of_first_booking(id);
+    let granted = match items {
+        [item] => hold(app, user, id, item, quotes.remove(0)).await.map(|it| (vec![it.0], it.1)),
+        _ => bundle::hold(app, user, order, items, quotes).await,
+    };
+    let (mut bookings, replayed) = granted.inspect_err(|error| {
+        let may_be_held = error.status() >= 500 && !error.is(pb::Code::Overloaded);
+        if may_be_held && key.is_none() {
+            Surplus { trips: bundle::trips(items), order, fence: None }.release_later(app);
         }
-    }
-    crash::point("holds_granted");
-    let replayed = grants.replayed.contains(&true);
-    let order = Arc::new(grants.into_order(id, items));
-    // Without a key, only the SDK's own retry can have been replayed.
-    let replayed = replayed && key.is_some();
+    })?;
+    crash::point("hold_granted");
+    let fingerprint = fingerprint::of(items, &zones);
+    bookings.iter_mut().for_each(|booking| booking.fingerprint = fingerprint);
+    let order = Arc::new(Order::new(bookings));
     if replayed {
         Box::pin(ensure_recoverable(app, items, &order)).await?;
     }
@@ -103,40 +89,21 @@ pub(crate) async fn place(
     drop(span);
     match written {
         Ok(Written::New) => counter!("booking_reservations_total").increment(items.len() as u64),
-        Ok(Written::Existed) => return Box::pin(replay(app, items, &order)).await,
+        Ok(Written::Existed) => {
+            return Box::pin(replay(app, items, &zones, id, Some(&order))).await;
+        }
         Err(error) if key.is_some() => return Err(error),
         Ok(Written::OverLimit(error)) | Err(error) => {
-            surplus::release(app, items, &order.bookings, |_| true).await;
+            surplus::release(app, items, &order).await;
             return Err(error);
         }
     }
-    if replayed {
-        return Box::pin(replay(app, items, &order)).await;
+    // Without a key, only the SDK's own retry can have been replayed.
+    if replayed && key.is_some() {
+        return Box::pin(replay(app, items, &zones, id, Some(&order))).await;
     }
     order.first().ensure_live()?;
-    Ok(Placed { order, replayed })
-}
-
-impl Grants {
-    fn into_order(mut self, id: OrderId, items: &[Item]) -> Order {
-        let fingerprint = fingerprint::of(items, &self.bookings);
-        let deadline = self.bookings.iter().map(|booking| booking.expires_at).min();
-        for booking in &mut self.bookings {
-            booking.journey_id = (items.len() > 1).then_some(id);
-            booking.fingerprint = fingerprint;
-            booking.expires_at = deadline.unwrap_or(booking.expires_at);
-        }
-        Order::new(self.bookings)
-    }
-
-    /// Releases the holds of a failed journey, except those of a stored order with the same id.
-    async fn abandon(&self, app: &App, items: &[Item]) -> Result<()> {
-        let Self { bookings: granted, replayed } = self;
-        let is_stored =
-            replayed.contains(&true) && bookings::exists(&app.store, granted[0].id).await?;
-        surplus::release(app, items, granted, |position| !(is_stored && replayed[position])).await;
-        Ok(())
-    }
+    Ok(Placed { order, replayed: false })
 }
 
 /// Also returns whether the cluster replayed an earlier grant.
@@ -148,14 +115,34 @@ async fn hold(
     quote: Quote,
 ) -> Result<(Booking, bool)> {
     let (trip, command) = (&item.show.trip_id, item.command(app, user, id, &quote)?);
-    let reply =
-        app.cluster.call(trip, |client| client.execute_outcome(trip, &command)).await?.value;
+    let reply = match app.cluster.call(trip, |it| it.execute_outcome(trip, &command)).await {
+        Err(error) if error.code == Code::IDEMPOTENCY_MISMATCH => {
+            Box::pin(earlier_grant(app, item, command.clone())).await?
+        }
+        outcome => outcome?.value,
+    };
     let Reply::Held(held) = reply else {
         return Err(Error::internal("unexpected reply to a hold"));
     };
+    let quote = item.granted(app, quote, &held.fare_class).await?;
     let seats = holds::granted_seats(command, held.seats);
     let grant = Grant { id, fence: held.fence, seats, expires_at_ms: held.expires_at_ms };
     Ok((grant.into_booking(&app.config, user, item, quote), held.replayed))
+}
+
+/// Repeats a request that was first sent before the show got its first class or lost its last.
+async fn earlier_grant(app: &App, item: &Item, mut command: Command) -> Result<Reply> {
+    match &mut command {
+        Command::Hold(hold) => hold.cheapest_class ^= true,
+        Command::HoldBest(hold) => hold.cheapest_class ^= true,
+        Command::HoldQuantity(hold) => hold.cheapest_class ^= true,
+        _ => {}
+    }
+    let trip = &item.show.trip_id;
+    match app.cluster.call(trip, |client| client.execute_outcome(trip, &command)).await {
+        Err(error) if error.status() < 500 => Err(Error::key_reused()),
+        outcome => Ok(outcome?.value),
+    }
 }
 
 /// The cluster's side of a new booking.
@@ -176,6 +163,7 @@ impl Grant {
     ) -> Booking {
         Booking {
             id: self.id,
+            hold_id: None,
             tenant_id: item.show.tenant_id.clone(),
             journey_id: None,
             user_id: user.to_owned(),
@@ -190,6 +178,7 @@ impl Grant {
             ride: Ride::new(&item.show, item.legs.from(), item.legs.to(), config),
             amount: quote.fares.total(),
             fares: quote.fares,
+            fare_class: quote.fare_class,
             currency: item.show.terms.currency.clone(),
             status: BookingStatus::Reserved,
             payment_id: None,
@@ -207,12 +196,12 @@ impl Grant {
 /// An earlier request may have left holds without rows, and some may have ended since.
 async fn ensure_recoverable(app: &App, items: &[Item], order: &Order) -> Result<()> {
     for (item, booking) in items.iter().zip(&order.bookings) {
-        let hold = app.cluster.find_hold(&item.show.trip_id, booking.id).await?;
+        let hold = app.cluster.find_hold(&item.show.trip_id, booking.hold()).await?;
         if hold.is_none_or(|hold| hold.state() != HoldState::Held) {
             if bookings::exists(&app.store, order.first().id).await? {
                 return Ok(());
             }
-            surplus::release(app, items, &order.bookings, |_| true).await;
+            surplus::release(app, items, order).await;
             return Err(bookings::expired());
         }
     }
@@ -220,19 +209,27 @@ async fn ensure_recoverable(app: &App, items: &[Item], order: &Order) -> Result<
 }
 
 /// Answers a repeated key with the stored order in its present state.
-async fn replay(app: &App, items: &[Item], granted: &Order) -> Result<Placed> {
-    let first = bookings::get(&app.store, granted.first().id).await?;
-    let mut stored = deadlines::current_order(app, first).await?;
+async fn replay(
+    app: &App,
+    items: &[Item],
+    zones: &[Option<String>],
+    id: HoldId,
+    granted: Option<&Order>,
+) -> Result<Placed> {
+    let mut stored = deadlines::current_order(app, bookings::get(&app.store, id).await?).await?;
     // The cluster grants anew if the key was used on another trip or if it has forgotten the id.
-    let granted_anew = Vec::from_iter(granted.bookings.iter().map(|new| {
+    let is_new = |new: &Booking| {
         let old = stored.booking(new.id).ok().filter(|old| old.ride.is_on(new.ride.incarnation));
         old.is_none_or(|old| (&old.show_id, old.fence) != (&new.show_id, new.fence))
-    }));
-    surplus::release(app, items, &granted.bookings, |position| granted_anew[position]).await;
-    if !fingerprint::matches(stored.first().fingerprint, items, &granted.bookings) {
+    };
+    let granted_anew = granted.filter(|granted| granted.bookings.iter().all(is_new));
+    if let Some(granted) = granted_anew {
+        surplus::release(app, items, granted).await;
+    }
+    if !fingerprint::matches(stored.first().fingerprint, items, zones) {
         return Err(Error::key_reused());
     }
-    if granted_anew.contains(&true) {
+    if granted_anew.is_some() {
         return stored.representative().ensure_live().and(Err(bookings::expired()));
     }
     stored.ensure_places(app).await?;

@@ -58,7 +58,8 @@ impl Buyer {
         let user = &self.user.0.id;
         let key = self.key.command_id(user);
         let admitted = gate::admit(app, user, items, Access::Pass(&self.queue)).await?;
-        if self.prefers_async {
+        // The queue stores only what was asked for on each trip, and not a season's prices.
+        if self.prefers_async && items[0].season.is_none() {
             let id = key.unwrap_or_else(new_command_id).into();
             return Box::pin(queue::accept(app, &admitted, id)).await.map(Outcome::Queued);
         }

@@ -7,14 +7,16 @@ use std::time::Duration;
 
 use base::error::Result;
 use base::jobs::worker::retry_delay_ms;
-use client_sdk::Release;
-use client_sdk::ids::{HoldId, TripId};
+use client_sdk::ids::TripId;
+use client_sdk::{Release, ReleaseBundle};
 use tokio::sync::Semaphore;
 
+use super::bundle;
 use super::items::Item;
 use crate::app::App;
 use crate::catalog::shows;
-use crate::orders::bookings::{self, Booking};
+use crate::ids::OrderId;
+use crate::orders::{Order, bookings};
 
 const FIRST_DELAY_MS: u32 = 100;
 const MAX_DELAY_MS: u64 = 10_000;
@@ -22,26 +24,22 @@ const MAX_DELAY_MS: u64 = 10_000;
 const MAX_ATTEMPTS: u32 = 360;
 static RETRYING: Semaphore = Semaphore::const_new(10_000);
 
+/// The hold or the bundle of an order.
 pub(super) struct Surplus {
-    pub(super) trip: TripId,
-    pub(super) id: HoldId,
-    /// `None` if it is unknown whether the hold was granted.
+    /// In the order of the request.
+    pub(super) trips: Vec<TripId>,
+    pub(super) order: OrderId,
+    /// On the first trip. `None` if it is unknown whether the hold was granted.
     pub(super) fence: Option<i64>,
 }
 
-/// Releases the holds that were `granted` for these items and whose position is selected.
-pub(super) async fn release(
-    app: &App,
-    items: &[Item],
-    granted: &[Booking],
-    select: impl Fn(usize) -> bool,
-) {
-    for (position, (item, booking)) in items.iter().zip(granted).enumerate() {
-        let hold =
-            Surplus { trip: item.show.trip_id.clone(), id: booking.id, fence: Some(booking.fence) };
-        if select(position) && Box::pin(hold.release(app)).await.is_err() {
-            hold.release_later(app);
-        }
+/// Releases what was `granted` for these items.
+#[base::boxed]
+pub(super) async fn release(app: &App, items: &[Item], granted: &Order) {
+    let fence = Some(granted.first().fence);
+    let surplus = Surplus { trips: bundle::trips(items), order: granted.id(), fence };
+    if surplus.release(app).await.is_err() {
+        surplus.release_later(app);
     }
 }
 
@@ -58,22 +56,30 @@ impl Surplus {
                     return;
                 }
             }
-            tracing::warn!(hold = %self.id, "cannot release a surplus hold; it will expire");
+            tracing::warn!(hold = %self.order, "cannot release a surplus hold; it will expire");
         }));
     }
 
     /// A request with the same key may have recorded the hold in the meantime.
     async fn has_row(&self, app: &App) -> bool {
-        bookings::get(&app.store, self.id).await.is_ok_and(|row| {
-            row.show_id == shows::id_of(self.trip.as_str())
+        bookings::get(&app.store, self.order.booking(0)).await.is_ok_and(|row| {
+            self.trips.first().is_some_and(|trip| row.show_id == shows::id_of(trip.as_str()))
                 && self.fence.is_none_or(|fence| fence == row.fence)
         })
     }
 
     /// Fails only if another attempt can succeed.
     async fn release(&self, app: &App) -> Result<()> {
-        let release = Release::new(&self.trip, self.id);
-        match app.cluster.call(&self.trip, |client| client.release(release)).await {
+        // A bundle's lead part is held first, so the bundle can always be found there.
+        let Some(lead) = self.trips.iter().max() else { return Ok(()) };
+        let released = if self.trips.len() == 1 {
+            let release = Release::new(lead, self.order.booking(0));
+            app.cluster.call(lead, |client| client.release(release)).await.map(drop)
+        } else {
+            let release = ReleaseBundle::new(lead, self.order.bundle());
+            app.cluster.call_on_all(&self.trips, |it| it.release_bundle(release)).await.map(drop)
+        };
+        match released {
             Err(error) if matches!(error.status(), 423 | 429 | 500..) => Err(error),
             _ => Ok(()),
         }

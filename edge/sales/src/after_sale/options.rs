@@ -68,6 +68,6 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
 #[base::boxed]
 pub(super) async fn needs_wheelchair(app: &App, booking: &Booking) -> Result<bool> {
     let show = app.shows.get(&booking.show_id).await?;
-    let hold = app.cluster.find_hold(&show.trip_id, booking.id).await?;
+    let hold = app.cluster.find_hold(&show.trip_id, booking.hold()).await?;
     Ok(hold.is_some_and(|it| it.entitlements & Entitlement::to_wire(Entitlement::WHEELCHAIR) != 0))
 }

@@ -32,6 +32,7 @@ impl Definition {
         trip.channels.iter_mut().for_each(|channel| channel.used = 0);
         trip.channels.sort_by(|a, b| a.name.cmp(&b.name));
         trip.classes.iter_mut().for_each(|class| (class.used, class.available) = (0, 0));
+        trip.classes.sort_by(|a, b| (&a.name, &a.zone).cmp(&(&b.name, &b.zone)));
         Self { history, trip, layout }
     }
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod cache;
 pub mod changes;
+pub(crate) mod classes;
 pub(crate) mod definitions;
 pub mod edit;
 mod event_routes;

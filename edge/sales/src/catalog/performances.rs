@@ -111,8 +111,8 @@ pub(super) async fn bookings_outside_shop(app: &App, event: &str) -> Result<i64>
             Err(error) if !error.is(pb::Code::TripNotFound) => return Err(error),
             _ => continue,
         };
-        let buyers = sql!("SELECT id, user_id FROM bookings WHERE show_id = $1", show.id);
-        let buyers: Vec<(String, String)> = buyers.all(&app.store.reader).await?;
+        let select = "SELECT COALESCE(hold_id, id), user_id FROM bookings WHERE show_id = $1";
+        let buyers: Vec<(String, String)> = sql!(select, show.id).all(&app.store.reader).await?;
         let buyers: HashMap<_, _> = buyers.into_iter().collect();
         let mut count = 0;
         for hold in holds {

@@ -15,6 +15,7 @@ use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::classes::{ClassPrices, REGULAR};
 use super::events::Status;
 use super::fare_tables::BaseFares;
 use super::pricing::{Price, PricedZone};
@@ -55,10 +56,11 @@ pub struct Show {
     /// Until when the waiting room has switched itself on.
     pub auto_until: Option<Time>,
     pub(crate) refund_policy: Option<RefundPolicy>,
+    pub(crate) class_prices: ClassPrices,
 }
 row!(Show: id, tenant_id, trip_id, event_id, title, venue, status, terms, trip_state, revision,
     bus_id, schedule_id, schedule_revision, cancel_reason, swaps, suspended, admit_per_minute,
-    auto_per_minute, auto_until, refund_policy, route_id);
+    auto_per_minute, auto_until, refund_policy, class_prices, route_id);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -93,6 +95,11 @@ pub struct Terms {
     time_zones: TimeZones,
     /// See [`layout_hash`].
     layout: Option<u64>,
+    /// Whether holds ask for the cheapest fare class.
+    #[serde(default)]
+    pub sells_by_class: bool,
+    #[serde(default)]
+    pub(crate) has_selection_rules: bool,
 }
 stored_as!(Terms, String, to_json, from_json);
 
@@ -117,6 +124,8 @@ impl Terms {
             prices: Some(offer.prices.clone()),
             incarnation: Some(trip.incarnation),
             layout: Some(layout_hash(trip)),
+            sells_by_class: trip.classes.iter().any(|class| class.name == REGULAR),
+            has_selection_rules: rules.whole_units || rules.no_single_gaps,
         }
     }
 

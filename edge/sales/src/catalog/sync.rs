@@ -8,9 +8,9 @@ use base::time::Time;
 use client_sdk::ids::TripId;
 use client_sdk::{TripView, pb};
 
-use super::changes;
 use super::definitions::{self, Definition};
 use super::shows::{self, Offer, Show, Terms, TripState};
+use super::{changes, classes};
 use crate::app::App;
 
 base::job!(
@@ -131,6 +131,7 @@ async fn write(
     }
     if !show.terms.describe(trip) {
         definitions::delete(&mut tx, &show.id).await?;
+        classes::clear_prices(&mut tx, &show.id).await?;
         app.hooks()?.show_replaced(&mut tx, show).await?;
     }
     definitions::save(&mut tx, &show.id, &Definition::new(history, trip.clone())).await?;

@@ -24,7 +24,7 @@ use crate::catalog::shows;
 use crate::ids::OrderId;
 use crate::orders::bookings::{self, BookingStatus};
 use crate::orders::locked::Locked;
-use crate::orders::{BookingView, Purchase, direct, holders, saga};
+use crate::orders::{BookingView, Purchase, cancellation, direct, holders, places, saga};
 use crate::payments::records::PaymentMethod;
 use crate::tickets::Link;
 
@@ -80,6 +80,7 @@ async fn sell_at_counter(
     staff.org.ensure_active()?;
     let id = HoldId::from(key.command_id(&staff.user.id).unwrap_or_else(new_command_id));
     reserve(&app, &staff, id, &body).await?;
+    check_reserved_amount(&app, id, &body).await?;
     let is_new = pay(&app, &staff, id, &body).await?;
     Box::pin(saga::confirm_order(&app, OrderId::of_first_booking(id))).await?;
     let booking = bookings::get(&app.store, id).await?;
@@ -122,12 +123,32 @@ async fn checked_item(app: &App, staff: &Member, body: &CounterSaleRequest) -> R
     for name in &body.names {
         holders::validate("names", name)?;
     }
-    if body.amount.is_some_and(|amount| amount != fares.total()) {
-        let price = money::format(fares.total(), &item.show.terms.currency)?;
-        let error = PRICE_CHANGED.error(format!("the price is now {price}"));
-        return Err(error.detail("amount", fares.total()));
+    if !item.takes_class() {
+        check_amount(body, fares.total(), &item.show.terms.currency)?;
     }
     Ok(item)
+}
+
+fn check_amount(body: &CounterSaleRequest, total: i64, currency: &str) -> Result<()> {
+    if body.amount.is_some_and(|amount| amount != total) {
+        let price = money::format(total, currency)?;
+        let error = PRICE_CHANGED.error(format!("the price is now {price}"));
+        return Err(error.detail("amount", total));
+    }
+    Ok(())
+}
+
+/// The price of a fare class is known only after the hold, which a refusal gives back.
+#[base::boxed]
+async fn check_reserved_amount(app: &App, id: HoldId, body: &CounterSaleRequest) -> Result<()> {
+    let booking = bookings::get(&app.store, id).await?;
+    let checked = check_amount(body, booking.amount, &booking.currency);
+    if checked.is_ok() || booking.payment_id.is_some() {
+        return Ok(());
+    }
+    cancellation::end_booking(app, id, "the price has changed").await?;
+    places::release_early(app, &bookings::get(&app.store, id).await?).await;
+    checked
 }
 
 /// Returns false if the same request has paid already.

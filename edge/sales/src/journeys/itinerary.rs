@@ -4,17 +4,19 @@ use base::error::{Error, Result};
 
 use crate::admission::items::{Item, ReserveRequest, in_trip};
 use crate::app::App;
-use crate::ids::MAX_BOOKINGS;
+
+/// A return trip with two changes each way.
+const MAX_TRIPS: usize = 6;
 
 pub(super) async fn resolve(app: &App, requests: Vec<ReserveRequest>) -> Result<Vec<Item>> {
     let trips = requests.len();
-    if !(1..=MAX_BOOKINGS).contains(&trips) {
-        return Err(Error::invalid("trips", format!("a journey has 1 to {MAX_BOOKINGS} trips")));
+    if !(1..=MAX_TRIPS).contains(&trips) {
+        return Err(Error::invalid("trips", format!("a journey has 1 to {MAX_TRIPS} trips")));
     }
     let mut items = Vec::new();
     for (position, request) in requests.into_iter().enumerate() {
         let item = Item::resolve(app, request).await.map_err(|e| in_trip(e, position, trips))?;
-        if let Some(reason) = items.last().and_then(|previous| mismatch(previous, &item)) {
+        if let Some(reason) = mismatch(&items, &item) {
             let error = Error::invalid(&format!("trips[{position}]"), reason);
             return Err(in_trip(error, position, trips));
         }
@@ -24,7 +26,11 @@ pub(super) async fn resolve(app: &App, requests: Vec<ReserveRequest>) -> Result<
 }
 
 /// The stops need not be the same: a passenger can change stations or return from elsewhere.
-fn mismatch(previous: &Item, next: &Item) -> Option<String> {
+fn mismatch(earlier: &[Item], next: &Item) -> Option<String> {
+    if earlier.iter().any(|item| item.show.id == next.show.id) {
+        return Some("is in the journey twice; reserve the two rides separately".into());
+    }
+    let previous = earlier.last()?;
     let (before, after) = (&previous.show.terms, &next.show.terms);
     if before.currency != after.currency {
         return Some(format!("is sold in {}, not in {}", after.currency, before.currency));

@@ -1,10 +1,10 @@
 //! Journeys: a return trip or a connection, reserved and paid as one order.
 //!
-//! A journey goes through the same reserve and the same saga as a single booking.
+//! A journey goes through the same reserve and the same saga as a single booking, as one bundle.
 //! This module checks that its trips fit together, and has its routes.
 
 mod itinerary;
-mod routes;
+pub(crate) mod routes;
 
 use crate::app::Service;
 

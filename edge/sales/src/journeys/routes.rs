@@ -36,7 +36,7 @@ struct JourneyRequest {
 
 #[derive(Serialize, ToSchema)]
 #[schema(as = Journey)]
-struct JourneyView {
+pub(crate) struct JourneyView {
     /// Also the id of the first booking.
     id: String,
     /// The status of the bookings that have not ended, if there are any.
@@ -78,7 +78,11 @@ async fn reserve_journey(
 }
 
 async fn try_reserve(app: &App, buyer: &Buyer, trips: Vec<ReserveRequest>) -> Result<Response> {
-    let placed = match buyer.order(app, &itinerary::resolve(app, trips).await?).await? {
+    respond(app, buyer.order(app, &itinerary::resolve(app, trips).await?).await?).await
+}
+
+pub(crate) async fn respond(app: &App, outcome: Outcome) -> Result<Response> {
+    let placed = match outcome {
         Outcome::Queued(response) => return Ok(response),
         Outcome::Placed(placed) => placed,
     };

@@ -40,6 +40,8 @@ text_enum!(BookingStatus);
 #[derive(Clone, PartialEq)]
 pub struct Booking {
     pub id: HoldId,
+    /// See [`Self::hold`].
+    pub(crate) hold_id: Option<HoldId>,
     pub tenant_id: String,
     /// The order's id, if it was reserved with several bookings or this is an exchange.
     pub journey_id: Option<OrderId>,
@@ -56,6 +58,8 @@ pub struct Booking {
     pub to_stop: u16,
     pub ride: Ride,
     pub fares: Fares,
+    /// The class that the cluster counts the places against.
+    pub fare_class: Option<String>,
     pub amount: i64,
     pub currency: String,
     /// `Expired` is stored only when the seats are lost for good. See [`Self::visible_status`].
@@ -72,13 +76,23 @@ pub struct Booking {
     /// The trace context of the reservation, if it was sampled.
     pub traceparent: Option<String>,
 }
-row!(Booking: id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone,
-    quantity, from_stop, to_stop, ride, fares, amount, currency, status, payment_id,
+row!(Booking: id, hold_id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone,
+    quantity, from_stop, to_stop, ride, fares, fare_class, amount, currency, status, payment_id,
     refund_status, end_reason, expires_at, created_at, traceparent, refund_policy, exchange);
 
 impl Booking {
     pub fn order_id(&self) -> OrderId {
         self.journey_id.unwrap_or(OrderId::of_first_booking(self.id))
+    }
+
+    /// The id of its hold in the cluster. It identifies the booking only together with the trip.
+    pub fn hold(&self) -> HoldId {
+        self.hold_id.unwrap_or(self.id)
+    }
+
+    /// Whether its hold is a part of the order's bundle.
+    pub(crate) fn is_bundled(&self) -> bool {
+        self.hold_id == Some(self.order_id().bundle())
     }
 
     /// Whether a captured payment would be applied to this booking, even after its expiry.
@@ -159,6 +173,13 @@ pub async fn get_if(store: &Store, id: &str, allowed: impl Fn(&str) -> bool) -> 
     if allowed(&booking.user_id) { Ok(booking) } else { Err(Error::not_found("booking")) }
 }
 
+/// The booking that has this hold on the show's trip.
+pub(crate) async fn by_hold(store: &Store, show: &str, hold: HoldId) -> Result<Option<Booking>> {
+    let select = "SELECT * FROM bookings WHERE id = $1 AND show_id = $2 AND hold_id IS NULL
+        UNION ALL SELECT * FROM bookings WHERE hold_id = $1 AND show_id = $2";
+    sql!(select, hold, show).optional(&store.reader).await
+}
+
 pub async fn count_active(store: &Store) -> Result<i64> {
     let select =
         "SELECT COUNT(*) FROM bookings WHERE expires_at > $1 AND status IN ('reserved', 'paying')";
@@ -171,7 +192,7 @@ pub async fn exists(store: &Store, id: HoldId) -> Result<bool> {
 
 const INSERTED_COLUMNS: &str = "id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, \
     seats, zone, quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at, \
-    traceparent, ride, refund_policy";
+    hold_id, traceparent, ride, fare_class, refund_policy";
 static INSERT: LazyLock<BulkInsert> =
     LazyLock::new(|| BulkInsert::new("bookings", INSERTED_COLUMNS, "ON CONFLICT DO NOTHING"));
 static INSERT_RETURNING: LazyLock<BulkInsert> = LazyLock::new(|| {
@@ -212,8 +233,10 @@ fn bind(insert: Statement, row: &&Booking) -> Statement {
         .bind(&row.currency)
         .bind(&row.expires_at)
         .bind(&row.created_at)
+        .bind(&row.hold_id)
         .bind(&row.traceparent)
         .bind(&row.ride)
+        .bind(&row.fare_class)
         .bind(&row.refund_policy)
 }
 

@@ -41,7 +41,7 @@ async fn earliest_deadline(app: &App, order: &Order, purchase: Purchase) -> Resu
     let mut deadlines = Vec::new();
     for booking in order.bookings_of(purchase) {
         let show = app.shows.get(&booking.show_id).await?;
-        match app.cluster.find_hold(&show.trip_id, booking.id).await? {
+        match app.cluster.find_hold(&show.trip_id, booking.hold()).await? {
             Some(hold)
                 if matches!(hold.state(), HoldState::Held | HoldState::Paying)
                     && booking.matches(&hold) =>

@@ -7,25 +7,30 @@ use gateway::inventory::views::Entitlement;
 use super::bookings::Booking;
 use super::observe::Read;
 use super::ride::Ride;
-use super::tickets;
+use super::{holds, tickets};
 use crate::app::App;
+use crate::catalog::classes::REGULAR;
 use crate::catalog::shows::Show;
 
 /// A bank debit takes days, and the cluster remembers an expired hold for less.
-pub(super) async fn retake(app: &App, booking: &Booking) -> Result<()> {
+pub(super) async fn retake(app: &App, booking: &mut Booking) -> Result<()> {
     let read = Read::new(app, booking).await?;
     let ride = Ride::new(&read.show, booking.from_stop, booking.to_stop, &app.config);
     let is_as_sold = booking.ride.has_stops_of(&ride) && !read.is_replaced(booking);
     if read.hold.is_some() || !is_as_sold || !has_priced_zones(app, &read.show, booking).await? {
         return Ok(());
     }
+    holds::unbundle(app, booking).await?;
     let trip = &read.show.trip_id;
     // The buyer has stated the need for any kept seats when they were first held.
     let rules = read.trip.as_ref().and_then(|trip| trip.rules).unwrap_or_default();
     let entitlements =
         Entitlement::from_wire(rules.entitlements & Entitlement::to_wire(Entitlement::WHEELCHAIR));
-    let hold = HoldRequest { entitlements, ..hold_request(booking) };
-    let hold = hold.into_command(trip, booking.id, booking.seats.is_empty())?;
+    // A class price needs a place of the class, and overriding the rules would skip its limit.
+    let fare_class = booking.fare_class.clone().filter(|class| class != REGULAR);
+    let override_rules = fare_class.is_none() && read.show.terms.has_selection_rules;
+    let hold = HoldRequest { entitlements, fare_class, override_rules, ..hold_request(booking) };
+    let hold = hold.into_command(trip, booking.hold(), booking.seats.is_empty())?;
     match app.cluster.call(trip, |client| client.execute_outcome(trip, &hold)).await {
         Err(error) if error.status() >= 500 => Err(error),
         // After a refusal the confirm finds no hold, and the payment is refunded.

@@ -16,6 +16,7 @@ mod exchange;
 mod follow;
 mod forgotten_hold;
 pub mod holders;
+mod holds;
 pub mod issues;
 pub mod jobs;
 pub mod legacy;

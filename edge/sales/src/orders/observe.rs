@@ -29,7 +29,7 @@ impl Read {
             // Not cached: another process may just have changed the trip.
             let show = shows::get(&app.store, &booking.show_id).await?;
             let id = &show.trip_id;
-            let hold = app.cluster.find_hold(id, booking.id).await?;
+            let hold = app.cluster.find_hold(id, booking.hold()).await?;
             let trip = match app.cluster.call(id, |it| it.trip(id, TripView::default())).await {
                 Err(error) if error.is(pb::Code::TripNotFound) => None,
                 trip => Some(trip?),

@@ -57,7 +57,7 @@ async fn try_release(app: &App, id: HoldId) -> Result<()> {
     let hold = read.live_hold(&booking).filter(|_| !read.is_replaced(&booking));
     let Some(hold) = hold.filter(|hold| booking.surplus(hold) > 0) else { return Ok(()) };
     let (trip, surplus) = (&read.show.trip_id, booking.surplus(hold));
-    let mut cancel = Cancel::all(trip, id);
+    let mut cancel = Cancel::all(trip, booking.hold());
     if hold.seats.is_empty() {
         // An attempt whose outcome is unknown has the same id as its retry.
         let state = format!("{id} {} {}", hold.fence, hold.quantity);
@@ -85,7 +85,7 @@ pub(crate) async fn swap(app: &App, known: &Booking, give: &str, take: &str) -> 
         return Err(Code::CONFLICT.error("the booking's seats have just changed; try again"));
     }
     let trip = &read.show.trip_id;
-    let swap = Swap { fence: Some(fence), ..Swap::new(trip, booking.id, [give], [take]) };
+    let swap = Swap { fence: Some(fence), ..Swap::new(trip, booking.hold(), [give], [take]) };
     app.cluster.call(trip, |client| client.swap(swap)).await?;
     crash::point("seat_swapped");
     sync::run(app, booking.id, None).await.map(drop)

@@ -1,31 +1,24 @@
 //! The saga's steps. Each calls the cluster or the provider and then records the result. A step can
 //! crash at any point and run again, also concurrently with itself.
 
-use std::time::Duration;
-
 use base::error::{Code, Result};
 use base::jobs::Payload as _;
-use base::time::Time;
 use base::{crash, ids};
 use client_sdk::ids::{Fence, HoldId, TripId};
-use client_sdk::pb::{self, HoldState, LatePolicy};
-use client_sdk::{BeginPayment, Cancel, Confirm, Release, new_command_id};
+use client_sdk::pb::{self, HoldState};
+use client_sdk::{Cancel, Release, new_command_id};
 
-use super::bookings::{self, Booking};
+use super::bookings;
 use super::locked::{self, Locked};
 pub(super) use super::payment_sync::sync_payment;
 use super::sync::{self, Synced};
-use super::{Order, Purchase, forgotten_hold};
+use super::{Order, Purchase, holds};
 use crate::app::App;
 use crate::catalog::events::Status;
-use crate::catalog::shows;
 use crate::ids::OrderId;
 use crate::payments::failure::Failure;
 use crate::payments::records::{Payment, PaymentStatus};
 use crate::payments::{Provider, WatchPayment, amounts, records as payments};
-
-/// The shortest payment window that the cluster accepts.
-const MIN_WINDOW_MS: u64 = 1000;
 
 /// Returns the purchase's open payment, starting a new attempt if there is none.
 pub(super) async fn start_payment(
@@ -79,11 +72,7 @@ pub(super) async fn start_payment(
 }
 
 async fn new_attempt(app: &App, order: &Order, purchase: Purchase, number: u32) -> Result<Payment> {
-    let mut expires_at = Time(i64::MAX);
-    for booking in order.bookings_of(purchase) {
-        expires_at = expires_at.min(begin_payment(app, booking).await?);
-        crash::point("payment_begun");
-    }
+    let expires_at = holds::begin_payment(app, &order.bookings_of(purchase)).await?;
     let mut locked = Locked::begin(app, order.id()).await?;
     locked.change.start_payment(purchase, number, Provider::current(app)?.name(), expires_at);
     locked.change.order.ensure_payable(purchase)?;
@@ -95,26 +84,6 @@ async fn new_attempt(app: &App, order: &Order, purchase: Purchase, number: u32) 
     payments::get(&app.store.reader, order.id().payment(number)).await
 }
 
-/// Extends the hold for the payment window, and returns its new deadline.
-async fn begin_payment(app: &App, booking: &Booking) -> Result<Time> {
-    let show = app.shows.get(&booking.show_id).await?;
-    if !show.sells_from(booking.from_stop) {
-        return Err(bookings::departed());
-    }
-    let mut begin = BeginPayment::new(&show.trip_id, booking.id);
-    begin.window =
-        app.config.checkout.payment_window_ms.map(|ms| {
-            Duration::from_millis(ms.clamp(MIN_WINDOW_MS, show.terms.max_payment_window_ms))
-        });
-    match app.cluster.call(&show.trip_id, |client| client.begin_payment(begin)).await {
-        Ok(begun) => Ok(begun.pinned_until.into()),
-        // The hold cannot be extended further, but it is still alive.
-        Err(error) if error.is(pb::Code::HoldCapReached) => Ok(booking.expires_at),
-        Err(error) if matches!(error.status(), 404 | 410) => Err(bookings::expired()),
-        Err(error) => Err(error),
-    }
-}
-
 /// Confirms what is paid of the order.
 pub(crate) async fn confirm_order(app: &App, id: OrderId) -> Result<()> {
     let order = super::get(&app.store, id).await?;
@@ -124,16 +93,17 @@ pub(crate) async fn confirm_order(app: &App, id: OrderId) -> Result<()> {
     Ok(())
 }
 
-/// Screens a new order and confirms the holds one by one. If one is lost, the purchase ends, which
-/// cancels those that were confirmed and refunds the payment.
+/// Screens a new order and confirms its holds. If the cluster then lacks any of its places, the
+/// purchase ends and is refunded.
 async fn confirm_purchase(app: &App, order: &Order, purchase: Purchase) -> Result<()> {
     if purchase == Purchase::Original && !app.hooks()?.screen(order).await? {
         return Ok(());
     }
     crash::point("order_screened");
+    holds::confirm(app, &order.bookings_of(purchase)).await?;
     let mut sold = true;
     for booking in order.bookings_of(purchase) {
-        sold = sold && confirm_seats(app, booking).await?;
+        sold = sold && is_sold(app, booking.id).await?;
     }
     if let Some(exchange) = &order.lead(purchase).exchange {
         // The old places may have been cancelled or transferred outside the shop.
@@ -162,23 +132,8 @@ pub(super) async fn confirm_and_verify(app: &App, id: OrderId) -> Result<()> {
 }
 
 /// Returns whether the cluster has sold exactly the booking's places.
-async fn confirm_seats(app: &App, booking: &Booking) -> Result<bool> {
-    // Not cached: another process may just have taken the show off sale.
-    let show = shows::get(&app.store, &booking.show_id).await?;
-    let trip = &show.trip_id;
-    // An exchange that has expired must not outlast the deadline of the refund policy.
-    let may_retake = show.sells_from(booking.from_stop) && booking.exchange.is_none();
-    let late = if may_retake { LatePolicy::Reacquire } else { LatePolicy::Refuse };
-    if late == LatePolicy::Reacquire && booking.expires_at.has_passed() {
-        Box::pin(forgotten_hold::retake(app, booking)).await?;
-    }
-    let confirm = Confirm::new(trip, booking.id).late(late);
-    match app.cluster.call(trip, |client| client.confirm(confirm)).await {
-        Err(error) if error.status() >= 500 => return Err(error),
-        // The reply may repeat an earlier one, so the hold's present state decides.
-        _ => crash::point("seats_confirmed"),
-    }
-    let Synced { booking, read, .. } = sync::run(app, booking.id, None).await?;
+async fn is_sold(app: &App, id: HoldId) -> Result<bool> {
+    let Synced { booking, read, .. } = sync::run(app, id, None).await?;
     let sold = read
         .live_hold(&booking)
         .is_some_and(|it| it.state() == HoldState::Confirmed && booking.matches(it));
@@ -188,7 +143,8 @@ async fn confirm_seats(app: &App, booking: &Booking) -> Result<bool> {
 pub(super) async fn release_seats(app: &App, id: HoldId) -> Result<()> {
     let booking = bookings::get(&app.store, id).await?;
     let trip = &app.shows.get(&booking.show_id).await?.trip_id;
-    if let Some(hold) = app.cluster.find_hold(trip, id).await?.filter(|it| booking.owns(it)) {
+    let hold = app.cluster.find_hold(trip, booking.hold()).await?;
+    if let Some(hold) = hold.filter(|it| booking.owns(it)) {
         release_hold(app, trip, &hold).await?;
     }
     crash::point("seats_released");

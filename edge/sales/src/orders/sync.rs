@@ -81,7 +81,7 @@ pub async fn try_now(app: &App, booking: &Booking) -> Result<bool> {
     let show = app.shows.get(&booking.show_id).await?;
     // Only the cluster is timed: a busy database is no reason to trust an outdated ticket.
     let probe =
-        tokio::time::timeout(REQUEST_TIMEOUT, app.cluster.find_hold(&show.trip_id, booking.id));
+        tokio::time::timeout(REQUEST_TIMEOUT, app.cluster.find_hold(&show.trip_id, booking.hold()));
     if let Err(error) = probe.await.unwrap_or_else(|_| Err(Error::timed_out())) {
         tracing::warn!(booking = %booking.id, %error, "using the stored booking");
         return Ok(false);

@@ -17,8 +17,9 @@ use crate::pricing::Fares;
 #[derive(Serialize, ToSchema)]
 #[schema(as = Booking)]
 pub struct BookingView {
-    /// Also the id of the hold in the cluster.
     pub id: String,
+    /// The id of its hold on the trip. It equals `id`, except in a journey or season ticket.
+    hold_id: String,
     /// The order's id, if the booking is part of a journey or is an exchange.
     journey_id: Option<String>,
     /// The short name of the order. Null until a payment starts.
@@ -41,6 +42,9 @@ pub struct BookingView {
     zone: Option<String>,
     quantity: u32,
     fares: Fares,
+    /// The class that the places were sold in. `regular` is the ordinary fare.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fare_class: Option<String>,
     /// The total in minor units.
     pub amount: i64,
     pub currency: String,
@@ -110,6 +114,7 @@ impl Order {
         let payment = self.payments.iter().find(|it| Some(it.id) == booking.payment_id);
         BookingView {
             id: booking.id.to_string(),
+            hold_id: booking.hold().to_string(),
             journey_id: booking.journey_id.map(|id| id.to_string()),
             order_reference: self.reference.clone(),
             show_id: show.id.clone(),
@@ -128,6 +133,7 @@ impl Order {
             zone: booking.zone.clone(),
             quantity: booking.quantity,
             fares: booking.fares.clone(),
+            fare_class: booking.fare_class.clone(),
             amount: booking.amount,
             currency: booking.currency.clone(),
             status: booking.visible_status(),

@@ -48,6 +48,12 @@ impl Chargeable {
         if price == 0 { 0 } else { (price - price % self.step).max(self.step) }
     }
 
+    /// One of `parts` shares that add up to the price. The first ones get the remainder.
+    pub(crate) fn share(self, price: i64, position: usize, parts: usize) -> i64 {
+        let (steps, parts) = (price / self.step, parts as i64);
+        (steps / parts + i64::from((position as i64) < steps % parts)) * self.step
+    }
+
     fn objection(self, amount: i64, currency: &str) -> Result<Option<String>> {
         let (rule, limit) = match amount {
             _ if amount < self.minimum => ("at least", self.minimum),

@@ -12,6 +12,10 @@ use utoipa_axum::routes;
 
 use super::{Passenger, Tariff, totals_by_zone};
 use crate::app::{App, Routes};
+use crate::catalog::pricing::PricedZone;
+
+/// Per zone.
+const MAX_LISTED_CLASSES: usize = 16;
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(list_fares)).routes(routes!(list_zones))
@@ -21,11 +25,54 @@ pub(super) fn routes() -> Routes {
 struct ZoneFares {
     zone: String,
     available: u32,
-    /// The price of one ticket, by passenger type.
+    /// The price of one ticket, by passenger type, in the cheapest fare class that is open.
     prices: BTreeMap<String, i64>,
     /// The price rules were too much work for this request, so a base fare is shown.
     #[serde(skip_serializing_if = "Option::is_none")]
     estimated: Option<bool>,
+    /// The open fare classes, cheapest first. A party gets the first that has all its places.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    classes: Option<Vec<ClassFares>>,
+    /// With `classes`: the prices for a party that fits in none of them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    regular_prices: Option<BTreeMap<String, i64>>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct ClassFares {
+    name: String,
+    available: u32,
+    /// Whether `available` counts the places of all zones together.
+    all_zones: bool,
+    prices: BTreeMap<String, i64>,
+}
+
+impl ZoneFares {
+    fn new<'a>(tariff: &mut Tariff<'a>, zone: &'a PricedZone, available: u32) -> Self {
+        let open = Vec::from_iter(tariff.classes_in(zone).take(MAX_LISTED_CLASSES).cloned());
+        let mut estimated = None;
+        let mut prices_in = |class_price| {
+            BTreeMap::from(Passenger::ALL.map(|passenger| {
+                let price = tariff.price_in(class_price, zone, passenger).unwrap_or_else(|| {
+                    estimated = Some(true);
+                    tariff.base_in(class_price, zone)
+                });
+                (passenger.name().to_owned(), price)
+            }))
+        };
+        let classes = Vec::from_iter(open.into_iter().map(|class| ClassFares {
+            prices: prices_in(class.amount),
+            all_zones: class.zone.is_empty(),
+            available: class.available,
+            name: class.name,
+        }));
+        let regular = prices_in(None);
+        let (prices, classes, regular_prices) = match classes.first() {
+            Some(cheapest) => (cheapest.prices.clone(), Some(classes), Some(regular)),
+            None => (regular, None, None),
+        };
+        Self { zone: zone.name.clone(), available, prices, estimated, classes, regular_prices }
+    }
 }
 
 /// List a show's current prices by zone and passenger type
@@ -42,14 +89,8 @@ async fn list_fares(
     let mut tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
     let (totals, mut fares) = (totals_by_zone(&read.trip), Vec::new());
     for zone in &show.terms.zones {
-        let prices = Passenger::ALL.map(|it| (it.name().to_owned(), tariff.price(zone, it)));
-        let base_price = tariff.base.of(zone);
-        fares.push(ZoneFares {
-            zone: zone.name.clone(),
-            available: totals.get(zone.name.as_str()).map_or(0, |totals| totals.free),
-            estimated: prices.iter().any(|(_, price)| price.is_none()).then_some(true),
-            prices: prices.map(|(name, price)| (name, price.unwrap_or(base_price))).into(),
-        });
+        let available = totals.get(zone.name.as_str()).map_or(0, |totals| totals.free);
+        fares.push(ZoneFares::new(&mut tariff, zone, available));
         // A venue can have hundreds of zones.
         tokio::task::coop::consume_budget().await;
     }

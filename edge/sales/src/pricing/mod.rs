@@ -1,5 +1,6 @@
 //! An organisation's price rules. They change a zone's base fare, one ticket at a time.
 
+mod class_routes;
 mod facts;
 mod fare_routes;
 mod fares;
@@ -19,7 +20,7 @@ use crate::rules::RuleSets;
 pub use self::tariff::{Places, Tariff, minutes_until, totals_by_zone};
 
 pub const SERVICE: Service = Service {
-    routes: rule_routes::routes,
+    routes: || rule_routes::routes().merge(class_routes::routes()),
     direct_routes: || fare_routes::routes().merge(preview::routes()),
     counts: &[("price_rules", |store, org| Box::pin(count_rules(store, org)))],
     ..Service::NONE

@@ -15,6 +15,7 @@ use super::facts::{NO_DEPARTURE_MINUTES, Ticket};
 use super::fares::{Fare, Fares, Passenger};
 use super::rule_set::Compiled;
 use crate::app::App;
+use crate::catalog::classes::REGULAR;
 use crate::catalog::fare_tables::BaseFares;
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::Show;
@@ -39,6 +40,17 @@ struct Kind<'a> {
     seats_left: u32,
 }
 
+/// A fare class that had places when the trip was read. Only prices on display depend on that.
+#[derive(Clone)]
+pub(super) struct OpenClass {
+    pub(super) name: String,
+    /// Empty for all zones.
+    pub(super) zone: String,
+    pub(super) available: u32,
+    /// `None` for the ordinary fare.
+    pub(super) amount: Option<u32>,
+}
+
 pub struct Tariff<'a> {
     rules: Arc<Compiled>,
     pub(super) base: BaseFares,
@@ -49,6 +61,10 @@ pub struct Tariff<'a> {
     seats_left: HashMap<String, u32>,
     prices: HashMap<Kind<'a>, i64>,
     steps_left: usize,
+    /// Cheapest first.
+    classes: Vec<OpenClass>,
+    /// The places that a class must have for its price to be shown.
+    party: u32,
 }
 
 impl<'a> Tariff<'a> {
@@ -82,6 +98,7 @@ impl<'a> Tariff<'a> {
     ) -> Result<Self> {
         let mut tariff = Self::new(app, show, legs).await?;
         tariff.set_occupancy(trip, &[]);
+        tariff.classes = open_classes(show, trip);
         Ok(tariff)
     }
 
@@ -89,10 +106,11 @@ impl<'a> Tariff<'a> {
         let rules = app.pricing.rules.get(&show.tenant_id).await?;
         let shared =
             if rules.is_empty() { Ticket::default() } else { timetable_facts(app, show, legs) };
-        let (seats_left, prices) = Default::default();
+        let (seats_left, prices, classes) = Default::default();
         let base = BaseFares::load(app, show, legs).await?;
         let chargeable = Chargeable::or_any(&app.config, &show.terms.currency);
-        Ok(Self { rules, base, chargeable, shared, seats_left, prices, steps_left: MAX_STEPS })
+        let (steps_left, party) = (MAX_STEPS, 1);
+        Ok(Self { rules, base, chargeable, shared, seats_left, prices, steps_left, classes, party })
     }
 
     fn set_occupancy(&mut self, trip: &pb::GetTripResponse, held: &[Places<'_>]) {
@@ -113,9 +131,35 @@ impl<'a> Tariff<'a> {
         Self { steps_left: self.steps_left / trips.max(1), ..self }
     }
 
+    /// Shows the prices of the cheapest class that has this many places.
+    #[must_use]
+    pub fn for_party(self, party: u32) -> Self {
+        Self { party, ..self }
+    }
+
+    pub(super) fn classes_in(&self, zone: &PricedZone) -> impl Iterator<Item = &OpenClass> {
+        self.classes.iter().filter(move |class| class.zone.is_empty() || class.zone == zone.name)
+    }
+
+    /// A class never costs more than the ordinary fare, which a short ride can have below it.
+    pub(super) fn base_in(&self, class_price: Option<u32>, zone: &PricedZone) -> i64 {
+        self.base.of(zone).min(class_price.map_or(i64::MAX, i64::from))
+    }
+
     /// Of one ticket, in minor units. `None` if the rules would exceed the limit on steps.
     pub fn price(&mut self, zone: &'a PricedZone, passenger: Passenger) -> Option<i64> {
-        let (rules, base_price) = (&self.rules, self.base.of(zone));
+        let class = self.classes_in(zone).find(|class| class.available >= self.party);
+        let class_price = class.and_then(|class| class.amount);
+        self.price_in(class_price, zone, passenger)
+    }
+
+    pub(super) fn price_in(
+        &mut self,
+        class_price: Option<u32>,
+        zone: &'a PricedZone,
+        passenger: Passenger,
+    ) -> Option<i64> {
+        let (rules, base_price) = (&self.rules, self.base_in(class_price, zone));
         if rules.is_empty() {
             return Some(self.chargeable.round(base_price));
         }
@@ -141,7 +185,8 @@ impl<'a> Tariff<'a> {
         Some(price)
     }
 
-    pub fn fares(mut self, places: &[Places<'a>]) -> Result<Fares> {
+    /// `class_price` is that of the class that the cluster has granted.
+    pub fn fares(mut self, places: &[Places<'a>], class_price: Option<u32>) -> Result<Fares> {
         let too_many = || {
             let message = "too many zones and passenger types to price at once; reserve fewer";
             Code::from(pb::Code::TooLarge).error(message)
@@ -149,12 +194,27 @@ impl<'a> Tariff<'a> {
         let runs = places.chunk_by(|a, b| a.zone.name == b.zone.name && a.passenger == b.passenger);
         let fares = runs.map(|run| {
             let Places { zone, passenger, .. } = run[0];
-            let price = self.price(zone, passenger).ok_or_else(too_many)?;
+            let price = self.price_in(class_price, zone, passenger).ok_or_else(too_many)?;
             let quantity = run.iter().map(|places| places.quantity).sum();
             Ok(Fare { passenger, zone: zone.name.clone(), quantity, price })
         });
         fares.collect::<Result<_>>().map(Fares)
     }
+}
+
+fn open_classes(show: &Show, trip: &pb::GetTripResponse) -> Vec<OpenClass> {
+    if !show.terms.sells_by_class {
+        return Vec::new();
+    }
+    let mut open = Vec::from_iter(trip.classes.iter().filter(|class| class.available > 0));
+    open.sort_by(|a, b| (a.rank, &a.name).cmp(&(b.rank, &b.name)));
+    let cheaper = open.into_iter().take_while(|class| class.name != REGULAR);
+    Vec::from_iter(cheaper.map(|class| OpenClass {
+        name: class.name.clone(),
+        zone: class.zone.clone(),
+        available: class.available,
+        amount: show.class_prices.of(&class.name),
+    }))
 }
 
 pub fn totals_by_zone(trip: &pb::GetTripResponse) -> HashMap<&str, pb::Totals> {

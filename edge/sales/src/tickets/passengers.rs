@@ -71,6 +71,16 @@ struct ListedPassenger {
     /// The seat is an accessible one, and the buyer has stated the need. Not set by a search.
     wheelchair: bool,
     checked_in_at: Option<Time>,
+    /// For a split booking, in travel order. `seat` is the first seat.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seat_changes: Option<Vec<SeatChange>>,
+}
+
+#[derive(Serialize, ToSchema)]
+#[schema(as = PassengerSeatChange)]
+struct SeatChange {
+    stop: u32,
+    seat: String,
 }
 
 /// List a trip's passengers by boarding stop
@@ -185,8 +195,17 @@ impl Row {
             to_stop: self.to_stop,
             wheelchair: false,
             checked_in_at: self.checked_in_at,
+            seat_changes: None,
         }
     }
+}
+
+/// Where the passenger with this position in the party moves.
+fn seat_changes(later: &[pb::GetHoldResponse], position: usize) -> Vec<SeatChange> {
+    let change = |segment: &pb::GetHoldResponse| {
+        Some(SeatChange { stop: segment.legs?.from, seat: segment.seats.get(position)?.clone() })
+    };
+    later.iter().filter_map(change).collect()
 }
 
 /// The cluster's side of a trip.
@@ -198,27 +217,37 @@ struct Manifest {
     stated: BTreeMap<HoldId, u32>,
     /// The bookings of other sellers, and those that were transferred away from the shop.
     outside: Vec<pb::GetHoldResponse>,
+    /// The later segments of split bookings, by booking and in travel order.
+    segments: BTreeMap<HoldId, Vec<pb::GetHoldResponse>>,
 }
 
 impl Manifest {
     #[base::boxed]
     async fn read(app: &App, show: &Show) -> Result<Self> {
         let id = &show.trip_id;
-        let (_, holds) = app.cluster.trip_with_holds(id).await?;
+        let (_, mut holds) = app.cluster.trip_with_holds(id).await?;
+        holds.sort_by_key(|hold| hold.legs.unwrap_or_default().from);
         let trip = app.cluster.call(id, |client| client.trip(id, TripView::with_seats())).await?;
         if !show.terms.describe(&trip) {
             return Err(Error::not_found("trip"));
         }
-        let select =
-            "SELECT id, user_id FROM bookings WHERE show_id = $1 AND payment_id IS NOT NULL";
-        let own: Vec<(String, String)> = sql!(select, show.id).all(&app.store.reader).await?;
-        let buyers: HashMap<_, _> = own.into_iter().collect();
+        let select = "SELECT COALESCE(hold_id, id), id, user_id FROM bookings
+            WHERE show_id = $1 AND payment_id IS NOT NULL";
+        let own: Vec<(String, String, String)> =
+            sql!(select, show.id).all(&app.store.reader).await?;
+        let own: HashMap<_, _> = own.iter().map(|(hold, id, buyer)| (hold, (id, buyer))).collect();
         let seats = trip.seats.into_iter().enumerate().map(|seat| (seat.1.name.clone(), seat));
         let mut manifest = Self { seats: seats.collect(), ..Self::default() };
         for hold in holds.into_iter().filter(|hold| hold.state() == pb::HoldState::Confirmed) {
-            let id = HoldId::from_slice(&hold.hold_id)?;
-            manifest.stated.insert(id, hold.entitlements);
-            if buyers.get(&id.to_string()) != Some(&hold.buyer_id) {
+            if let Ok(first) = HoldId::from_slice(&hold.split_of) {
+                manifest.segments.entry(first).or_default().push(hold);
+                continue;
+            }
+            let booking = own.get(&HoldId::from_slice(&hold.hold_id)?.to_string());
+            if let Some((id, _)) = booking {
+                manifest.stated.insert(id.parse()?, hold.entitlements);
+            }
+            if booking.is_none_or(|(_, buyer)| **buyer != hold.buyer_id) {
                 manifest.outside.push(hold);
             }
         }
@@ -243,13 +272,17 @@ impl Manifest {
 
     fn places(&self, hold: &pb::GetHoldResponse) -> Vec<ListedPassenger> {
         let legs = hold.legs.unwrap_or_default();
-        let seats = (0..hold.seats.len().max(hold.quantity as usize)).map(|at| hold.seats.get(at));
-        Vec::from_iter(seats.map(|seat| ListedPassenger {
+        let later = HoldId::from_slice(&hold.hold_id).ok().and_then(|id| self.segments.get(&id));
+        let last = later.and_then(|later| later.last()).unwrap_or(hold);
+        let count = hold.seats.len().max(hold.quantity as usize);
+        let seats = (0..count).map(|at| (at, hold.seats.get(at)));
+        Vec::from_iter(seats.map(|(at, seat)| ListedPassenger {
             reference: non_empty(&hold.reference),
             seat: seat.cloned(),
             zone: self.seat(seat).map_or(&hold.zone, |seat| &seat.1.zone).clone(),
             from_stop: legs.from,
-            to_stop: legs.to,
+            to_stop: last.legs.unwrap_or_default().to,
+            seat_changes: later.map(|later| seat_changes(later, at)),
             wheelchair: self.is_wheelchair(seat, hold.entitlements),
             ..ListedPassenger::default()
         }))

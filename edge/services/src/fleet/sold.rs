@@ -36,7 +36,9 @@ async fn count(app: &App, show: &Show) -> Result<i64> {
         ..Default::default()
     };
     let add = |sum: i64, hold: pb::GetHoldResponse| {
-        ready(Ok(sum + i64::from(hold.quantity.max(hold.seats.len() as u32))))
+        // The first segment of a split booking has all its passengers.
+        let places = hold.quantity.max(hold.seats.len() as u32);
+        ready(Ok(if hold.split_of.is_empty() { sum + i64::from(places) } else { sum }))
     };
     app.cluster.call(&show.trip_id, |client| client.list_holds(request).try_fold(0, add)).await
 }

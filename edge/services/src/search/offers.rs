@@ -169,6 +169,7 @@ async fn part(app: &App, ride: &Ride, party: &Party<'_>, trips: usize) -> Result
         Some(trip) => Some(Tariff::with_read(app, &show, legs, trip).await?.one_of(trips)),
         None => None,
     };
+    let tariff = tariff.map(|tariff| tariff.for_party(party.passengers));
     let wanted = wanted_zones(&show, trip, party);
     let zones = price_zones(&wanted, &BaseFares::load(app, &show, legs).await?, tariff, party);
     let rank = |zone: &&Zone| (!party.fits(zone.free), zone.estimated, zone.price);

@@ -27,7 +27,7 @@ pub(super) async fn join(app: &App, show: &Show, entry: &Entry, legs: Legs) -> R
         ttl: Some(Duration::from_millis(offer_ttl_ms(app, show))),
         ..HoldBest::new(&show.trip_id, entry.quantity)
     };
-    let request = JoinWaitlist::new(hold);
+    let request = JoinWaitlist::new(hold).cheapest_class(show.terms.sells_by_class);
     app.cluster.call(&show.trip_id, |client| client.send(request)).await.map(drop)
 }
 

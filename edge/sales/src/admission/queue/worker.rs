@@ -91,12 +91,12 @@ async fn place(app: &App, request: &Request, trips: &[ReserveRequest]) -> Result
 }
 
 async fn release(app: &App, request: &Request, trips: &[ReserveRequest]) -> Result<()> {
-    for (position, trip) in trips.iter().enumerate() {
-        let id = OrderId::of_first_booking(request.id).booking(position);
-        if let Some(show) = shows::find(&app.store, &trip.show_id()?).await? {
-            Surplus { trip: show.trip_id, id, fence: None }.release_later(app);
-        }
+    let mut ids = Vec::new();
+    for trip in trips {
+        ids.extend(shows::find(&app.store, &trip.show_id()?).await?.map(|show| show.trip_id));
     }
+    let order = OrderId::of_first_booking(request.id);
+    Surplus { trips: ids, order, fence: None }.release_later(app);
     Ok(())
 }
 

@@ -34,6 +34,7 @@ impl Places {
 
 pub(super) struct Obstacles<'a> {
     trip: Trip<'a>,
+    /// By the id of their holds.
     paid: HashMap<HoldId, &'a Booking>,
     /// The seats of all paid bookings, in Unicode NFC.
     wanted: HashSet<String>,
@@ -42,7 +43,7 @@ pub(super) struct Obstacles<'a> {
 impl<'a> Obstacles<'a> {
     pub(super) fn new(trip: Trip<'a>, paid: &[&'a Booking]) -> Self {
         let wanted = paid.iter().flat_map(|it| &it.seats).map(|seat| nfc(seat)).collect();
-        Self { trip, paid: paid.iter().map(|&it| (it.id, it)).collect(), wanted }
+        Self { trip, paid: paid.iter().map(|&it| (it.hold(), it)).collect(), wanted }
     }
 
     /// Removes unpaid holds and blocks. A booking with a fence below `sold_at` had given up the

@@ -83,7 +83,7 @@ impl Rebooking<'_> {
 
     /// Repeats the confirm and the partial cancellations of a hold that the cluster has.
     async fn confirm(&mut self, booking: &Booking, sold_at: u64) -> Result<()> {
-        let (trip, id) = (self.trip, booking.id);
+        let (trip, id) = (self.trip, booking.hold());
         let Some(hold) = trip.hold(id).await?.filter(|it| booking.owns(it)) else { return Ok(()) };
         let places = Places::of_hold(&hold)?;
         if hold.state() == HoldState::Expired {
@@ -110,7 +110,7 @@ impl Rebooking<'_> {
     /// Repeats lost swaps. Returns whether a seat has moved.
     async fn move_back(&mut self, booking: &Booking, sold_at: u64) -> Result<bool> {
         let trip = self.trip;
-        let Some(hold) = trip.hold(booking.id).await? else { return Ok(false) };
+        let Some(hold) = trip.hold(booking.hold()).await? else { return Ok(false) };
         let is_newer = sold_at == 0 || (sold_at + 1..=self.target.position).contains(&hold.fence);
         if is_newer || hold.state() != HoldState::Confirmed || !booking.owns(&hold) {
             return Ok(false);
@@ -121,7 +121,7 @@ impl Rebooking<'_> {
         for (give, take) in give.into_iter().zip(take) {
             let places = Places { seats: vec![take.clone()], ..Places::of_hold(&hold)? };
             self.obstacles.clear(&places, sold_at, self.findings).await?;
-            let swap = Swap::new(trip.id, booking.id, [give], [take]);
+            let swap = Swap::new(trip.id, booking.hold(), [give], [take]);
             has_moved |= trip.thawed(|batch| batch.swap(swap)).await?.is_none();
         }
         Ok(has_moved)
@@ -133,7 +133,7 @@ impl Rebooking<'_> {
         booking: &Booking,
         read: &pb::GetTripResponse,
     ) -> Result<Option<Places>> {
-        if self.trip.hold(booking.id).await?.is_some() {
+        if self.trip.hold(booking.hold()).await?.is_some() {
             return Ok(None);
         }
         let find = |name: &str, former: u16| {
@@ -191,7 +191,7 @@ impl Rebooking<'_> {
         let dearest = tickets::issue(booking).into_iter().max_by_key(|ticket| ticket.price);
         if let Some(ticket) = dearest.filter(|_| is_owed && !booking.ride.is_over(Time::now())) {
             let hold = HoldBest::new(self.trip.id, places.quantity).zone(ticket.zone);
-            let hold = hold.id(booking.id).buyer(booking.user_id.parse()?).legs(places.legs);
+            let hold = hold.id(booking.hold()).buyer(booking.user_id.parse()?).legs(places.legs);
             self.grant(booking, hold.into()).await?;
         }
         Ok(())
@@ -211,7 +211,7 @@ impl Rebooking<'_> {
     }
 
     fn hold(&self, booking: &Booking, places: &Places, ttl: Option<Duration>) -> Result<HoldWith> {
-        let (trip, id, legs) = (self.trip.id, booking.id, Some(places.legs));
+        let (trip, id, legs) = (self.trip.id, booking.hold(), Some(places.legs));
         let buyer = booking.user_id.parse()?;
         Ok(if places.seats.is_empty() {
             let hold = HoldQuantity::new(trip, &places.zone, places.quantity);
@@ -222,8 +222,12 @@ impl Rebooking<'_> {
     }
 
     /// Holds the places, and confirms them if they are paid. Returns the refusal, if any.
-    async fn grant(&self, booking: &Booking, hold: HoldWith) -> Result<Option<Error>> {
-        let (trip, id) = (self.trip, booking.id);
+    async fn grant(&self, booking: &Booking, mut hold: HoldWith) -> Result<Option<Error>> {
+        let (trip, id) = (self.trip, booking.hold());
+        let mut classes = self.target.definition.trip.classes.iter();
+        if let Some(class) = classes.find(|it| Some(&it.name) == booking.fare_class.as_ref()) {
+            hold = hold.fare_class(&class.name).override_rules(true);
+        }
         let send = |hold: HoldWith| {
             trip.thawed(move |batch| match booking.is_unpaid() {
                 true => batch.hold(hold),
@@ -247,7 +251,8 @@ impl Rebooking<'_> {
                     followed_fence = COALESCE(followed_fence, fence) WHERE id = $1"
                 }
             };
-            sql!(update, id, hold.fence.cast_signed()).execute(&trip.app.store.writer).await?;
+            let update = sql!(update, booking.id, hold.fence.cast_signed());
+            update.execute(&trip.app.store.writer).await?;
         }
         Ok(refused)
     }

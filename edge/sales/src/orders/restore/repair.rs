@@ -11,7 +11,7 @@ use base::store::sql;
 use base::time::Time;
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::{self, HoldState};
-use client_sdk::{DeleteTrip, SetSale, TripView};
+use client_sdk::{DeleteTrip, Release, SetSale, TripView};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gateway::history::blocked;
 
@@ -30,9 +30,9 @@ use crate::orders::change::Effect;
 use crate::orders::locked::{self, Locked};
 use crate::orders::notices::Notice;
 use crate::orders::ride::Ride;
-use crate::orders::saga;
 use crate::orders::sync::{self, Synced};
 use crate::orders::tickets::TicketState;
+use crate::orders::{holds, saga};
 
 const LOST: &str = "the places were lost in a system failure";
 /// A sale does not wait longer for the payment provider.
@@ -176,18 +176,18 @@ impl Repair<'_> {
 
     async fn compare(&self) -> Result<Difference> {
         let mut lacking = self.bookings().await?;
-        let rows: HashMap<HoldId, &Booking> = lacking.iter().map(|row| (row.id, row)).collect();
+        let rows: HashMap<HoldId, &Booking> = lacking.iter().map(|row| (row.hold(), row)).collect();
         let (mut surplus, mut intact) = (Vec::new(), HashSet::new());
         for hold in self.trip.app.cluster.trip_with_holds(self.trip.id).await?.1 {
             let id = HoldId::from_slice(&hold.hold_id)?;
             let row = rows.get(&id).copied();
-            if has_ended(row, &hold, self.refunded.contains(&id)) {
+            if has_ended(row, &hold, self.refunded.contains(&row.map_or(id, |row| row.id))) {
                 surplus.push(hold);
             } else if row.is_some_and(|row| has_places(row, &hold)) {
                 intact.insert(id);
             }
         }
-        lacking.retain(|row| self.is_live(row) && !intact.contains(&row.id));
+        lacking.retain(|row| self.is_live(row) && !intact.contains(&row.hold()));
         Ok(Difference { surplus, lacking })
     }
 
@@ -206,15 +206,16 @@ impl Repair<'_> {
 
     async fn rebook(&mut self, target: &Target) -> Result<()> {
         self.release_surplus().await?;
-        let (trip, rows) = (self.trip, self.bookings().await?);
+        let (trip, mut rows) = (self.trip, self.bookings().await?);
         let mut live = Vec::new();
-        for row in &rows {
+        for row in &mut rows {
             // The cluster forgets a cancelled booking after a day.
             if self.is_live(row)
-                && (!self.unseen.cancelled.contains_key(&row.id)
-                    || trip.hold(row.id).await?.is_some())
+                && (!self.unseen.cancelled.contains_key(&row.hold())
+                    || trip.hold(row.hold()).await?.is_some())
             {
-                live.push(row);
+                self.leave_bundle(row).await?;
+                live.push(&*row);
             }
         }
         let paid = Vec::from_iter(live.iter().copied().filter(|row| !row.is_unpaid()));
@@ -226,6 +227,21 @@ impl Repair<'_> {
             live.retain(|row| lacking.contains(&row.id));
         }
         Rebooking { trip, target, obstacles, findings: self.findings }.run(&self.show, &live).await
+    }
+
+    /// A backup is not atomic across shards, so a bundle may lack parts, and trips are repaired one
+    /// by one. An unconfirmed part is therefore released, and its booking gets a plain hold.
+    async fn leave_bundle(&self, booking: &mut Booking) -> Result<()> {
+        if !booking.is_bundled() {
+            return Ok(());
+        }
+        let (trip, id) = (self.trip, booking.hold());
+        // The cluster refuses this if the part is confirmed, or is being confirmed.
+        refusal(trip.call(|client| client.release(Release::new(trip.id, id))).await)?;
+        match trip.hold(id).await?.map(|hold| hold.state()) {
+            Some(HoldState::Confirmed | HoldState::Cancelled) => Ok(()),
+            _ => holds::unbundle(trip.app, booking).await,
+        }
     }
 
     async fn release_surplus(&mut self) -> Result<()> {
@@ -240,7 +256,7 @@ impl Repair<'_> {
 
     /// Makes the tickets follow the repaired trip, and reports what has become of the booking.
     async fn settle(&mut self, before: &Booking) -> Result<()> {
-        let ended_at = self.unseen.cancelled.get(&before.id).copied();
+        let ended_at = self.unseen.cancelled.get(&before.hold()).copied();
         let Synced { booking, read, .. } = sync::run(self.trip.app, before.id, ended_at).await?;
         let line = |text: &str| format!("booking {}: {text}", before.id);
         if booking.has_ended() || booking.quantity < before.quantity {
@@ -341,7 +357,8 @@ impl Repair<'_> {
 }
 
 fn has_places(row: &Booking, hold: &pb::GetHoldResponse) -> bool {
-    row.owns(hold) && row.matches(hold) && (row.is_unpaid() || hold.state() == HoldState::Confirmed)
+    let may_be_held = row.is_unpaid() && !row.is_bundled();
+    row.owns(hold) && row.matches(hold) && (may_be_held || hold.state() == HoldState::Confirmed)
 }
 
 /// Whether the shop is done with a hold that the cluster has. Other clients' holds have no row.

@@ -1,0 +1,92 @@
+//! Holds the places of a journey or a season ticket, on all trips or none.
+
+use base::error::{Error, Result};
+use client_sdk::ids::TripId;
+use client_sdk::pb::bundle_part::Hold;
+use client_sdk::pb::pipeline_command::Command;
+use client_sdk::{HoldBundle, HoldSeason, Outcome, pb};
+
+use super::items::{Item, Quote, in_trip};
+use super::reserve::Grant;
+use crate::app::App;
+use crate::ids::OrderId;
+use crate::orders::bookings::Booking;
+
+/// Also returns whether an earlier request made the bundle, so that it may have ended.
+#[base::boxed]
+pub(super) async fn hold(
+    app: &App,
+    user: &str,
+    id: OrderId,
+    items: &[Item],
+    quotes: Vec<Quote>,
+) -> Result<(Vec<Booking>, bool)> {
+    let mut parts = Vec::new();
+    for (position, (item, quote)) in items.iter().zip(&quotes).enumerate() {
+        let command = item.command(app, user, id.bundle(), quote);
+        parts.push(part(command.map_err(|error| in_trip(error, position, items.len()))?)?);
+    }
+    let held = send(app, id, items, parts).await.map_err(|error| with_position(error, items))?;
+    let mut bookings = Vec::new();
+    for ((item, quote), part) in items.iter().zip(quotes).zip(held.value.parts) {
+        let quote = item.granted(app, quote, &part.fare_class).await?;
+        // The fares are in the order in which the buyer named the seats.
+        let named = &item.request.seats;
+        let grant = Grant {
+            id: id.booking(bookings.len()),
+            fence: part.fence,
+            seats: if named.is_empty() { part.seats } else { named.clone() },
+            expires_at_ms: held.value.expires_at_ms,
+        };
+        let booking = grant.into_booking(&app.config, user, item, quote);
+        bookings.push(Booking { journey_id: Some(id), hold_id: Some(id.bundle()), ..booking });
+    }
+    if bookings.len() != items.len() {
+        return Err(Error::internal("the bundle lacks parts"));
+    }
+    Ok((bookings, held.replayed || held.superseded))
+}
+
+async fn send(
+    app: &App,
+    id: OrderId,
+    items: &[Item],
+    mut parts: Vec<Hold>,
+) -> Result<Outcome<pb::Bundle>> {
+    let (trips, wrap) = (trips(items), |hold| pb::BundlePart { hold: Some(hold) });
+    let Some(date) = &items[0].season else {
+        let hold = HoldBundle::with_wire_parts(parts.into_iter().map(wrap).collect());
+        return app.cluster.call_on_all(&trips, |client| client.send(hold.id(id.bundle()))).await;
+    };
+    let mut places = parts.swap_remove(0);
+    match &mut places {
+        Hold::Seats(hold) => hold.legs = None,
+        Hold::Best(hold) => hold.legs = None,
+        Hold::Quantity(hold) => hold.legs = None,
+    }
+    let hold = HoldSeason::with_wire_places(date.season.name(), wrap(places));
+    let hold = hold.id(id.bundle()).trips(trips.clone());
+    date.season.call(app, &trips, |client| client.send(hold.clone())).await
+}
+
+pub(super) fn trips(items: &[Item]) -> Vec<TripId> {
+    items.iter().map(|item| item.show.trip_id.clone()).collect()
+}
+
+fn part(command: Command) -> Result<Hold> {
+    match command {
+        Command::Hold(hold) => Ok(Hold::Seats(hold)),
+        Command::HoldBest(hold) => Ok(Hold::Best(hold)),
+        Command::HoldQuantity(hold) => Ok(Hold::Quantity(hold)),
+        _ => Err(Error::internal("the command is not a hold")),
+    }
+}
+
+/// The cluster names the trip that refused by its id.
+fn with_position(error: Error, items: &[Item]) -> Error {
+    let trip = error.details.get("trip_id").and_then(|trip| trip.as_str());
+    match items.iter().position(|item| Some(item.show.trip_id.as_str()) == trip) {
+        Some(position) => in_trip(error, position, items.len()),
+        None => error,
+    }
+}

@@ -1,0 +1,121 @@
+//! The calls that take a purchase's holds through its payment.
+//!
+//! An order of several trips is one bundle. Any other booking has a plain hold: a single one, an
+//! exchange, a journey of release 0.1.0, and a booking that has [left its bundle](unbundle).
+
+use std::time::Duration;
+
+use base::error::Result;
+use base::store::sql;
+use base::time::Time;
+use base::{crash, ids};
+use client_sdk::ids::{HoldId, TripId};
+use client_sdk::pb::{self, LatePolicy};
+use client_sdk::{BeginBundlePayment, BeginPayment, Confirm, ConfirmBundle};
+
+use super::bookings::{self, Booking};
+use super::forgotten_hold;
+use crate::app::App;
+use crate::catalog::shows;
+
+/// The shortest payment window that the cluster accepts.
+const MIN_WINDOW_MS: u64 = 1000;
+
+/// Extends the holds for the payment window, and returns their first deadline.
+pub(super) async fn begin_payment(app: &App, purchase: &[&Booking]) -> Result<Time> {
+    let mut expires_at = Time(i64::MAX);
+    for together in purchase.chunk_by(|a, b| a.is_bundled() && b.is_bundled()) {
+        expires_at = expires_at.min(begin_together(app, together).await?);
+        crash::point("payment_begun");
+    }
+    Ok(expires_at)
+}
+
+async fn begin_together(app: &App, together: &[&Booking]) -> Result<Time> {
+    let (mut trips, mut window_ms) = (Vec::new(), app.config.checkout.payment_window_ms);
+    for booking in together {
+        let show = app.shows.get(&booking.show_id).await?;
+        if !show.sells_from(booking.from_stop) {
+            return Err(bookings::departed());
+        }
+        window_ms = window_ms.map(|ms| ms.clamp(MIN_WINDOW_MS, show.terms.max_payment_window_ms));
+        trips.push(show.trip_id.clone());
+    }
+    let (first, trip, window) = (together[0], &trips[0], window_ms.map(Duration::from_millis));
+    let begun = if first.is_bundled() {
+        let mut begin = BeginBundlePayment::new(trip, first.hold());
+        begin.window = window;
+        let begun = app.cluster.call_on_all(&trips, |it| it.begin_bundle_payment(begin)).await;
+        // A bundle that is confirmed by now has no deadline.
+        begun.map(|bundle| Time::from_wire(bundle.expires_at_ms).unwrap_or(first.expires_at))
+    } else {
+        let mut begin = BeginPayment::new(trip, first.hold());
+        begin.window = window;
+        let begun = app.cluster.call(trip, |client| client.begin_payment(begin)).await;
+        begun.map(|begun| begun.pinned_until.into())
+    };
+    match begun {
+        // A hold cannot be extended further, but it is still alive.
+        Err(error) if error.is(pb::Code::HoldCapReached) => Ok(first.expires_at),
+        Err(error) if matches!(error.status(), 404 | 410) => Err(bookings::expired()),
+        begun => begun,
+    }
+}
+
+struct Paid {
+    booking: Booking,
+    trip: TripId,
+    /// Whether it may take its places again after its hold has expired.
+    may_retake: bool,
+}
+
+/// Confirms the holds. A reply may repeat an earlier one, so the caller reads their present state.
+#[base::boxed]
+pub(super) async fn confirm(app: &App, purchase: &[&Booking]) -> Result<()> {
+    let mut all = Vec::new();
+    for &booking in purchase {
+        // Not cached: another process may just have taken the show off sale.
+        let show = shows::get(&app.store, &booking.show_id).await?;
+        // An exchange that has expired must not outlast the deadline of the refund policy.
+        let may_retake = show.sells_from(booking.from_stop) && booking.exchange.is_none();
+        let mut booking = booking.clone();
+        if may_retake && booking.expires_at.has_passed() {
+            Box::pin(forgotten_hold::retake(app, &mut booking)).await?;
+        }
+        all.push(Paid { booking, trip: show.trip_id, may_retake });
+    }
+    for together in all.chunk_by(|a, b| a.booking.is_bundled() && b.booking.is_bundled()) {
+        match confirm_together(app, together).await {
+            Err(error) if error.status() >= 500 => return Err(error),
+            _ => crash::point("seats_confirmed"),
+        }
+    }
+    Ok(())
+}
+
+async fn confirm_together(app: &App, together: &[Paid]) -> Result<()> {
+    let may_retake = together.iter().all(|paid| paid.may_retake);
+    let late = if may_retake { LatePolicy::Reacquire } else { LatePolicy::Refuse };
+    let Paid { booking, trip, .. } = &together[0];
+    if booking.is_bundled() {
+        let trips = Vec::from_iter(together.iter().map(|paid| paid.trip.clone()));
+        let confirm = ConfirmBundle::new(trip, booking.hold()).late(late);
+        app.cluster.call_on_all(&trips, |client| client.confirm_bundle(confirm)).await.map(drop)
+    } else {
+        let confirm = Confirm::new(trip, booking.hold()).late(late);
+        app.cluster.call(trip, |client| client.confirm(confirm)).await.map(drop)
+    }
+}
+
+/// Gives a booking whose part has no places the id for a plain hold, which it then takes by itself.
+/// A bundle cannot get a lost part back, and the cluster may still know the part's id.
+pub(super) async fn unbundle(app: &App, booking: &mut Booking) -> Result<()> {
+    if booking.is_bundled() {
+        let hold = HoldId::from(ids::derive(&["unbundled", &booking.id.to_string()]));
+        let update = sql!("UPDATE bookings SET hold_id = $2 WHERE id = $1", booking.id, hold);
+        update.execute(&app.store.writer).await?;
+        booking.hold_id = Some(hold);
+        crash::point("booking_unbundled");
+    }
+    Ok(())
+}

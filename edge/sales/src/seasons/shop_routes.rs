@@ -1,0 +1,162 @@
+//! Routes for buyers. A season ticket is paid and returned through the routes for bookings.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::response::Response;
+use base::cache::Cache;
+use base::error::Result;
+use base::http::{Data, Json, Page, Paging, Path, Query};
+use base::time::Time;
+use client_sdk::pb;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::{Season, SeasonView};
+use crate::admission::items::{Item, ReserveRequest};
+use crate::admission::reserve_routes::Buyer;
+use crate::app::{App, Routes};
+use crate::journeys::routes::{JourneyView, respond};
+use crate::orders::bookings;
+
+const AVAILABILITY_TTL: Duration = Duration::from_secs(1);
+const MAX_CACHED_SEASONS: u64 = 100;
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_seasons))
+        .routes(routes!(get_season))
+        .routes(routes!(get_season_availability))
+        .routes(routes!(reserve_season))
+}
+
+#[derive(Serialize, ToSchema)]
+struct SeasonListing {
+    id: String,
+    title: String,
+}
+
+/// List the seasons whose last show is yet to start, those that end first at the top
+#[utoipa::path(get, path = "/api/v1/seasons", params(Paging),
+    responses((status = 200, body = Page<SeasonListing>)))]
+async fn list_seasons(
+    State(app): State<App>,
+    Query(paging): Query<Paging>,
+) -> Result<Page<SeasonListing>> {
+    let (source, now) = ("seasons WHERE listed_until > $1", Time::now());
+    let mut page: Page<Season> =
+        paging.select(&app.store, source, "listed_until, id", |it| it.bind(&now)).await?;
+    let mut listings = Vec::new();
+    for season in std::mem::take(&mut page.data).into_iter().map(Arc::new) {
+        if !season.remaining(&app).await?.is_empty() {
+            listings.push(SeasonListing { id: season.id.clone(), title: season.title.clone() });
+        }
+    }
+    Ok(page.with(listings))
+}
+
+/// Read a season with its remaining dates and their price
+#[utoipa::path(get, path = "/api/v1/seasons/{id}",
+    responses((status = 200, body = Data<SeasonView>)))]
+async fn get_season(State(app): State<App>, Path(id): Path<String>) -> Result<Data<SeasonView>> {
+    Ok(Season::get(&app.store, &id).await?.view(&app).await?.into())
+}
+
+/// The places that are free on all remaining dates.
+#[derive(Clone, Serialize, ToSchema)]
+struct SeasonAvailability {
+    zones: Vec<SeasonZone>,
+    /// In the order of the layout.
+    free_seats: Vec<String>,
+}
+
+#[derive(Clone, Serialize, ToSchema)]
+struct SeasonZone {
+    zone: String,
+    available: u32,
+}
+
+/// Each load reads every trip of a season.
+pub(crate) struct AvailabilityCache(Cache<SeasonAvailability>);
+
+impl Default for AvailabilityCache {
+    fn default() -> Self {
+        Self(Cache::new(MAX_CACHED_SEASONS, Some(AVAILABILITY_TTL)))
+    }
+}
+
+/// Read the places that are free on all remaining dates of a season
+#[utoipa::path(get, path = "/api/v1/seasons/{id}/availability",
+    responses((status = 200, body = Data<SeasonAvailability>)))]
+async fn get_season_availability(
+    State(app): State<App>,
+    Path(id): Path<String>,
+) -> Result<Data<SeasonAvailability>> {
+    Ok(app.seasons.0.get_or_load(&id, read_availability(&app, &id)).await?.into())
+}
+
+#[base::boxed]
+async fn read_availability(app: &App, id: &str) -> Result<SeasonAvailability> {
+    let season = Season::get(&app.store, id).await?;
+    let remaining = season.remaining(app).await?;
+    let trips = Vec::from_iter(remaining.iter().map(|(_, show)| show.trip_id.clone()));
+    if trips.is_empty() {
+        return Err(bookings::departed());
+    }
+    let request = pb::GetSeasonRequest {
+        name: season.name(),
+        trip_ids: trips.iter().map(ToString::to_string).collect(),
+        seats: true,
+        ..Default::default()
+    };
+    let read = season.call(app, &trips, |client| client.get_season(request.clone())).await?;
+    let zones = read.zones.into_iter().map(|it| SeasonZone { zone: it.zone, available: it.free });
+    Ok(SeasonAvailability { zones: zones.collect(), free_seats: read.free_seats })
+}
+
+/// Named seats, or a quantity in a zone.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct SeasonTicketRequest {
+    #[serde(default)]
+    seats: Vec<String>,
+    /// May be omitted if the season has one zone.
+    zone: Option<String>,
+    quantity: Option<u32>,
+}
+
+/// Reserve the same places on all remaining dates of a season, as one order
+#[utoipa::path(post, path = "/api/v1/seasons/{id}/reserve", security(("token" = [])),
+    params(("Queue-Token" = Option<String>, Header, description = "The waiting room's pass")),
+    responses((status = 201, body = Data<JourneyView>), (status = 303, description = "Queue")))]
+async fn reserve_season(
+    State(app): State<App>,
+    buyer: Buyer,
+    Path(id): Path<String>,
+    Json(body): Json<SeasonTicketRequest>,
+) -> Response {
+    try_reserve(&app, &buyer, &id, body).await.unwrap_or_else(|error| buyer.reject(error))
+}
+
+#[base::boxed]
+async fn try_reserve(
+    app: &App,
+    buyer: &Buyer,
+    id: &str,
+    body: SeasonTicketRequest,
+) -> Result<Response> {
+    let SeasonTicketRequest { seats, zone, quantity } = body;
+    let request = ReserveRequest { seats, zone, quantity, ..ReserveRequest::default() };
+    let mut items = Vec::new();
+    for (date, show) in Season::get(&app.store, id).await?.remaining(app).await? {
+        let mut item = Item::new(show, request.clone())?;
+        item.season = Some(date);
+        items.push(item);
+    }
+    if items.is_empty() {
+        return Err(bookings::departed());
+    }
+    respond(app, buyer.order(app, &items).await?).await
+}
