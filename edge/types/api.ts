@@ -113,6 +113,7 @@ export interface ErrorDetails {
   show_id?: string;
   trip?: number;
   suggestions?: string[];
+  alternatives?: string[];
   ticket?: Schema<"Ticket">;
   checked_in_at?: string;
   title?: string;

@@ -18,6 +18,7 @@ import { showPage } from "./pages/show.js";
 import { changeEmailPage, verifyPage } from "./pages/verification.js";
 import { display, renderRoute, signInLink } from "./router.js";
 import * as search from "./search/shop.js";
+import * as seasons from "./seasons/shop.js";
 import { byId, fill, h } from "./ui/dom.js";
 import * as waitlist from "./waitlist/shop.js";
 
@@ -25,6 +26,7 @@ import * as waitlist from "./waitlist/shop.js";
 const ROUTES = [
   ...search.routes,
   ...journeys.routes,
+  ...seasons.routes,
   ...waitlist.routes,
   { path: /^\/?$/, page: catalogPage },
   { path: /^\/shows\/([\w-]+)$/, page: showPage },

@@ -14,6 +14,7 @@ import { errorPage, notFoundPage } from "../pages/error.js";
 import { sections as payments } from "../payments/console.js";
 import { sections as pricing } from "../pricing/console.js";
 import { sections as reports } from "../reports/console.js";
+import { sections as seasons } from "../seasons/console.js";
 import { sections as tickets } from "../tickets/console.js";
 import { h } from "../ui/dom.js";
 import { statusCard } from "../ui/layout.js";
@@ -38,6 +39,7 @@ import { select } from "./ui.js";
 
 const SECTIONS = [
   ...fleet,
+  ...seasons,
   ...orders,
   ...pricing,
   ...waitlist,

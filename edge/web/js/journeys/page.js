@@ -173,7 +173,7 @@ async function reserve(plan, signal) {
     }
     if (trip === undefined || error.outcomeUnknown) throw error;
     const reason = error.field?.startsWith("trips[")
-      ? "It departs before the previous trip arrives."
+      ? "It repeats an earlier trip, or departs before the previous one arrives."
       : describeError(error);
     throw new Error(`Trip ${trip + 1}: ${reason} Nothing was reserved.`, { cause: error });
   }

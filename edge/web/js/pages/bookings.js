@@ -28,11 +28,12 @@ export async function bookingsPage({ query }) {
 /** @param {Booking} booking */
 function listing(booking) {
   const link = h("a", { href: `#/bookings/${booking.id}` }, booking.title);
+  const order = booking.event_id ? "a larger order" : "a journey";
   const details = joined(
     timeOfDay(booking.departs_at, booking.time_zones[0]),
     count(booking.quantity, "ticket"),
     booking.seats.join(", ") || booking.zone,
-    booking.exchange ? "exchange" : booking.journey_id && "part of a journey",
+    booking.exchange ? "exchange" : booking.journey_id && `part of ${order}`,
   );
   return h(
     "li",

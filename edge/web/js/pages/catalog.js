@@ -3,6 +3,7 @@
 import { request } from "../api/http.js";
 import { journeyForm } from "../search/form.js";
 import { suggestStations } from "../search/station-field.js";
+import { seasonLinks } from "../seasons/links.js";
 import { h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { count, duration, money, timeOfDay } from "../ui/format.js";
@@ -13,9 +14,10 @@ import { dateTile, emptyList, pager } from "../ui/layout.js";
 
 /** @param {import("../router.js").PageContext} context */
 export async function catalogPage({ query }) {
-  const [{ data: shows, meta }, stations] = await Promise.all([
+  const [{ data: shows, meta }, stations, seasons] = await Promise.all([
     request("GET", `/shows?${filter(query)}`),
     suggestStations(""),
+    query.size === 0 && seasonLinks(),
   ]);
   const heading = h(
     "div",
@@ -30,7 +32,7 @@ export async function catalogPage({ query }) {
   const hasStations = stations.length > 0;
   const words = wordSearch(query, !hasStations);
   const header = hero(hasStations ? journeyForm(new URLSearchParams()) : words);
-  const list = h("div", "container page stack", heading, hasStations && words, ...results);
+  const list = h("div", "container page stack", seasons, heading, hasStations && words, ...results);
   return h("div", {}, header, list);
 }
 

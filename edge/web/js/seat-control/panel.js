@@ -15,6 +15,7 @@ import { form, submitButton } from "../ui/form.js";
 import { count, joined } from "../ui/format.js";
 import { blockButton, blockList } from "./blocks.js";
 import { channelButton, channelList } from "./channels.js";
+import { classPanel } from "./classes.js";
 import { ALL_SEATS } from "./source.js";
 
 /** @import { Show } from "../api/types.js" */
@@ -46,6 +47,7 @@ export async function seatControl(show, mayEdit, signal) {
     "stack seat-control",
     !show.event_id && show.stops.length > 2 && stopPicker(availability, true),
     card,
+    classPanel(availability, mayEdit),
     blockList(availability, mayEdit),
     channelList(availability, mayEdit),
   );
@@ -105,6 +107,18 @@ function controls(selection) {
     () => availability.map.rules.entitlements.includes("accessible"),
     (kept) => write("PUT", `${path}/wheelchair-places`, { kept }),
   );
+  const units = toggle(
+    availability,
+    ["Sell tables whole", "Sell table seats singly"],
+    () => Boolean(availability.map.rules.whole_units),
+    (whole_units) => write("PUT", `${path}/selection-rules`, { whole_units }),
+  );
+  const gaps = toggle(
+    availability,
+    ["Prevent single empty seats", "Allow single empty seats"],
+    () => Boolean(availability.map.rules.no_single_gaps),
+    (no_single_gaps) => write("PUT", `${path}/selection-rules`, { no_single_gaps }),
+  );
   const { seats, closed } = availability.map;
   const status = h("small", { role: "status", hidden: seats.length === 0 });
   selection.subscribe(() => {
@@ -120,6 +134,8 @@ function controls(selection) {
     channelButton(selection),
     !closed && pause,
     hasPlaces && keep,
+    seats.some((seat) => seat.unit) && units,
+    seats.length > 0 && gaps,
   ];
   return h("div", "stack", status, h("div", "toolbar", ...buttons));
 }

@@ -94,6 +94,40 @@ export class Availability extends Observable {
     return this.fares.find((fare) => fare.zone === zone)?.prices[passenger] ?? 0;
   }
 
+  /**
+   * The prices of tickets that are reserved together, and so share one fare class.
+   * @param {{zone: string, passenger: Passenger}[]} tickets
+   */
+  partyPrices(tickets) {
+    const fares = tickets.map(({ zone }) => this.fares.find((fare) => fare.zone === zone));
+    /** @param {string} name */
+    const entries = (name) => fares.map((fare) => fare?.classes?.find((it) => it.name === name));
+    /** @param {{name: string}} candidate */
+    const fits = ({ name }) => {
+      const all = entries(name);
+      return [...new Set(all)].every(
+        (entry) =>
+          entry && entry.available >= all.filter((it) => entry.all_zones || it === entry).length,
+      );
+    };
+    const open = fares[0]?.classes?.find(fits);
+    const inClass = open ? entries(open.name) : [];
+    return tickets.map(({ passenger }, at) => {
+      const prices = inClass[at]?.prices ?? fares[at]?.regular_prices ?? fares[at]?.prices;
+      return prices?.[passenger] ?? 0;
+    });
+  }
+
+  /** Empty unless a fare class makes the zone's price a limited offer. @param {string} zone */
+  offerText(zone) {
+    const fare = this.fares.find((it) => it.zone === zone);
+    const [present, next] = fare?.classes ?? [];
+    const later = (next?.prices ?? fare?.regular_prices)?.adult ?? 0;
+    if (!present || present.available >= this.free(zone) || later <= present.prices.adult)
+      return "";
+    return `${present.available} left at this price, then ${money(later, this.show.currency)}`;
+  }
+
   /** @param {string} zone */
   priceText(zone) {
     return this.fares.length > 0 ? money(this.price(zone), this.show.currency) : "";

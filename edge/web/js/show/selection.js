@@ -54,12 +54,14 @@ export class Selection extends Observable {
   /** @returns {{seat: string | null, zone: string, passenger: Passenger, price: number}[]} */
   get tickets() {
     const { availability, choice } = this;
-    return Array.from({ length: this.size }, (_, index) => {
+    const tickets = Array.from({ length: this.size }, (_, index) => {
       const seat = choice.seats[index] ?? null;
       const zone = availability.seats.get(seat)?.zone ?? choice.zone;
       const passenger = this.passengers[index] ?? "adult";
-      return { seat, zone, passenger, price: availability.price(zone, passenger) };
+      return { seat, zone, passenger };
     });
+    const prices = availability.partyPrices(tickets);
+    return tickets.map((ticket, index) => ({ ...ticket, price: prices[index] }));
   }
 
   get total() {
@@ -85,6 +87,11 @@ export class Selection extends Observable {
     } else if (this.#isFree(name)) {
       this.#choose({ ...EMPTY, seats: [...seats, name] }, quantity ? REPLACED : "");
     }
+  }
+
+  /** @param {string[]} seats */
+  chooseSeats(seats) {
+    this.#choose({ ...EMPTY, seats }, "");
   }
 
   /** @param {string} zone @param {number} change */

@@ -1,18 +1,23 @@
 // The selected tickets, their total, and the button that reserves them.
 
-import { hasCode } from "../api/http.js";
+import { ApiError, hasCode } from "../api/http.js";
 import { currentUser } from "../api/session.js";
 import { PASSENGER_LABELS } from "../checkout/passengers.js";
 import { rememberQuote } from "../checkout/quoted.js";
 import { signInLink } from "../router.js";
 import { fill, h, setText } from "../ui/dom.js";
-import { form, submitButton } from "../ui/form.js";
+import { button, form, submitButton } from "../ui/form.js";
 import { count, joined, money } from "../ui/format.js";
 
 /** @import { Selection } from "./selection.js" */
 
-/** @param {Selection} selection @param {string | null} pass @param {AbortSignal} signal */
-export function selectionSummary(selection, pass, signal) {
+/**
+ * @param {Selection} selection
+ * @param {string | null} pass
+ * @param {AbortSignal} signal
+ * @param {string} [page] Where the waiting room leads back to. The default is the show's page.
+ */
+export function selectionSummary(selection, pass, signal, page) {
   const { availability } = selection;
   const { show } = availability;
   const mustQueue = show.waiting_room_active && !pass;
@@ -20,11 +25,13 @@ export function selectionSummary(selection, pass, signal) {
   const [items, size, total] = [h("ul", "line-items"), h("span"), h("strong")];
   const submit = submitButton(mustQueue ? "Join the waiting room" : "Reserve");
   const totalLine = h("p", { class: "spread total", role: "status" }, size, total);
-  const action = form(proceed, h("div", "stack summary-action", totalLine, submit));
+  const alternative = h("div", { class: "stack", hidden: true });
+  const action = form(proceed, alternative, h("div", "stack summary-action", totalLine, submit));
+  action.addEventListener("reset", () => (alternative.hidden = true));
   let { choice } = selection;
 
   async function proceed() {
-    const queue = `#/queue/${show.id}?quantity=${selection.size}`;
+    const queue = `#/queue/${show.id}?quantity=${selection.size}${page ? `&next=${page}` : ""}`;
     if (mustQueue) return location.assign(queue);
     if (!currentUser()) return location.assign(signInLink());
     const quoted = selection.total;
@@ -36,10 +43,21 @@ export function selectionSummary(selection, pass, signal) {
       (error) => {
         if (hasCode(error, "QUEUE_REQUIRED")) return queue;
         if (hasCode(error, "ACCOUNT_REQUIRED")) return signInLink();
+        if (error instanceof ApiError && error.code === "SELECTION_RULE") offer(error);
         throw error;
       },
     );
     if (!signal.aborted) location.assign(next);
+  }
+
+  /** @param {ApiError} refusal */
+  function offer({ details: { alternatives: seats = [] } }) {
+    const choose = () => {
+      selection.chooseSeats(seats);
+      submit.focus();
+    };
+    fill(alternative, button(`Choose ${seats.join(", ")} instead`, choose));
+    alternative.hidden = seats.length === 0;
   }
 
   selection.subscribe(() => {

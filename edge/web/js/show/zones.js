@@ -22,6 +22,7 @@ export function zoneList(selection) {
 function zoneRow({ name, general_admission }, selection) {
   const { availability } = selection;
   const [title, stock, quantity] = [h("strong"), h("small"), h("span")];
+  const offer = h("small", "offer");
   const fewer = iconButton("minus", `Remove a ticket: ${name}`, () =>
     selection.changeQuantity(name, -1),
   );
@@ -33,6 +34,7 @@ function zoneRow({ name, general_admission }, selection) {
       stock,
       joined(free ? `${free} left` : "None left", general_admission && "no fixed seat"),
     );
+    setText(offer, availability.offerText(name));
     setText(quantity, `${chosen}`);
     // A natively disabled button would lose the keyboard focus.
     assign(fewer, { "aria-disabled": chosen === 0 });
@@ -42,7 +44,7 @@ function zoneRow({ name, general_admission }, selection) {
     "li",
     "zone",
     h("span", `swatch ${availability.colorClass(name)}`),
-    h("p", {}, title, stock),
+    h("p", {}, title, offer, stock),
     h("div", "stepper", fewer, quantity, more),
   );
 }

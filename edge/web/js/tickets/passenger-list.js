@@ -78,7 +78,7 @@ function passengerTable(label, show, rows, onChange) {
         label: "Name",
         cell: (it) => h("strong", {}, name(it), " ", it.wheelchair && badge("Wheelchair", "info")),
       },
-      { label: "Place", cell: (it) => joined(it.seat, it.zone) },
+      { label: "Place", cell: (it) => joined(it.seat, it.zone, ...seatChanges(show, it)) },
       ...(show.event_id ? [] : [{ label: "To", cell: destination }]),
       { label: "Fare", cell: (it) => it.passenger && PASSENGER_LABELS[it.passenger] },
       { label: "Order", cell: (it) => it.reference },
@@ -88,6 +88,11 @@ function passengerTable(label, show, rows, onChange) {
     "No tickets are sold yet.",
   );
   return h("div", "passengers", element);
+}
+
+/** @param {Show} show @param {Passenger} passenger */
+function seatChanges({ stops }, { seat_changes }) {
+  return (seat_changes ?? []).map(({ stop, seat }) => `change to ${seat} at ${stops[stop]?.name}`);
 }
 
 /** @param {Show} show @param {Passenger} passenger @param {() => void} onChange */

@@ -1,0 +1,112 @@
+// The console's pages for seasons.
+
+import { checkbox, confirmAction, consolePage, fieldRow, table } from "../console/ui.js";
+import { go, read, write } from "../fleet/api.js";
+import { amountField, readAmount } from "../ui/amount.js";
+import { fill, h } from "../ui/dom.js";
+import { field, form, linkButton, submitButton } from "../ui/form.js";
+import { dateAndTime, joined, money } from "../ui/format.js";
+
+/** @typedef {import("#api").Schema<"Season">} Season */
+
+/** @type {import("../console/frame.js").Section[]} */
+export const sections = [
+  {
+    label: "Seasons",
+    path: "/seasons",
+    permission: "catalog",
+    routes: [
+      { path: /^\/seasons$/, page: seasonsPage },
+      { path: /^\/seasons\/new$/, page: newSeasonPage },
+    ],
+  },
+];
+
+async function seasonsPage() {
+  const list = table(
+    "Seasons",
+    [
+      { label: "Title", cell: (it) => h("a", { href: `#/seasons/${it.id}` }, it.title) },
+      { label: "Dates on sale", cell: (it) => `${it.shows.length} of ${it.dates}` },
+      { label: "Prices", cell: priceText },
+      { label: "Actions", cell: deleteButton },
+    ],
+    await read("/catalog/seasons"),
+    "No seasons yet.",
+  );
+  const intro = "A season ticket has the same place on several dates, for one price.";
+  const actions = [linkButton("Add season", "#/console/seasons/new")];
+  return consolePage("Seasons", { intro, actions }, list);
+}
+
+/** @param {Season} season */
+function priceText({ full_prices, currency }) {
+  return joined(...full_prices.map(({ zone, amount }) => `${zone} ${money(amount, currency)}`));
+}
+
+/** @param {Season} season */
+function deleteButton({ id }) {
+  const remove = () => write("DELETE", `/catalog/seasons/${id}`).then(() => go("/seasons"));
+  return confirmAction("Delete season", "Its shows and its sold tickets stay.", remove);
+}
+
+/** @param {import("../console/frame.js").ConsoleContext} context */
+async function newSeasonPage({ query }) {
+  const filter = new URLSearchParams({ q: query.get("q") ?? "", per_page: "100" });
+  const found = await read(`/catalog/trips?${filter}`);
+  const trips = found.filter(({ state }) => state === "on_sale");
+  const search = form(
+    (values) => go(`/seasons/new?${new URLSearchParams(values)}`),
+    field(
+      "Find trips and shows",
+      { name: "q", type: "search", maxlength: 200, value: query.get("q") },
+      "The next 100 that match are listed below.",
+    ),
+    submitButton("Search", "secondary"),
+  );
+  const back = { label: "Seasons", href: "#/console/seasons" };
+  const intro = "Choose 2 to 64 dates with the same seats and zones.";
+  const content = trips.length > 0 ? seasonForm(trips) : h("p", "muted", "Nothing is on sale.");
+  return consolePage("Add season", { back, intro }, h("div", "card", search), h("div", "card", content));
+}
+
+/** @param {import("../fleet/api.js").Trip[]} trips */
+function seasonForm(trips) {
+  const [chosen, prices] = [new Set(), h("div")];
+  /** The first chosen date, whose zones have price fields. */
+  const first = () => trips.find(({ id }) => chosen.has(id));
+  let shownZones = "";
+  /** @param {string} id */
+  const toggle = (id) => {
+    if (!chosen.delete(id)) chosen.add(id);
+    const { zones = [], currency = "" } = first() ?? {};
+    if (shownZones === JSON.stringify([zones, currency])) return;
+    shownZones = JSON.stringify([zones, currency]);
+    const fields = zones.map((zone, index) =>
+      amountField(`${zone}, all dates`, { name: `price-${index}`, currency }),
+    );
+    fill(prices, fieldRow(...fields));
+  };
+  const boxes = trips.map(({ id, title, starts_at, time_zones }) =>
+    checkbox(joined(dateAndTime(starts_at, time_zones[0]), title), { onchange: () => toggle(id) }),
+  );
+  return form(
+    async (values) => {
+      const trip = first();
+      if (!trip || chosen.size < 2) throw new Error("Choose at least two dates.");
+      await write("POST", "/catalog/seasons", {
+        title: values.title,
+        show_ids: [...chosen],
+        prices: trip.zones.map((zone, index) => ({
+          zone,
+          amount: readAmount(values[`price-${index}`], trip.currency),
+        })),
+      });
+      go("/seasons");
+    },
+    field("Title", { name: "title", required: "", maxlength: 200 }),
+    h("div", { class: "stack", role: "group", "aria-label": "Dates" }, ...boxes),
+    prices,
+    submitButton("Put on sale"),
+  );
+}

@@ -1,0 +1,14 @@
+// The catalog's list of seasons.
+
+import { request } from "../api/http.js";
+import { h } from "../ui/dom.js";
+import { linkButton } from "../ui/form.js";
+
+export async function seasonLinks() {
+  const { data } = await request("GET", "/seasons?per_page=100");
+  const links = data.map(({ id, title }) => linkButton(title, `#/seasons/${id}`, "secondary"));
+  return (
+    links.length > 0 &&
+    h("section", "stack", h("h2", {}, "Season tickets"), h("div", "season-links", ...links))
+  );
+}

@@ -1,0 +1,130 @@
+// A season: its remaining dates, and the places that are free on all of them.
+
+import { policyNotes } from "../after-sale/policy.js";
+import { request } from "../api/http.js";
+import { queuePlace } from "../api/queue.js";
+import { currentUser, userRequest } from "../api/session.js";
+import { Availability } from "../show/availability.js";
+import { seatPicker } from "../show/seat-picker.js";
+import { Selection } from "../show/selection.js";
+import { generalSale } from "../show/source.js";
+import { selectionSummary } from "../show/summary.js";
+import { zoneList } from "../show/zones.js";
+import { h } from "../ui/dom.js";
+import { linkButton } from "../ui/form.js";
+import { count, dateAndTime, joined } from "../ui/format.js";
+import { backLink, statusCard } from "../ui/layout.js";
+
+/** @typedef {import("#api").Schema<"Season">} Season */
+
+/** @param {import("../router.js").PageContext} context */
+export async function seasonPage({ id, signal }) {
+  const season = (await request("GET", `/seasons/${id}`)).data;
+  // The waiting room of this date admits to the whole season.
+  const show = season.shows.find((it) => it.waiting_room_active) ?? season.shows.at(0);
+  if (!show) {
+    const back = linkButton("All trips and events", "#/");
+    const card = statusCard("ticket", season.title, "This season is no longer on sale.", back);
+    return h("div", "container page narrow", card);
+  }
+  const legs = { from_stop: 0, to_stop: show.stops.length - 1 };
+  const [availability, place] = await Promise.all([
+    Availability.load(show, legs, seasonSource(season)),
+    show.waiting_room_active && currentUser() ? queuePlace(show.id) : null,
+  ]);
+  const selection = new SeasonSelection(availability, id);
+  const seated = availability.map.seats.length > 0;
+  const dates = h("span", "badge neutral", count(season.shows.length, "date"));
+  const labels = { states: { taken: "Taken on at least one date" } };
+  const summary = selectionSummary(selection, place?.queue_token ?? null, signal, `/seasons/${id}`);
+  return h(
+    "div",
+    "container page stack",
+    backLink("All trips and events", "#/"),
+    h("div", {}, h("h1", {}, season.title), h("p", "muted", intro(season))),
+    season.shows.some((it) => it.refund_policy) && policyNotes(season.shows),
+    h(
+      "div",
+      "show",
+      h(
+        "div",
+        "stack",
+        seated ? seatPicker(selection, dates, signal, labels) : zoneList(selection),
+        dateList(season),
+      ),
+      h("div", "stack sidebar", seated && zoneList(selection), summary),
+    ),
+  );
+}
+
+/** @param {Season} season */
+function intro({ shows, dates }) {
+  const which =
+    shows.length < dates ? `the remaining ${shows.length} of ${dates} dates` : `all ${dates} dates`;
+  return `One price for the same place on ${which}. You get a ticket for each date.`;
+}
+
+/** @param {Season} season */
+function dateList({ shows }) {
+  const rows = shows.map(({ title, venue, starts_at, time_zones }) =>
+    h(
+      "li",
+      "spread",
+      h("strong", {}, dateAndTime(starts_at, time_zones[0])),
+      h("span", "muted", joined(title, venue)),
+    ),
+  );
+  return h("section", "card stack", h("h2", {}, "Dates"), h("ul", "stack", ...rows));
+}
+
+/**
+ * The seat map of one date, without the places that any other date lacks.
+ * @param {Season} season
+ * @returns {import("../show/source.js").Source}
+ */
+function seasonSource({ id, prices }) {
+  return {
+    async map(show, legs, version) {
+      const [map, { data }] = await Promise.all([
+        generalSale(false).map(show, legs, version),
+        request("GET", `/seasons/${id}/availability`),
+      ]);
+      const freeSeats = new Set(data.free_seats);
+      const seats = map.seats.map((it) => (freeSeats.has(it.name) ? it : { ...it, state: "sold" }));
+      const zones = map.zones.map((zone) => {
+        const available = data.zones.find((it) => it.zone === zone.name)?.available ?? 0;
+        return { ...zone, totals: { ...zone.totals, free: Math.min(available, zone.totals.free) } };
+      });
+      const free = zones.reduce((sum, zone) => sum + zone.totals.free, 0);
+      return { ...map, seats, zones, totals: { ...map.totals, free } };
+    },
+    fares: async () =>
+      prices.map(({ zone, amount }) => ({ zone, available: 0, prices: { adult: amount } })),
+  };
+}
+
+class SeasonSelection extends Selection {
+  #season;
+
+  /** @param {Availability} availability @param {string} season */
+  constructor(availability, season) {
+    super(availability, [], `season.${season}`);
+    this.#season = season;
+  }
+
+  /** @override @param {string | null} pass */
+  async reserve(pass) {
+    const headers = pass ? { "Queue-Token": pass } : undefined;
+    const path = /** @type {const} */ (`/seasons/${this.#season}/reserve`);
+    try {
+      const order = await this.submit(({ seats, zone, quantity }, key) =>
+        userRequest("POST", path, { body: { seats, zone, quantity }, key, headers }),
+      );
+      return order.bookings[0];
+    } catch (error) {
+      // The map is not live. If it cannot be read again, the refusal is the more useful error.
+      await this.availability.setSource(this.availability.source).catch(() => {});
+      throw error;
+    }
+  }
+}
