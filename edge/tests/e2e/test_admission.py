@@ -83,7 +83,7 @@ def test_a_failed_write_keeps_only_the_holds_that_a_retry_recovers(new_shop):
 def test_a_queued_request_that_is_given_up_releases_its_holds(new_shop):
     shop = new_shop(saga={"step_timeout_ms": 2000})
     shows, user = connecting_shows(shop), queueing(shop.user())
-    with stopped_at(shop, "holds_granted"):
+    with stopped_at(shop, "hold_granted"):
         user.post("journeys", trips=trips(shows))
     assert shop.cluster.cli("seat", "explain", shows[1]["trip_id"], "1A")["owners"]
     shop.db.query("UPDATE reservation_requests SET created_at = created_at - 600000")

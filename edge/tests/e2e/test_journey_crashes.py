@@ -22,12 +22,11 @@ def states(shop, shows):
     return [[owner["state"] for owner in seat["owners"]] for seat in seats]
 
 
-@pytest.mark.parametrize(("point", "second"), [("hold_granted", []), ("holds_granted", ["held"])])
-def test_retry_completes_an_interrupted_reserve(shop, point, second):
+def test_retry_completes_an_interrupted_reserve(shop):
     shows, user = connecting_shows(shop), shop.user()
-    with crash_at(shop, point):
+    with crash_at(shop, "hold_granted"):
         user.keyed("k").post("journeys", trips=trips(shows))
-    assert states(shop, shows) == [["held"], second]
+    assert states(shop, shows) == [["held"], ["held"]]
     assert ok(user.get("bookings")) == []
     Journey(shop, shows, user, key="k").pay().assert_settled("confirmed", "confirmed")
 
@@ -36,8 +35,10 @@ def test_retry_releases_the_first_hold_if_the_second_seat_is_gone(shop):
     shows, user = connecting_shows(shop), shop.user().keyed()
     with crash_at(shop, "hold_granted"):
         user.post("journeys", trips=trips(shows))
-    shop.inventory(shows[1]).book("1A")
-    refused(user.post("journeys", trips=trips(shows)), 409, "SEAT_TAKEN")
+    second = shop.inventory(shows[1])
+    ok(second.command(ok(second.get("holds"))["holds"][0], "release"))
+    second.book("1A")
+    refused(user.post("journeys", trips=trips(shows)), 410, "RESERVATION_EXPIRED")
     assert shop.inventory(shows[0]).taken() == {}
     assert ok(user.get("bookings")) == []
 
@@ -52,22 +53,46 @@ def test_interrupted_reserve_expires_without_a_retry(shop):
     assert ok(user.get("bookings")) == []
 
 
-def test_crash_between_the_payment_windows(shop):
+def test_crash_after_the_payment_window_begins(shop):
     journey = Journey(shop)
     with crash_at(shop, "payment_begun"):
         journey.begin()
-    assert states(shop, journey.shows) == [["paying"], ["held"]]
+    assert states(shop, journey.shows) == [["paying"], ["paying"]]
     journey.pay().assert_settled("confirmed", "confirmed")
 
 
 @pytest.mark.parametrize("second_is_lost", [False, True])
-def test_crash_between_the_confirms(shop, second_is_lost):
+def test_crash_after_the_confirm(shop, second_is_lost):
     journey = Journey(shop).begin().capture()
+    if second_is_lost:
+        shop.cluster.cli("release", journey.shows[1]["trip_id"], journey.id)
+    with stopped_at(shop, "seats_confirmed"):
+        journey.webhook(shop.edge)
+    assert states(shop, journey.shows) == [[] if second_is_lost else ["sold"]] * 2
+    recover(shop)
+    journey.assert_settled(*["expired" if second_is_lost else "confirmed"] * 2)
+
+
+def journey_of_plain_holds(shop):
+    """As release 0.1.0 stored it: each booking has a hold of its own."""
+    journey = Journey(shop)
+    for show, booking in zip(journey.shows, journey.booking_ids, strict=True):
+        ok(shop.inventory(show).command({"hold_id": journey.id}, "release"))
+        hold = shop.inventory(show).hold("1A", buyer_id=journey.user.id)["hold_id"]
+        # The cluster still knows the first booking's id, so the holds cannot have the same ids.
+        shop.db.query("UPDATE bookings SET hold_id = ? WHERE id = ?", hold, booking)
+    return journey
+
+
+@pytest.mark.parametrize("second_is_lost", [False, True])
+def test_crash_between_the_confirms_of_plain_holds(shop, second_is_lost):
+    journey = journey_of_plain_holds(shop).begin().capture()
+    second = journey.bookings()[1]["hold_id"]
     with stopped_at(shop, "seats_confirmed"):
         journey.webhook(shop.edge)
     assert states(shop, journey.shows) == [["sold"], ["paying"]]
     if second_is_lost:
-        shop.cluster.cli("release", journey.shows[1]["trip_id"], journey.booking_ids[1])
+        shop.cluster.cli("release", journey.shows[1]["trip_id"], second)
     recover(shop)
     if second_is_lost:
         journey.assert_settled("expired", "expired")

@@ -85,6 +85,23 @@ def test_trips_must_fit_together(sqlite_shop):
     assert shop.inventory(first).taken() == {}
 
 
+def test_a_trip_cannot_be_in_a_journey_twice(sqlite_shop):
+    show = sqlite_shop.show()
+    rides = [trips([show], seats=["1A"], from_stop=n, to_stop=n + 1)[0] for n in (0, 1)]
+    assert invalid(sqlite_shop.user().post("journeys", trips=rides))["field"] == "trips[1]"
+
+
+def test_tickets_follow_a_change_of_one_part(shop):
+    journey = Journey(shop).pay()
+    assert {booking["hold_id"] for booking in journey.bookings()} == {journey.id}
+    second, part = shop.inventory(journey.shows[1]), {"hold_id": journey.id}
+    ok(second.command(part, "swap", give=["1A"], take=["2B"]))
+    until(journey.bookings, lambda found: [b["seats"] for b in found] == [["1A"], ["2B"]])
+    assert journey.reserve().headers["Idempotent-Replayed"] == "true"
+    ok(second.command(part, "cancel"))
+    journey.assert_settled("confirmed", "cancelled")
+
+
 def test_unpaid_journey_is_cancelled_whole(shop):
     journey = Journey(shop).begin().capture()
     ok(journey.user.post(f"bookings/{journey.booking_ids[1]}/cancel"))

@@ -7,6 +7,7 @@ import pytest
 from harness import stripe_types
 from harness.client import ok, refused
 from harness.counter import sold, totals
+from harness.journey import Journey
 from harness.order import Order, await_idle
 from harness.payments import announce, await_issue, balance, issues, platform, resolve
 from harness.restore import await_followed, await_reconciled, copy_sqlite, restore_cluster
@@ -46,6 +47,33 @@ def test_every_payment_ends_in_a_booking_or_a_refund_after_a_cluster_restore(sho
     cancelled.assert_refunded()
     assert ok(kept.user.get(kept.path))["title"] == "Renamed"
     assert shop.cli("saga", "reconcile", "--after-restore")["repaired"] == []
+
+
+def test_journeys_survive_a_restore_whatever_is_left_of_their_bundles(shop, tmp_path):
+    kept = Journey(shop).pay()
+    paid_later, halved, unpaid = (Journey(shop) for _ in range(3))
+    shop.cluster.cli("backup", "create", tmp_path / "backup")
+    lost = Journey(shop).pay()
+    paid_later.pay()
+    ok(halved.pay().user.post(f"bookings/{halved.booking_ids[1]}/cancel"))
+    await_followed(shop)
+    await_idle(shop)
+    shop.edge.kill()
+    restore_cluster(shop.cluster, tmp_path / "backup")
+    # Neither bundle can be confirmed now.
+    shop.cluster.cli("release", paid_later.shows[0]["trip_id"], paid_later.id)
+    shop.cluster.cli("release", unpaid.shows[1]["trip_id"], unpaid.id)
+
+    report = shop.cli("saga", "reconcile", "--after-restore")
+    assert (report["unresolved"], report.get("refunded")) == ([], None), report
+    shop.edge.start()
+    for journey in (kept, paid_later, lost, unpaid.pay()):
+        journey.assert_settled("confirmed", "confirmed")
+    halved.assert_settled("confirmed", "cancelled")
+    assert shop.cli("saga", "reconcile", "--after-restore")["repaired"] == []
+    hold = lost.bookings()[1]
+    ok(shop.inventory(lost.shows[1]).command(hold, "cancel"))
+    lost.assert_settled("confirmed", "cancelled")
 
 
 def test_cash_sales_and_their_changes_survive_a_restore(run_cluster, run_shop, tmp_path):

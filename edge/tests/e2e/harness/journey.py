@@ -67,7 +67,7 @@ class Journey:
         kept = 0
         for show, booking in zip(self.shows, self.bookings(), strict=True):
             holds = ok(self.shop.inventory(show).get("holds", buyer_id=self.user.id))["holds"]
-            states = [hold["state"] for hold in holds if hold["hold_id"] == booking["id"]]
+            states = [hold["state"] for hold in holds if hold["hold_id"] == booking["hold_id"]]
             sold = booking["status"] in ("confirmed", "review")
             assert states == ["confirmed"] * sold
             assert (booking["payment_status"] == "refunded") != sold

@@ -2,6 +2,7 @@
 
 mod admission;
 mod after_sale;
+mod classes;
 mod finished_rides;
 mod outside_changes;
 mod payments;

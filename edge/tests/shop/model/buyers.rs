@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::observation::Sale;
 use super::steps::{pick, trip};
-use super::world::{CONNECTING, Skipped, World};
+use super::world::{CONNECTING, SCHEDULED, Skipped, World};
 use crate::app::buyer::{Booking, Buyer};
 use crate::app::http::Refusal;
 use crate::app::org::Show;
@@ -25,6 +25,8 @@ pub(super) enum BuyerAction {
     ReserveQueued(Party, Payment),
     /// Reserves the first trip and the connecting one.
     ReserveJourney(Party, Payment),
+    /// Reserves both scheduled trips as a season, which staff define on first use.
+    ReserveSeason(Party, Payment),
     Disconnect {
         party: Party,
         round_trips: u8,
@@ -101,7 +103,7 @@ pub(super) fn opening() -> impl Strategy<Value = [BuyerAction; 2]> {
 fn reservations() -> impl Strategy<Value = BuyerAction> {
     use BuyerAction::*;
     let ways: Vec<fn(Party, Payment) -> BuyerAction> =
-        vec![Reserve, Reserve, ReserveTwice, ReserveQueued, ReserveJourney];
+        vec![Reserve, Reserve, ReserveTwice, ReserveQueued, ReserveJourney, ReserveSeason];
     (select(ways), party(), payment()).prop_map(|(way, party, payment)| way(party, payment))
 }
 
@@ -157,6 +159,10 @@ impl BuyerAction {
                 let (buyer, first) = party.enter(world).await?;
                 let trips = [first, party.request(&world.shows[CONNECTING])];
                 let order = buyer.http.post("journeys", json!({"trips": trips})).await?.ok()?;
+                pay_order(world, party.buyer, order, payment).await
+            }
+            Self::ReserveSeason(party, payment) => {
+                let order = reserve_season(world, party).await?;
                 pay_order(world, party.buyer, order, payment).await
             }
             Self::Disconnect { party, round_trips } => {
@@ -217,6 +223,23 @@ impl Party {
         }
         Ok((buyer, self.request(show)))
     }
+}
+
+async fn reserve_season(world: &mut World<'_>, party: Party) -> Result<Value> {
+    if world.season.is_none() {
+        let shows = Vec::from_iter(world.shows[SCHEDULED].iter().map(|show| &show.id));
+        let prices = ["Standard", "Floor"].map(|zone| json!({"zone": zone, "amount": 2501}));
+        let season = json!({"title": "Weekdays", "show_ids": shows, "prices": prices});
+        world.season = Some(world.org.staff.post("catalog/seasons", season).await?.text("id")?);
+    }
+    let party = Party { trip: 0, size: party.size.min(2), ..party };
+    let (buyer, request) = party.enter(world).await?;
+    let places = match party.places {
+        Places::SeatsFrom(_) => json!({"seats": request["seats"]}),
+        _ => json!({"zone": request["zone"], "quantity": party.size}),
+    };
+    let season = world.season.as_ref().context(Skipped)?;
+    buyer.http.post(&format!("seasons/{season}/reserve"), places).await?.ok()
 }
 
 async fn pay_order(

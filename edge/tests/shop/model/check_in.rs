@@ -53,7 +53,7 @@ pub(super) async fn earlier_trips_are_refused(world: &World<'_>) -> Result<()> {
 /// Uses up all tickets, so it runs last.
 pub(super) async fn valid_tickets_are_admitted(world: &mut World<'_>) -> Result<()> {
     for sale in world.sales.clone() {
-        let hold = world.before.holds.get(&sale.booking.id);
+        let hold = world.before.holds.get(&sale.hold_key());
         let owner = &world.buyers[sale.buyer].id;
         if !hold.is_some_and(|hold| hold.ride == sale.ride() && hold.buyer_id == *owner) {
             continue;

@@ -76,7 +76,7 @@ impl GatewayAction {
                 let hold = json!({"zone": "Standard", "quantity": quantity, "buyer_id": CUSTOMER});
                 let id = gateway.post(&show.inventory("/holds"), hold).await?.text("hold_id")?;
                 gateway.post(&show.hold(&id, "confirm"), json!({})).await?.ok()?;
-                world.foreign_holds.insert(id, trip);
+                world.foreign_holds.insert((trip, id));
             }
             Self::Release { nth } => {
                 command(world, &world.pick(nth, Booking::awaits_payment)?, "release", json!({}))
@@ -104,7 +104,7 @@ impl GatewayAction {
                 let sale = world.pick(nth, is_live)?;
                 command(world, &sale, "transfer", json!({"buyer_id": CUSTOMER})).await?;
                 world.announced.lose(&sale.booking.id, sale.booking.quantity);
-                world.foreign_holds.insert(sale.booking.id, sale.trip);
+                world.foreign_holds.insert(sale.hold_key());
             }
             Self::RemoveStop { trip, stop } => remove_stop(world, trip, stop).await?,
             Self::RemoveTrip { trip, archive } => remove(world, trip, archive).await?,
@@ -119,14 +119,14 @@ impl GatewayAction {
 }
 
 async fn command(world: &World<'_>, sale: &Sale, name: &str, body: Value) -> Result<()> {
-    let path = world.shows[sale.trip].hold(&sale.booking.id, name);
+    let path = world.shows[sale.trip].hold(sale.booking.hold_id(), name);
     world.app.gateway.post(&path, body).await?.ok().map(drop)
 }
 
 async fn cancel(world: &mut World<'_>, sale: &Sale, part: Value, places: u32) -> Result<()> {
     command(world, sale, "cancel", part).await?;
     world.announced.lose(&sale.booking.id, places);
-    world.foreign_holds.remove(&sale.booking.id);
+    world.foreign_holds.remove(&sale.hold_key());
     Ok(())
 }
 
@@ -155,7 +155,7 @@ async fn remove(world: &mut World<'_>, trip: usize, archive: bool) -> Result<()>
         reply.ok()?;
     }
     world.removed.insert(trip);
-    world.foreign_holds.retain(|_, on| *on != trip);
+    world.foreign_holds.retain(|(on, _)| *on != trip);
     for Sale { booking, .. } in world.sales.iter().filter(|sale| sale.trip == trip) {
         if booking.departs_at > world.app.clock.now_ms() || world.announced.retimed.contains(&trip)
         {

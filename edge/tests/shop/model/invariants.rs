@@ -17,6 +17,7 @@ pub(super) async fn check_round(world: &World<'_>, now: &Observation) -> Result<
     changes_were_announced(world, now).context("only announced bookings end or move")?;
     money::orders_balance(now).context("money adds up per order")?;
     money::tickets_keep_their_price(world, now).context("tickets keep their price")?;
+    seller::prices_match_classes(now).context("a class price has a place of its class")?;
     limits_hold(world, now).context("buyer limits hold")?;
     buyers_were_told(world, now).context("each affected buyer is told")?;
     check_in::void_tickets_are_refused(world, now).await.context("void tickets are refused")?;
@@ -36,7 +37,7 @@ pub(super) async fn check_end(world: &mut World<'_>) -> Result<()> {
 
 fn tickets_match_the_cluster(world: &World<'_>, now: &Observation) -> Result<()> {
     for sale in now.confirmed() {
-        let (booking, hold) = (&sale.booking, now.holds.get(&sale.booking.id));
+        let (booking, hold) = (&sale.booking, now.holds.get(&sale.hold_key()));
         let is_over = booking.arrives_at <= now.time_ms
             && hold.is_none_or(|hold| hold.ride.times_ms[1] <= now.time_ms);
         let was_removed = hold.is_none() && world.removed.contains(&sale.trip);
@@ -54,9 +55,10 @@ fn tickets_match_the_cluster(world: &World<'_>, now: &Observation) -> Result<()>
 }
 
 fn holds_have_bookings(world: &World<'_>, now: &Observation) -> Result<()> {
-    for (id, hold) in &now.holds {
+    for (key, hold) in &now.holds {
         if world.buyers.iter().any(|buyer| buyer.id == hold.buyer_id) {
-            places::hold_has_booking(hold, now.sale(id).map(|sale| &sale.booking))?;
+            let sale = now.sales.iter().find(|sale| sale.hold_key() == *key);
+            places::hold_has_booking(hold, sale.map(|sale| &sale.booking))?;
         }
     }
     Ok(())
@@ -96,8 +98,8 @@ fn changes_were_announced(world: &World<'_>, now: &Observation) -> Result<()> {
         let keeps_times = is_retimed || old.ride().times_ms == new.ride().times_ms;
         ensure!(keeps_times && was.title == is.title, "{was:?} moved to {is:?}");
     }
-    for (id, &trip) in &world.foreign_holds {
-        ensure!(now.holds.contains_key(id) || take_ending(trip), "the gateway lost booking {id}");
+    for key @ (trip, id) in &world.foreign_holds {
+        ensure!(now.holds.contains_key(key) || take_ending(*trip), "the gateway lost booking {id}");
     }
     Ok(())
 }

@@ -12,11 +12,14 @@ use super::world::World;
 use crate::app::buyer::{Booking, Ticket};
 use crate::app::database::Ledger;
 
+/// A trip's index and a hold's id. The parts of a bundle have the same id.
+pub(super) type HoldKey = (usize, String);
+
 #[derive(Default)]
 pub(super) struct Observation {
     pub(super) time_ms: i64,
-    /// The cluster's live holds and bookings by id.
-    pub(super) holds: BTreeMap<String, Hold>,
+    /// The cluster's live holds and bookings.
+    pub(super) holds: BTreeMap<HoldKey, Hold>,
     /// The incarnation and version of each trip that exists.
     versions: BTreeMap<usize, (u64, u64)>,
     /// Oldest first.
@@ -39,6 +42,10 @@ pub(super) struct Sale {
 }
 
 impl Sale {
+    pub(super) fn hold_key(&self) -> HoldKey {
+        (self.trip, self.booking.hold_id().to_owned())
+    }
+
     pub(super) fn ride(&self) -> Ride {
         Ride::of(&self.booking)
     }
@@ -97,7 +104,7 @@ impl Observation {
         }
         for hold in world.app.holds(show).await? {
             let hold = Hold::new(&show.trip_id, &read.stops, hold)?;
-            self.holds.insert(hold.id.clone(), hold);
+            self.holds.insert((trip, hold.id.clone()), hold);
         }
         Ok(())
     }

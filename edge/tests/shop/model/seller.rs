@@ -1,30 +1,52 @@
-//! Changes to fare tables and tax rates, and the figures of receipts and reports.
+//! Changes to fares, selection rules and tax rates, and the figures of receipts and reports.
 
 use anyhow::{Result, ensure};
 use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};
 
+use super::observation::Observation;
+use super::steps::trip;
 use super::world::World;
 use crate::app::clock::date;
+
+/// No other fare of the model has this amount.
+const SAVER: i64 = 777;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum SellerAction {
     SetThroughFare { amount: u32 },
     SetTaxRate { percent: u8 },
+    SetSaverLimit { trip: usize, limit: u32 },
+    RemoveSaver { trip: usize },
+    PreventGaps { trip: usize },
 }
 
 pub(super) fn actions() -> impl Strategy<Value = SellerAction> {
     prop_oneof![
         2 => select(vec![999, 2001]).prop_map(|amount| SellerAction::SetThroughFare { amount }),
         1 => select(vec![7, 19]).prop_map(|percent| SellerAction::SetTaxRate { percent }),
+        2 => (trip(), 0..5_u32).prop_map(|(trip, limit)| SellerAction::SetSaverLimit { trip, limit }),
+        1 => trip().prop_map(|trip| SellerAction::RemoveSaver { trip }),
+        1 => trip().prop_map(|trip| SellerAction::PreventGaps { trip }),
     ]
 }
 
 impl SellerAction {
     pub(super) async fn apply(self, world: &World<'_>) -> Result<()> {
         let (staff, route) = (&world.org.staff, &world.timetable.route_path);
+        let seat_map =
+            |trip: usize, end| format!("operator/seat-maps/{}/{end}", world.shows[trip].id);
         let reply = match self {
+            Self::SetSaverLimit { trip, limit } => {
+                let class = json!({"amount": SAVER, "limit": limit});
+                staff.put(&seat_map(trip, "classes/saver"), class).await?
+            }
+            Self::RemoveSaver { trip } => staff.delete(&seat_map(trip, "classes/saver")).await?,
+            Self::PreventGaps { trip } => {
+                let rules = json!({"no_single_gaps": true});
+                staff.put(&seat_map(trip, "selection-rules"), rules).await?
+            }
             Self::SetThroughFare { amount } => {
                 let stops = staff.get(route).await?.ok()?["stops"].take();
                 let fare = json!({"from": stops[0]["id"], "to": stops[2]["id"], "amount": amount});
@@ -36,6 +58,21 @@ impl SellerAction {
         };
         reply.ok().map(drop)
     }
+}
+
+pub(super) fn prices_match_classes(now: &Observation) -> Result<()> {
+    for booking in now.sales.iter().map(|sale| &sale.booking).filter(|it| it.status != "expired") {
+        let Some(hold) = now.holds.get(&booking.id) else { continue };
+        // A waived exchange can make a ticket cheaper.
+        let is_right =
+            |price| if hold.fare_class == "saver" { price <= SAVER } else { price != SAVER };
+        let is_cheaper = booking.exchange.is_some() && hold.fare_class != "saver";
+        ensure!(
+            is_cheaper || booking.fares.iter().all(|fare| is_right(fare.price)),
+            "{booking:?} has {hold:?}"
+        );
+    }
+    Ok(())
 }
 
 /// The sales report must be up to date.

@@ -94,6 +94,9 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
         );
         steps.extend(changes.map(|change| (0, Action::AfterSale(change))));
     }
+    if seed % 4 == 1 {
+        steps.insert(0, (0, Action::Seller(SellerAction::SetSaverLimit { trip: 0, limit: 3 })));
+    }
     steps.extend(rounds.into_iter().cycle().zip(actions));
     steps.sort_by_key(|step| step.0);
     steps

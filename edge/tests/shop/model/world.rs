@@ -9,7 +9,7 @@ use shop_invariants::places::Limits;
 
 use super::counter::Cash;
 use super::invariants;
-use super::observation::{Observation, Sale};
+use super::observation::{HoldKey, Observation, Sale};
 use super::staff::Timetable;
 use super::steps::Action;
 use crate::app::TestApp;
@@ -44,8 +44,10 @@ pub(super) struct World<'a> {
     pub(super) bank_orders: BTreeSet<String>,
     /// What staff have refunded as goodwill, by order.
     pub(super) goodwill: BTreeMap<String, i64>,
-    /// The trip of each hold that belongs to a customer of the gateway.
-    pub(super) foreign_holds: BTreeMap<String, usize>,
+    /// The holds that belong to customers of the gateway.
+    pub(super) foreign_holds: BTreeSet<HoldKey>,
+    /// The season of the schedule's trips, once it is defined.
+    pub(super) season: Option<String>,
     /// Trips that were deleted or archived at any time.
     pub(super) removed: BTreeSet<usize>,
     /// The departure for which each used ticket was admitted.
@@ -106,7 +108,8 @@ impl<'a> World<'a> {
             payments: BTreeMap::new(),
             bank_orders: BTreeSet::new(),
             goodwill: BTreeMap::new(),
-            foreign_holds: BTreeMap::new(),
+            foreign_holds: BTreeSet::new(),
+            season: None,
             removed: BTreeSet::new(),
             admitted: BTreeMap::new(),
             announced: Announced::default(),
@@ -136,7 +139,7 @@ impl<'a> World<'a> {
     pub(super) async fn check(&mut self) -> Result<()> {
         let now = Observation::read(self).await?;
         invariants::check_round(self, &now).await?;
-        self.foreign_holds.retain(|id, _| now.holds.contains_key(id));
+        self.foreign_holds.retain(|key| now.holds.contains_key(key));
         self.announced = Announced::default();
         self.sales.clone_from(&now.sales);
         self.before = now;

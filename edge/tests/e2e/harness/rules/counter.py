@@ -21,6 +21,9 @@ class Resources(routes.Resources):
     def show(self) -> str:
         return self.own_show["id"]
 
+    def fare_class(self) -> str:
+        return "saver"
+
     def places(self) -> Json:
         return {"show_id": self.show(), "seats": ["1A"]}
 
@@ -62,4 +65,8 @@ RULES = [
     Rule(f"DELETE {MAP}/channels/{{channel}}", CATALOG),
     Rule(f"PUT {MAP}/sale", CATALOG, {"paused": True}),
     Rule(f"PUT {MAP}/wheelchair-places", CATALOG, {"kept": True}),
+    Rule(f"PUT {MAP}/selection-rules", CATALOG, {"no_single_gaps": True}),
+    Rule(f"GET {MAP}/classes", VIEW),
+    Rule(f"PUT {MAP}/classes/{{fare_class}}", CATALOG, {"amount": 999, "limit": 10}),
+    Rule(f"DELETE {MAP}/classes/{{fare_class}}", CATALOG),
 ]

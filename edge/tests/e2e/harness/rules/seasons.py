@@ -1,0 +1,35 @@
+"""Access rules of the routes for seasons."""
+
+from harness import routes
+from harness.client import ok
+from harness.routes import PUBLIC, RIVAL, USERS, Rule, can
+from harness.season import PRICES, new_season, weekly_shows
+
+
+class Resources(routes.Resources):
+    def dates(self):
+        return [show["id"] for show in self.shows()]
+
+    def season(self):
+        return new_season(self.org, self.shows())["id"]
+
+    def shows(self):
+        """Also deletes earlier seasons, because an organisation can have only a few."""
+        for season in ok(self.org.owner.get("catalog/seasons")):
+            ok(self.org.owner.delete(f"catalog/seasons/{season['id']}"))
+        return weekly_shows(self.org, 2)
+
+
+RULES = [
+    Rule("GET seasons", PUBLIC),
+    Rule("GET seasons/{season}", PUBLIC),
+    Rule("GET seasons/{season}/availability", PUBLIC),
+    Rule("POST seasons/{season}/reserve", USERS, {"zone": "Floor", "quantity": 1}),
+    Rule("GET catalog/seasons", can("view")),
+    Rule(
+        "POST catalog/seasons",
+        can("catalog") - RIVAL,
+        {"title": "Winter", "show_ids": Resources.dates, "prices": PRICES},
+    ),
+    Rule("DELETE catalog/seasons/{season}", can("catalog") - RIVAL),
+]

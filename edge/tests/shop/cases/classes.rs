@@ -1,0 +1,180 @@
+//! Fare classes, selection rules, and split bookings of other sellers.
+
+use anyhow::Result;
+use client_sdk::SetClass;
+use futures::future::try_join_all;
+use serde_json::{Value, json};
+
+use super::{Purchase, morning_trip};
+use crate::app::clock::at;
+use crate::app::http::Reply;
+use crate::app::org::{FARE, Org, Show};
+use crate::app::{TestApp, run, until};
+
+const SAVER: i64 = 999;
+
+fn seat_map(show: &Show, suffix: &str) -> String {
+    format!("operator/seat-maps/{}/{suffix}", show.id)
+}
+
+async fn set_saver(org: &Org, show: &Show, body: Value) -> Result<Reply> {
+    org.staff.put(&seat_map(show, "classes/saver"), body).await
+}
+
+async fn trip_with_savers(app: &TestApp, limit: u32) -> Result<(Org, Show)> {
+    let (org, show) = morning_trip(app).await?;
+    set_saver(&org, &show, json!({"amount": SAVER, "limit": limit})).await?.ok()?;
+    Ok((org, show))
+}
+
+#[test]
+fn racing_buyers_get_exactly_the_limit_and_keep_their_price_in_retries() -> Result<()> {
+    run(async |app| {
+        let (org, show) = morning_trip(app).await?;
+        let keyed = async || anyhow::Ok(app.buyer().await?.http.header("idempotency-key", "first"));
+        let (early, standing) = (
+            keyed().await?,
+            json!({"show_id": show.id, "zone": "Floor",
+            "quantity": 1}),
+        );
+        let before = early.post("bookings/reserve", standing.clone()).await?.ok()?;
+        set_saver(&org, &show, json!({"amount": SAVER, "limit": 2})).await?.ok()?;
+        let fares = early.get(&format!("shows/{}/fares", show.id)).await?.ok()?;
+        assert_eq!(fares[0]["prices"]["adult"], SAVER);
+        assert_eq!(fares[0]["classes"][0]["available"], 2);
+        assert_eq!(fares[0]["regular_prices"]["adult"], FARE);
+
+        let buyers = try_join_all((0..6).map(|_| keyed())).await?;
+        let request = json!({"show_id": show.id, "zone": "Standard", "quantity": 1});
+        let race = async || {
+            let all = buyers.iter().map(|buyer| buyer.post("bookings/reserve", request.clone()));
+            let amount = |reply: Reply| reply.data["amount"].as_i64().unwrap_or(0);
+            anyhow::Ok(Vec::from_iter(try_join_all(all).await?.into_iter().map(amount)))
+        };
+        let amounts = race().await?;
+        let count = |price| amounts.iter().filter(|&&amount| amount == price).count();
+        assert_eq!((count(SAVER), count(FARE)), (2, 4));
+        assert_eq!(early.post("bookings/reserve", standing).await?.ok()?, before);
+
+        org.staff.delete(&seat_map(&show, "classes/saver")).await?.ok()?;
+        assert_eq!(org.staff.get(&seat_map(&show, "classes")).await?.ok()?, json!([]));
+        assert_eq!(race().await?, amounts);
+        Ok(())
+    })
+}
+
+#[test]
+fn limits_of_another_system_apply_and_survive_a_new_price() -> Result<()> {
+    run(async |app| {
+        let ((org, show), buyer) = (trip_with_savers(app, 1).await?, app.buyer().await?);
+        assert_eq!(buyer.reserve(show.seats(&["1A", "1B"])).await?.amount, 2 * FARE);
+
+        app.cluster.set_class(SetClass::new(&show.trip_id.parse()?, "saver").limit(3)).await?;
+        set_saver(&org, &show, json!({"amount": 1400})).await?.ok()?;
+        org.staff.put(&show.console(""), json!({"title": "Renamed"})).await?.ok()?;
+        org.halve_child_fares().await?;
+        let family = json!({"show_id": show.id, "seats": ["2A", "2B"],
+            "passengers": ["adult", "child"]});
+        assert_eq!(buyer.reserve(family).await?.amount, 1400 + 700);
+        let one_leg = json!({"show_id": show.id, "seats": ["3A"], "from_stop": 0, "to_stop": 1});
+        assert_eq!(buyer.reserve(one_leg).await?.amount, 1250);
+        assert_eq!(buyer.reserve(show.seats(&["3B"])).await?.amount, FARE);
+
+        for (name, body, field) in [
+            ("regular", json!({"amount": 500, "limit": 1}), "class"),
+            ("new", json!({"limit": 1}), "amount"),
+            ("new", json!({"amount": 500}), "limit"),
+        ] {
+            let reply = org.staff.put(&seat_map(&show, &format!("classes/{name}")), body).await?;
+            assert_eq!(reply.error["details"]["field"], field);
+        }
+        Ok(())
+    })
+}
+
+#[test]
+fn the_counter_exchanges_journeys_and_the_waitlist_pay_for_the_granted_class() -> Result<()> {
+    run(async |app| {
+        let (org, show) = trip_with_savers(app, 2).await?;
+        let sell = async |seat: &str, method: &str, amount: i64| {
+            let sale = json!({"places": show.seats(&[seat]), "method": method, "amount": amount});
+            org.staff.post("operator/counter/sales", sale).await
+        };
+        sell("1A", "complimentary", 0).await?.ok()?;
+        assert_eq!(sell("1B", "cash", FARE).await?.error["details"]["amount"], SAVER);
+        sell("1B", "cash", SAVER).await?.ok()?;
+
+        let later = org.show(app, at(1, "11:00")).await?;
+        let trips = json!({"trips": [show.seats(&["2A"]), later.seats(&["2A"])]});
+        let buyer = app.buyer().await?;
+        let journey = buyer.http.post("journeys/reserve", trips).await?.ok()?;
+        assert_eq!(journey["amount"], SAVER + FARE);
+        assert_eq!(sell("2B", "cash", SAVER).await?.code(), "PRICE_CHANGED");
+
+        set_saver(&org, &show, json!({"limit": 3})).await?.ok()?;
+        let old = Purchase::new(app, later.seats(&["3A"])).await?;
+        let (path, ticket) =
+            (format!("bookings/{}/exchanges", old.booking.id), format!("{}.1", old.booking.id));
+        let exchange = json!({"tickets": [ticket], "show_id": show.id});
+        assert_eq!(old.buyer.http.post(&path, exchange).await?.ok()?["amount"], SAVER);
+
+        set_saver(&org, &show, json!({"limit": 4})).await?.ok()?;
+        for amount in [SAVER, FARE] {
+            let (buyer, party) = (
+                app.buyer().await?,
+                json!({"show_id": show.id, "zone": "Floor",
+                "passengers": ["adult"]}),
+            );
+            buyer.http.post("waitlist", party).await?.ok()?;
+            let offers = until("an offer", async || buyer.bookings().await, |all| all.len() == 1);
+            assert_eq!(offers.await?[0].amount, amount);
+        }
+        let holds = app.holds(&show).await?;
+        assert_eq!(holds.iter().filter(|hold| hold.fare_class == "saver").count(), 4);
+        Ok(())
+    })
+}
+
+#[test]
+fn selection_rules_bind_buyers_but_not_staff() -> Result<()> {
+    run(async |app| {
+        let (org, show) = morning_trip(app).await?;
+        let mut layout = crate::app::org::layout(1..=3, 3);
+        layout["units"] = json!([["1A", "1B"]]);
+        app.gateway.post(&show.inventory("/update"), json!({"layout": layout})).await?.ok()?;
+        for (route, body) in [
+            ("selection-rules", json!({"whole_units": true})),
+            ("selection-rules", json!({"no_single_gaps": false})),
+            ("wheelchair-places", json!({"kept": true})),
+        ] {
+            org.staff.put(&seat_map(&show, route), body).await?.ok()?;
+        }
+        let buyer = app.buyer().await?;
+        let refusal = buyer.http.post("bookings/reserve", show.seats(&["1A"])).await?;
+        assert_eq!(refusal.code(), "SELECTION_RULE");
+        assert_eq!(refusal.error["details"]["alternatives"], json!(["1A", "1B"]));
+
+        let sale = json!({"places": show.seats(&["1A"]), "method": "cash"});
+        org.staff.post("operator/counter/sales", sale).await?.ok().map(drop)
+    })
+}
+
+#[test]
+fn a_split_booking_is_one_passenger_with_a_seat_change() -> Result<()> {
+    run(async |app| {
+        let (org, show) = morning_trip(app).await?;
+        let hold = async |body: Value| app.gateway.post(&show.inventory("/holds"), body).await;
+        hold(json!({"seats": ["1A", "2A", "2B"], "from_stop": 1, "to_stop": 2})).await?.ok()?;
+        hold(json!({"seats": ["1B", "2A", "2B"], "from_stop": 0, "to_stop": 1})).await?.ok()?;
+        hold(json!({"seats": ["3A", "3B"]})).await?.ok()?;
+        let split = hold(json!({"zone": "Standard", "quantity": 1, "split_seats": true})).await?;
+        app.gateway.post(&show.hold(&split.text("hold_id")?, "confirm"), json!({})).await?.ok()?;
+
+        let list = org.staff.get(&format!("operator/boarding/{}", show.id)).await?.ok()?;
+        let rides = list["passengers"].as_array().into_iter().flatten();
+        let rides = rides.map(|it| json!([it["seat"], it["to_stop"], it["seat_changes"]]));
+        assert_eq!(Vec::from_iter(rides), [json!(["1A", 2, [{"stop": 1, "seat": "1B"}]])]);
+        assert_eq!(org.staff.get(&show.console("")).await?.ok()?["tickets"], 1);
+        Ok(())
+    })
+}
