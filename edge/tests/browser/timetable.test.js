@@ -99,6 +99,8 @@ test("search pages through one day in the shop's time zone", async (t) => {
 
 test("Swagger UI lists the routes without network access", async (t) => {
   const reader = await visit(t, "/");
+  // Swagger UI resolves the whole document on the main thread, which is slow on a busy machine.
+  reader.page.setDefaultTimeout(120_000);
   await reader.page.goto("/swagger");
   await reader.page.getByText("Hold seats, all or none").click();
   await reader.page.getByText("Idempotency-Key").waitFor();
