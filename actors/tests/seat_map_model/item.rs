@@ -30,7 +30,7 @@ pub(crate) struct Item {
     pub(crate) layout: Arc<Layout>,
     /// False once an update has removed one of its stops.
     pub(crate) has_stops: bool,
-    /// Whether its trip was cancelled, or its ride retimed after it expired.
+    /// Whether its trip was cancelled.
     pub(crate) lost: bool,
 }
 

@@ -85,17 +85,12 @@ impl Model {
     fn update(&mut self, update: &Update) -> Result<u32, Refusal> {
         let old = Arc::clone(&self.open);
         self.redefine(update);
+        self.record_retimings(&old);
         self.renumber_waitlist(&old);
         let mut unfit = Vec::new();
         for at in 0..self.items.len() {
             let mut item = self.items[at].clone();
             let legs = self.new_legs(&old, &item);
-            if let Some(legs) = legs.filter(|_| self.v4 && item.state == HoldState::Expired) {
-                let [was, is] = [(&old, item.legs), (&self.open, legs)].map(|(open, legs)| {
-                    [legs.from(), legs.to()].map(|stop| open.stops[usize::from(stop)].departs_at)
-                });
-                item.lost |= was != is;
-            }
             (item.legs, item.has_stops) = (legs.unwrap_or(item.legs), legs.is_some());
             match self.preview.get(&item.id).cloned() {
                 _ if item.state.class().is_none() => {}
@@ -147,6 +142,24 @@ impl Model {
                 ZoneKind::GeneralAdmission { capacity };
         }
         open.layout = Arc::new(Layout::ranked(spec, layout.ranks().to_vec()).unwrap());
+    }
+
+    fn record_retimings(&mut self, old: &Open) {
+        for was in old.stops.iter().filter(|_| self.v4) {
+            match self.open.stops.iter().find(|is| is.name == was.name) {
+                Some(is) if is.departs_at == was.departs_at => None,
+                Some(_) => self.retimed_at.insert(was.name.clone(), self.at),
+                None => self.retimed_at.remove(&was.name),
+            };
+        }
+    }
+
+    /// Whether an end of the ride has a new time since the item expired. Log time has millisecond
+    /// resolution, so a change in the millisecond of the expiry counts.
+    pub(crate) fn is_retimed(&self, item: &Item) -> bool {
+        let ends = [item.legs.from(), item.legs.to()];
+        let names = ends.map(|stop| &self.open.stops[usize::from(stop)].name);
+        names.iter().filter_map(|&name| self.retimed_at.get(name)).any(|&at| at >= item.deadline)
     }
 
     /// Generated stops have unique names and keep their order.

@@ -36,6 +36,8 @@ pub(crate) struct Model {
     pub(crate) waitlist: Vec<Entry>,
     /// The places that the seat map chose for the offers of the next command.
     pub(crate) offers: BTreeMap<HoldId, Places>,
+    /// When each stop's planned time last changed, by name.
+    pub(crate) retimed_at: BTreeMap<Box<str>, Timestamp>,
     pub(crate) removed: bool,
     pub(crate) frozen: bool,
     pub(crate) closed: bool,
@@ -58,6 +60,7 @@ impl Model {
             preview: BTreeMap::new(),
             waitlist: Vec::new(),
             offers: BTreeMap::new(),
+            retimed_at: BTreeMap::new(),
             removed: false,
             frozen: false,
             closed: false,
@@ -320,7 +323,8 @@ impl Model {
                 return Err(self.expired(at));
             }
             let lost = Refusal::HoldLost { expired_at: item.deadline, winners: Winners::new() };
-            let item = self.renumbered(&item).filter(|item| !item.lost).ok_or(lost)?;
+            let is_same_ride = |item: &Item| !item.lost && !self.is_retimed(item);
+            let item = self.renumbered(&item).filter(is_same_ride).ok_or(lost)?;
             self.act_as(&item);
             if !item.buyer.is_anonymous() {
                 self.check_buyer(&item.buyer, item.places.count())?;
