@@ -32,6 +32,8 @@ const LARGE: &[&str] = &[
     ".seatgrid.v1.PipelineCommand.command.open_trip",
     ".seatgrid.v1.PipelineReply.reply.problem",
     ".seatgrid.v1.FeedChange.definition",
+    ".seatgrid.v1.Layout.geometry",
+    ".seatgrid.v1.GetTripResponse.geometry",
     ".seatgrid.v1.HoldResponse.places",
     ".seatgrid.v1.ExtendResponse.places",
     ".seatgrid.v1.BeginPaymentResponse.places",

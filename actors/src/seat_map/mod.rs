@@ -36,12 +36,13 @@ pub use crate::collections::InlineVec;
 pub use commands::{AllocationChange, Move, Retiming, UpdatePreview, WholeTripAvailability};
 #[expect(deprecated)]
 pub use deprecated::{Coming, Few, PlainHold};
+pub(crate) use model::ALL_CODES;
 pub(crate) use model::ChangeDetail;
 pub use model::{
     Adjacent, Attributes, BatchFault, BeginPayment, Block, Blocking, BundleAction, BundleMark,
     BundleStage, BundleStep, CODES, Cancel, Change, ChangeKind, Channel, Check, Class, ClassUpdate,
     ClusterVersion, Command, CommandBody, Conditions, Confirm, EntrySettings, ExpireNow, Extend,
-    FareClass, Grant, Hold, HoldBest, HoldOptions, HoldPlaces, HoldQuantity, HoldState,
+    FareClass, Geometry, Grant, Hold, HoldBest, HoldOptions, HoldPlaces, HoldQuantity, HoldState,
     InvalidOption, Join, LatePolicy, Lateness, Layout, LayoutDigest, LayoutFault, LayoutSpec,
     Manage, Note, Open, Outcome, OwnerState, Part, Place, Places, Receipt, Refusal, Rejection,
     RejectionCode, Release, Reply, ReplyStatus, Rules, SeatList, SeatRef, SeatSegment, SeatSpec,

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use mutants::{Mutant, SplitMutant, planted};
+use tracing::warn;
 
 use super::Shard;
 use super::eviction::Shedding;
@@ -13,7 +14,8 @@ use crate::log::sequencer::Waiters;
 use crate::request::{Answer, CommandRequest, Failure, Waiter};
 use crate::seat_map::codec::Layouts;
 use crate::seat_map::{
-    Check, Command, CommandBody, Manage, Outcome, Refusal, Reply, ReplyStatus, SeatMap,
+    Check, ClusterVersion, Command, CommandBody, Manage, Outcome, Refusal, Reply, ReplyStatus,
+    SeatMap,
 };
 use crate::telemetry::metrics::{UNKNOWN, kind};
 use crate::telemetry::spans;
@@ -100,9 +102,18 @@ impl Shard {
         }
     }
 
-    fn admit_one(&mut self, context: &AdmitContext, request: CommandRequest, number: Option<u32>) {
+    fn admit_one(
+        &mut self,
+        context: &AdmitContext,
+        mut request: CommandRequest,
+        number: Option<u32>,
+    ) {
         if let Some(number) = number {
             self.hot_trips.count(number);
+        }
+        // Refusing it would stop layout files that worked before the upgrade began.
+        if self.sequencer.version() < ClusterVersion::V4 && request.command.body.remove_geometry() {
+            warn!(trip = %request.trip, "a layout's geometry is not stored below cluster version 4");
         }
         let decision = if request.wanted_until_ms <= context.monotonic_ms {
             Decision::Answer(Answer::Failed(Failure::Late).into())

@@ -8,6 +8,8 @@ use actors::seat_map::{
 };
 use proto::pb;
 
+use super::geometry;
+
 /// Larger layouts are sent in the feed only on request. This many seats take under 1 MiB.
 const MAX_DEFAULT_LAYOUT_SEATS: usize = 10_000;
 
@@ -22,7 +24,7 @@ pub(super) fn of_change(
         title: new.open.title.into(),
         stops: stops(&new.open.stops, &new.details),
         rules: Some(rules(&new.open.rules, new.policy)),
-        layout: (has_layout && may_send).then(|| layout(&new.open.layout)),
+        layout: (has_layout && may_send).then(|| layout(&new.open.layout, large_layouts)),
         layout_omitted: has_layout && !may_send,
         stop_mapping: new.stop_mapping.iter().map(|stop| stop.map_or(-1, i32::from)).collect(),
         zone_mapping: zone_mapping(new.zone_mapping),
@@ -111,7 +113,7 @@ pub(super) fn zone_mapping(zones: ZoneMapping) -> Vec<pb::ZoneMapping> {
 }
 
 /// Layouts from requests number their seats in row order, so the numbers need not be sent.
-fn layout(layout: &Layout) -> pb::Layout {
+fn layout(layout: &Layout, with_geometry: bool) -> pb::Layout {
     let zones = layout.zones().iter().map(|zone| pb::Zone {
         name: zone.name.to_string(),
         general_admission_capacity: match zone.kind {
@@ -131,5 +133,6 @@ fn layout(layout: &Layout) -> pb::Layout {
         deck: row.iter().flatten().next().map_or(0, |&seat| spec(seat).deck.into()),
         places: row.iter().map(|seat| seat.map(place).unwrap_or_default()).collect(),
     });
-    pb::Layout { name: String::new(), zones: zones.collect(), rows: rows.collect() }
+    let geometry = with_geometry.then(|| geometry::of(layout)).flatten();
+    pb::Layout { name: String::new(), zones: zones.collect(), rows: rows.collect(), geometry }
 }

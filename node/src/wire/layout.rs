@@ -11,6 +11,7 @@ use actors::seat_map::{
 use proto::limits::MAX_DECODED_LIST_BYTES;
 use proto::pb::{self, Code, Problem};
 
+use super::geometry;
 use super::problem::refusal_problem;
 use super::request::late_policy;
 use super::text::{check_name, check_text};
@@ -44,7 +45,8 @@ pub(super) fn title(text: String) -> Result<Box<str>, Problem> {
     check_text(&text, || "title".into()).map(|()| text.into())
 }
 
-pub(super) fn layout(wire: pb::Layout) -> Result<Arc<Layout>, Problem> {
+pub(super) fn layout(mut wire: pb::Layout) -> Result<Arc<Layout>, Problem> {
+    let drawing = wire.geometry.take().unwrap_or_default();
     let places = wire.rows.iter().flat_map(|row| &row.places);
     let units = places.filter(|place| !place.seat.is_empty()).map(|place| place.unit).collect();
     let (spec, ranks) = spec(wire)?;
@@ -54,7 +56,8 @@ pub(super) fn layout(wire: pb::Layout) -> Result<Arc<Layout>, Problem> {
         ..Problem::new(Code::InvalidLayout, error.reason)
     })?;
     layout.check_equivalent_names().map_err(layout_problem)?;
-    Ok(Arc::new(layout))
+    let geometry = geometry::parse(&drawing, &layout)?;
+    Ok(Arc::new(layout.with_geometry(geometry)))
 }
 
 fn layout_problem(fault: LayoutFault) -> Problem {

@@ -4,6 +4,7 @@ pub(crate) mod bundle;
 mod definition;
 pub(crate) mod feed;
 pub(crate) mod holds;
+mod geometry;
 mod incoming;
 mod layout;
 pub(crate) mod manage;

@@ -8,7 +8,7 @@ use proto::ids::ShardId;
 use proto::limits::{MAX_PAGE_SIZE, MAX_SEAT_PAGE_SIZE};
 use proto::pb::{self, Problem, ReadMode};
 
-use super::{explain, hold_id, holds, legs, trip_id, trip_view};
+use super::{explain, geometry, hold_id, holds, legs, trip_id, trip_view};
 
 const DEFAULT_PAGE_SIZE: u32 = 100;
 
@@ -40,7 +40,11 @@ pub(crate) fn get_trip(
     let page = seat_page(&request)?;
     let (id, stale) = (trip.clone(), request.mode() == ReadMode::Stale);
     let now = (request.as_of_ms == 0).then_some(now);
-    let read = move |map: &SeatMap, shard| trip_view(map, &id, shard, span, page, now);
+    let with_geometry = request.geometry && request.page_token.is_empty();
+    let read = move |map: &SeatMap, shard| {
+        let geometry = with_geometry.then(|| geometry::of(map.layout())).flatten();
+        Ok(pb::GetTripResponse { geometry, ..trip_view(map, &id, shard, span, page, now)? })
+    };
     Ok(Query { trip, stale, read })
 }
 

@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use actors::ids::{HoldId, Legs, LogPosition, SeatNo, Timestamp};
 use actors::seat_map::{
-    Change, ChangeKind, Class, Counts, HoldView, Layout, OwnerState, Places, SeatMap, Span,
-    ZoneKind,
+    Change, ChangeKind, Class, Counts, Geometry, HoldView, Layout, OwnerState, Places, SeatMap,
+    Span, ZoneKind,
 };
 use bytes::Bytes;
 use proto::ids::{ShardId, TripId, ZoneNo};
@@ -75,6 +75,8 @@ pub(crate) fn trip_view(
         owners: Vec::new(),
         live_holds: u32::try_from(view.live_holds()).unwrap_or(u32::MAX),
         classes: now.map(|now| classes(map, now, legs)).unwrap_or_default(),
+        geometry_id: open.layout.geometry().map_or(0, Geometry::id),
+        geometry: None,
     })
 }
 

@@ -26,6 +26,7 @@ mod fare_classes;
 mod faults;
 mod feed;
 mod forwarding;
+mod geometry;
 mod health;
 mod idempotency;
 mod malformed;

@@ -425,7 +425,12 @@ pub(crate) fn trip_of(trip: &str, seats: u32) -> pb::OpenTripRequest {
     let stop = |name: &str| pb::Stop { name: name.into(), ..Default::default() };
     pb::OpenTripRequest {
         trip_id: trip.into(),
-        layout: Some(pb::Layout { name: "coach".into(), zones, rows: rows.collect() }),
+        layout: Some(pb::Layout {
+            name: "coach".into(),
+            zones,
+            rows: rows.collect(),
+            geometry: None,
+        }),
         stops: vec![stop("A"), stop("B"), stop("C")],
         ..Default::default()
     }

@@ -14,7 +14,7 @@ use crate::seat_map::codec::values::stored_outcome::StoredOutcome;
 use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
 use crate::seat_map::model::{
     Command, CommandBody, Manage, Open, Outcome, Record, Refusal, RejectionCode, Reply,
-    TripDetails, TripPolicy, derived_id, hold_of,
+    TripDetails, TripPolicy, derived_id, hold_of, without_geometry,
 };
 use crate::seat_map::state::registry::Stored;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -138,7 +138,7 @@ impl SeatMap {
         let is_batch = matches!(body, CommandBody::Batch(_));
         let mut slots: SmallVec<[u32; 4]> = pin_targets(body)
             .filter(|(index, _)| {
-                !is_batch || self.replayed_parts.iter().all(|(part, _)| part != index)
+                !is_batch || self.report.replayed_parts().iter().all(|(part, _)| part != index)
             })
             .filter_map(|(_, hold)| self.registry.live_slot(hold))
             .collect();
@@ -183,6 +183,7 @@ fn is_temporary(command: &Command, refusal: &Refusal) -> bool {
     !is_refunded && derived_id::is_derived(command)
 }
 
+/// Leaves out the geometry, which only newer clients send for the same layout file.
 pub(super) fn definition_fingerprint(
     open: &Arc<Open>,
     policy: TripPolicy,
@@ -190,7 +191,7 @@ pub(super) fn definition_fingerprint(
 ) -> u64 {
     let details = TripDetails::new(details.stops.clone(), String::new());
     fingerprint::of(
-        &Manage::open(Arc::clone(open), TripPolicy { source: 0, ..policy }, details).into(),
+        &Manage::open(without_geometry(open), TripPolicy { source: 0, ..policy }, details).into(),
     )
 }
 

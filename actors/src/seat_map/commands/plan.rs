@@ -284,5 +284,6 @@ fn resize(layout: &Arc<Layout>, capacities: &[(Box<str>, u32)]) -> Result<Arc<La
         *capacity = *new;
     }
     let resized = Layout::ranked(spec, layout.ranks().to_vec()).map_err(invalid)?;
-    resized.with_units(layout.units().to_vec()).map(Arc::new).map_err(invalid)
+    let resized = resized.with_units(layout.units().to_vec()).map_err(invalid)?;
+    Ok(Arc::new(resized.with_geometry(layout.geometry().cloned())))
 }

@@ -195,7 +195,7 @@ impl CommandBody {
             Self::Manage(manage) if manage.needs_v4() => ClusterVersion::V4,
             Self::WithOptions(with) if !with.conditions.is_empty() => ClusterVersion::V4,
             Self::Manage(_) => ClusterVersion::V3,
-            Self::Open(open) if open.layout.has_units() => ClusterVersion::V4,
+            Self::Open(open) if open.layout.needs_v4() => ClusterVersion::V4,
             Self::Open(open) if open.layout.is_ranked() => ClusterVersion::V3,
             Self::Open(_)
             | Self::Hold(_)

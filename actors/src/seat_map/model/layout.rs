@@ -1,4 +1,4 @@
-//! A layout: the static geometry that all trips with the same vehicle or hall share.
+//! A layout: the seats, rows and zones that all trips with the same vehicle or hall share.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,6 +11,7 @@ use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use super::attributes::Attributes;
+use super::geometry::Geometry;
 use super::layout_check;
 use super::layout_check::LayoutFault;
 use super::options::InvalidOption;
@@ -138,6 +139,7 @@ pub struct Layout {
     /// Each seat's rank, or empty if none has one.
     ranks: Box<[u16]>,
     units: Units,
+    geometry: Option<Geometry>,
     /// In order of rows and places, after those without a row.
     accessible: Box<[SeatNo]>,
     rows_ascend: bool,
@@ -221,6 +223,7 @@ impl Layout {
             zones_by_nfc,
             ranks,
             units: Units::default(),
+            geometry: None,
             accessible,
             rows_ascend,
             digest,
@@ -236,6 +239,16 @@ impl Layout {
         Ok(if had_units || self.has_units() { self.with_digest() } else { self })
     }
 
+    /// Replaces the geometry, which needs cluster version 4.
+    #[must_use]
+    pub fn with_geometry(mut self, geometry: Option<Geometry>) -> Self {
+        if self.geometry == geometry {
+            return self;
+        }
+        self.geometry = geometry;
+        self.with_digest()
+    }
+
     fn with_digest(mut self) -> Self {
         let mut bytes = Vec::new();
         self.write_canonical(&mut bytes);
@@ -244,8 +257,14 @@ impl Layout {
     }
 
     /// Appends the stored form. Ranks precede the zones, after a 0 that cannot be a zone count.
-    /// Units precede both, after a second 0 that cannot be a count of ranks.
+    /// Units precede both, after a second 0 that cannot be a count of ranks. The geometry comes
+    /// first, after a third 0 that cannot be a count of units.
     pub(crate) fn write_canonical(&self, out: &mut Vec<u8>) {
+        if let Some(geometry) = &self.geometry {
+            out.extend_from_slice(&[0, 0, 0]);
+            put_varint(geometry.bytes().len() as u64, out);
+            out.extend_from_slice(geometry.bytes());
+        }
         if self.has_units() {
             out.extend_from_slice(&[0, 0]);
             put_varint(self.units().len() as u64, out);
@@ -275,6 +294,15 @@ impl Layout {
 
     pub(crate) fn has_units(&self) -> bool {
         !self.units().is_empty()
+    }
+
+    /// How the layout is drawn, if that was given.
+    pub fn geometry(&self) -> Option<&Geometry> {
+        self.geometry.as_ref()
+    }
+
+    pub(crate) fn needs_v4(&self) -> bool {
+        self.has_units() || self.geometry.is_some()
     }
 
     /// The seats of the seat's unit, ascending.

@@ -6,6 +6,9 @@ pub const MAX_SEATS: usize = 200_000;
 /// Maximum zones per layout. A stadium has a few hundred.
 pub const MAX_ZONES: usize = 1024;
 
+/// Maximum size of a layout's encoded geometry. It fits in a response of the default size limit.
+pub const MAX_GEOMETRY_BYTES: usize = 3 << 20;
+
 /// Maximum rows per layout: one per seat.
 pub const MAX_ROWS: usize = MAX_SEATS;
 
@@ -53,6 +56,7 @@ pub const MAX_BATCH: usize = 64;
 
 /// From cluster version 4: the seats that one command may compare for the parties of a batch, a
 /// waitlist or a vehicle swap. Further parties get the first seats that fit instead of the best.
+/// A batch whose searches for the selection rules exceed it is refused.
 pub const MAX_SEARCH_WORK: u32 = 4_000_000;
 
 /// From cluster version 4: maximum live holds, bookings and blocks per trip. It allows one for each
@@ -154,6 +158,7 @@ pub const MAX_WAITLIST_ENTRIES: usize = 10_000;
 
 /// Maximum seats and leg counters that the searches for all entries of a waitlist may visit. It
 /// shortens the waitlist of a large layout, because one command can make an offer to every entry.
+/// It also limits the entries of fare classes times the legs of all waiting parties.
 pub const MAX_WAITLIST_WORK: usize = 20_000_000;
 
 /// A minute in milliseconds.

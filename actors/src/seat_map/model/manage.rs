@@ -65,7 +65,7 @@ impl Manage {
         match self {
             Self::OpenDetailed(..) | Self::CancelTripIf(_) => true,
             Self::SetClass(_) | Self::Bundle(_) => true,
-            Self::Open(open, policy) => open.layout.has_units() || policy.has_selection_rules(),
+            Self::Open(open, policy) => open.layout.needs_v4() || policy.has_selection_rules(),
             Self::Update(update) => update.needs_v4(),
             Self::JoinWaitlist(join) => {
                 !join.conditions.is_empty() || join.options.min_version() == ClusterVersion::V4
@@ -180,7 +180,7 @@ impl Update {
             || self.source_key.is_some()
             || !self.zone_mapping.is_empty()
             || self.if_plan.is_some()
-            || self.layout.as_ref().is_some_and(|layout| layout.has_units())
+            || self.layout.as_ref().is_some_and(|layout| layout.needs_v4())
             || self.rules.as_ref().is_some_and(|(_, policy)| policy.has_selection_rules())
     }
 }

@@ -10,6 +10,7 @@ mod conditions;
 pub mod derived_id;
 mod details;
 mod fare_class;
+mod geometry;
 mod layout;
 mod layout_check;
 mod layout_match;
@@ -40,6 +41,8 @@ pub use conditions::Conditions;
 pub(super) use details::Route;
 pub use details::{StopDetails, TripDetails};
 pub use fare_class::{ClassUpdate, FareClass};
+pub use geometry::Geometry;
+pub(crate) use geometry::without_geometry;
 pub use layout::{Layout, LayoutDigest, LayoutSpec, Place, SeatSpec, ZoneKind, ZoneSpec};
 pub(crate) use layout::{Segment, rank_cost};
 pub use layout_check::LayoutFault;
@@ -50,6 +53,7 @@ pub use open::{LatePolicy, Open, Rules, Stop, TripFault};
 pub use options::{HoldOptions, InvalidOption};
 pub use record::HoldState;
 pub(super) use record::{Extra, NONE, Record, RecordExt};
+pub(crate) use refusal::ALL_CODES;
 pub use refusal::{
     BatchFault, Blocking, CODES, Class, Refusal, Rejection, RejectionCode, SeatRef, Taken, Winners,
 };

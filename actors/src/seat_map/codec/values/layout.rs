@@ -1,18 +1,21 @@
 //! Encoding of a layout.
 
+use bytes::Bytes;
 use proto::ids::SeatNo;
 
 use super::error::DecodeError;
 use super::wire::{Reader, invalid};
 use crate::seat_map::model::limits::{
-    MAX_PLACES, MAX_ROWS, MAX_SEAT_NAME_BYTES, MAX_SEATS, MAX_ZONE_NAME_BYTES, MAX_ZONES,
+    MAX_GEOMETRY_BYTES, MAX_PLACES, MAX_ROWS, MAX_SEAT_NAME_BYTES, MAX_SEATS, MAX_ZONE_NAME_BYTES,
+    MAX_ZONES,
 };
 use crate::seat_map::model::{
-    Attributes, Layout, LayoutFault, LayoutSpec, SeatSpec, ZoneKind, ZoneSpec,
+    Attributes, Geometry, Layout, LayoutFault, LayoutSpec, SeatSpec, ZoneKind, ZoneSpec,
 };
 
 /// Reads a layout and checks it.
 pub(crate) fn get(reader: &mut Reader<'_>) -> Result<Layout, DecodeError> {
+    let geometry = get_geometry(reader)?;
     let units = get_units(reader)?;
     let ranks = get_ranks(reader)?;
     let zones = (0..reader.count(MAX_ZONES, "number of zones")?).map(|_| get_zone(reader));
@@ -29,7 +32,18 @@ pub(crate) fn get(reader: &mut Reader<'_>) -> Result<Layout, DecodeError> {
     let rows = rows.collect::<Result<_, _>>()?;
     let layout = Layout::ranked(LayoutSpec { zones, seats, rows }, ranks)
         .map_err(|fault| DecodeError::Invalid { what: name_of(&fault) })?;
-    if units.is_empty() { Ok(layout) } else { layout.with_units(units).or(invalid("unit")) }
+    let layout =
+        if units.is_empty() { layout } else { layout.with_units(units).or(invalid("unit"))? };
+    Ok(layout.with_geometry(geometry))
+}
+
+fn get_geometry(reader: &mut Reader<'_>) -> Result<Option<Geometry>, DecodeError> {
+    if !reader.rest().starts_with(&[0, 0, 0]) {
+        return Ok(None);
+    }
+    reader.take(3)?;
+    let size = reader.count(MAX_GEOMETRY_BYTES, "size of the geometry")?;
+    Geometry::new(Bytes::copy_from_slice(reader.take(size)?)).map(Some).or(invalid("geometry"))
 }
 
 fn get_units(reader: &mut Reader<'_>) -> Result<Vec<u32>, DecodeError> {
