@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use seatgrid_client_sdk::ids::TripId;
-use seatgrid_client_sdk::layout::Layout;
+use seatgrid_client_sdk::layout::LayoutDocument;
 use seatgrid_client_sdk::pb::ChangeKind;
 use seatgrid_client_sdk::{Client, Error, FeedStart, GroupOptions, HoldBest, OpenTrip, Options};
 
@@ -22,8 +22,8 @@ pub async fn run(endpoint: &str) -> Result<Vec<String>, Error> {
         client.consumer(GroupOptions::new("example-tickets").start(FeedStart::End)).await?;
 
     let trip = TripId::new("example/feed")?;
-    let coach = Layout::parse("coach.json", COACH).expect("the layout above is well formed");
-    client.open_trip(OpenTrip::new(&trip, &coach)).await?;
+    let coach = LayoutDocument::parse("coach.json", COACH).expect("the layout above is valid");
+    client.open_trip(OpenTrip::from_document(&trip, &coach)).await?;
     let held = client.hold_best(HoldBest::new(&trip, 1)).await?;
     client.confirm(&held).await?;
 

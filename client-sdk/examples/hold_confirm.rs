@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use seatgrid_client_sdk::ids::{BuyerId, TripId};
-use seatgrid_client_sdk::layout::Layout;
+use seatgrid_client_sdk::layout::LayoutDocument;
 use seatgrid_client_sdk::{Client, Confirmed, Error, Hold, OpenTrip, Options};
 
 /// A coach with two rows.
@@ -21,8 +21,8 @@ pub async fn run(endpoint: &str) -> Result<Confirmed, Error> {
 
     // Opening a trip is idempotent if the content is the same.
     let trip = TripId::new("example/hold-confirm")?;
-    let coach = Layout::parse("coach.json", COACH).expect("the layout above is well formed");
-    client.open_trip(OpenTrip::new(&trip, &coach).title("Köln → Paris")).await?;
+    let coach = LayoutDocument::parse("coach.json", COACH).expect("the layout above is valid");
+    client.open_trip(OpenTrip::from_document(&trip, &coach).title("Köln → Paris")).await?;
 
     // The request contains its idempotency key, so retrying it is safe.
     let hold = Hold::seats(&trip, ["1A"]).buyer(BuyerId::new("ann")?).ttl(Duration::from_secs(60));

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use seatgrid_client_sdk::ids::TripId;
-use seatgrid_client_sdk::layout::Layout;
+use seatgrid_client_sdk::layout::LayoutDocument;
 use seatgrid_client_sdk::pb::{Code, LatePolicy};
 use seatgrid_client_sdk::{
     BeginPayment, Client, Confirm, Error, HoldBest, HoldGuard, OpenTrip, Options, Outcome,
@@ -33,8 +33,8 @@ pub enum Checkout {
 pub async fn run(endpoint: &str) -> Result<[Checkout; 2], Error> {
     let client = Client::connect([endpoint], Options::default()).await?;
     let trip = TripId::new("example/saga")?;
-    let coach = Layout::parse("coach.json", COACH).expect("the layout above is well formed");
-    client.open_trip(OpenTrip::new(&trip, &coach)).await?;
+    let coach = LayoutDocument::parse("coach.json", COACH).expect("the layout above is valid");
+    client.open_trip(OpenTrip::from_document(&trip, &coach)).await?;
     let accepted = checkout(&client, &trip, async || true).await?;
     let declined = checkout(&client, &trip, async || false).await?;
     println!("{accepted:?}, {declined:?}");

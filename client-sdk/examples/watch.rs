@@ -3,7 +3,7 @@
 //! `cargo run -p seatgrid-client-sdk --example watch -- http://127.0.0.1:7001`
 
 use seatgrid_client_sdk::ids::TripId;
-use seatgrid_client_sdk::layout::Layout;
+use seatgrid_client_sdk::layout::LayoutDocument;
 use seatgrid_client_sdk::pb::SeatState;
 use seatgrid_client_sdk::{Client, Error, Hold, OpenTrip, Options, SeatMapView};
 
@@ -18,8 +18,8 @@ const COACH: &str = r#"{
 pub async fn run(endpoint: &str) -> Result<SeatMapView, Error> {
     let client = Client::connect([endpoint], Options::default()).await?;
     let trip = TripId::new("example/watch")?;
-    let coach = Layout::parse("coach.json", COACH).expect("the layout above is well formed");
-    client.open_trip(OpenTrip::new(&trip, &coach)).await?;
+    let coach = LayoutDocument::parse("coach.json", COACH).expect("the layout above is valid");
+    client.open_trip(OpenTrip::from_document(&trip, &coach)).await?;
 
     // The watch reconnects automatically and resumes without gaps.
     let mut watch = client.watch(&trip, 0).with_owners();

@@ -26,7 +26,7 @@
 //! - [`Outcome`] tells whether a result was replayed, and whether it still applies.
 //! - [`FeedTail`] and [`Consumer`] read the durable change feed of all trips.
 //! - [`Lane`] keeps thousands of commands in flight from one task.
-//! - [`layout`] parses layout files.
+//! - [`layout`] parses layout files, and [`plan`] draws them.
 //! - [`trace`] continues the caller's distributed trace on the nodes.
 //! - [`Faults`] injects faults into a staging cluster.
 //!
@@ -45,6 +45,7 @@ pub mod layout;
 mod manifest;
 mod options;
 mod pipeline;
+pub mod plan;
 mod replica;
 mod reply;
 pub mod request;

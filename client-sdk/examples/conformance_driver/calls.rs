@@ -94,7 +94,7 @@ pub(crate) fn layout(request: &Request) -> pb::Layout {
     let place =
         |seat: &String| pb::Place { seat: seat.clone(), unit: unit(seat), ..Default::default() };
     let row = |seats: &Vec<String>| pb::Row { deck: 0, places: seats.iter().map(place).collect() };
-    pb::Layout { name: String::new(), zones, rows: request.rows.iter().map(row).collect() }
+    pb::Layout { zones, rows: request.rows.iter().map(row).collect(), ..Default::default() }
 }
 
 /// Changes a hold or booking, or passes the request on.

@@ -40,7 +40,17 @@ impl TripView {
 impl Client {
     /// Returns a trip, its totals and optionally its seats.
     pub async fn trip(&self, trip: &TripId, view: TripView) -> Result<pb::GetTripResponse, Error> {
-        self.get_trip(trip, view, 0).await
+        self.get_trip(trip, view, 0, false).await
+    }
+
+    /// Like [`Client::trip`], with the geometry of the layout if it has one. Read with
+    /// [`TripView::with_seats`], the result can be drawn by [`crate::plan::Plan::from_trip`].
+    pub async fn trip_with_geometry(
+        &self,
+        trip: &TripId,
+        view: TripView,
+    ) -> Result<pb::GetTripResponse, Error> {
+        self.get_trip(trip, view, 0, true).await
     }
 
     /// Returns a trip as it was at an earlier log time, without its channels.
@@ -54,7 +64,7 @@ impl Client {
         at: Timestamp,
     ) -> Result<pb::GetTripResponse, Error> {
         // On the wire, 0 selects the present.
-        self.get_trip(trip, view, at.as_unix_ms().max(1)).await
+        self.get_trip(trip, view, at.as_unix_ms().max(1), false).await
     }
 
     async fn get_trip(
@@ -62,6 +72,7 @@ impl Client {
         trip: &TripId,
         view: TripView,
         as_of_ms: u64,
+        geometry: bool,
     ) -> Result<pb::GetTripResponse, Error> {
         // Going back in time reads the feed from disk.
         let options = self.options();
@@ -72,6 +83,7 @@ impl Client {
             seats: view.seats,
             legs: view.legs.map(legs),
             as_of_ms,
+            geometry,
             ..Default::default()
         };
         let call = |node: Arc<Node>, left| {

@@ -7,8 +7,10 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use super::attribute::{Attribute, Attributes};
 use super::cursor::{ParseError, Place};
+use super::document::LayoutDocument;
 use super::error::{DuplicateSeat, Problem};
 use super::focal_point::{Position, rank_seats};
+use super::geometry::GeometryBuilder;
 use super::limits::{
     MAX_LAYOUT_NAME_BYTES, MAX_PLACES, MAX_PLACES_PER_ROW, MAX_ROW_NAME_BYTES, MAX_ROWS,
     MAX_SEAT_NAME_BYTES, MAX_SEATS, MAX_VALUES, MAX_ZONE_NAME_BYTES, MAX_ZONES,
@@ -27,6 +29,8 @@ pub(super) struct Builder {
     marks: Vec<Mark>,
     /// The number of names in marks and `except` lists.
     references: usize,
+    /// Readers add to it after each [`Builder::push_row`].
+    pub(super) geometry: GeometryBuilder,
 }
 
 /// A setting applied to seats by name, outside their row definitions.
@@ -56,6 +60,10 @@ impl Builder {
         Self { max_seats: Some(max_seats.min(MAX_SEATS)), ..Self::default() }
     }
 
+    pub(super) fn max_seats(&self) -> usize {
+        self.max_seats.unwrap_or(MAX_SEATS)
+    }
+
     /// Declares a zone.
     pub(super) fn declare(
         &mut self,
@@ -81,6 +89,21 @@ impl Builder {
                 return Ok(*index);
             }
             Some(_) => Problem::NotNumbered(name.to_owned()),
+        };
+        Err(ParseError::new(at.clone(), problem))
+    }
+
+    /// Looks up a general-admission zone by name.
+    pub(super) fn general_admission(&self, name: &str, at: &Place) -> Result<u16, ParseError> {
+        let problem = match self.zone_index.get(name) {
+            None => Problem::UnknownZone { found: name.to_owned(), allowed: self.zone_names() },
+            Some(index) if self.zones[usize::from(*index)].kind != ZoneKind::Numbered => {
+                return Ok(*index);
+            }
+            Some(_) => {
+                let found = format!("the numbered zone `{name}`");
+                Problem::WrongType { found, allowed: "a zone with a `capacity`" }
+            }
         };
         Err(ParseError::new(at.clone(), problem))
     }
@@ -143,7 +166,7 @@ impl Builder {
         self.places += row.places.len();
         self.seats += row.places.iter().flatten().count();
         check_count("rows", self.rows.len() + 1, MAX_ROWS, at)?;
-        check_count("seats", self.seats, self.max_seats.unwrap_or(MAX_SEATS), at)?;
+        check_count("seats", self.seats, self.max_seats(), at)?;
         check_count("seats and gaps", self.places, MAX_PLACES, at)?;
         for seat in row.places.iter().flatten() {
             check_name("seat name", &seat.name, MAX_SEAT_NAME_BYTES, at)?;
@@ -153,7 +176,7 @@ impl Builder {
     }
 
     /// Applies the marks, runs the layout-wide checks and returns the layout.
-    pub(super) fn finish(mut self, name: &str, at: &Place) -> Result<Layout, ParseError> {
+    pub(super) fn finish(mut self, name: &str, at: &Place) -> Result<LayoutDocument, ParseError> {
         check_name("layout name", name, MAX_LAYOUT_NAME_BYTES, at)?;
         check_duplicates(&self.rows)?;
         self.apply_marks()?;
@@ -171,7 +194,9 @@ impl Builder {
                 return Err(ParseError::new(Place::File, Problem::UnusedZone(zone.name.clone())));
             }
         }
-        Ok(Layout { name: name.to_owned(), zones: self.zones, rows: self.rows })
+        let layout = Layout { name: name.to_owned(), zones: self.zones, rows: self.rows };
+        let geometry = self.geometry.finish(&layout)?.map(Box::new);
+        Ok(LayoutDocument { layout, geometry })
     }
 
     fn apply_marks(&mut self) -> Result<(), ParseError> {
@@ -240,7 +265,12 @@ pub(super) fn check_count(
 }
 
 /// Checks that a name has 1 to `max` bytes, no control characters and no surrounding whitespace.
-fn check_name(what: &'static str, name: &str, max: usize, at: &Place) -> Result<(), ParseError> {
+pub(super) fn check_name(
+    what: &'static str,
+    name: &str,
+    max: usize,
+    at: &Place,
+) -> Result<(), ParseError> {
     let why = if name.is_empty() {
         format!("is empty; expected 1 to {max} bytes")
     } else if name.len() > max {

@@ -88,7 +88,8 @@ impl<'a> Cursor<'a> {
         ParseError::new(self.place(), problem)
     }
 
-    fn wrong_type(&self, allowed: &'static str) -> ParseError {
+    /// Creates an error that describes this value and the expected one.
+    pub(super) fn wrong_type(&self, allowed: &'static str) -> ParseError {
         self.error(Problem::WrongType { found: self.node.describe(), allowed })
     }
 

@@ -36,6 +36,24 @@ pub const MAX_ROW_NAME_BYTES: usize = 64;
 /// Longest name of a layout in bytes.
 pub const MAX_LAYOUT_NAME_BYTES: usize = 128;
 
+/// Longest label of a seat, row, deck or shape in bytes.
+pub(super) const MAX_DISPLAY_LABEL_BYTES: usize = 64;
+
+/// Largest magnitude of a coordinate or length, in plan units.
+pub(super) const MAX_COORDINATE: f64 = 1_000_000.0;
+
+/// Maximum points of an outline or shape.
+pub(super) const MAX_POLYGON_POINTS: usize = 1_000;
+
+/// Maximum shapes, including tables.
+pub(super) const MAX_SHAPES: usize = 10_000;
+
+/// Maximum decks of a layout with geometry.
+pub(super) const MAX_SECTIONS: usize = 256;
+
+/// Maximum size of the encoded geometry.
+pub(super) const MAX_GEOMETRY_BYTES: usize = 3 << 20;
+
 /// Maximum values in a JSON file, which bounds its size in memory. A pretix seat has nine.
 pub(super) const MAX_VALUES: usize = 10 * MAX_SEATS;
 

@@ -3,10 +3,13 @@
 use super::attribute::Attribute;
 use super::builder::{Builder, Effect};
 use super::cursor::{Cursor, ParseError};
+use super::document::LayoutDocument;
 use super::error::Problem;
+use super::geometry::{DeckGeometry, default_label};
+use super::geometry_keys::{self, exclusive, optional};
 use super::json::Node;
 use super::limits::{MAX_CAPACITY, MAX_UNIT_SEATS};
-use super::model::{Layout, ZoneKind};
+use super::model::ZoneKind;
 use super::rows::Deck;
 use super::scope::Scope;
 
@@ -30,8 +33,13 @@ const LAYOUT_KEYS: &[&str] = &[
     "ranks",
     "focal_point",
     "units",
+    "seat_size",
+    "shapes",
+    "curve",
+    "seat_spacing",
+    "row_spacing",
 ];
-const ZONE_KEYS: &[&str] = &["name", "comment", "capacity", "seats"];
+const ZONE_KEYS: &[&str] = &["name", "comment", "capacity", "seats", "color"];
 const DECK_KEYS: &[&str] = &[
     "name",
     "names",
@@ -44,18 +52,27 @@ const DECK_KEYS: &[&str] = &[
     "first_number",
     "rank",
     "rows",
+    "label",
+    "at",
+    "rotate",
+    "outline",
+    "curve",
+    "seat_spacing",
+    "row_spacing",
 ];
-/// Synonymous keys for the list of decks.
-const DECKS: [&str; 3] = ["decks", "coaches", "sections"];
+/// Synonymous keys for the list of decks, each with its noun for default labels.
+const DECKS: [(&str, &str); 3] = [("decks", "Deck"), ("coaches", "Coach"), ("sections", "Section")];
 
 /// Reads a whole layout.
-pub(super) fn read(root: &Cursor<'_>, mut builder: Builder) -> Result<Layout, ParseError> {
+pub(super) fn read(root: &Cursor<'_>, mut builder: Builder) -> Result<LayoutDocument, ParseError> {
     root.only(LAYOUT_KEYS)?;
     if let Some(format) = root.get("format") {
         format.integer("format version", 1, 1)?;
     }
     let name = root.need("name")?;
     let title = name.text()?;
+    builder.geometry.note_keys(root);
+    builder.geometry.seat_size = optional(root, "seat_size", geometry_keys::length)?;
     let mut seats_of_zones = Vec::new();
     for zone in root.need("zones")?.items()? {
         read_zone(&zone, &mut builder, &mut seats_of_zones)?;
@@ -63,6 +80,12 @@ pub(super) fn read(root: &Cursor<'_>, mut builder: Builder) -> Result<Layout, Pa
     let scope = Scope { zone: builder.only_numbered(), ..Scope::default() };
     let scope = scope.narrowed(root, &builder)?;
     read_decks(root, &scope, &mut builder)?;
+    if let Some(shapes) = root.get("shapes") {
+        for object in shapes.items()? {
+            let shape = geometry_keys::shape(&object, &builder)?;
+            builder.geometry.push_shape(shape, &object.place())?;
+        }
+    }
     for (seats, effect) in seats_of_zones {
         builder.mark(seats.labels()?, effect, seats.place())?;
     }
@@ -123,6 +146,10 @@ fn read_zone<'a>(
         }
     };
     let index = builder.declare(name.text()?, kind, &name.place())?;
+    builder.geometry.note_keys(zone);
+    if let Some(color) = optional(zone, "color", geometry_keys::color)? {
+        builder.geometry.zone_colors.insert(index, color);
+    }
     if let Some(seats) = zone.get("seats") {
         seats_of_zones.push((seats, Effect::Zone(index)));
     }
@@ -130,17 +157,20 @@ fn read_zone<'a>(
 }
 
 fn read_decks(root: &Cursor<'_>, scope: &Scope, builder: &mut Builder) -> Result<(), ParseError> {
-    let mut lists = DECKS.into_iter().filter_map(|key| root.get(key).map(|list| (key, list)));
+    let mut lists = DECKS.into_iter().filter_map(|(key, noun)| Some((key, noun, root.get(key)?)));
     let (decks, second) = (lists.next(), lists.next());
     match (decks, second, root.get("rows")) {
-        (Some((first, _)), Some((second, _)), _) => {
+        (Some((first, ..)), Some((second, ..)), _) => {
             Err(root.error(Problem::Conflict(first, second)))
         }
-        (Some((deck, _)), None, Some(_)) => Err(root.error(Problem::Conflict("rows", deck))),
-        (None, _, Some(rows)) => Deck::new("", scope, builder).read_rows(&rows),
-        (Some((_, decks)), None, None) => {
+        (Some((deck, ..)), None, Some(_)) => Err(root.error(Problem::Conflict("rows", deck))),
+        (None, _, Some(rows)) => {
+            Deck::new("", scope, builder).read_rows(&rows)?;
+            builder.geometry.end_deck("", &DeckGeometry::default(), &rows.place())
+        }
+        (Some((_, noun, decks)), None, None) => {
             for deck in decks.items()? {
-                read_deck(&deck, scope, builder)?;
+                read_deck(&deck, noun, scope, builder)?;
             }
             Ok(())
         }
@@ -149,7 +179,12 @@ fn read_decks(root: &Cursor<'_>, scope: &Scope, builder: &mut Builder) -> Result
     }
 }
 
-fn read_deck(deck: &Cursor<'_>, scope: &Scope, builder: &mut Builder) -> Result<(), ParseError> {
+fn read_deck(
+    deck: &Cursor<'_>,
+    noun: &str,
+    scope: &Scope,
+    builder: &mut Builder,
+) -> Result<(), ParseError> {
     deck.only(DECK_KEYS)?;
     let names = match (deck.get("name"), deck.get("names")) {
         (Some(_), Some(_)) => return Err(deck.error(Problem::Conflict("name", "names"))),
@@ -159,8 +194,20 @@ fn read_deck(deck: &Cursor<'_>, scope: &Scope, builder: &mut Builder) -> Result<
     };
     let scope = scope.narrowed(deck, builder)?;
     let rows = deck.need("rows")?;
+    builder.geometry.note_keys(deck);
+    exclusive(deck, "at", "names")?;
+    exclusive(deck, "label", "names")?;
+    let label = optional(deck, "label", geometry_keys::label)?;
+    let mut geometry = DeckGeometry {
+        label: String::new(),
+        at: optional(deck, "at", geometry_keys::point)?,
+        rotate: optional(deck, "rotate", geometry_keys::angle)?.unwrap_or(0.0),
+        outline: optional(deck, "outline", geometry_keys::polygon)?.unwrap_or_default(),
+    };
     for name in names {
         Deck::new(&name, &scope, builder).read_rows(&rows)?;
+        geometry.label = label.clone().unwrap_or_else(|| default_label(noun, &name));
+        builder.geometry.end_deck(&name, &geometry, &deck.place())?;
     }
     Ok(())
 }

@@ -145,6 +145,12 @@ impl SeatName {
         }
     }
 
+    /// The label of a seat: that of its place, or its number if the name has only that.
+    pub(super) fn label(&self, input: &SeatNameInput<'_>) -> String {
+        let is_place = |part: &Part| matches!(part, Part::Field { field: Field::Place, .. });
+        if self.0.iter().any(is_place) { input.place.to_owned() } else { input.number.to_string() }
+    }
+
     /// Renders one seat name, zero-padding each value to its width.
     pub(super) fn of(&self, input: &SeatNameInput<'_>) -> String {
         let mut name = String::new();

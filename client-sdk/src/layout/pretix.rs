@@ -1,16 +1,22 @@
 //! Imports pretix seating plans, which place seats at pixel coordinates.
 //!
 //! Categories become zones, plan zones become decks, and `seat_guid` becomes the seat name.
-//! Presentation data (areas, colours, labels, radii) and unknown keys are ignored.
+//! Positions, labels, colours and areas become the geometry. Unknown keys are ignored.
 
 use std::collections::{HashMap, HashSet};
 
 use super::attribute::Attributes;
 use super::builder::{Builder, canonical, check_count};
 use super::cursor::{Cursor, ParseError, Place};
+use super::document::LayoutDocument;
+use super::frame::Point;
+use super::geometry::{SeatGeometry, Source};
 use super::json::Node;
-use super::limits::{MAX_LAYOUT_NAME_BYTES, MAX_ROW_NAME_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS};
-use super::model::{Layout, Row, Seat};
+use super::limits::{
+    MAX_LAYOUT_NAME_BYTES, MAX_ROW_NAME_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS, MAX_SHAPES,
+};
+use super::model::{Row, Seat};
+use super::pretix_geometry::{area, color_of, display_label, position};
 use super::row_geometry::{Placed, arrange};
 
 /// The zone of seats that have no category.
@@ -27,21 +33,31 @@ pub(super) fn is_plan(root: &Node) -> bool {
 }
 
 /// Reads a whole plan.
-pub(super) fn read(root: &Cursor<'_>, builder: Builder) -> Result<Layout, ParseError> {
+pub(super) fn read(root: &Cursor<'_>, builder: Builder) -> Result<LayoutDocument, ParseError> {
     let mut plan = Plan { builder, ..Plan::default() };
+    plan.builder.geometry.source = Source::Import;
+    plan.builder.geometry.positioned = true;
     plan.survey(root)?;
+    let mut areas = Vec::new();
     for (zone_number, zone) in (1..).zip(root.need("zones")?.items()?) {
         let deck = label(&zone, "name")?.unwrap_or_else(|| format!("Zone {zone_number}"));
         let deck = cut(&deck, MAX_ROW_NAME_BYTES);
+        let origin = position(&zone, [0.0, 0.0]);
+        let listed = list(&zone, "areas").into_iter().flatten();
+        let usable = listed.filter_map(|it| area(&it, deck, origin));
+        areas.extend(usable.take(MAX_SHAPES - areas.len()));
         for (number, row) in (1..).zip(list(&zone, "rows")?) {
             let name = label(&row, "row_number")?.unwrap_or_else(|| format!("{number}"));
             let name = cut(&name, MAX_ROW_NAME_BYTES).to_owned();
             let prefixes = [format!("{deck}-{name}"), format!("Z{zone_number}-{}", cut(&name, 16))];
-            let places = arrange(&plan.read_seats(&row, &prefixes)?);
-            if !places.is_empty() {
-                plan.builder.push_row(Row { name, deck: deck.to_owned(), places }, &row.place())?;
+            let seats = plan.read_seats(&row, &prefixes)?;
+            if !seats.is_empty() {
+                plan.push_row(name, deck, &seats, position(&row, origin), &row.place())?;
             }
         }
+    }
+    for shape in areas {
+        plan.builder.geometry.push_shape(shape, &Place::File)?;
     }
     let name = label(root, "name")?.unwrap_or_else(|| "Seating plan".into());
     plan.builder.finish(cut(&name, MAX_LAYOUT_NAME_BYTES), &Place::File)
@@ -78,7 +94,8 @@ impl Plan {
         for category in list(root, "categories")? {
             self.declares_categories = true;
             if let Some(name) = label(&category, "name")?.filter(|name| used.contains(name)) {
-                self.builder.numbered_or_new(&name, &category.place())?;
+                let zone = self.builder.numbered_or_new(&name, &category.place())?;
+                self.builder.geometry.zone_colors.extend(color_of(&category).map(|it| (zone, it)));
             }
         }
         Ok(())
@@ -103,9 +120,31 @@ impl Plan {
                     self.unused_name(if long.len() <= MAX_SEAT_NAME_BYTES { &long } else { &short })
                 }
             };
-            placed.push(Placed { seat: Seat { name, zone, attributes: Attributes::NONE }, x, y });
+            let label = display_label(&seat, "seat_number");
+            let seat = Seat { name, zone, attributes: Attributes::NONE };
+            placed.push(Placed { seat, label, x, y });
         }
         Ok(placed)
+    }
+
+    /// The positions of `seats` are relative to `origin`.
+    fn push_row(
+        &mut self,
+        name: String,
+        deck: &str,
+        seats: &[Placed],
+        origin: Point,
+        at: &Place,
+    ) -> Result<(), ParseError> {
+        let order = arrange(seats);
+        let places = order.iter().map(|place| place.map(|placed| placed.seat.clone())).collect();
+        self.builder.push_row(Row { name: name.clone(), deck: deck.to_owned(), places }, at)?;
+        let seats = order.into_iter().flatten().map(|placed| SeatGeometry {
+            label: placed.label.clone(),
+            at: [origin[0] + placed.x, origin[1] + placed.y],
+        });
+        self.builder.geometry.push_row(name, seats);
+        Ok(())
     }
 
     fn zone(&mut self, seat: &Cursor<'_>) -> Result<u16, ParseError> {

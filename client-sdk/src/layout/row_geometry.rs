@@ -11,6 +11,7 @@ const CLEARLY_SHORTER: f64 = 0.98;
 /// A seat with its coordinates.
 pub(super) struct Placed {
     pub(super) seat: Seat,
+    pub(super) label: String,
     pub(super) x: f64,
     pub(super) y: f64,
 }
@@ -22,7 +23,7 @@ impl Placed {
 }
 
 /// Puts neighbours next to each other and inserts gaps where the spacing is unusually wide.
-pub(super) fn arrange(seats: &[Placed]) -> Vec<Option<Seat>> {
+pub(super) fn arrange(seats: &[Placed]) -> Vec<Option<&Placed>> {
     let length = |order: &[&Placed]| distances(order).iter().sum::<f64>();
     let mut order = along_main_axis(seats);
     for other in [seats.iter().collect(), around_centre(seats)] {
@@ -64,7 +65,7 @@ fn around_centre(seats: &[Placed]) -> Vec<&Placed> {
     order
 }
 
-fn with_gaps(order: &[&Placed]) -> Vec<Option<Seat>> {
+fn with_gaps<'a>(order: &[&'a Placed]) -> Vec<Option<&'a Placed>> {
     let distances = distances(order);
     // Use the lower quartile as the pitch: in a row of pairs, half of the distances are aisles.
     let mut sorted = distances.clone();
@@ -77,7 +78,7 @@ fn with_gaps(order: &[&Placed]) -> Vec<Option<Seat>> {
             let gaps = ((before / pitch).round() as usize).saturating_sub(1);
             places.extend((0..gaps.clamp(1, MAX_GAPS)).map(|_| None));
         }
-        places.push(Some(seat.seat.clone()));
+        places.push(Some(*seat));
     }
     places
 }

@@ -2,14 +2,20 @@
 
 use std::collections::HashSet;
 
+use proto::pb::ShapeKind;
+
 use super::attribute::{Attribute, Attributes};
 use super::builder::Builder;
 use super::cursor::{Cursor, ParseError};
 use super::error::Problem;
+use super::frame::Point;
+use super::geometry::{DEFAULT_SEAT_SIZE, SeatGeometry, Shape, default_label};
+use super::geometry_keys::{self, exclusive, optional};
 use super::json::Node;
 use super::limits::MAX_ROWS;
 use super::model::{Row, Seat};
 use super::pattern::{SeatNameInput, labels};
+use super::placement::{Block, Line};
 use super::scope::Scope;
 
 const ROW_KEYS: &[&str] = &[
@@ -27,8 +33,23 @@ const ROW_KEYS: &[&str] = &[
     "derive",
     "seat_name",
     "rank",
+    "label",
+    "at",
+    "rotate",
+    "table",
+    "curve",
+    "seat_spacing",
+    "row_spacing",
 ];
-const SEAT_KEYS: &[&str] = &["name", "zone", "attributes", "rank"];
+const SEAT_KEYS: &[&str] = &["name", "zone", "attributes", "rank", "label", "at"];
+
+/// The places of a row.
+#[derive(Default)]
+struct Places {
+    places: Vec<Option<Seat>>,
+    /// For each seat, its label and its position if it has its own.
+    seats: Vec<(String, Option<Point>)>,
+}
 
 /// A deck under construction.
 pub(super) struct Deck<'a> {
@@ -39,12 +60,16 @@ pub(super) struct Deck<'a> {
     number: u32,
     /// The number of rows added so far.
     rows: usize,
+    /// Where the next row of the current row object goes.
+    block: Block,
+    previous: Option<Line>,
 }
 
 impl<'a> Deck<'a> {
     /// An empty deck.
     pub(super) fn new(name: &'a str, scope: &'a Scope, builder: &'a mut Builder) -> Self {
-        Self { name, scope, builder, number: scope.first_number.unwrap_or(1), rows: 0 }
+        let number = scope.first_number.unwrap_or(1);
+        Self { name, scope, builder, number, rows: 0, block: Block::default(), previous: None }
     }
 
     /// Accepts a list of rows or a single row object.
@@ -59,10 +84,14 @@ impl<'a> Deck<'a> {
     fn read_row(&mut self, row: &Cursor<'_>) -> Result<(), ParseError> {
         if matches!(row.node(), Node::List(_)) {
             let name = (self.rows + 1).to_string();
+            self.block = Block { spacing: self.scope.spacing, ..Block::default() };
             return self.push_places(name, row, row, &self.scope.clone());
         }
         row.only(ROW_KEYS)?;
         let scope = self.scope.narrowed(row, self.builder)?;
+        self.builder.geometry.note_keys(row);
+        exclusive(row, "label", "from")?;
+        self.block = geometry_keys::block(row, scope.spacing)?;
         match (row.get("pattern"), row.get("places")) {
             (Some(_), Some(_)) => Err(row.error(Problem::Conflict("pattern", "places"))),
             (None, None) => Err(row.error(Problem::MissingKey(vec!["pattern", "places"]))),
@@ -137,19 +166,20 @@ impl<'a> Deck<'a> {
         scope: &Scope,
     ) -> Result<(), ParseError> {
         let zone = self.zone(at, scope)?;
-        let mut places = Vec::with_capacity(labels.len());
+        let mut row = Places::default();
         for label in labels {
             let Some(label) = label else {
-                places.push(None);
+                row.places.push(None);
                 continue;
             };
             let number = self.number;
             self.number += 1;
             let input = SeatNameInput { deck: self.name, row: &name, place: label, number };
             let attributes = scope.attributes_of(label);
-            places.push(Some(Seat { name: scope.seat_name.of(&input), zone, attributes }));
+            row.places.push(Some(Seat { name: scope.seat_name.of(&input), zone, attributes }));
+            row.seats.push((scope.seat_name.label(&input), None));
         }
-        self.push(name, at, places, scope)
+        self.push(name, at, row, scope)
     }
 
     /// Adds a row whose seats are listed individually.
@@ -160,15 +190,16 @@ impl<'a> Deck<'a> {
         list: &Cursor<'_>,
         scope: &Scope,
     ) -> Result<(), ParseError> {
-        let mut places = Vec::new();
+        let mut row = Places::default();
         for item in list.items()? {
             if matches!(item.node(), Node::Null) {
-                places.push(None);
+                row.places.push(None);
                 continue;
             }
             let (mut zone, mut attributes) = (scope.zone, scope.attributes);
             let name = if matches!(item.node(), Node::Object(_)) {
                 item.only(SEAT_KEYS)?;
+                self.builder.geometry.note_keys(&item);
                 if let Some(own) = item.get("zone") {
                     zone = Some(self.builder.numbered(own.text()?, &own.place())?);
                 }
@@ -186,23 +217,55 @@ impl<'a> Deck<'a> {
                 Some(zone) => zone,
                 None => self.zone(&item, scope)?,
             };
-            places.push(Some(Seat { name, zone, attributes }));
+            row.places.push(Some(Seat { name, zone, attributes }));
+            let label = optional(&item, "label", geometry_keys::label)?.unwrap_or_default();
+            row.seats.push((label, optional(&item, "at", geometry_keys::point)?));
         }
-        self.number += places.iter().flatten().count() as u32;
-        self.push(name, at, places, scope)
+        self.number += row.seats.len() as u32;
+        self.push(name, at, row, scope)
     }
 
     fn push(
         &mut self,
         name: String,
         at: &Cursor<'_>,
-        mut places: Vec<Option<Seat>>,
+        Places { mut places, seats }: Places,
         scope: &Scope,
     ) -> Result<(), ParseError> {
         derive_attributes(&mut places, scope.derive);
         self.rows += 1;
-        let row = Row { name, deck: self.name.to_owned(), places };
-        self.builder.push_row(row, &at.place())
+        let line = self.next_line(places.len(), at)?;
+        let indexes = Vec::from_iter((0..places.len()).filter(|index| places[*index].is_some()));
+        let row = Row { name: name.clone(), deck: self.name.to_owned(), places };
+        self.builder.push_row(row, &at.place())?;
+
+        let geometry = &mut self.builder.geometry;
+        let mut label = optional(at, "label", geometry_keys::label)?;
+        if let Some(points) = line.table_top(geometry.seat_size.unwrap_or(DEFAULT_SEAT_SIZE)) {
+            let (kind, text) = (ShapeKind::Table, label.as_ref().unwrap_or(&name).clone());
+            let (color, deck) = (String::new(), Some(self.name.to_owned()));
+            let table = Shape { kind, points, label: text, color, zone: None, deck };
+            geometry.push_shape(table, &at.place())?;
+            label.get_or_insert_with(|| default_label("Table", &name));
+        }
+        let seats = seats.into_iter().zip(indexes).map(|((label, own), index)| SeatGeometry {
+            label,
+            at: own.unwrap_or_else(|| line.position(index)),
+        });
+        geometry.push_row(label.unwrap_or(name), seats);
+        Ok(())
+    }
+
+    /// Places the next row.
+    fn next_line(&mut self, places: usize, at: &Cursor<'_>) -> Result<Line, ParseError> {
+        let line = Line::new(&self.block, places, self.previous);
+        if line.overlaps_itself() {
+            let found = format!("{places} places on a circle of radius {}", line.radius);
+            let allowed = "a `curve` whose circle is at least as long as the row";
+            return Err(at.error(Problem::WrongType { found, allowed }));
+        }
+        (self.block, self.previous) = (self.block.continued(), Some(line));
+        Ok(line)
     }
 
     fn zone(&self, at: &Cursor<'_>, scope: &Scope) -> Result<u16, ParseError> {

@@ -7,7 +7,9 @@ use super::attribute::{Attribute, Attributes};
 use super::builder::Builder;
 use super::cursor::{Cursor, ParseError};
 use super::error::Problem;
+use super::geometry_keys;
 use super::pattern::SeatName;
+use super::placement::Spacing;
 
 /// Defaults passed down from layout to deck to row to seat.
 #[derive(Clone, Default)]
@@ -21,6 +23,7 @@ pub(super) struct Scope {
     pub(super) derive: Attributes,
     /// The sequence number of each deck's first seat. Defaults to 1.
     pub(super) first_number: Option<u32>,
+    pub(super) spacing: Spacing,
 }
 
 impl Scope {
@@ -72,6 +75,7 @@ impl Scope {
         if let Some(first) = object.get("first_number") {
             scope.first_number = Some(first.integer("first_number", 0, 1_000_000)? as u32);
         }
+        scope.spacing = geometry_keys::spacing(object, scope.spacing)?;
         Ok(scope)
     }
 }

@@ -3,9 +3,11 @@
 use super::attribute::{Attribute, Attributes};
 use super::builder::{Builder, Effect, check_count};
 use super::cursor::{ParseError, Place};
+use super::document::LayoutDocument;
 use super::error::Problem;
+use super::geometry::{DeckGeometry, SeatGeometry, default_label};
 use super::limits::{MAX_CAPACITY, MAX_LINE_BYTES, MAX_PLACES_PER_ROW, MAX_SEATS};
-use super::model::{Layout, Row, Seat, ZoneKind};
+use super::model::{Row, Seat, ZoneKind};
 use super::pattern::GAP;
 use super::rows::derive_attributes;
 
@@ -14,7 +16,7 @@ const WORDS: [&str; 9] =
     ["name", "zone", "standing", "deck", "coach", "section", "derive", "focal_point", "rank N"];
 
 /// Reads a whole drawing.
-pub(super) fn read(text: &str, builder: Builder) -> Result<Layout, ParseError> {
+pub(super) fn read(text: &str, builder: Builder) -> Result<LayoutDocument, ParseError> {
     let mut drawing = Drawing { builder, ..Drawing::default() };
     for (number, line) in (1..).zip(text.lines()) {
         let line = line.split('#').next().unwrap_or_default().trim();
@@ -22,6 +24,7 @@ pub(super) fn read(text: &str, builder: Builder) -> Result<Layout, ParseError> {
             drawing.read_line(line, &Place::Line(number))?;
         }
     }
+    drawing.end_deck()?;
     let missing = || ParseError::new(Place::File, Problem::MissingKey(vec!["name: …"]));
     let (name, at) = drawing.name.ok_or_else(missing)?;
     drawing.builder.finish(&name, &at)
@@ -34,6 +37,7 @@ struct Drawing {
     builder: Builder,
     zone: Option<u16>,
     deck: String,
+    deck_label: String,
     derive: Attributes,
     rows_of_deck: usize,
 }
@@ -54,6 +58,9 @@ impl Drawing {
             "zone" => self.zone = Some(self.builder.numbered_or_new(rest, at)?),
             "standing" => self.read_standing(rest, at)?,
             "deck" | "coach" | "section" => {
+                self.end_deck()?;
+                let noun = word[..1].to_ascii_uppercase() + &word[1..];
+                self.deck_label = default_label(&noun, rest);
                 rest.clone_into(&mut self.deck);
                 self.rows_of_deck = 0;
             }
@@ -71,6 +78,11 @@ impl Drawing {
             },
         }
         Ok(())
+    }
+
+    fn end_deck(&mut self) -> Result<(), ParseError> {
+        let geometry = DeckGeometry { label: self.deck_label.clone(), ..DeckGeometry::default() };
+        self.builder.geometry.end_deck(&self.deck, &geometry, &Place::File)
     }
 
     fn mark(&mut self, seats: &str, effect: Effect, at: &Place) -> Result<(), ParseError> {
@@ -102,7 +114,8 @@ impl Drawing {
             let problem = if self.name.is_some() {
                 Problem::MissingKey(vec!["zone: …"])
             } else {
-                let allowed = "`{` to begin JSON, or `name: …` and `zone: …` to begin a drawing";
+                let allowed = "`{` to begin JSON, or `name: …` and `zone: …` to begin a drawing, \
+                               or the headings `row` and `seat` of a seat list";
                 Problem::WrongType { found: format!("{line:?}"), allowed }
             };
             return Err(ParseError::new(at.clone(), problem));
@@ -128,7 +141,10 @@ impl Drawing {
             }
         }
         derive_attributes(&mut places, self.derive);
-        self.builder.push_row(Row { name, deck: self.deck.clone(), places }, at)
+        let seats = (0..places.iter().flatten().count()).map(|_| SeatGeometry::default());
+        self.builder.push_row(Row { name: name.clone(), deck: self.deck.clone(), places }, at)?;
+        self.builder.geometry.push_row(name, seats);
+        Ok(())
     }
 }
 

@@ -8,6 +8,8 @@ use proto::pb::SeatAttribute;
 use crate::layout::{Attribute, Attributes, Layout, ZoneKind};
 
 /// Converts a layout to protobuf. Decks are numbered in order of first appearance.
+///
+/// [`crate::layout::LayoutDocument::to_wire`] also includes the geometry of a file.
 #[must_use]
 pub fn wire_layout(layout: &Layout) -> pb::Layout {
     let zones = layout.zones.iter().map(|zone| pb::Zone {
@@ -34,7 +36,7 @@ pub fn wire_layout(layout: &Layout) -> pb::Layout {
         pb::Row { deck, places: places.collect() }
     });
     let rows = rows.collect();
-    pb::Layout { name: layout.name.clone(), zones: zones.collect(), rows }
+    pb::Layout { name: layout.name.clone(), zones: zones.collect(), rows, geometry: None }
 }
 
 /// The seats of a layout, all free, with the numbers that the nodes give them.

@@ -5,8 +5,8 @@ use proto::ids::{CommandId, TripId};
 use proto::pb;
 
 use super::command_bytes;
-use crate::layout::Layout;
 use crate::layout::wire::wire_layout;
+use crate::layout::{Layout, LayoutDocument};
 
 /// Opens a trip for sale.
 ///
@@ -32,6 +32,12 @@ impl OpenTrip {
     #[must_use]
     pub fn new(trip: &TripId, layout: &Layout) -> Self {
         Self::with_wire_layout(trip, wire_layout(layout))
+    }
+
+    /// Like [`OpenTrip::new`], with the positions, labels and shapes of a layout file.
+    #[must_use]
+    pub fn from_document(trip: &TripId, document: &LayoutDocument) -> Self {
+        Self::with_wire_layout(trip, document.to_wire())
     }
 
     /// Like [`OpenTrip::new`], with a layout already converted for reuse across many trips.

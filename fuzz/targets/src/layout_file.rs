@@ -1,22 +1,24 @@
-//! Layout files: Seatgrid JSON, text drawings and pretix seating plans.
+//! Layout files: Seatgrid JSON, text drawings, pretix seating plans and seat lists.
 //!
 //! Errors have a message. An accepted layout can be rendered and also passes the node's validation.
 
-use client_sdk::layout::Layout;
+use client_sdk::layout::LayoutDocument;
 use client_sdk::pb::{OpenTripRequest, pipeline_command::Command};
-use client_sdk::wire_layout;
 
 use crate::Seed;
 
 /// Reads a layout, draws it and puts a trip with it on sale.
 pub fn run(bytes: &[u8]) {
-    let Ok(text) = std::str::from_utf8(bytes) else { return };
-    match Layout::parse("layout", text) {
-        Ok(layout) => {
-            assert!(!layout.render_text().is_empty());
+    match LayoutDocument::from_bytes("layout", bytes) {
+        Ok(document) => {
+            assert!(!document.layout.render_text().is_empty());
+            let plan = document.plan();
+            assert_eq!(plan.seats.len(), document.layout.seat_count());
+            assert!(plan.sections.iter().all(|section| section.outline.len() >= 3));
+            assert!(!plan.to_svg().contains("<script"));
             let request = OpenTripRequest {
                 trip_id: "coach-101".into(),
-                layout: Some(wire_layout(&layout)),
+                layout: Some(document.to_wire()),
                 ..OpenTripRequest::default()
             };
             let routed = node::fuzzing::route(Command::OpenTrip(request.into()));
@@ -39,6 +41,21 @@ pub fn seeds() -> Vec<Seed> {
         {"seat_number":"1","seat_guid":"a","category":"A","position":{"x":0,"y":0}},
         {"seat_number":"2","seat_guid":"b","category":"A","position":{"x":9,"y":0}},
         {"seat_number":"3","seat_guid":"c","category":"A","position":{"x":30,"y":0}}]}]}]}"##;
+    let areas = r##"{"categories":[],"zones":[{"rows":[{"seats":[{"position":{"x":1,"y":2}}]}],"areas":[
+        {"shape":"rectangle","rotation":30,"color":"#eee","rectangle":{"width":9,"height":4}},
+        {"shape":"circle","circle":{"radius":5}},{"shape":"ellipse","ellipse":{"radius":{"x":7,"y":3}}},
+        {"shape":"polygon","polygon":{"points":[{"x":0,"y":0},{"x":1,"y":0},{"x":0,"y":1}]}},
+        {"shape":"text","position":{"x":3,"y":4},"text":{"text":"<script>"}}]}]}"##;
+    let geometry = r##"{"name":"H","seat_size":18,"zones":[{"name":"A","color":"#c24"},{"name":"F","capacity":9}],
+        "shapes":[{"kind":"standing","zone":"F","at":[0,-90],"size":[80,30],"round":true,"rotate":10},
+        {"points":[[0,0],[9,0],[0,9]]},{"kind":"text","label":"Exit","at":[5,5]}],
+        "decks":[{"name":"S","label":"Stalls","at":[0,0],"rotate":5,"curve":90,"seat_spacing":22,"row_spacing":28,
+        "rows":[{"from":1,"to":2,"pattern":"ABC_DEF"},{"table":"round","pattern":"ABC","at":[99,0]}]},
+        {"name":"B","outline":[[-50,-50],[50,-50],[0,50]],"rows":[{"table":"rectangle","label":"T",
+        "places":["x",{"name":"y","label":"1","at":[1,2]}]}]}]}"##;
+    let list =
+        "Hall;;;\r\n\r\nSection;Row;Seat;Zone\r\nLeft;A;1;\"Café\"\r\nLeft;A;4;\r\n7;1;B;Box\r\n";
+    let utf16 = "\u{feff}row\tseat\nA\t1\n".encode_utf16().flat_map(u16::to_le_bytes);
     let sample = |name| {
         let bytes: &[u8] = name;
         bytes.to_vec()
@@ -50,5 +67,9 @@ pub fn seeds() -> Vec<Seed> {
         ("standing", standing.into()),
         ("decks", decks.into()),
         ("pretix", pretix.into()),
+        ("pretix-areas", areas.into()),
+        ("geometry", geometry.into()),
+        ("seat-list", list.into()),
+        ("seat-list-utf16", utf16.collect()),
     ]
 }
