@@ -1,9 +1,9 @@
 //! `seatgrid layout`: draws and validates layout files.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use client_sdk::layout::{Layout, ZoneKind};
+use client_sdk::layout::{LayoutDocument, ZoneKind};
 use serde::Serialize;
 
 use crate::context::Context;
@@ -16,6 +16,9 @@ pub(crate) enum LayoutCommand {
     Show {
         /// Layout file.
         file: PathBuf,
+        /// Write the seat plan as an SVG image.
+        #[arg(long)]
+        svg: bool,
     },
     /// Validate layout files.
     Lint {
@@ -36,6 +39,8 @@ struct Summary {
     zones: Vec<String>,
     #[serde(skip)]
     drawing: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    svg: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -45,7 +50,7 @@ struct Lint {
 
 impl Show for Summary {
     fn text(&self) -> String {
-        self.drawing.clone()
+        self.svg.as_ref().unwrap_or(&self.drawing).clone()
     }
 }
 
@@ -64,16 +69,17 @@ impl Show for Lint {
 
 pub(crate) fn run(context: &Context, command: LayoutCommand) -> Result<(), Failure> {
     match command {
-        LayoutCommand::Show { file } => context.print(&read(&file)?),
+        LayoutCommand::Show { file, svg } => context.print(&read(&file, svg)?),
         LayoutCommand::Lint { files } => {
-            let layouts = files.iter().map(read).collect::<Result<_, _>>()?;
+            let layouts = files.iter().map(|file| read(file, false)).collect::<Result<_, _>>()?;
             context.print(&Lint { layouts })
         }
     }
 }
 
-fn read(file: &PathBuf) -> Result<Summary, Failure> {
-    let layout = Layout::read(file)?;
+fn read(file: &Path, svg: bool) -> Result<Summary, Failure> {
+    let document = LayoutDocument::read(file)?;
+    let layout = &document.layout;
     let zones = layout.zones.iter().map(|zone| match zone.kind {
         ZoneKind::Numbered => zone.name.clone(),
         ZoneKind::GeneralAdmission { capacity } => format!("{} ({capacity} places)", zone.name),
@@ -87,5 +93,6 @@ fn read(file: &PathBuf) -> Result<Summary, Failure> {
         units: layout.units().len(),
         zones: zones.collect(),
         drawing: layout.render_text().trim_end().to_owned(),
+        svg: svg.then(|| document.plan().to_svg()),
     })
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use client_sdk::OpenTrip;
 use client_sdk::ids::TripId;
-use client_sdk::layout::Layout;
+use client_sdk::layout::LayoutDocument;
 use client_sdk::pb::Code;
 use serde::Serialize;
 
@@ -65,10 +65,12 @@ impl Show for OpenedView {
 pub(crate) async fn open(context: &Context, args: OpenArgs) -> Result<(), Failure> {
     let stops = args.stops.apply_to(&[], false)?;
     args.stops.warnings(&stops).iter().for_each(|warning| context.output.status(warning));
-    let layout = Layout::read(&args.layout)?;
+    let layout = LayoutDocument::read(&args.layout)?;
     let client = context.client().await?;
-    let request =
-        OpenTrip::new(&args.trip, &layout).title(args.title).stops(stops).rules(args.rules.into());
+    let request = OpenTrip::from_document(&args.trip, &layout)
+        .title(args.title)
+        .stops(stops)
+        .rules(args.rules.into());
     let (opened, status) = send(&client, None, request).await.map_err(not_opened)?;
     context.print(&OpenedView {
         trip: args.trip.to_string(),

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use client_sdk::ids::TripId;
-use client_sdk::layout::Layout;
+use client_sdk::layout::LayoutDocument;
 use client_sdk::pb::{self, Code};
-use client_sdk::{Client, TripView, UpdateTrip, wire_layout};
+use client_sdk::{Client, TripView, UpdateTrip};
 use serde::Serialize;
 
 use super::outcome::{Key, Outcome, send};
@@ -115,7 +115,7 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
 }
 
 pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<(), Failure> {
-    let layout = Some(wire_layout(&Layout::read(&args.layout)?));
+    let layout = Some(LayoutDocument::read(&args.layout)?.to_wire());
     let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
     let zone_mapping = args.map_zone.into_iter().map(mapping).collect();
     let update = pb::TripUpdate { layout, zone_mapping, ..Default::default() };

@@ -1,6 +1,6 @@
 //! The sample trips of `seatgrid dev`.
 
-use client_sdk::layout::Layout;
+use client_sdk::layout::LayoutDocument;
 use client_sdk::{Client, OpenTrip, TripView, pb};
 #[cfg(feature = "edge")]
 use edge::{Offer, Operator, Price, User};
@@ -150,7 +150,7 @@ impl Sample {
                 ..Default::default()
             }
         });
-        let layout = Layout::parse(self.id, self.layout)?;
-        Ok(OpenTrip::new(trip, &layout).title(self.title).stops(stops.collect()))
+        let layout = LayoutDocument::parse(self.id, self.layout)?;
+        Ok(OpenTrip::from_document(trip, &layout).title(self.title).stops(stops.collect()))
     }
 }

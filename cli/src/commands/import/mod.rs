@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Subcommand;
-use client_sdk::layout::Layout;
-use client_sdk::{Client, Options, source_tag, wire_layout};
+use client_sdk::layout::LayoutDocument;
+use client_sdk::{Client, Options, source_tag};
 use gtfs::Feed;
 use gtfs::sync::{Import, Mode, Plan};
 use jiff::civil::Date;
@@ -115,7 +115,7 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     if args.days == 0 {
         return Err(Failure::usage("--days must be at least 1"));
     }
-    let layout = wire_layout(&Layout::read(&args.layout)?);
+    let layout = LayoutDocument::read(&args.layout)?.to_wire();
     context.output.status("reading the feed");
     let prefix = args.id_prefix.clone().unwrap_or_default();
     let options = gtfs::Options::new(args.time_zone.clone(), prefix);

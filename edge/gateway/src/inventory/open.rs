@@ -4,7 +4,7 @@ use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Data, IdempotencyKey, Json};
 use base::validate;
-use client_sdk::layout::{Layout, Problem};
+use client_sdk::layout::{LayoutDocument, Problem};
 use client_sdk::{OpenTrip, new_command_id};
 use identity::orgs::Org;
 use identity::orgs::plans::{self, Resource};
@@ -31,12 +31,12 @@ pub(super) fn routes() -> Routes {
 pub struct LayoutFile(Box<serde_json::value::RawValue>);
 
 impl LayoutFile {
-    /// The file's text, in the form that [`Layout::parse`] reads.
+    /// The file's text, in the form that [`LayoutDocument::parse`] reads.
     pub fn text(&self) -> String {
         serde_json::from_str(self.0.get()).unwrap_or_else(|_| self.0.get().to_owned())
     }
 
-    pub async fn parse(&self, app: &App, org: Option<&Org>) -> Result<Layout> {
+    pub async fn parse(&self, app: &App, org: Option<&Org>) -> Result<LayoutDocument> {
         let form = if self.0.get().starts_with('"') { "text" } else { "object" };
         parse_layout(app, org, form, self.text()).await
     }
@@ -49,13 +49,13 @@ pub async fn parse_layout(
     org: Option<&Org>,
     file: &'static str,
     text: String,
-) -> Result<Layout> {
+) -> Result<LayoutDocument> {
     let plan = org.map(|org| plans::of(app, org)).transpose()?.unwrap_or_default();
     let max_seats = plan.places.unwrap_or(u32::MAX) as usize;
-    let parse = move || Layout::parse_limited(file, &text, max_seats);
+    let parse = move || LayoutDocument::parse_limited(file, &text, max_seats);
     let parsed = tokio::task::spawn_blocking(parse).await.map_err(Error::internal)?;
     let places = match parsed.as_ref().map_err(|error| &*error.problem) {
-        Ok(layout) => {
+        Ok(LayoutDocument { layout, .. }) => {
             layout.seat_count() as i64 + layout.general_admission_capacity().cast_signed()
         }
         Err(Problem::OutOfRange { what: "seats", found, .. }) => *found,
@@ -108,7 +108,8 @@ async fn open_trip(
     let trip = body.trip_id.parse()?;
     api_key.require_trip(&body.trip_id)?;
     let org = access::org_of(&app, &api_key).await?;
-    let mut open = OpenTrip::new(&trip, &body.layout.parse(&app, org.as_ref()).await?)
+    let document = body.layout.parse(&app, org.as_ref()).await?;
+    let mut open = OpenTrip::from_document(&trip, &document)
         .title(validate::line("title", &body.title, 0..=256)?)
         .stops(body.stops.iter().map(Stop::to_wire).collect::<Result<_>>()?)
         .rules(body.rules.into());

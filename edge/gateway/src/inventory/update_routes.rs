@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use base::error::{Error, Result};
 use base::http::{Data, Json, Query};
 use base::validate;
-use client_sdk::{TripView, UpdateTrip, pb, wire_layout};
+use client_sdk::{TripView, UpdateTrip, pb};
 use identity::orgs::Org;
 use identity::orgs::plans::{self, Resource};
 use serde::Deserialize;
@@ -59,7 +59,7 @@ impl UpdateRequest {
     async fn into_wire(self, call: &Management) -> Result<pb::TripUpdate> {
         let org = access::org_of(&call.app, &call.api_key).await?;
         let layout = match self.layout {
-            Some(file) => Some(wire_layout(&file.parse(&call.app, org.as_ref()).await?)),
+            Some(file) => Some(file.parse(&call.app, org.as_ref()).await?.to_wire()),
             None => None,
         };
         if let Some(org) = org.filter(|_| !self.capacities.is_empty()) {

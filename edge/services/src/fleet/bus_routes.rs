@@ -52,7 +52,7 @@ impl BusRequest {
         bus.plate = validate::line("plate", &self.plate.unwrap_or(bus.plate), 1..=32)?;
         bus.name = validate::line("name", &self.name.unwrap_or(bus.name), 0..=100)?;
         if let Some(text) = layout_text(self.layout.as_ref(), self.capacity)? {
-            let layout = layouts::parse_new(app, org, text.clone()).await?;
+            let layout = layouts::parse_new(app, org, text.clone()).await?.layout;
             (bus.layout, bus.capacity) = (text, layouts::capacity(&layout));
             bus.zones = layout.zones.into_iter().map(|zone| zone.name).collect();
         }

@@ -4,7 +4,7 @@ use base::config::Config;
 use base::error::{Error, Result};
 use base::store::{Executor, Transaction, row, sql};
 use base::time::Time;
-use client_sdk::{pb, wire_layout};
+use client_sdk::pb;
 use sales::catalog::pricing::{self, Price};
 use sales::catalog::shows::Offer;
 use serde::Serialize;
@@ -26,7 +26,7 @@ row!(Bus: id, plate, name, capacity, zones, layout);
 
 impl Bus {
     pub(super) async fn wire_layout(&self) -> Result<pb::Layout> {
-        Ok(wire_layout(&layouts::parse(self.layout.clone()).await?))
+        Ok(layouts::parse(self.layout.clone()).await?.to_wire())
     }
 
     /// Fails unless the prices fit this vehicle's zones and can be charged.

@@ -2,8 +2,9 @@
 
 use base::error::{Error, Result};
 use base::validate;
-use client_sdk::layout::{Attribute, Layout, ZoneKind};
+use client_sdk::layout::{Attribute, Layout, LayoutDocument, ZoneKind};
 use gateway::inventory::open::parse_layout;
+use gateway::seating::PlanDocument;
 use identity::orgs::Org;
 use serde::Serialize;
 use tokio::task::spawn_blocking;
@@ -15,18 +16,18 @@ use crate::app::App;
 const MAX_PLACES: u32 = 10_000;
 
 /// A stored layout, which stays readable after a change of the plan.
-pub(super) async fn parse(text: String) -> Result<Layout> {
-    let parsed = spawn_blocking(move || Layout::parse("file", &text)).await;
+pub(super) async fn parse(text: String) -> Result<LayoutDocument> {
+    let parsed = spawn_blocking(move || LayoutDocument::parse("file", &text)).await;
     parsed.map_err(Error::internal)?.map_err(Error::internal)
 }
 
 /// A layout from a request, within the limits of the plan and of a vehicle.
-pub(super) async fn parse_new(app: &App, org: &Org, text: String) -> Result<Layout> {
-    let layout = parse_layout(app, Some(org), "file", text).await?;
-    if capacity(&layout) > MAX_PLACES {
+pub(super) async fn parse_new(app: &App, org: &Org, text: String) -> Result<LayoutDocument> {
+    let file = parse_layout(app, Some(org), "file", text).await?;
+    if capacity(&file.layout) > MAX_PLACES {
         return Err(Error::invalid("layout", format!("a vehicle has at most {MAX_PLACES} places")));
     }
-    Ok(layout)
+    Ok(file)
 }
 
 pub(super) fn capacity(layout: &Layout) -> u32 {
@@ -53,6 +54,8 @@ pub(super) struct SeatingPlan {
     capacity: u32,
     zones: Vec<PlanZone>,
     rows: Vec<PlanRow>,
+    /// The same seats with their positions, for the seat picker.
+    document: PlanDocument,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -77,8 +80,9 @@ struct PlanSeat {
     attributes: Vec<&'static str>,
 }
 
-impl From<Layout> for SeatingPlan {
-    fn from(layout: Layout) -> Self {
+impl From<LayoutDocument> for SeatingPlan {
+    fn from(file: LayoutDocument) -> Self {
+        let (document, layout) = (PlanDocument::new(&file.plan()), file.layout);
         let mut seats = vec![0; layout.zones.len()];
         layout.seats().for_each(|seat| seats[usize::from(seat.zone)] += 1);
         let capacity = capacity(&layout);
@@ -99,6 +103,6 @@ impl From<Layout> for SeatingPlan {
             deck: row.deck,
             places: row.places.into_iter().map(|place| place.map(seat)).collect(),
         });
-        Self { name: layout.name, capacity, zones: zones.collect(), rows: rows.collect() }
+        Self { name: layout.name, capacity, zones: zones.collect(), rows: rows.collect(), document }
     }
 }
