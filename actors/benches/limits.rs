@@ -290,12 +290,16 @@ fn class_limits() {
         read("list classes", || venue.map.fare_classes(venue.now, venue.map.legs()).len());
     }
     let rides = journeys(118);
-    let mut venue = closed(Venue::new(hall(1000, 100, 1), 118)).queue(rides.len(), |n, join| {
-        (join.request.legs, join.options.fare_class) = (Span::Legs(rides[n]), "c0".into());
-    });
-    let held = venue.ok(hold("s0"));
-    let name = format!("release while {} wait for a closed class", venue.map.waitlist().len());
-    command(&name, &venue, release(held));
+    for (wanted, name) in [("c0", "a closed class"), ("", "the cheapest class")] {
+        let mut venue = closed(Venue::new(hall(1000, 100, 1), 118));
+        let held = venue.ok(in_class("c255", hold(&names(0..100))));
+        let venue = venue.queue(rides.len(), |n, join| {
+            (join.request.legs, join.options.fare_class) = (Span::Legs(rides[n]), wanted.into());
+            join.options.cheapest_class = wanted.is_empty();
+        });
+        let name = format!("release while {} wait for {name}", venue.map.waitlist().len());
+        command(&name, &venue, release(held));
+    }
 }
 
 fn selection() {

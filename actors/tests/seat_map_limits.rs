@@ -152,7 +152,7 @@ fn a_small_trip_is_small() {
         log.apply(0, id(u128::from(seat) + 1), hold(seat)).unwrap();
     }
     let bytes = log.map.memory_bytes();
-    assert!(bytes < 2336, "{bytes} bytes");
+    assert!(bytes < 2304, "{bytes} bytes");
 }
 
 /// A log that is read twice must not be applied twice.

@@ -143,6 +143,62 @@ fn a_batch_beyond_the_search_limit_gets_the_first_seats_from_version_4() {
 }
 
 #[test]
+fn a_batch_beyond_the_search_limit_of_the_selection_rules_is_refused() {
+    const SEATS: u32 = 60_000;
+    let mut tables = Venue::new(hall(SEATS, 200, 1), 1);
+    tables.ok(vehicle_with_units(hall(SEATS, 200, 1), (0..SEATS).map(|n| 1 + n / 4).collect()));
+    let rows_of_three = Venue::new(hall(SEATS, 3, 1), 1);
+    type Part = fn(u32) -> CommandBody;
+    let cases: [(Venue, Part, Part); 2] = [
+        (tables, |_| best(100, Attributes::NONE), |n| hold(&names(4 * n..4 * n + 4))),
+        (rows_of_three, |n| hold(&names(3 * n..3 * n + 2)), |n| hold(&names(3 * n..3 * n + 3))),
+    ];
+    for (mut venue, with_search, without_search) in cases {
+        venue.ok(selection_rules());
+        let batch = venue.batch((0..64).map(with_search));
+        let refusal = venue.run(batch).unwrap_err();
+        assert!(matches!(refusal, Refusal::InBatch { place: 16, .. }), "{refusal:?}");
+        assert_eq!((refusal.code(), venue.map.view().leg(0).held), ("INVALID_ARGUMENT", 0));
+        for parts in [(0..16).map(with_search), (1000..1064).map(without_search)] {
+            let batch = venue.batch(parts);
+            venue.ok(batch);
+        }
+    }
+}
+
+#[test]
+fn parties_that_wait_for_a_class_do_not_visit_each_leg() {
+    let (mut venue, rides) = (Venue::new(hall(100, 100, 1), 64), journeys(64));
+    for name in ["saver", "flex"] {
+        venue.ok(class(name, 1, |_| ()));
+    }
+    let held = venue.ok(in_class("saver", hold("s0")));
+    venue.ok(in_class("flex", hold("s1")));
+    let mut venue = venue.queue(rides.len(), |n, join| {
+        join.request.legs = Span::Legs(rides[rides.len() - 1 - n]);
+        join.options.cheapest_class = true;
+    });
+    assert!(steps(&mut venue, release(held)) < 30 * rides.len() as u64);
+    // One party on each leg, although all of them had room before the first offer.
+    assert_eq!(venue.map.waitlist().len(), rides.len() - 64);
+    invariants::check(&venue.map).unwrap();
+}
+
+#[test]
+fn fare_classes_and_the_waitlist_limit_each_other() {
+    let mut venue = Venue::new(hall(1, 1, 1), 1000);
+    venue.ok(hold("s0"));
+    let mut venue = venue.queue(800, |_, _| ());
+    for number in 0..MAX_WAITLIST_WORK / 800_000 {
+        venue.ok(class(&format!("c{number}"), 1, |_| ()));
+    }
+    for body in [class("more", 1, |_| ()), join(800, |_| ())] {
+        assert_eq!(venue.run(body).unwrap_err().code(), "WAITLIST_FULL");
+    }
+    venue.ok(class("c0", 2, |_| ()));
+}
+
+#[test]
 fn a_swap_beyond_the_search_limit_still_seats_every_party() {
     let mut venue = Venue::new(hall(1000, 2, 1), 1);
     for row in 0..500 {

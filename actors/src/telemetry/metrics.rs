@@ -3,7 +3,7 @@
 use super::hot_trips::HotTrip;
 use crate::feed::FeedInfo;
 use crate::request::{Answer, Failure};
-use crate::seat_map::{CODES, ClusterVersion, CommandBody, Manage};
+use crate::seat_map::{ALL_CODES, ClusterVersion, CommandBody, Manage};
 
 /// The kinds of commands, by [`kind`].
 const COMMANDS: [&str; KINDS] = [
@@ -90,18 +90,18 @@ pub(crate) fn kind(body: &CommandBody) -> usize {
 }
 
 /// Number of outcome codes: success, refusals and failures.
-const OUTCOMES: usize = 1 + CODES.len() + Failure::ALL_CODES.len();
+const OUTCOMES: usize = 1 + ALL_CODES.len() + Failure::ALL_CODES.len();
 
 fn outcome(answer: &Answer) -> usize {
     match answer {
         Answer::Decided { outcome: Ok(_), .. } => 0,
-        Answer::Decided { outcome: Err(refusal), .. } => 1 + refusal.number(),
-        Answer::Failed(failure) => 1 + CODES.len() + failure.number(),
+        Answer::Decided { outcome: Err(refusal), .. } => 1 + refusal.index(),
+        Answer::Failed(failure) => 1 + ALL_CODES.len() + failure.number(),
     }
 }
 
 fn outcome_code(number: usize) -> &'static str {
-    let codes = std::iter::once("OK").chain(CODES.iter().copied()).chain(Failure::ALL_CODES);
+    let codes = std::iter::once("OK").chain(ALL_CODES.iter().copied()).chain(Failure::ALL_CODES);
     codes.into_iter().nth(number).expect("outcomes are numbered below OUTCOMES")
 }
 
@@ -242,8 +242,8 @@ impl ShardMetrics {
         let not_leader = outcome(&Answer::Failed(Failure::NotLeader { leader: None }));
         Totals {
             succeeded: sum(0..1),
-            refused: sum(1..1 + CODES.len()),
-            failed: sum(1 + CODES.len()..OUTCOMES) - sum(not_leader..not_leader + 1),
+            refused: sum(1..1 + ALL_CODES.len()),
+            failed: sum(1 + ALL_CODES.len()..OUTCOMES) - sum(not_leader..not_leader + 1),
         }
     }
 

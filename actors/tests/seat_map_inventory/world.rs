@@ -135,15 +135,42 @@ impl World {
         }
         match predicted {
             Check::Known(_, known) => assert_eq!(known, outcome),
-            // A sweep can add alternatives, and postpones the `retry_at` of a pinned part.
-            Check::Refuse(Refusal::SeatsTaken(predicted)) => {
+            // The sweep frees seats, which can be nearer alternatives.
+            Check::Refuse(Refusal::SeatsTaken(predicted)) if map.swept() > 0 => {
                 let Err(Refusal::SeatsTaken(taken)) = &outcome else { panic!("{predicted:?}") };
-                assert_eq!(predicted.blocking, taken.blocking);
+                self.check_alternatives(command, &predicted);
+                let alternatives = taken.alternatives.clone();
+                assert_eq!(Taken { alternatives, ..predicted }, *taken);
             }
             Check::Refuse(refusal) => assert_eq!(Err(refusal), outcome),
             Check::Propose => {}
         }
+        if let Err(Refusal::SeatsTaken(taken)) = &outcome
+            && !map.was_replayed()
+        {
+            self.check_alternatives(command, taken);
+        }
         outcome
+    }
+
+    /// The alternatives differ from each other and from the requested seats, are in the zone of the
+    /// first blocking seat, and are free to the seller.
+    fn check_alternatives(&self, command: &Command, taken: &Taken) {
+        let own = self.options_of(command);
+        let scene = Scene::of(&self.venue.map, &Classes::default());
+        let (asked, legs, options) = match command.body.base() {
+            CommandBody::Hold(Hold { seats, legs: Span::Legs(legs), .. }) => (seats, *legs, &own),
+            CommandBody::Swap(Swap { hold, take, .. }) => {
+                (take, scene.records[hold].hold.legs, &scene.records[hold].options)
+            }
+            _ => return,
+        };
+        let Seats::Numbers(asked) = asked else { panic!("every request has numbers") };
+        for (index, &seat) in taken.alternatives.iter().enumerate() {
+            assert!(scene.sale(options, legs).can_take(seat), "{taken:?}");
+            assert_eq!(scene.zone_of(seat), scene.zone_of(taken.blocking[0].seat));
+            assert!(!asked.contains(&seat) && !taken.alternatives[..index].contains(&seat));
+        }
     }
 
     /// Applies a successful command to the expected fare classes.

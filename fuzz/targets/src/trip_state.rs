@@ -29,8 +29,8 @@ pub(crate) fn is_sound(map: &SeatMap) {
     let next = world::position(u64::from(u32::MAX));
     if map.position() < next {
         let expire = world::command(999, CommandBody::Expire);
-        // Expire all holds, and leave time for the next deadline of a pinned part.
-        let _ = map.apply(Timestamp::from_unix_ms(u64::MAX - 1), next, &expire);
+        // Expire all holds.
+        let _ = map.apply(Timestamp::from_unix_ms(u64::MAX), next, &expire);
         invariants::check(&map).expect("invariants hold after expiry");
     }
 }

@@ -3,12 +3,16 @@
 use mutants::{Mutant, planted};
 use proto::ids::{CommandId, HoldId};
 
-use super::segments;
+use super::{segments, selection};
 use crate::seat_map::model::bounds::check_batch_shape;
+use crate::seat_map::model::limits::MAX_SEARCH_WORK;
 use crate::seat_map::model::{
-    BatchFault, Check, Command, CommandBody, Outcome, Refusal, Reply, hold_of,
+    BatchFault, Check, Command, CommandBody, Outcome, Refusal, RejectionCode, Reply, hold_of,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
+
+const TOO_MANY_SEARCHES: &str =
+    "the selection rules search too many seats for one batch; end the batch before this command";
 
 /// Applies the commands in order and rolls back at the first refusal. After a rollback, only the
 /// batch's own id is recorded.
@@ -28,12 +32,19 @@ pub(super) fn apply(
         return Err(Refusal::InBatch { place: 0, refusal: Box::new(refusal) });
     }
     let savepoint = map.savepoint(affected(map, commands));
-    let mut replayed = Vec::new();
+    let (mut replayed, mut rule_work) = (Vec::new(), 0);
     let mut replies = Vec::with_capacity(commands.len());
     for (place, command) in (0..).zip(commands) {
-        let outcome = map.run(ctx.at, ctx.pos, command);
+        let mut outcome = map.run(ctx.at, ctx.pos, command);
         if std::mem::take(&mut map.replayed) {
             replayed.push((usize::from(place), map.decided_at));
+        } else if let Ok(reply) = &outcome
+            && map.policy.has_selection_rules()
+        {
+            rule_work += selection::search_work(map, &command.body, reply);
+            if rule_work > MAX_SEARCH_WORK {
+                outcome = Err(RejectionCode::InvalidArgument.because(TOO_MANY_SEARCHES));
+            }
         }
         match outcome {
             Ok(reply) => replies.push(reply),
@@ -46,7 +57,7 @@ pub(super) fn apply(
         }
     }
     map.commit(savepoint);
-    map.replayed_parts = replayed.into();
+    map.report.set_replayed_parts(replayed);
     if map.is_v3() {
         map.decided_at = ctx.pos;
     }

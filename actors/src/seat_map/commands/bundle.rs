@@ -139,8 +139,8 @@ pub(super) fn postpone_if_pinned(map: &mut SeatMap, at: Timestamp, slot: u32) ->
     let (id, deadline) = (record.id, record.deadline);
     map.deadlines.insert(slot, deadline);
     if !std::mem::replace(&mut map.has_stalled, true) {
-        map.stalled.clear();
+        map.report.stalled_mut().clear();
     }
-    map.stalled.push(id);
+    map.report.stalled_mut().push(id);
     true
 }

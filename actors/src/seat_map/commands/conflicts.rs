@@ -52,7 +52,8 @@ fn explain(
                 continue;
             }
             if record.state.can_expire() {
-                retry_at = Some(retry_at.map_or(record.deadline, |at| at.min(record.deadline)));
+                let deadline = record.deadline_at(access.at);
+                retry_at = Some(retry_at.map_or(deadline, |at| at.min(deadline)));
             }
             if blocking.len() < MAX_BLOCKING {
                 let state = record.state.class().expect("only live records have claims");

@@ -63,8 +63,8 @@ impl SeatMap {
     /// Checks, without mutation, whether a command is a duplicate, is refused or must be proposed.
     ///
     /// A [`Check::Refuse`] matches what [`SeatMap::apply`] would return for the same time and
-    /// state. A confirm that lost its seats is always proposed: its refusal leads to a refund, so
-    /// it must be logged.
+    /// state, except that its alternatives omit the seats of holds that are due. A confirm that lost
+    /// its seats is always proposed: its refusal leads to a refund, so it must be logged.
     pub fn check(&self, at: Timestamp, command: &Command) -> Check {
         if !command.body.is_deduplicated() {
             return Check::Propose;
@@ -165,7 +165,7 @@ impl SeatMap {
         match body.base() {
             CommandBody::Open(_) => Err(Refusal::TripExists),
             CommandBody::Hold(hold) => {
-                hold::check(self, at, hold.seats.numbers(), &hold::request(hold, options))
+                hold::check(self, at, hold.seats.numbers(), &hold::request(hold, options)).map(drop)
             }
             CommandBody::HoldBest(best) => {
                 hold_best::check(self, at, best, (options, body.conditions())).map(drop)

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use mutants::InventoryMutant;
 
+use super::waitlist;
 use crate::seat_map::model::bounds::{invalid_option, unknown_zone};
 use crate::seat_map::model::limits::{MAX_CLASSES, MAX_LEG_LIMITS};
 use crate::seat_map::model::{
@@ -60,6 +61,7 @@ fn new_entry(map: &SeatMap, name: &str, zone: &str) -> Result<FareClass, Refusal
         let cause = format!("a trip has at most {MAX_CLASSES} entries of fare classes");
         return Err(RejectionCode::InvalidTrip.because(cause));
     }
+    waitlist::check_room_for_class(map)?;
     Ok(new)
 }
 

@@ -3,7 +3,9 @@
 use mutants::InventoryMutant;
 use proto::ids::{Legs, Timestamp, ZoneNo};
 
-use crate::seat_map::model::{HoldOptions, Places, Record, Refusal, Rejection, RejectionCode};
+use crate::seat_map::model::{
+    FareClass, HoldOptions, Places, Record, Refusal, Rejection, RejectionCode,
+};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::channels::by_zone;
 use crate::seat_map::state::classes::{ByClass, ClassState};
@@ -85,7 +87,7 @@ impl<'a> Fares<'a> {
         let Some(name) = self.name else {
             let has_classes = |(zone, _)| self.entries().any(|(class, _)| class.covers(zone));
             return match self.cheapest(places) {
-                Some(name) => Ok(name),
+                Some(class) => Ok(&class.name),
                 None if by_zone(self.map.layout(), places).any(has_classes) => {
                     Err(self.all_closed(places))
                 }
@@ -98,36 +100,54 @@ impl<'a> Fares<'a> {
         }
     }
 
+    /// Like [`Fares::check`]. Returns the class only if the request is for the cheapest.
+    pub(super) fn choose(&self, places: &Places) -> Result<Option<String>, Refusal> {
+        let class = self.check(places)?;
+        Ok(self.name.is_none().then(|| class.to_owned()))
+    }
+
     /// The refusal for a search that `tier` has kept from these zones.
     pub(super) fn refuse_zones(&self, zones: &[ZoneNo], count: u32) -> Option<Refusal> {
         let all = zones.iter().map(|&zone| Places::Quantity { zone, count });
-        let rank = |places: &Places| self.open_for(places).map(|class| class.spec.rank).min();
+        let rank = |places: &Places| self.cheapest(places).map(|class| class.rank);
         let best = all.min_by_key(|places| rank(places).map_or(u64::MAX, u64::from))?;
         self.check(&best).err()
     }
 
-    fn open_for(&self, places: &Places) -> impl Iterator<Item = &'a ClassState> {
-        let layout = self.map.layout();
-        let first = by_zone(layout, places).next().map(|(zone, _)| zone);
-        let classes = self.entries().map(|(class, _)| class);
-        classes.filter(move |class| {
-            first.is_some_and(|zone| class.covers(zone))
-                && self.obstacle(&class.spec.name, places, &Places::none()).is_none()
-        })
-    }
-
-    fn cheapest(&self, places: &Places) -> Option<&'a str> {
-        let keys = self.open_for(places).map(|class| (class.spec.rank, class.spec.name.as_str()));
-        keys.min().map(|(_, name)| name)
+    /// The open class with the lowest rank, and then name.
+    fn cheapest(&self, places: &Places) -> Option<&'a FareClass> {
+        let (first, _) = by_zone(self.map.layout(), places).next()?;
+        let mut cheapest: Option<&FareClass> = None;
+        for (class, left) in self.entries() {
+            let FareClass { rank, name, .. } = &class.spec;
+            if class.covers(first)
+                && cheapest.is_none_or(|other| (rank, name) < (&other.rank, &other.name))
+                && self.refuses(class, left, 1).is_none()
+                && self.obstacle(name, places, &Places::none()).is_none()
+            {
+                cheapest = Some(&class.spec);
+            }
+        }
+        cheapest
     }
 
     /// Checks `taken` in exchange for `given`, which the class counts already.
     fn obstacle(&self, name: &str, taken: &Places, given: &Places) -> Option<Obstacle> {
         let layout = self.map.layout();
-        let own: ByClass<_> = self.entries().filter(|(class, _)| class.spec.name == name).collect();
-        let mut zones = by_zone(layout, taken).map(|(zone, _)| zone);
-        if let Some(zone) = zones.find(|&zone| !own.iter().any(|(class, _)| class.covers(zone))) {
-            return Some(Obstacle::NotInZone(zone));
+        let mut own = ByClass::new();
+        for (class, left) in self.entries() {
+            if class.spec.name == name {
+                own.push((class, left));
+                // An entry for all zones is the only one of its name.
+                if class.zone().is_none() {
+                    break;
+                }
+            }
+        }
+        for (zone, _) in by_zone(layout, taken) {
+            if !own.iter().any(|(class, _)| class.covers(zone)) {
+                return Some(Obstacle::NotInZone(zone));
+            }
         }
         own.iter().find_map(|&(class, left)| {
             let more = class.share_of(layout, taken).saturating_sub(class.share_of(layout, given));
@@ -158,7 +178,7 @@ impl<'a> Fares<'a> {
             Obstacle::SoldOut(left) => (format!("has only {left} left"), 0, left),
         };
         // An existing hold cannot change its class.
-        let next = self.at.and_then(|_| self.cheapest(places)).unwrap_or_default();
+        let next = self.at.and_then(|_| self.cheapest(places)).map_or("", |class| &class.name);
         let message = match next {
             "" => format!("class {name} {cause}"),
             next => format!("class {name} {cause}; the next open class is {next}"),
@@ -169,16 +189,25 @@ impl<'a> Fares<'a> {
     }
 
     fn all_closed(&self, places: &Places) -> Refusal {
-        let openings = self.entries().filter_map(|(class, _)| {
-            match self.obstacle(&class.spec.name, places, &Places::none())? {
-                Obstacle::OpensAt(at_ms) => Some(at_ms),
-                _ => None,
+        let (mut opens_at_ms, mut available, mut roomiest) = (None, 0, "");
+        for (class, _) in self.entries() {
+            match self.obstacle(&class.spec.name, places, &Places::none()) {
+                Some(Obstacle::OpensAt(at_ms)) => {
+                    opens_at_ms = Some(at_ms.min(opens_at_ms.unwrap_or(at_ms)));
+                }
+                Some(Obstacle::SoldOut(left)) if left > available => {
+                    (available, roomiest) = (left, &class.spec.name);
+                }
+                _ => {}
             }
-        });
-        let message = "no fare class is open for these places";
+        }
+        let mut message = "no fare class is open for these places".to_owned();
+        if available > 0 {
+            message += &format!("; class {roomiest} has only {available} left");
+        }
         let rejection = Rejection::new(RejectionCode::ClassClosed, message);
-        let retry_at_ms = openings.min().unwrap_or(0);
-        Rejection { retry_at_ms, requested: places.count(), ..rejection }.into()
+        let (retry_at_ms, requested) = (opens_at_ms.unwrap_or(0), places.count());
+        Rejection { retry_at_ms, requested, available, ..rejection }.into()
     }
 }
 

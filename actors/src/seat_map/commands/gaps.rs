@@ -44,7 +44,7 @@ impl Selection<'_> {
     }
 
     /// A free seat next to one of `seats` that would have no free neighbour.
-    fn isolated_by(self, seats: &[SeatNo]) -> Option<SeatNo> {
+    pub(super) fn isolated_by(self, seats: &[SeatNo]) -> Option<SeatNo> {
         let is_left = |seat: &SeatNo| seats.binary_search(seat).is_err() && self.is_vacant(*seat);
         let isolated = |(seat, side)| {
             let next = neighbour(self.map.layout(), seat, side).filter(is_left)?;

@@ -142,37 +142,45 @@ pub(super) fn check_buyer(map: &SeatMap, buyer: &BuyerId, more: u32) -> Result<(
     Ok(())
 }
 
-/// Holds places that have passed every check.
+/// Holds places that have passed every check. `class` is the one that the check has chosen for a
+/// request for the cheapest.
 pub(super) fn hold(
     map: &mut SeatMap,
     ctx: ApplyContext,
     id: HoldId,
     request: &GrantRequest<'_>,
-    places: Places,
+    (places, class): (Places, Option<String>),
 ) -> Outcome {
     let ttl_ms = u32::try_from(request.ttl_ms).expect("a TTL is at most one day");
     let (buyer, legs, state) = (request.buyer, request.legs, HoldState::Held);
-    let extra = (!request.options.is_empty()).then(|| {
-        Box::new(Extra { options: kept_options(map, ctx.at, request, &places), ..Extra::default() })
-    });
+    let extra = (!request.options.is_empty())
+        .then(|| Box::new(Extra { options: kept_options(request, class), ..Extra::default() }));
     let new = NewRecord { id, buyer, places: &places, legs, state, ttl_ms, extra };
     map.admit(ctx, new, ChangeKind::Held);
     let expires_at = ctx.at.plus_ms(request.ttl_ms);
     Ok(Reply::Held(Grant { hold: id, fence: ctx.pos.into(), expires_at, legs, places }))
 }
 
-/// The options that a hold of these places keeps: its class, and not how it was chosen.
-pub(super) fn kept_options(
+/// If the request is for the cheapest class, the class of places that a search has found.
+pub(super) fn cheapest_class(
     map: &SeatMap,
     at: Timestamp,
     request: &GrantRequest<'_>,
     places: &Places,
-) -> HoldOptions {
-    let mut options = request.options.clone();
-    if std::mem::take(&mut options.cheapest_class) {
-        let class = Fares::new(map, Some(at), None, request.legs).check(places);
-        class.expect("the places have passed every check").clone_into(&mut options.fare_class);
+) -> Option<String> {
+    if !request.options.cheapest_class {
+        return None;
     }
-    (options.override_rules, options.split_seats) = (false, false);
+    let class = Fares::new(map, Some(at), None, request.legs).choose(places);
+    class.expect("the places have passed every check")
+}
+
+/// The options that a hold keeps: its class, and not how it was chosen.
+pub(super) fn kept_options(request: &GrantRequest<'_>, class: Option<String>) -> HoldOptions {
+    let mut options = request.options.clone();
+    if let Some(class) = class {
+        options.fare_class = class;
+    }
+    (options.cheapest_class, options.override_rules, options.split_seats) = (false, false, false);
     options
 }

@@ -12,13 +12,14 @@ use crate::seat_map::model::{Hold, HoldOptions, Outcome, Places, Refusal, SeatLi
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Checks the seats, quantity, common hold rules, availability, selection rules and fare class.
+/// Returns the class, if the request is for the cheapest.
 #[inline]
 pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
     seats: &SeatList,
     request: &GrantRequest<'_>,
-) -> Result<(), Refusal> {
+) -> Result<Option<String>, Refusal> {
     conflicts::check_known(map, seats)?;
     grant::check_quantity(request.quantity, MAX_SEATS_PER_HOLD)?;
     grant::check(map, at, request)?;
@@ -30,7 +31,7 @@ pub(super) fn check(
     if map.policy.has_selection_rules() {
         Selection::new(map, access, request.options, request.legs).check(seats)?;
     }
-    fares.map_or(Ok(()), |fares| fares.check(&Places::Seats(seats.clone())).map(drop))
+    fares.as_ref().map_or(Ok(None), |fares| fares.choose(&Places::Seats(seats.clone())))
 }
 
 /// Holds the seats.
@@ -42,9 +43,9 @@ pub(super) fn apply(
     options: &HoldOptions,
 ) -> Outcome {
     let request = request(hold, options);
-    check(map, ctx.at, hold.seats.numbers(), &request)?;
+    let class = check(map, ctx.at, hold.seats.numbers(), &request)?;
     let places = Places::Seats(hold.seats.numbers().clone());
-    grant::hold(map, ctx, id, &request, places)
+    grant::hold(map, ctx, id, &request, (places, class))
 }
 
 #[inline]

@@ -123,7 +123,9 @@ pub(super) fn hold(
 ) -> Outcome {
     let zone = best.zone.as_ref().map(|zone| zone.number());
     together::count_search(map, zone, places.seats());
-    grant::hold(map, ctx, id, &request(best, options), places)
+    let request = request(best, options);
+    let class = grant::cheapest_class(map, ctx.at, &request, &places);
+    grant::hold(map, ctx, id, &request, (places, class))
 }
 
 pub(super) fn request<'a>(best: &'a HoldBest, options: &'a HoldOptions) -> GrantRequest<'a> {

@@ -10,13 +10,14 @@ use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
 use crate::seat_map::model::{HoldOptions, HoldQuantity, Outcome, Places, Refusal, ZoneKind};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// Checks the zone, quantity, common hold rules and availability.
+/// Checks the zone, quantity, common hold rules and availability. Also returns the class, if the
+/// request is for the cheapest.
 pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
     hold: &HoldQuantity,
     options: &HoldOptions,
-) -> Result<Places, Refusal> {
+) -> Result<(Places, Option<String>), Refusal> {
     let zone = hold.zone.number();
     let request = request(hold, options);
     check_kind(map, zone)?;
@@ -26,8 +27,8 @@ pub(super) fn check(
     let fares = Fares::of(map, at, options, request.legs)?;
     access.check_quantity(zone, request.legs, request.quantity)?;
     let places = Places::Quantity { zone, count: hold.quantity };
-    fares.map(|fares| fares.check(&places)).transpose()?;
-    Ok(places)
+    let class = fares.as_ref().map_or(Ok(None), |fares| fares.choose(&places))?;
+    Ok((places, class))
 }
 
 /// Holds the places.
@@ -38,8 +39,8 @@ pub(super) fn apply(
     hold: &HoldQuantity,
     options: &HoldOptions,
 ) -> Outcome {
-    let places = check(map, ctx.at, hold, options)?;
-    grant::hold(map, ctx, id, &request(hold, options), places)
+    let checked = check(map, ctx.at, hold, options)?;
+    grant::hold(map, ctx, id, &request(hold, options), checked)
 }
 
 /// Refuses a zone that does not exist or is sold by seat.

@@ -8,6 +8,7 @@ mod cancel;
 pub(super) mod canonical;
 mod channel;
 mod choose;
+mod class_room;
 mod companions;
 mod confirm;
 mod conflicts;

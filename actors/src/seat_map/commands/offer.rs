@@ -12,6 +12,7 @@ use std::ops::Bound;
 
 use proto::ids::{BuyerId, LogPosition, Timestamp};
 
+use super::class_room::ClassRoom;
 use super::shortage::{self, Availability};
 use super::{entitlement, grant, hold_best, hold_quantity};
 use crate::seat_map::model::{
@@ -36,7 +37,7 @@ pub(super) fn scan_if_due(map: &mut SeatMap, ctx: ApplyContext) {
 #[inline(never)]
 fn scan(map: &mut SeatMap, ctx: ApplyContext) {
     let Some(mut waitlist) = map.waitlist.take() else { return };
-    let mut queue = Queue::new();
+    let (mut queue, mut scan) = (Queue::new(), Scan::default());
     let mut demand = match waitlist.demand.take() {
         Some(demand) if !waitlist.wakes_by(ctx.at) => demand,
         _ => {
@@ -47,7 +48,8 @@ fn scan(map: &mut SeatMap, ctx: ApplyContext) {
     // A thaw and the opening of the sale rebuild the index.
     if !map.frozen && map.terms.sale_opens_at <= ctx.at {
         for (key, group) in &mut demand.groups {
-            let remaining = shortage::remaining(map, ctx.at, group, &demand.freed);
+            let remaining =
+                shortage::remaining(map, ctx.at, group, &demand.freed, &mut scan.classes);
             match remaining.is_none().then(|| group.ready.first()).flatten() {
                 Some(&first) => queue.push(Reverse((first, Some(key)))),
                 None => group.shortage = remaining,
@@ -56,7 +58,7 @@ fn scan(map: &mut SeatMap, ctx: ApplyContext) {
     }
     let ended = match queue.is_empty() {
         true => Vec::new(),
-        false => Scan::default().run(map, ctx, &waitlist, &mut demand, queue),
+        false => scan.run(map, ctx, &waitlist, &mut demand, queue),
     };
     waitlist.demand = Some(demand);
     waitlist.mark_scanned();
@@ -83,6 +85,7 @@ fn index(map: &SeatMap, at: Timestamp, waitlist: &Waitlist, queue: &mut Queue) -
 struct Scan {
     /// Set once a search has failed. Until then searching is cheaper than building bitmaps.
     availability: Option<Availability>,
+    classes: ClassRoom,
     /// Groups whose search has failed since the last offer, for a buyer without accessible seats.
     failed: BTreeSet<usize>,
     /// The buyers with accessible seats, for whom the companion rule can give another result.
@@ -117,7 +120,8 @@ impl Scan {
                     ended.push(index);
                 } else if self.availability.is_none() {
                     let availability = self.availability.insert(Availability::default());
-                    shortage = availability.shortage(map, ctx.at, &demand.groups[key].need);
+                    let need = &demand.groups[key].need;
+                    shortage = availability.shortage(map, ctx.at, need, &mut self.classes);
                 }
             }
             let group = &mut demand.groups[key];
@@ -141,8 +145,9 @@ impl Scan {
             return None;
         }
         let group = &demand.groups[key];
-        shortage::remaining(map, at, group, &demand.freed)
-            .or_else(|| self.availability.as_mut()?.shortage(map, at, &group.need))
+        shortage::remaining(map, at, group, &demand.freed, &mut self.classes).or_else(|| {
+            self.availability.as_mut()?.shortage(map, at, &group.need, &mut self.classes)
+        })
     }
 
     /// Searches for the entry, unless the same search has just failed. True if it got an offer.
@@ -169,6 +174,9 @@ impl Scan {
         self.failed.clear();
         self.accessible_buyers = None;
         make(map, ctx, entry, places);
+        if entry.join.options.wants_class() {
+            self.classes.refresh(map, request.legs.legs());
+        }
         true
     }
 
@@ -212,7 +220,7 @@ pub(super) fn find_places(map: &SeatMap, at: Timestamp, join: &Join) -> Result<P
         legs: request.legs,
         ttl_ms: request.ttl_ms,
     };
-    hold_quantity::check(map, at, &hold, options)
+    hold_quantity::check(map, at, &hold, options).map(|(places, _)| places)
 }
 
 /// Holds places from [`find_places`] for an entry that is not, or no longer, on the waitlist.

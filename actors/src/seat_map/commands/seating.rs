@@ -65,8 +65,8 @@ impl Seating<'_> {
         let mut nearest = None;
         for &zone in zones.iter().filter(|&&zone| rules.access.has(zone, rules.legs, best.quantity))
         {
-            let mut free = rules.free_units(zone, &|seat| self.suits(seat));
-            free.retain(|unit| entitlement::check(rules.map, party, unit).is_ok());
+            let is_allowed = |unit: &[SeatNo]| entitlement::check(rules.map, party, unit).is_ok();
+            let free = rules.best_units(zone, quantity, &|seat| self.suits(seat), &is_allowed);
             let found = match best.adjacent {
                 Adjacent::Required => free.iter().find(|unit| unit.len() == quantity).cloned(),
                 Adjacent::Preferred => self.fill(zone, units::combine(&free, quantity)),

@@ -33,7 +33,7 @@ pub(super) fn hold(
     if ids.clone().skip(1).any(is_used) {
         return Err(Refusal::IdReused);
     }
-    let shared = grant::kept_options(map, ctx.at, request, &first);
+    let shared = grant::kept_options(request, grant::cheapest_class(map, ctx.at, request, &first));
     map.has_splits = true;
     let mut replies = Vec::with_capacity(count);
     for (index, ((legs, seats), segment)) in choice.into_iter().zip(ids).enumerate() {
@@ -41,7 +41,7 @@ pub(super) fn hold(
         let options = &HoldOptions { split, ..shared.clone() };
         together::count_search(map, Some(map.layout().zone_of(seats[0])), &seats);
         let request = GrantRequest { legs, options, ..*request };
-        replies.push(grant::hold(map, ctx, segment, &request, Places::Seats(seats)));
+        replies.push(grant::hold(map, ctx, segment, &request, (Places::Seats(seats), None)));
     }
     replies.swap_remove(0)
 }

@@ -3,12 +3,17 @@
 //! They apply to choices: holds, swaps and offers. Blocks, cancels, late confirms and reseating do
 //! not follow them.
 
-use proto::ids::{Legs, SeatNo};
+use proto::ids::{Legs, SeatNo, ZoneNo};
 
 use super::channel::Access;
 use crate::seat_map::model::limits::MAX_UNIT_SEATS;
-use crate::seat_map::model::{Attributes, HoldOptions, Refusal, Rejection, RejectionCode};
+use crate::seat_map::model::{
+    Attributes, CommandBody, HoldOptions, Refusal, Rejection, RejectionCode, Reply,
+};
 use crate::seat_map::state::SeatMap;
+
+/// A rule's search costs about as much for each seat as comparing this many seats.
+const WORK_PER_SEAT: u32 = 4;
 
 /// The rules as they apply to one choice of seats.
 #[derive(Clone, Copy)]
@@ -85,4 +90,32 @@ impl<'a> Selection<'a> {
     fn name(self, seat: SeatNo) -> &'a str {
         &self.map.layout().seats()[seat.index()].name
     }
+}
+
+/// The work of the rules' searches for a command that has just got this reply. It decides outcomes,
+/// so it is a fixed estimate: all seats that were searched for a unit, or in vain for a choice that
+/// leaves no gap.
+pub(super) fn search_work(map: &SeatMap, body: &CommandBody, reply: &Reply) -> u32 {
+    let (Reply::Held(grant) | Reply::Swapped(grant)) = reply else { return 0 };
+    let (layout, seats) = (map.layout(), grant.places.seats());
+    let access = Access::or_general(map, map.clock, "");
+    let rules = Selection::new(map, access, body.options(), grant.legs);
+    let mut zones: Vec<ZoneNo> = seats
+        .iter()
+        .filter(|&&seat| {
+            rules.no_single_gaps && !rules.is_in_unit(seat) && rules.isolated_by(&[seat]).is_some()
+        })
+        .map(|&seat| layout.zone_of(seat))
+        .collect();
+    zones.sort_unstable();
+    zones.dedup();
+    let for_gaps: u32 = zones.into_iter().map(|zone| layout.capacity(zone)).sum();
+    let for_units = match (body.base(), seats.iter().find(|&&seat| rules.is_in_unit(seat))) {
+        (CommandBody::HoldBest(best), Some(&seat)) => match best.zone {
+            Some(_) => layout.capacity(layout.zone_of(seat)),
+            None => layout.seats().len() as u32,
+        },
+        _ => 0,
+    };
+    for_gaps.max(for_units) * WORK_PER_SEAT
 }

@@ -7,8 +7,8 @@ use proto::ids::{Legs, SeatNo, Timestamp, ZoneNo};
 
 use super::channel::Access;
 use super::choose::Piece;
+use super::class_room::ClassRoom;
 use super::entitlement;
-use super::fares::Fares;
 use crate::collections::bitmap::{Bitmap, WORD};
 use crate::seat_map::model::{Attributes, Layout};
 use crate::seat_map::state::SeatMap;
@@ -22,6 +22,7 @@ pub(super) fn remaining(
     at: Timestamp,
     Group { need, shortage, .. }: &Group,
     freed: &[Freed],
+    classes: &mut ClassRoom,
 ) -> Option<Shortage> {
     step();
     let layout = map.layout();
@@ -41,7 +42,7 @@ pub(super) fn remaining(
     match (*shortage)? {
         // Places freed in another zone can also count towards the class.
         Shortage::Class => {
-            (!is_on_its_legs() || is_class_closed(map, at, need)).then_some(Shortage::Class)
+            (!is_on_its_legs() || classes.is_closed(map, at, need)).then_some(Shortage::Class)
         }
         Shortage::Stock => freed
             .all(|freed| !access().has(freed.zone, need.legs, need.quantity))
@@ -61,15 +62,6 @@ pub(super) fn remaining(
             (!freed.filter_map(|freed| freed.seat).any(completes_run)).then_some(Shortage::Run)
         }
     }
-}
-
-fn is_class_closed(map: &SeatMap, at: Timestamp, need: &Need) -> bool {
-    if !need.cheapest_class && need.fare_class.is_empty() {
-        return false;
-    }
-    let name = (!need.cheapest_class).then_some(need.fare_class.as_str());
-    let fares = Fares::new(map, Some(at), name, need.legs);
-    map.layout().zones_to_search(need.zone).all(|zone| fares.tier(zone, need.quantity).is_none())
 }
 
 fn barred(map: &SeatMap, need: &Need) -> Attributes {
@@ -105,13 +97,14 @@ impl Availability {
         map: &SeatMap,
         at: Timestamp,
         need: &Need,
+        classes: &mut ClassRoom,
     ) -> Option<Shortage> {
         let (layout, access) = (map.layout(), Access::or_general(map, at, &need.channel));
         if !layout.zones_to_search(need.zone).any(|zone| access.has(zone, need.legs, need.quantity))
         {
             return Some(Shortage::Stock);
         }
-        if is_class_closed(map, at, need) {
+        if classes.is_closed(map, at, need) {
             return Some(Shortage::Class);
         }
         if need.zone.is_some_and(|zone| !layout.is_numbered(zone)) {

@@ -59,7 +59,7 @@ impl SeatMap {
         let mut status = ReplyStatus { replayed: original.is_some(), ..ReplyStatus::default() };
         if let (CommandBody::Batch(commands), Reply::Batch(replies)) = (&command.body, reply) {
             for (index, (command, reply)) in commands.iter().zip(replies).enumerate() {
-                let part = self.replayed_parts.iter().find(|(part, _)| *part == index);
+                let part = self.report.replayed_parts().iter().find(|(part, _)| *part == index);
                 status.parts.push(self.reply_status(
                     command,
                     reply,

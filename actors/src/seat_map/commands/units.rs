@@ -2,10 +2,16 @@
 //!
 //! Blocked seats are left out. A unit in which another party has a seat cannot be sold.
 
+use std::collections::BinaryHeap;
+
 use proto::ids::{SeatNo, ZoneNo};
 
 use super::selection::Selection;
+use crate::seat_map::model::limits::MAX_UNIT_SEATS;
 use crate::seat_map::model::{Attributes, HoldState, rank_cost};
+
+/// The best rank and the first seat of a unit; lower is better.
+type Order = (u32, SeatNo);
 
 impl Selection<'_> {
     /// A seat of the choice whose unit is not complete.
@@ -35,7 +41,11 @@ impl Selection<'_> {
     pub(super) fn with_whole_units(self, seats: &[SeatNo], divided: SeatNo) -> Vec<SeatNo> {
         let layout = self.map.layout();
         let complete = |&seat: &SeatNo| match layout.unit_of(seat) {
-            Some(unit) => self.for_sale(unit, &|seat| self.access.allows(seat)),
+            Some(unit) => {
+                let mut seats = Vec::new();
+                self.is_for_sale(unit, &|seat| self.access.allows(seat), &mut seats)
+                    .then_some(seats)
+            }
             None => Some(vec![seat]),
         };
         if let Some(units) = seats.iter().map(complete).collect::<Option<Vec<_>>>() {
@@ -46,29 +56,75 @@ impl Selection<'_> {
         }
         let is_ordinary =
             |seat| layout.restrictions(seat) == Attributes::NONE && self.access.allows(seat);
-        let units = self.free_units(layout.zone_of(divided), &is_ordinary).into_iter();
-        units.min_by_key(|unit| unit[0].get().abs_diff(divided.get())).unwrap_or_default()
+        let distance = |unit: &[SeatNo]| (unit[0].get().abs_diff(divided.get()), self.order(unit));
+        let (mut nearest, mut seats) = (Vec::new(), Vec::new());
+        for unit in layout.units_in(layout.zone_of(divided)) {
+            if self.is_for_sale(unit, &is_ordinary, &mut seats)
+                && (nearest.is_empty() || distance(&seats) < distance(&nearest))
+            {
+                nearest.clone_from(&seats);
+            }
+        }
+        nearest
     }
 
-    /// The seats for sale of each unit of the zone whose seats all suit, best rank first.
-    pub(super) fn free_units(
+    /// The seats for sale of the zone's best units, best first. Of each size there are as many as a
+    /// party of `quantity` can use, and at least one. Every seat suits, and every unit is allowed.
+    pub(super) fn best_units(
         self,
         zone: ZoneNo,
+        quantity: usize,
         suits: &dyn Fn(SeatNo) -> bool,
+        is_allowed: &dyn Fn(&[SeatNo]) -> bool,
     ) -> Vec<Vec<SeatNo>> {
-        let layout = self.map.layout();
-        let units = layout.units_in(zone).filter_map(|unit| self.for_sale(unit, suits));
-        let mut units: Vec<_> = units.collect();
-        units.sort_by_cached_key(|unit| {
-            (unit.iter().map(|&seat| rank_cost(layout.ranks(), seat)).min(), unit[0])
-        });
-        units
+        let mut by_size = vec![BinaryHeap::<(Order, Vec<SeatNo>)>::new(); MAX_UNIT_SEATS + 1];
+        let mut seats = Vec::new();
+        for unit in self.map.layout().units_in(zone) {
+            if !self.is_for_sale(unit, suits, &mut seats) {
+                continue;
+            }
+            let (best, order) = (&mut by_size[seats.len()], self.order(&seats));
+            let is_full = best.len() >= (quantity / seats.len()).max(1);
+            if is_full && best.peek().is_some_and(|(worst, _)| *worst < order)
+                || !is_allowed(&seats)
+            {
+                continue;
+            }
+            if is_full {
+                best.pop();
+            }
+            best.push((order, seats.clone()));
+        }
+        let mut units: Vec<_> = by_size.into_iter().flatten().collect();
+        units.sort_unstable();
+        units.into_iter().map(|(_, seats)| seats).collect()
     }
 
-    fn for_sale(self, unit: &[SeatNo], suits: &dyn Fn(SeatNo) -> bool) -> Option<Vec<SeatNo>> {
-        let seats = unit.iter().copied().filter(|&seat| !self.is_blocked(seat));
-        let is_free = |seat| self.map.occupancy.is_free(seat, self.legs) && suits(seat);
-        seats.clone().all(is_free).then(|| Vec::from_iter(seats)).filter(|seats| !seats.is_empty())
+    fn order(self, unit: &[SeatNo]) -> Order {
+        let (ranks, mut best) = (self.map.layout().ranks(), u32::MAX);
+        for &seat in unit {
+            best = best.min(rank_cost(ranks, seat));
+        }
+        (best, unit[0])
+    }
+
+    /// Whether the unit has seats that are not blocked, all free and suitable. If so, they replace
+    /// the contents of `seats`.
+    fn is_for_sale(
+        self,
+        unit: &[SeatNo],
+        suits: &dyn Fn(SeatNo) -> bool,
+        seats: &mut Vec<SeatNo>,
+    ) -> bool {
+        seats.clear();
+        for &seat in unit {
+            match self.map.occupancy.is_free(seat, self.legs) {
+                true if suits(seat) => seats.push(seat),
+                false if self.is_blocked(seat) => {}
+                _ => return false,
+            }
+        }
+        !seats.is_empty()
     }
 
     /// Whether the seat is taken on some of the legs, and only by blocks.

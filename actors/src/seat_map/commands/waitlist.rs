@@ -4,6 +4,7 @@
 
 use proto::ids::{CommandId, HoldId, Timestamp, ZoneNo};
 
+use super::class_room::ClassRoom;
 use super::shortage::Availability;
 use super::{grant, offer, release, ride};
 use crate::seat_map::codec::values::fingerprint;
@@ -84,7 +85,9 @@ pub(super) fn join(
             map.record_waitlist_change(ctx, ChangeKind::WaitlistJoined, &join);
             let mut waitlist = map.waitlist.take().unwrap_or_else(Waitlist::indexed);
             if let Some(group) = waitlist.push(entry(join)).filter(|own| own.shortage.is_none()) {
-                group.shortage = Availability::default().shortage(map, ctx.at, &group.need);
+                let classes = &mut ClassRoom::default();
+                group.shortage =
+                    Availability::default().shortage(map, ctx.at, &group.need, classes);
             }
             waitlist.wake_at = offer::next_wake(map, ctx.at);
             map.waitlist = Some(waitlist);
@@ -137,10 +140,29 @@ fn check_room(map: &SeatMap, request: &HoldBest) -> Result<(), Refusal> {
     let length = map.waitlist().len();
     let zones = map.waitlist.iter().flat_map(|waitlist| &waitlist.by_zone);
     let used: usize = zones.map(|(&zone, &totals)| total_work(map.layout(), zone, totals)).sum();
-    if length < MAX_WAITLIST_ENTRIES && used + work(map.layout(), request) <= MAX_WAITLIST_WORK {
+    let legs = waiting_legs(map) + usize::from(request.legs.legs().count());
+    if length < MAX_WAITLIST_ENTRIES
+        && used + work(map.layout(), request) <= MAX_WAITLIST_WORK
+        && map.classes.len() * legs <= MAX_WAITLIST_WORK
+    {
         return Ok(());
     }
     Err(RejectionCode::WaitlistFull.because(format!("the waitlist is full ({length} entries)")))
+}
+
+/// Refuses another entry of a fare class if the waitlist is too long for it.
+pub(super) fn check_room_for_class(map: &SeatMap) -> Result<(), Refusal> {
+    if (map.classes.len() + 1) * waiting_legs(map) <= MAX_WAITLIST_WORK {
+        return Ok(());
+    }
+    let length = map.waitlist().len();
+    let cause = format!("the waitlist is too long for another fare class ({length} entries)");
+    Err(RejectionCode::WaitlistFull.because(cause))
+}
+
+/// The legs of all entries together.
+fn waiting_legs(map: &SeatMap) -> usize {
+    map.waitlist.iter().flat_map(|waitlist| waitlist.by_zone.values()).map(|(_, legs)| legs).sum()
 }
 
 /// The seats and leg counters that a search for the request may visit.
@@ -192,7 +214,7 @@ pub(super) fn clear(map: &mut SeatMap, ctx: ApplyContext) {
 /// Adapts the entries to the definition that is about to replace the current one. Drops those that
 /// lose their zone or a stop, and the last ones if a larger layout exceeds the work limit.
 pub(super) fn redefine(map: &mut SeatMap, ctx: ApplyContext, new: &Open, old: &Replaced) {
-    let mut adapt = adapter(old, new);
+    let mut adapt = adapter(old, new, map.classes.len());
     map.retain_waitlist(|map, entry| {
         let Some(request) = adapt(&entry.join.request) else {
             map.record_waitlist_change(ctx, ChangeKind::WaitlistDropped, &entry.join);
@@ -209,17 +231,22 @@ pub(super) fn count_dropped(map: &SeatMap, new: &Open, old: &Replaced) -> usize 
         let legs = request.legs.legs();
         new.stops[usize::from(legs.from())].boarding && new.stops[usize::from(legs.to())].alighting
     };
-    let mut adapt = adapter(old, new);
+    let mut adapt = adapter(old, new, map.classes.len());
     map.waitlist().iter().filter(|entry| !adapt(&entry.join.request).is_some_and(is_served)).count()
 }
 
-/// Adapts requests in the order of the waitlist, up to its work limit.
-fn adapter(old: &Replaced, new: &Open) -> impl FnMut(&HoldBest) -> Option<HoldBest> {
-    let mut total_work = 0;
+/// Adapts requests in the order of the waitlist, up to its work limits.
+fn adapter(
+    old: &Replaced,
+    new: &Open,
+    classes: usize,
+) -> impl FnMut(&HoldBest) -> Option<HoldBest> {
+    let (mut total_work, mut class_work) = (0, 0);
     move |request| {
         let request = adapt(old, request, new)?;
         total_work += work(&new.layout, &request);
-        (total_work <= MAX_WAITLIST_WORK).then_some(request)
+        class_work += classes * usize::from(request.legs.legs().count());
+        (usize::max(total_work, class_work) <= MAX_WAITLIST_WORK).then_some(request)
     }
 }
 

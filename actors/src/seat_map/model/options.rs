@@ -66,8 +66,27 @@ impl HoldOptions {
     };
 
     /// Whether no field is set.
+    #[inline]
     pub fn is_empty(&self) -> bool {
-        self == Self::NONE
+        let Self {
+            reference,
+            channel,
+            entitlements,
+            after_departure,
+            fare_class,
+            cheapest_class,
+            override_rules,
+            split_seats,
+            bundle,
+            split,
+        } = self;
+        fare_class.is_empty()
+            && reference.is_empty()
+            && channel.is_empty()
+            && *entitlements == 0
+            && !(*after_departure || *cheapest_class || *override_rules || *split_seats)
+            && bundle.is_none()
+            && split.is_none()
     }
 
     /// Whether it names a fare class or asks for the cheapest.

@@ -4,6 +4,7 @@ use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 
 use super::arguments::Note;
 use super::bundle::{BundleMark, BundleStage};
+use super::limits::PIN_CHECK_MS;
 use super::options::HoldOptions;
 use super::refusal::Class;
 use super::reply::{Grant, Places, Reply};
@@ -129,6 +130,19 @@ impl Record {
     #[inline]
     pub(crate) fn is_due(&self, at: Timestamp) -> bool {
         self.state.can_expire() && self.deadline <= at && !self.is_pinned()
+    }
+
+    /// Whether a sweep at `at` would expire or postpone it.
+    pub(crate) fn is_unswept(&self, at: Timestamp) -> bool {
+        self.is_due(at) || self.deadline_at(at) != self.deadline
+    }
+
+    /// The deadline after a sweep at `at`, which postpones a pinned part. The deadline saturates.
+    pub(crate) fn deadline_at(&self, at: Timestamp) -> Timestamp {
+        match self.deadline <= at && self.is_pinned() {
+            true => at.plus_ms(PIN_CHECK_MS),
+            false => self.deadline,
+        }
     }
 
     /// Whether it is a part of a bundle that is being confirmed. At its deadline it does not expire,

@@ -257,7 +257,7 @@ impl RejectionCode {
         Rejection { retry_at_ms, ..Rejection::new(self, message) }.into()
     }
 
-    /// Index into [`CODES`].
+    /// Index into [`ALL_CODES`].
     fn number(self) -> usize {
         match self {
             Self::InvalidTrip => 5,
@@ -358,7 +358,14 @@ impl Refusal {
     /// The refusal's code: stable, one word, upper case. A batch has the code of the command that
     /// was refused.
     pub fn code(&self) -> &'static str {
-        CODES[self.number()]
+        ALL_CODES[self.index()]
+    }
+
+    /// The place of the refusal's code in [`CODES`]. A code that is not listed there counts as
+    /// `INVALID_ARGUMENT`.
+    pub fn number(&self) -> usize {
+        let index = self.index();
+        if index < CODES.len() { index } else { RejectionCode::InvalidArgument.number() }
     }
 
     /// The code of a [`Refusal::Rejected`], also in a batch.
@@ -383,11 +390,14 @@ impl Refusal {
     }
 }
 
+/// The codes of the refusals that exist at cluster version 3, by their numbers.
+pub const CODES: [&str; 41] = *ALL_CODES.first_chunk().expect("codes are only appended");
+
 /// Defines the refusal codes. The numbers only index counters and may change between versions.
 macro_rules! codes {
     ($($number:literal $code:literal $($variant:ident $(($any:tt))? $({ $rest:tt })?)?;)*) => {
         /// The codes of all refusals, by their numbers.
-        pub const CODES: [&str; [$($number),*].len()] = [$($code),*];
+        pub(crate) const ALL_CODES: [&str; [$($number),*].len()] = [$($code),*];
 
         const _: () = {
             let numbers = [$($number),*];
@@ -399,10 +409,10 @@ macro_rules! codes {
         };
 
         impl Refusal {
-            /// The place of the refusal's code in [`CODES`].
-            pub fn number(&self) -> usize {
+            /// The place of the refusal's code in [`ALL_CODES`].
+            pub(crate) fn index(&self) -> usize {
                 match self {
-                    Self::InBatch { refusal, .. } => refusal.number(),
+                    Self::InBatch { refusal, .. } => refusal.index(),
                     Self::Rejected(rejection) => rejection.code().number(),
                     $($(Self::$variant $(($any))? $({ $rest })? => $number,)?)*
                 }

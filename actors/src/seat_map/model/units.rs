@@ -1,6 +1,7 @@
 //! The tables and compartments of a layout.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use proto::ids::{SeatNo, ZoneNo};
 
@@ -12,9 +13,12 @@ use super::options::InvalidOption;
 pub(super) struct Units {
     /// Each seat's unit or 0. Empty if no seat has one.
     pub(super) numbers: Box<[u32]>,
-    /// The seats of each unit, ascending.
-    seats: BTreeMap<u32, Vec<SeatNo>>,
-    by_zone: BTreeMap<ZoneNo, Vec<u32>>,
+    /// The seats that have a unit, ordered by unit and seat.
+    seats: Box<[SeatNo]>,
+    /// Where each seat's unit is in `seats`. Empty if no seat has one.
+    of_seat: Box<[Range<u32>]>,
+    /// Where the units of each zone are in `seats`.
+    by_zone: BTreeMap<ZoneNo, Vec<Range<u32>>>,
 }
 
 impl Units {
@@ -38,20 +42,29 @@ impl Units {
         if seats.is_empty() {
             return Ok(Self::default());
         }
-        let mut by_zone = BTreeMap::<ZoneNo, Vec<u32>>::new();
-        for (&unit, members) in &seats {
-            by_zone.entry(specs[members[0].index()].zone).or_default().push(unit);
+        let mut by_zone = BTreeMap::<ZoneNo, Vec<_>>::new();
+        let (mut all, mut of_seat) = (Vec::new(), vec![0..0; specs.len()]);
+        for members in seats.values() {
+            let range = all.len() as u32..(all.len() + members.len()) as u32;
+            all.extend_from_slice(members);
+            members.iter().for_each(|seat| of_seat[seat.index()] = range.clone());
+            by_zone.entry(specs[members[0].index()].zone).or_default().push(range);
         }
-        Ok(Self { numbers: numbers.into(), seats, by_zone })
+        Ok(Self { numbers: numbers.into(), seats: all.into(), of_seat: of_seat.into(), by_zone })
     }
 
     #[inline]
     pub(super) fn of(&self, seat: SeatNo) -> Option<&[SeatNo]> {
-        let unit = self.numbers.get(seat.index()).filter(|unit| **unit != 0)?;
-        Some(&self.seats[unit])
+        let range = self.of_seat.get(seat.index())?;
+        (range.start < range.end).then(|| self.at(range))
     }
 
     pub(super) fn in_zone(&self, zone: ZoneNo) -> impl Iterator<Item = &[SeatNo]> {
-        self.by_zone.get(&zone).into_iter().flatten().map(|unit| &self.seats[unit][..])
+        self.by_zone.get(&zone).into_iter().flatten().map(|range| self.at(range))
+    }
+
+    #[inline]
+    fn at(&self, range: &Range<u32>) -> &[SeatNo] {
+        &self.seats[range.start as usize..range.end as usize]
     }
 }

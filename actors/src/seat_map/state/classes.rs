@@ -81,26 +81,36 @@ impl Classes {
     /// A nested class can sell while, for it and for each dearer class, the limits of that class and
     /// of all cheaper ones exceed what those have sold together.
     pub(crate) fn remaining(&self, legs: Legs) -> ByClass<u32> {
-        let mut least = ByClass::from_elem(i64::MAX, self.len());
-        let mut rest = &mut least[..];
-        for zone in self.chunk_by(|a, b| a.zone == b.zone) {
-            let least = rest.split_off_mut(..zone.len()).expect("it has one number for each entry");
-            for leg in legs.from()..legs.to() {
-                let mut nest = 0;
-                for (class, least) in zone.iter().zip(least.iter_mut()) {
-                    let LegCount { limit, used } = class.legs[usize::from(leg)];
-                    let own = i64::from(limit) - i64::from(used);
-                    nest += if class.spec.nested { own } else { 0 };
-                    *least = (*least).min(if class.spec.nested { nest } else { own });
+        let mut remaining = ByClass::from_elem(u32::MAX, self.len());
+        let (classes, least) = (&**self, &mut remaining[..]);
+        for leg in usize::from(legs.from())..usize::from(legs.to()) {
+            let (mut zone, mut nest) = (None, 0);
+            for (index, class) in classes.iter().enumerate() {
+                if class.zone != zone {
+                    (zone, nest) = (class.zone, 0);
+                }
+                let LegCount { limit, used } = class.legs[leg];
+                let mut left = i64::from(limit) - i64::from(used);
+                if class.spec.nested {
+                    nest += left;
+                    left = nest;
+                }
+                if left < i64::from(least[index]) {
+                    least[index] = left.max(0) as u32;
                 }
             }
-            let mut dearer = i64::MAX;
-            for (_, least) in zone.iter().zip(least).rev().filter(|(class, _)| class.spec.nested) {
-                dearer = dearer.min(*least);
-                *least = dearer;
+        }
+        let (mut zone, mut dearer) = (None, u32::MAX);
+        for (index, class) in classes.iter().enumerate().rev() {
+            if class.zone != zone {
+                (zone, dearer) = (class.zone, u32::MAX);
+            }
+            if class.spec.nested {
+                dearer = dearer.min(least[index]);
+                least[index] = dearer;
             }
         }
-        least.iter().map(|&places| places.clamp(0, u32::MAX.into()) as u32).collect()
+        remaining
     }
 
     /// Bytes on the heap, without texts.
@@ -116,6 +126,12 @@ impl ClassState {
         Self { zone: open.layout.zone_named(&spec.zone), spec, legs }
     }
 
+    /// `None` for all zones.
+    #[inline]
+    pub(crate) fn zone(&self) -> Option<ZoneNo> {
+        self.zone
+    }
+
     #[inline]
     pub(crate) fn covers(&self, zone: ZoneNo) -> bool {
         self.zone.is_none_or(|own| own == zone)
@@ -124,7 +140,8 @@ impl ClassState {
     /// How many of the places are in its zone.
     #[inline]
     pub(crate) fn share_of(&self, layout: &Layout, places: &Places) -> u32 {
-        by_zone(layout, places).filter(|(zone, _)| self.covers(*zone)).map(|(_, count)| count).sum()
+        let Some(own) = self.zone else { return places.count() };
+        by_zone(layout, places).filter(|(zone, _)| *zone == own).map(|(_, count)| count).sum()
     }
 }
 

@@ -116,7 +116,7 @@ fn check_records(map: &SeatMap) -> Result<(), Violation> {
             || !ascending
             || !in_trip
             || record.places.count() == 0
-            || live && record.state.can_expire() && record.deadline <= map.clock
+            || live && record.is_unswept(map.clock)
             || record.fence.get() > map.position.packed()
             || live && !is_in_step_with_segments(map, &record)
         {

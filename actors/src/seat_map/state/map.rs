@@ -12,6 +12,7 @@ use super::deadlines::Deadlines;
 use super::journal::{Journal, NOWHERE};
 use super::occupancy::Occupancy;
 use super::registry::Registry;
+use super::report::Report;
 use super::revisions::Revision;
 use super::terms::Terms;
 use super::waitlist::Waitlist;
@@ -47,7 +48,7 @@ pub struct SeatMap {
     pub(in crate::seat_map) replayed: bool,
     /// Whether the trip has ever granted a split booking. Until then commands need not look for one.
     pub(in crate::seat_map) has_splits: bool,
-    /// Whether `stalled` is from the last command. Not replicated.
+    /// Whether the stalled parts in `report` are from the last command. Not replicated.
     pub(in crate::seat_map) has_stalled: bool,
     /// What the current command has used of `MAX_SEARCH_WORK`. Zero between commands.
     pub(in crate::seat_map) search_work: SearchWork,
@@ -89,10 +90,8 @@ pub struct SeatMap {
     pub(in crate::seat_map) buyers: Buyers,
     /// Fingerprint of the definition that the trip was opened with, once it has been updated.
     pub(in crate::seat_map) first_definition: Option<u64>,
-    /// Index and original position of each duplicate in the last batch. Not replicated.
-    pub(in crate::seat_map) replayed_parts: Box<[(usize, LogPosition)]>,
-    /// The pinned parts of bundles that reached their deadline. Not replicated.
-    pub(in crate::seat_map) stalled: Vec<HoldId>,
+    /// The rare findings of the last command. Not replicated.
+    pub(in crate::seat_map) report: Report,
 }
 
 /// Seats compared, by kind of search. Each kind has its own limit, so that a few split parties do
@@ -133,7 +132,6 @@ impl SeatMap {
             replayed: false,
             has_splits: false,
             has_stalled: false,
-            stalled: Vec::new(),
             classes: Classes::default(),
             search_work: SearchWork::default(),
             settings: EntrySettings::default(),
@@ -143,7 +141,7 @@ impl SeatMap {
             waitlist: None,
             revisions: Box::default(),
             first_definition: None,
-            replayed_parts: Box::default(),
+            report: Report::default(),
             journal: Journal::default(),
             terms: Terms::of(&open),
             registry: Registry::default(),
@@ -262,7 +260,7 @@ impl SeatMap {
     /// The parts of bundles that the last command found pinned for too long.
     #[inline]
     pub fn stalled_parts(&self) -> &[HoldId] {
-        if self.has_stalled { &self.stalled } else { &[] }
+        if self.has_stalled { self.report.stalled() } else { &[] }
     }
 
     /// Whether nothing is scheduled, so that the trip may be passivated.

@@ -18,6 +18,7 @@ mod pages;
 mod prefetch;
 mod queries;
 pub(super) mod registry;
+mod report;
 pub(super) mod revisions;
 mod rewind;
 #[cfg(test)]

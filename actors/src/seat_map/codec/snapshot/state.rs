@@ -103,7 +103,7 @@ fn restore_live(map: &mut SeatMap, record: Record) -> Result<(), DecodeError> {
     if !free {
         return invalid("owner of a place");
     }
-    if record.state.can_expire() && record.deadline <= map.clock {
+    if record.is_unswept(map.clock) {
         return invalid("deadline");
     }
     map.restore_record(record);
