@@ -1,6 +1,5 @@
 //! Seeds known to detect each mutant, which keep `mutants --known` fast.
 
-use mutants::InventoryMutant;
 use raft::mutant::Mutant;
 
 /// Mutants that seed 1 does not detect.
@@ -36,15 +35,10 @@ const KNOWN: &[(Mutant, u64)] = &[
     (Mutant::RemovalKeepsTheMarker, 10),
 ];
 
-/// Inventory mutants that seed 1,000,001 does not detect.
-const KNOWN_INVENTORY: &[(InventoryMutant, u64)] = &[];
+/// The seed that detects every inventory mutant.
+pub(super) const KNOWN_INVENTORY: u64 = 1_000_002;
 
 /// The seed known to detect `mutant`.
 pub(super) fn seed_of(mutant: Mutant) -> Option<u64> {
     KNOWN.iter().find(|(known, _)| *known == mutant).map(|(_, seed)| *seed)
-}
-
-/// Like [`seed_of`], for an inventory mutant.
-pub(super) fn inventory_seed_of(mutant: InventoryMutant) -> Option<u64> {
-    KNOWN_INVENTORY.iter().find(|(known, _)| *known == mutant).map(|(_, seed)| *seed)
 }

@@ -11,7 +11,7 @@ use seatgrid_chaos::sim::run::{simulate_inventory_mutant, simulate_split_mutant}
 use seatgrid_chaos::sim::{INVENTORY_SEEDS, Plan, Report, RunMode, simulate};
 
 use super::exit;
-use super::known::{inventory_seed_of, seed_of};
+use super::known::{KNOWN_INVENTORY, seed_of};
 use crate::args::{Output, SEEDS_END};
 use crate::progress;
 
@@ -144,7 +144,7 @@ fn test_mutant(bug: Bug, args: &Args) -> MutantResult {
         Bug::Inventory(mutant) => {
             let Range { start, end } = INVENTORY_SEEDS;
             let seeds = seeds.map(|seed| start + seed % (end - start));
-            let seeds = inventory_seed_of(mutant).filter(|_| args.known).into_iter().chain(seeds);
+            let seeds = args.known.then_some(KNOWN_INVENTORY).into_iter().chain(seeds);
             first_violation(bug, seeds.map(|seed| simulate_inventory_mutant(mutant, seed)))
         }
     }

@@ -11,8 +11,7 @@ use actors::feed::FeedChange;
 use actors::ids::{Legs, TripId};
 use actors::seat_map::{ChangeKind, ClassUpdate, FareClass, Manage, Places, SeatMap};
 
-use super::grants::Grants;
-use super::{Event, Invariant, Observation, Subject};
+use super::grants::{Decision, GrantRule};
 
 /// The classes of a trip by name.
 type Classes = BTreeMap<String, FareClass>;
@@ -20,32 +19,16 @@ type Classes = BTreeMap<String, FareClass>;
 #[derive(Default)]
 pub(super) struct ClassLimits {
     trips: BTreeMap<TripId, Classes>,
-    grants: Grants,
 }
 
-impl Invariant for ClassLimits {
-    fn name(&self) -> &'static str {
-        "class_limits"
-    }
+impl GrantRule for ClassLimits {
+    const NAME: &str = "class_limits";
+    const DEMANDS: &str =
+        "no grant exceeds the limit of a fare class on any leg, and classes survive updates";
 
-    fn demands(&self) -> &'static str {
-        "no grant exceeds the limit of a fare class on any leg, and classes survive updates"
-    }
-
-    fn subject(&self) -> Subject {
-        Subject::Decision
-    }
-
-    fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
-        self.grants.observe(observation);
-        Ok(())
-    }
-
-    fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
-        let Event::Decided { trip, position, command, outcome, map, .. } = *event else {
-            return Ok(());
-        };
-        let (grants, classes) = (self.grants.take(), self.trips.entry(trip.clone()).or_default());
+    fn check(&mut self, decision: &Decision<'_>) -> Result<(), String> {
+        let Decision { trip, command, outcome, map, ref grants } = *decision;
+        let classes = self.trips.entry(trip.clone()).or_default();
         let kept = match command.body.manage().filter(|_| outcome.is_ok() && !map.was_replayed()) {
             Some(Manage::SetClass(update)) => {
                 set(classes, update);
@@ -58,7 +41,6 @@ impl Invariant for ClassLimits {
         let adds = |kind| matches!(kind, ChangeKind::Held | ChangeKind::Reacquired);
         let mut grants = grants.iter().filter(|it| adds(it.change.kind));
         kept.and_then(|()| grants.try_for_each(|grant| check(classes, map, grant)))
-            .map_err(|what| format!("trip {trip} at {position}: {what}"))
     }
 }
 

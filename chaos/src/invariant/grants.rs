@@ -1,20 +1,73 @@
-//! The grants and swaps of one apply that were made under the trip's rules as they are after it.
+//! Invariants about the grants and swaps of each decision.
 
 use actors::feed::FeedChange;
-use actors::seat_map::ChangeKind;
+use actors::ids::TripId;
+use actors::seat_map::{ChangeKind, Command, Outcome, SeatMap};
 
-use super::Observation;
+use super::{Event, Invariant, Observation, Subject};
 use crate::workload::inventory::OVERRIDE;
 
+/// A rule that every decision must follow.
+pub(super) trait GrantRule: Send {
+    const NAME: &str;
+    const DEMANDS: &str;
+
+    fn check(&mut self, decision: &Decision<'_>) -> Result<(), String>;
+}
+
+/// A command that a trip has applied.
+pub(super) struct Decision<'a> {
+    pub(super) trip: &'a TripId,
+    pub(super) command: &'a Command,
+    pub(super) outcome: &'a Outcome,
+    pub(super) map: &'a SeatMap,
+    /// The grants and swaps that were made under the trip's rules as they are now.
+    pub(super) grants: Vec<FeedChange>,
+}
+
+/// Checks a [`GrantRule`].
 #[derive(Default)]
-pub(super) struct Grants {
+pub(super) struct Checked<R> {
+    rule: R,
+    grants: Grants,
+}
+
+impl<R: GrantRule> Invariant for Checked<R> {
+    fn name(&self) -> &'static str {
+        R::NAME
+    }
+
+    fn demands(&self) -> &'static str {
+        R::DEMANDS
+    }
+
+    fn subject(&self) -> Subject {
+        Subject::Decision
+    }
+
+    fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
+        self.grants.observe(observation);
+        Ok(())
+    }
+
+    fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
+        let Event::Decided { trip, position, command, outcome, map, .. } = *event else {
+            return Ok(());
+        };
+        let decision = Decision { trip, command, outcome, map, grants: self.grants.take() };
+        self.rule.check(&decision).map_err(|what| format!("trip {trip} at {position}: {what}"))
+    }
+}
+
+#[derive(Default)]
+struct Grants {
     changes: Vec<FeedChange>,
     /// Whether the apply has updated the trip, so that later swaps are reseatings.
     is_updated: bool,
 }
 
 impl Grants {
-    pub(super) fn observe(&mut self, observation: &Observation<'_>) {
+    fn observe(&mut self, observation: &Observation<'_>) {
         let Observation::Emitted { change, .. } = *observation else { return };
         match change.change.kind {
             ChangeKind::Updated => *self = Self { changes: Vec::new(), is_updated: true },
@@ -30,7 +83,7 @@ impl Grants {
     }
 
     /// Call it once for each decision. An apply with a hold that overrides the rules has no grants.
-    pub(super) fn take(&mut self) -> Vec<FeedChange> {
+    fn take(&mut self) -> Vec<FeedChange> {
         let changes = std::mem::take(self).changes;
         let overrides = |it: &FeedChange| {
             it.change.kind == ChangeKind::Held && it.options.reference == OVERRIDE

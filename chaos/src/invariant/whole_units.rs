@@ -3,35 +3,18 @@
 
 use actors::seat_map::{ChangeKind, Manage};
 
-use super::grants::Grants;
-use super::{Event, Invariant, Observation, Subject};
+use super::grants::{Decision, GrantRule};
 
 #[derive(Default)]
-pub(super) struct WholeUnits {
-    grants: Grants,
-}
+pub(super) struct WholeUnits;
 
-impl Invariant for WholeUnits {
-    fn name(&self) -> &'static str {
-        "whole_units"
-    }
+impl GrantRule for WholeUnits {
+    const NAME: &str = "whole_units";
+    const DEMANDS: &str = "no grant or swap divides a unit";
 
-    fn demands(&self) -> &'static str {
-        "no grant or swap divides a unit"
-    }
-
-    fn subject(&self) -> Subject {
-        Subject::Decision
-    }
-
-    fn observe(&mut self, observation: &Observation<'_>) -> Result<(), String> {
-        self.grants.observe(observation);
-        Ok(())
-    }
-
-    fn look(&mut self, event: &Event<'_>) -> Result<(), String> {
-        let Event::Decided { trip, position, command, map, .. } = *event else { return Ok(()) };
-        let (grants, units) = (self.grants.take(), map.layout().units());
+    fn check(&mut self, decision: &Decision<'_>) -> Result<(), String> {
+        let Decision { command, map, ref grants, .. } = *decision;
+        let units = map.layout().units();
         if units.is_empty() || !map.policy().whole_units {
             return Ok(());
         }
@@ -46,9 +29,7 @@ impl Invariant for WholeUnits {
                 let has = hold.places.seats().iter().filter(|it| units[it.index()] == unit).count();
                 if unit != 0 && has != 0 && has != size {
                     let id = hold.id;
-                    return Err(format!(
-                        "trip {trip} at {position}: hold {id} has {has} of a unit's {size} seats"
-                    ));
+                    return Err(format!("hold {id} has {has} of a unit's {size} seats"));
                 }
             }
         }
