@@ -36,6 +36,8 @@ const MIGRATIONS: &[Migration] = &[
     ("sellers", include_str!("../migrations/0025_sellers.sql")),
     ("fare classes", include_str!("../migrations/0026_fare_classes.sql")),
     ("bundles", include_str!("../migrations/0027_bundles.sql")),
+    ("halls", include_str!("../migrations/0028_halls.sql")),
+    ("picker tokens", include_str!("../migrations/0029_picker_tokens.sql")),
 ];
 
 #[base::boxed]

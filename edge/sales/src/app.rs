@@ -9,6 +9,7 @@ use crate::admission::load::Load;
 use crate::admission::queue::ReserveQueue;
 use crate::admission::writer::BookingWriter;
 use crate::catalog::cache::ShowCache;
+use crate::catalog::versions::Version4Shards;
 use crate::guests::GuestCheckout;
 use crate::hooks::Hooks;
 use crate::payments::Provider;
@@ -28,6 +29,7 @@ pub const SERVICES: &[Service] = &[
     crate::counter::SERVICE,
     crate::follower::SERVICE,
     crate::guests::SERVICE,
+    crate::halls::SERVICE,
     crate::journeys::SERVICE,
     crate::orders::SERVICE,
     crate::pricing::SERVICE,
@@ -47,6 +49,7 @@ pub struct Services {
     pub(crate) guest_checkout: GuestCheckout,
     pub pricing: Pricing,
     pub(crate) seasons: AvailabilityCache,
+    pub(crate) version_4_shards: Version4Shards,
     pub provider: Option<Provider>,
     /// Weak, because the layer above owns this one.
     hooks: OnceLock<Weak<dyn Hooks>>,
@@ -69,6 +72,7 @@ impl Services {
             guest_checkout: GuestCheckout::default(),
             pricing: Pricing::new(store),
             seasons: AvailabilityCache::default(),
+            version_4_shards: Version4Shards::default(),
             provider: Provider::new(config, store)?,
             hooks: OnceLock::new(),
             below,

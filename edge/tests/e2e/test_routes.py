@@ -210,4 +210,5 @@ def test_malformed_bodies_change_nothing(shop, markers, callers, rule):
         for name in [*fields, "unknown_field"]:
             assert send_body(json.dumps(fields | {name: -1.5})).status_code == 400, name
         refused(send_body(valid, "text/plain"), 415, "UNSUPPORTED_MEDIA_TYPE")
-        refused(send_body(valid + " " * 10_000), 413, "TOO_LARGE")
+        if not rule.large_body:
+            refused(send_body(valid + " " * 10_000), 413, "TOO_LARGE")

@@ -35,6 +35,7 @@ pub struct Plan {
     /// Seats and standing places of one trip or vehicle.
     pub places: Option<u32>,
     pub vehicles: Option<u32>,
+    pub halls: Option<u32>,
     pub schedules: Option<u32>,
     pub price_rules: Option<u32>,
     /// Members and open invitations.
@@ -48,6 +49,7 @@ fn built_in_plans() -> BTreeMap<String, Plan> {
         trips: Some(1000 * factor),
         places: Some(10_000 * factor),
         vehicles: Some(10 * factor),
+        halls: Some(10 * factor),
         schedules: Some(20 * factor),
         price_rules: Some(10 * factor),
         staff: Some(10 * factor),

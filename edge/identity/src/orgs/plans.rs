@@ -25,6 +25,7 @@ pub enum Resource {
     /// Of one trip or vehicle.
     Places,
     Vehicles,
+    Halls,
     Schedules,
     PriceRules,
     Staff,
@@ -45,6 +46,7 @@ pub fn check(app: &App, org: &Org, resource: Resource, total: i64) -> Result<()>
         Resource::Trips => (plan.trips, "trips"),
         Resource::Places => (plan.places, "places per trip"),
         Resource::Vehicles => (plan.vehicles, "vehicles"),
+        Resource::Halls => (plan.halls, "halls"),
         Resource::Schedules => (plan.schedules, "schedules"),
         Resource::PriceRules => (plan.price_rules, "price rules"),
         Resource::Staff => (plan.staff, "staff members and open invitations"),
@@ -142,6 +144,7 @@ pub(super) async fn staff_places(db: impl Executor, org: &str) -> Result<i64> {
 pub(super) struct Used {
     trips: i64,
     vehicles: i64,
+    halls: i64,
     schedules: i64,
     price_rules: usize,
     staff: i64,
@@ -151,6 +154,7 @@ pub(super) async fn used(app: &App, org: &Org) -> Result<Used> {
     Ok(Used {
         trips: open_trips(app, org).await?,
         vehicles: count(app, org, Resource::Vehicles).await?,
+        halls: count(app, org, Resource::Halls).await?,
         schedules: count(app, org, Resource::Schedules).await?,
         price_rules: count(app, org, Resource::PriceRules).await? as usize,
         staff: staff_places(&app.store.reader, &org.id).await?,

@@ -1,9 +1,10 @@
-//! The zones of a layout, so that each can get its fare before a show goes on sale.
+//! The zones and the plan of a layout file, before a show goes on sale.
 
 use axum::extract::State;
-use base::error::Result;
+use base::error::{Error, Result};
 use base::http::{Data, Json};
 use gateway::inventory::open::LayoutFile;
+use gateway::inventory::seating::PlanDocument;
 use identity::orgs::{Staff, can};
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -13,6 +14,11 @@ use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(list_layout_zones))
+}
+
+/// Its response is too large to store.
+pub(super) fn plan_route() -> Routes {
+    Routes::new().routes(routes!(preview_layout_plan))
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -29,6 +35,19 @@ async fn list_layout_zones(
     staff: Staff<can::Catalog>,
     Json(body): Json<LayoutZonesRequest>,
 ) -> Result<Data<Vec<String>>> {
-    let layout = body.layout.parse(&app, Some(&staff.org)).await?;
+    let layout = body.layout.parse(&app, Some(&staff.org)).await?.layout;
     Ok(Vec::from_iter(layout.zones.into_iter().map(|zone| zone.name)).into())
+}
+
+/// Check a layout file and return its seat plan
+#[utoipa::path(post, path = "/api/v1/catalog/layouts/plan",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<PlanDocument>)))]
+async fn preview_layout_plan(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Json(body): Json<LayoutZonesRequest>,
+) -> Result<Data<PlanDocument>> {
+    let document = body.layout.parse(&app, Some(&staff.org)).await?;
+    let plan = tokio::task::spawn_blocking(move || PlanDocument::new(&document.plan()));
+    Ok(plan.await.map_err(Error::internal)?.into())
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod cache;
 pub mod changes;
+pub(crate) mod class_edit;
 pub(crate) mod classes;
 pub(crate) mod definitions;
 pub mod edit;
@@ -19,6 +20,8 @@ pub mod pricing;
 pub mod publish;
 pub mod refund_policy;
 pub mod retention;
+pub mod schedule_classes;
+pub mod seat_labels;
 mod show_routes;
 pub mod shows;
 pub mod spelling;
@@ -26,6 +29,7 @@ mod staff_event_routes;
 mod suspension_routes;
 pub mod sync;
 pub mod time_zones;
+pub(crate) mod versions;
 pub mod waiting_room;
 
 use base::store::Table;
@@ -34,7 +38,8 @@ use crate::app::{Routes, Service};
 
 pub const SERVICE: Service = Service {
     routes,
-    direct_routes: suspension_routes::routes,
+    direct_routes: || suspension_routes::routes().merge(layout_routes::plan_route()),
+    uploads: &[crate::halls::layout_upload("/api/v1/catalog/layouts/plan")],
     browse: &["/shows", "/events", "/shop"],
     personal: &[Table {
         name: "events",

@@ -20,6 +20,7 @@ use super::shows::{self, Offer, Show, ShowView};
 use super::time_zones::TimeZones;
 use super::{edit, publish};
 use crate::app::App;
+use crate::halls;
 
 /// How long an organisation's trip stays in the cluster, and counts towards its plan, once it is
 /// over.
@@ -30,7 +31,10 @@ pub const ARCHIVE_AFTER_MS: u64 = 7 * 86_400_000;
 pub(super) struct ShowRequest {
     starts_at: Time,
     ends_at: Option<Time>,
-    layout: LayoutFile,
+    /// Give this or `hall_id`.
+    layout: Option<LayoutFile>,
+    /// The show gets a copy of this hall's layout.
+    hall_id: Option<String>,
     #[schema(example = "EUR")]
     currency: String,
     prices: Vec<Price>,
@@ -48,26 +52,37 @@ pub(super) async fn create(
 ) -> Result<ShowView> {
     let offer = Offer::new(&body.currency, body.prices, body.waiting_room)?
         .time_zones(TimeZones::all(&org.time_zone));
-    let layout = body.layout.parse(app, Some(org)).await?;
+    let (document, hall) = match (&body.layout, &body.hall_id) {
+        (Some(file), None) => (file.parse(app, Some(org)).await?, None),
+        (None, Some(id)) => halls::layout(app, org, id).await.map(|it| (it.0, Some(it.1)))?,
+        _ => return Err(Error::invalid("layout", "give either a layout or a hall_id")),
+    };
     // Checked first, so that invalid prices leave no trip behind.
     pricing::check_payable(&app.config, &offer.currency, &offer.prices)?;
-    pricing::check(&offer.prices, &Vec::from_iter(layout.zones.iter().map(|zone| &*zone.name)))?;
+    let zones = Vec::from_iter(document.layout.zones.iter().map(|zone| &*zone.name));
+    pricing::check(&offer.prices, &zones)?;
     let stops = stops(event, body.starts_at, body.ends_at)?;
-    let rules = pb::SaleRules {
+    let mut rules = event.rules(pb::SaleRules {
         close_at_departure: true,
         archive_after_ms: ARCHIVE_AFTER_MS,
         ..Default::default()
-    };
+    });
+    if let Some(hall) = &hall {
+        rules = hall.sale_rules(rules)?;
+    }
     let trip = org.trip_id(&format!("{}/{unique}", event.slug))?;
     // The cluster limits titles to 256 bytes. The shop shows the event's full name.
     let title = &event.name[..event.name.floor_char_boundary(256)];
-    let open = OpenTrip::new(&trip, &layout).title(title).stops(stops).rules(event.rules(rules));
+    let open = OpenTrip::from_document(&trip, &document).title(title).stops(stops).rules(rules);
     let open = app.cluster.call(&trip, |client| client.open_trip(open));
     plans::with_trip(app, org, &trip, open).await?;
     let id = shows::id_of(trip.as_str());
     if publish::run(app, &trip, &offer, Some(&event.id)).await?.is_some() {
-        let details = json!({"event": event.slug, "prices": offer.prices});
+        let details = json!({"event": event.slug, "prices": offer.prices, "hall_id": body.hall_id});
         audit::submit(&app.store, actor, "show.create", &id, details).await?;
+    }
+    if let Some(hall) = hall {
+        hall.assign(app, &id).await?;
     }
     ShowView::load(app, &shows::get(&app.store, &id).await?).await
 }
@@ -115,7 +130,7 @@ pub(super) async fn bookings_outside_shop(app: &App, event: &str) -> Result<i64>
         let buyers: Vec<(String, String)> = sql!(select, show.id).all(&app.store.reader).await?;
         let buyers: HashMap<_, _> = buyers.into_iter().collect();
         let mut count = 0;
-        for hold in holds {
+        for hold in holds.into_iter().filter(|hold| hold.split_of.is_empty()) {
             let id = HoldId::from_slice(&hold.hold_id)?.to_string();
             count += i64::from(buyers.get(&id) != Some(&hold.buyer_id));
         }

@@ -4,7 +4,7 @@ use base::error::{Error, Result};
 use base::validate;
 use client_sdk::layout::{Attribute, Layout, LayoutDocument, ZoneKind};
 use gateway::inventory::open::parse_layout;
-use gateway::seating::PlanDocument;
+use gateway::inventory::seating::PlanDocument;
 use identity::orgs::Org;
 use serde::Serialize;
 use tokio::task::spawn_blocking;

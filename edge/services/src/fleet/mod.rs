@@ -5,6 +5,8 @@ mod buses;
 mod crew;
 mod endings;
 pub(crate) mod fares;
+mod geometry;
+mod hall_routes;
 mod horizon;
 mod import_routes;
 mod importer;
@@ -18,6 +20,7 @@ mod schedule_routes;
 mod schedules;
 mod sold;
 mod stop_ids;
+mod swap;
 mod template;
 mod trip_change_routes;
 mod trip_routes;
@@ -80,11 +83,13 @@ fn routes() -> Routes {
         .merge(schedule_routes::routes())
         .merge(trip_routes::routes())
         .merge(trip_change_routes::routes())
+        .merge(hall_routes::routes())
         .merge(import_routes::routes())
 }
 
 fn tasks(tasks: &mut Tasks<'_>) {
     tasks.every("schedules", 1000, horizon::enqueue_due);
+    tasks.every("adding geometry to trips", geometry::INTERVAL_MS, geometry::backfill);
     tasks.jobs(Policy::LONG, horizon::run);
     // Each running import has a feed in memory.
     tasks.jobs(Policy { in_flight: 2, in_flight_per_tenant: 1, ..Policy::LONG }, importer::run);

@@ -14,14 +14,15 @@ use sales::catalog::edit::overrides::{self, Aspect};
 use sales::catalog::edit::times::Delay;
 use sales::catalog::edit::{self, ShowCancellation, ShowEdit};
 use sales::catalog::plan::{self, ChangePlan};
-use sales::catalog::pricing::{self, Price, PricedZone};
-use sales::catalog::shows::{self, Offer, Show};
+use sales::catalog::pricing::Price;
+use sales::catalog::shows::{self, Show};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::overlaps::{self, Demand};
+use super::swap::Swap;
 use super::template::Template;
 use super::trip_routes::{CatalogTrip, own, present};
 use super::{buses, lines, named_in, schedules};
@@ -159,42 +160,18 @@ struct VehicleSwapRequest {
     plan_id: Option<String>,
 }
 
-struct Swap {
-    change: pb::TripUpdate,
-    offer: Offer,
-    plan: ChangePlan,
-    aspects: Vec<Aspect>,
-}
-
 impl VehicleSwapRequest {
     async fn plan(&self, app: &App, staff: &Member, show: &Show) -> Result<Swap> {
         let bus = buses::get(&app.store.reader, &staff.org.id, &self.bus_id).await;
-        let (bus, mut offer) = (named_in("bus_id", bus)?, show.terms.offer());
+        let bus = named_in("bus_id", bus)?;
         plans::check(app, &staff.org, Resource::Places, bus.capacity.into())?;
         edit::live_trip(app, show).await?;
         if self.if_vehicle_free {
             let demand = Demand::of_trip(&bus.id, &show.id, overlaps::span_of(show));
             demand.ensure_free(app, &staff.org).await?;
         }
-        let zones = self.zone_mapping.clone().into_iter();
-        let zones = zones.map(|(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone });
-        let (layout, zone_mapping) = (Some(bus.wire_layout().await?), zones.collect());
-        let change = pb::TripUpdate { layout, zone_mapping, ..Default::default() };
-        let preview = plan::preview(app, &show.trip_id, change.clone()).await?;
-        pricing::follow_zones(&mut offer.prices, &preview.zone_mapping);
-        let mut repriced = false;
-        if let Some(prices) = &self.prices {
-            pricing::check(prices, &Vec::from_iter(bus.zones.iter().map(String::as_str)))?;
-            pricing::check_payable(&app.config, &show.terms.currency, prices)?;
-            repriced = pricing::differ(&offer.prices, prices, &bus.zones);
-            offer.prices.clone_from(prices);
-        }
-        let unpriced = |zone: &&String| PricedZone::new(&offer.prices, zone, false).is_none();
-        if let Some(zone) = bus.zones.iter().find(unpriced) {
-            return Err(Error::invalid("prices", format!("zone {zone:?} has no price")));
-        }
-        let aspects = Aspect::select([(Aspect::Vehicle, true), (Aspect::Prices, repriced)]);
-        Ok(Swap { change, offer, plan: preview.into(), aspects })
+        let layout = bus.wire_layout().await?;
+        Swap::plan(app, show, (layout, None), &self.zone_mapping, self.prices.as_deref()).await
     }
 }
 
@@ -209,9 +186,7 @@ async fn swap_vehicle(
 ) -> Result<Data<CatalogTrip>> {
     let show = own(&app, &staff, &id).await?;
     let plan_id = plan::parse_id(body.plan_id.as_deref())?;
-    let Swap { change, offer, aspects, .. } = body.plan(&app, &staff, &show).await?;
-    let request = UpdateTrip::new(&show.trip_id, change).force(body.force).if_plan(plan_id);
-    edit::update_alone(&app, &show, request, Some(&offer), &aspects).await?;
+    body.plan(&app, &staff, &show).await?.apply(&app, &show, body.force, plan_id).await?;
     edit::assign_vehicle(&app, &show, &body.bus_id).await?;
     let details = json!({"bus_id": body.bus_id, "prices": body.prices, "force": body.force});
     audit::submit(&app.store, staff.actor(), "show.swap_vehicle", &id, details).await?;
@@ -228,7 +203,7 @@ async fn preview_vehicle_swap(
     Json(body): Json<VehicleSwapRequest>,
 ) -> Result<Data<ChangePlan>> {
     let show = own(&app, &staff, &id).await?;
-    Ok(body.plan(&app, &staff, &show).await?.plan.into())
+    Ok(body.plan(&app, &staff, &show).await?.preview(&app, &show).await?.into())
 }
 
 #[derive(Deserialize, ToSchema)]

@@ -163,6 +163,8 @@ class Rule:
     refusals: tuple = ()
     # Makes the body of an upload from the resources. `fields` then go into the query.
     upload: object = None
+    # The JSON body may exceed `max_body_bytes`.
+    large_body: bool = False
     # Each request gets a new account, because it signs the caller out or changes its memberships.
     changes_caller: bool = False
     # The error code for another user's or organisation's object.

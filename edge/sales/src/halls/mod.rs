@@ -1,0 +1,107 @@
+//! Halls: layout files that an organisation saves for its shows. A show gets a copy of the layout,
+//! so a later change of the hall does not affect it.
+
+mod routes;
+
+use std::collections::HashMap;
+
+use base::error::{Error, Result};
+use base::service::Upload;
+use base::store::{Executor, row, sql};
+use base::time::Time;
+use client_sdk::layout::LayoutDocument;
+use client_sdk::pb;
+use gateway::inventory::open::parse_layout;
+use identity::orgs::Org;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::app::{App, Service};
+
+pub(crate) const SERVICE: Service = Service {
+    routes: routes::routes,
+    uploads: &[layout_upload("/api/v1/catalog/halls"), layout_upload("/api/v1/catalog/halls/{id}")],
+    counts: &[("halls", |store, org| Box::pin(count(&store.reader, org)))],
+    audit_labels: &["SELECT name, 0 FROM halls WHERE id = $1 AND tenant_id = $2"],
+    ..Service::NONE
+};
+
+/// The seat list of an arena exceeds the usual limit on a request's body.
+pub(crate) const fn layout_upload(route: &'static str) -> Upload {
+    Upload { route, max_bytes: 8 << 20, permission: "catalog" }
+}
+
+#[derive(Serialize, ToSchema)]
+struct Hall {
+    id: String,
+    name: String,
+    /// Increases with every update.
+    version: i64,
+    /// Seats and standing places.
+    capacity: i64,
+    zones: Vec<String>,
+    updated_at: Time,
+}
+row!(Hall: id, name, version, capacity, zones, updated_at);
+
+/// The halls of the organisation `$1`, without their layouts.
+const HALLS: &str = "(SELECT id, name, name_key, version, capacity, zones, updated_at FROM halls
+    WHERE tenant_id = $1) AS halls";
+
+async fn get(db: impl Executor, org: &str, id: &str) -> Result<Hall> {
+    let select = sqlx::AssertSqlSafe(format!("SELECT * FROM {HALLS} WHERE id = $2"));
+    sql!(select, org, id).optional(db).await?.ok_or_else(|| Error::not_found("hall"))
+}
+
+async fn count(db: impl Executor, org: &str) -> Result<i64> {
+    sql!("SELECT COUNT(*) FROM halls WHERE tenant_id = $1", org).count(db).await
+}
+
+/// Describes a hall's layout as it was when it was read.
+pub struct Source {
+    hall: String,
+    layout_hash: String,
+    /// The seats of its largest table or other unit; 0 without units.
+    pub largest_unit: u32,
+}
+
+impl Source {
+    /// Adds the rule that sells units whole, if the hall has any.
+    pub fn sale_rules(&self, base: pb::SaleRules) -> Result<pb::SaleRules> {
+        let (seats, limit) = (self.largest_unit, base.max_seats_per_buyer);
+        if limit != 0 && seats > limit {
+            let reason = format!(
+                "a table of {seats} seats is sold whole, but the event allows {limit} tickets per \
+                buyer; raise that limit first"
+            );
+            return Err(Error::invalid("hall_id", reason));
+        }
+        Ok(pb::SaleRules { whole_units: base.whole_units || seats > 0, ..base })
+    }
+
+    /// Records that the show has this layout.
+    pub async fn assign(&self, app: &App, show: &str) -> Result<()> {
+        let update = "UPDATE shows SET hall_id = $2, hall_layout_hash = $3 WHERE id = $1";
+        sql!(update, show, self.hall, self.layout_hash).execute(&app.store.writer).await.map(drop)
+    }
+}
+
+/// The layout of the hall that a request names as `hall_id`, within the limits of the plan.
+#[base::boxed]
+pub async fn layout(app: &App, org: &Org, id: &str) -> Result<(LayoutDocument, Source)> {
+    let select = "SELECT layout, layout_hash FROM halls WHERE tenant_id = $1 AND id = $2";
+    let found: Option<(String, String)> =
+        sql!(select, org.id, id).optional(&app.store.reader).await?;
+    let (text, layout_hash) = found.ok_or_else(|| Error::invalid("hall_id", "hall not found"))?;
+    let layout = parse_layout(app, Some(org), "hall", text).await?;
+    let largest_unit = largest_unit(&layout.to_wire());
+    Ok((layout, Source { hall: id.to_owned(), layout_hash, largest_unit }))
+}
+
+fn largest_unit(layout: &pb::Layout) -> u32 {
+    let mut sizes = HashMap::new();
+    for place in layout.rows.iter().flat_map(|row| &row.places).filter(|place| place.unit != 0) {
+        *sizes.entry(place.unit).or_insert(0) += 1;
+    }
+    sizes.into_values().max().unwrap_or(0)
+}

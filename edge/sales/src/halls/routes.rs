@@ -1,0 +1,231 @@
+//! Routes for an organisation's halls.
+
+use axum::extract::State;
+use base::error::{Code, Error, Result};
+use base::http::{Created, Data, Json, Page, Paging, Path, Query};
+use base::store::{Transaction, row, sql};
+use base::time::Time;
+use base::{ids, validate};
+use gateway::inventory::open::LayoutFile;
+use identity::audit;
+use identity::orgs::plans::{self, Resource};
+use identity::orgs::{self, Org, Staff, can};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::{HALLS, Hall};
+use crate::app::{App, Routes};
+
+const MAX_LISTED_SHOWS: u32 = 500;
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(list_halls, create_hall)).routes(routes!(
+        get_hall,
+        update_hall,
+        delete_hall
+    ))
+}
+
+/// A valid layout file.
+struct CheckedFile {
+    text: String,
+    hash: String,
+    capacity: i64,
+    zones: Vec<String>,
+}
+
+impl CheckedFile {
+    async fn new(app: &App, org: &Org, file: &LayoutFile) -> Result<Self> {
+        let (layout, text) = (file.parse(app, Some(org)).await?.layout, file.text());
+        Ok(Self {
+            hash: ids::hash(&text),
+            text,
+            capacity: layout.seat_count() as i64
+                + layout.general_admission_capacity().cast_signed(),
+            zones: layout.zones.into_iter().map(|zone| zone.name).collect(),
+        })
+    }
+}
+
+fn valid_name(name: &str) -> Result<String> {
+    validate::line("name", name, 1..=100)
+}
+
+/// Returns the `name_key`, unless another hall has it. The organisation must be locked.
+async fn unique_key(tx: &mut Transaction, org: &str, id: &str, name: &str) -> Result<String> {
+    let key = name.to_lowercase();
+    let same = "SELECT COUNT(*) FROM halls WHERE tenant_id = $1 AND name_key = $2 AND id <> $3";
+    if sql!(same, org, key, id).count(&mut **tx).await? > 0 {
+        return Err(Code::CONFLICT.error("another hall has this name").detail("field", "name"));
+    }
+    Ok(key)
+}
+
+/// List halls by name
+#[utoipa::path(get, path = "/api/v1/catalog/halls", security(("token" = ["staff:view"])),
+    params(Paging), responses((status = 200, body = Page<Hall>)))]
+async fn list_halls(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Query(paging): Query<Paging>,
+) -> Result<Page<Hall>> {
+    paging.select(&app.store, HALLS, "name_key", |statement| statement.bind(&staff.org.id)).await
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct NewHall {
+    #[schema(min_length = 1, max_length = 100, example = "Main house")]
+    name: String,
+    layout: LayoutFile,
+}
+
+/// Save a hall
+#[utoipa::path(post, path = "/api/v1/catalog/halls", security(("token" = ["staff:catalog"])),
+    responses((status = 201, body = Data<Hall>)))]
+async fn create_hall(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Json(body): Json<NewHall>,
+) -> Result<Created<Hall>> {
+    let (org, id, name) = (&staff.org, ids::new(), valid_name(&body.name)?);
+    let CheckedFile { text, hash, capacity, zones } =
+        CheckedFile::new(&app, org, &body.layout).await?;
+    let mut tx = app.store.begin().await?;
+    orgs::lock(&mut tx, &org.id).await?;
+    let key = unique_key(&mut tx, &org.id, &id, &name).await?;
+    plans::check(&app, org, Resource::Halls, super::count(&mut *tx, &org.id).await? + 1)?;
+    let insert = "INSERT INTO halls
+        (id, tenant_id, name, name_key, version, capacity, zones, updated_at, layout_hash, layout)
+        VALUES ($1, $2, $3, $4, 1, $5, $6, $7, $8, $9)";
+    let updated_at = Time::now();
+    let insert = sql!(insert, id, org.id, name, key, capacity, zones, updated_at, hash, text);
+    insert.execute(&mut *tx).await?;
+    let details = json!({"name": name, "capacity": capacity});
+    audit::record(&mut tx, staff.actor(), "hall.create", &id, details).await?;
+    tx.commit().await?;
+    Ok(Created(Hall { id, name, version: 1, capacity, zones, updated_at }))
+}
+
+#[derive(Serialize, ToSchema)]
+struct HallDetails {
+    #[serde(flatten)]
+    hall: Hall,
+    /// The text of the layout file.
+    layout: String,
+    /// The next 500 shows that got their layout from this hall.
+    shows: Vec<HallShow>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct HallShow {
+    id: String,
+    title: String,
+    starts_at: Option<Time>,
+    /// Whether the hall's layout has changed since the show got it.
+    outdated: bool,
+}
+
+struct ShowRow {
+    id: String,
+    title: String,
+    starts_at: Option<Time>,
+    hall_layout_hash: String,
+}
+row!(ShowRow: id, title, starts_at, hall_layout_hash);
+
+/// Read a hall with its layout file and its upcoming shows
+#[utoipa::path(get, path = "/api/v1/catalog/halls/{id}", security(("token" = ["staff:view"])),
+    responses((status = 200, body = Data<HallDetails>)))]
+async fn get_hall(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Path(id): Path<String>,
+) -> Result<Data<HallDetails>> {
+    let db = &app.store.reader;
+    // Read before the layout, so that an update in between makes the version stale, not the file.
+    let hall = super::get(db, &staff.org.id, &id).await?;
+    let file = sql!("SELECT layout, layout_hash FROM halls WHERE id = $1", id);
+    let (layout, hash): (String, String) =
+        file.optional(db).await?.ok_or_else(|| Error::not_found("hall"))?;
+    let select = "SELECT id, title, starts_at, hall_layout_hash FROM shows
+        WHERE hall_id = $1 AND listed_until > $2 AND trip_state IN ('open', 'unpriced')
+        ORDER BY listed_until, id LIMIT $3";
+    let rows: Vec<ShowRow> = sql!(select, id, Time::now(), MAX_LISTED_SHOWS).all(db).await?;
+    let shows = rows.into_iter().map(|ShowRow { id, title, starts_at, hall_layout_hash }| {
+        HallShow { id, title, starts_at, outdated: hall_layout_hash != hash }
+    });
+    Ok(HallDetails { hall, layout, shows: shows.collect() }.into())
+}
+
+/// Absent fields keep their value.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(example = json!({"if_version": 1, "name": "Studio"}))]
+struct HallEdit {
+    /// The version that was edited. Any other fails with `VERSION_MISMATCH`.
+    if_version: u32,
+    #[schema(min_length = 1, max_length = 100)]
+    name: Option<String>,
+    layout: Option<LayoutFile>,
+}
+
+/// Rename a hall or replace its layout. Its shows do not change
+#[utoipa::path(put, path = "/api/v1/catalog/halls/{id}", security(("token" = ["staff:catalog"])),
+    responses((status = 200, body = Data<Hall>)))]
+async fn update_hall(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<HallEdit>,
+) -> Result<Data<Hall>> {
+    let org = &staff.org.id;
+    let name = body.name.as_deref().map(valid_name).transpose()?;
+    let file = match &body.layout {
+        Some(file) => Some(CheckedFile::new(&app, &staff.org, file).await?),
+        None => None,
+    };
+    let mut tx = app.store.begin().await?;
+    orgs::lock(&mut tx, org).await?;
+    let old = super::get(&mut *tx, org, &id).await?;
+    if old.version != i64::from(body.if_version) {
+        let message = format!("the hall has changed and is now at version {}", old.version);
+        let error = Code::from(client_sdk::pb::Code::VersionMismatch).error(message);
+        return Err(error.detail("version", old.version));
+    }
+    let name = name.unwrap_or(old.name);
+    let key = unique_key(&mut tx, org, &id, &name).await?;
+    let update = "UPDATE halls SET name = $2, name_key = $3, version = version + 1, updated_at = $4
+        WHERE id = $1";
+    sql!(update, id, name, key, Time::now()).execute(&mut *tx).await?;
+    let mut new_layout = false;
+    if let Some(CheckedFile { text, hash, capacity, zones }) = file {
+        let update = "UPDATE halls SET layout = $2, layout_hash = $3, capacity = $4, zones = $5
+            WHERE id = $1 AND layout_hash <> $3";
+        new_layout = sql!(update, id, text, hash, capacity, zones).execute(&mut *tx).await? == 1;
+    }
+    let hall = super::get(&mut *tx, org, &id).await?;
+    let details = json!({"name": name, "version": hall.version, "new_layout": new_layout});
+    audit::record(&mut tx, staff.actor(), "hall.update", &id, details).await?;
+    tx.commit().await?;
+    Ok(hall.into())
+}
+
+/// Delete a hall. Its shows stay on sale
+#[utoipa::path(delete, path = "/api/v1/catalog/halls/{id}",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Hall>)))]
+async fn delete_hall(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+) -> Result<Data<Hall>> {
+    let mut tx = app.store.begin().await?;
+    orgs::lock(&mut tx, &staff.org.id).await?;
+    let hall = super::get(&mut *tx, &staff.org.id, &id).await?;
+    sql!("DELETE FROM halls WHERE id = $1", id).execute(&mut *tx).await?;
+    audit::record(&mut tx, staff.actor(), "hall.delete", &id, json!({"name": hall.name})).await?;
+    tx.commit().await?;
+    Ok(hall.into())
+}

@@ -1,0 +1,102 @@
+//! Routes that give a show the present layout of a hall.
+
+use std::collections::BTreeMap;
+
+use axum::extract::State;
+use base::error::{Code, Result};
+use base::http::{Data, Json, Path};
+use client_sdk::{TripView, pb};
+use identity::audit;
+use identity::orgs::{Member, Staff, can};
+use sales::catalog::edit;
+use sales::catalog::plan::{self, ChangePlan};
+use sales::catalog::pricing::Price;
+use sales::catalog::shows::Show;
+use sales::halls::{self, Source};
+use serde::Deserialize;
+use serde_json::json;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::swap::Swap;
+use super::trip_routes::{CatalogTrip, own, present};
+use crate::app::{App, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(change_hall)).routes(routes!(preview_hall_change))
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct HallChangeRequest {
+    hall_id: String,
+    /// Needed if the hall has a zone that the show's prices do not cover. A zone that replaces
+    /// another one takes its price.
+    prices: Option<Vec<Price>>,
+    /// Ends and refunds the bookings that do not fit, and shrinks allocations.
+    #[serde(default)]
+    force: bool,
+    /// The hall's zone for a zone of the show, where their names do not tell.
+    #[serde(default)]
+    zone_mapping: BTreeMap<String, String>,
+    /// The `plan_id` of a preview. The change is refused if it would have other effects.
+    plan_id: Option<String>,
+}
+
+impl HallChangeRequest {
+    async fn plan(&self, app: &App, staff: &Member, show: &Show) -> Result<(Swap, Source)> {
+        let (document, source) = halls::layout(app, &staff.org, &self.hall_id).await?;
+        if show.event_id.is_none() {
+            return Err(Code::CONFLICT.error("only the show of an event can have a hall"));
+        }
+        let rules = new_rules(app, show, &source).await?;
+        let (layout, prices) = ((document.to_wire(), rules), self.prices.as_deref());
+        Ok((Swap::plan(app, show, layout, &self.zone_mapping, prices).await?, source))
+    }
+}
+
+/// A show's first units are sold whole. If it has some already, the seller's setting stays.
+async fn new_rules(app: &App, show: &Show, hall: &Source) -> Result<Option<pb::SaleRules>> {
+    let (id, present) =
+        (&show.trip_id, edit::live_trip(app, show).await?.rules.unwrap_or_default());
+    if hall.largest_unit > 0 && !present.whole_units {
+        let trip = app.cluster.call(id, |client| client.trip(id, TripView::with_seats())).await?;
+        if trip.seats.iter().any(|seat| seat.unit != 0) {
+            return Ok(None);
+        }
+    }
+    Ok(Some(hall.sale_rules(present)?).filter(|rules| *rules != present))
+}
+
+/// Give a show the present layout of a hall, and notify the buyers whose seats change
+#[utoipa::path(post, path = "/api/v1/catalog/trips/{id}/hall",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<CatalogTrip>)))]
+async fn change_hall(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<HallChangeRequest>,
+) -> Result<Data<CatalogTrip>> {
+    let show = own(&app, &staff, &id).await?;
+    let plan_id = plan::parse_id(body.plan_id.as_deref())?;
+    let (swap, source) = body.plan(&app, &staff, &show).await?;
+    swap.apply(&app, &show, body.force, plan_id).await?;
+    source.assign(&app, &show.id).await?;
+    let details = json!({"hall_id": body.hall_id, "prices": body.prices, "force": body.force});
+    audit::submit(&app.store, staff.actor(), "show.change_hall", &id, details).await?;
+    Ok(present(&app, &staff, &id).await?.into())
+}
+
+/// Preview a change of a show's hall (dry run)
+#[utoipa::path(post, path = "/api/v1/catalog/trips/{id}/hall/preview",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<ChangePlan>)))]
+async fn preview_hall_change(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<HallChangeRequest>,
+) -> Result<Data<ChangePlan>> {
+    let show = own(&app, &staff, &id).await?;
+    let (swap, _) = body.plan(&app, &staff, &show).await?;
+    Ok(swap.preview(&app, &show).await?.into())
+}

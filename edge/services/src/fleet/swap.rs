@@ -1,0 +1,68 @@
+//! Gives a trip another layout: that of a vehicle or of a hall.
+
+use std::collections::BTreeMap;
+
+use base::error::{Error, Result};
+use client_sdk::{UpdateTrip, pb};
+use sales::catalog::edit;
+use sales::catalog::edit::overrides::Aspect;
+use sales::catalog::plan::{self, ChangePlan};
+use sales::catalog::pricing::{self, Price, PricedZone};
+use sales::catalog::shows::{Offer, Show};
+
+use crate::app::App;
+
+pub(super) struct Swap {
+    change: pb::TripUpdate,
+    offer: Offer,
+    plan: ChangePlan,
+    aspects: Vec<Aspect>,
+}
+
+impl Swap {
+    /// Fails unless every zone of the layout will have a price.
+    pub(super) async fn plan(
+        app: &App,
+        show: &Show,
+        (layout, rules): (pb::Layout, Option<pb::SaleRules>),
+        zone_mapping: &BTreeMap<String, String>,
+        prices: Option<&[Price]>,
+    ) -> Result<Self> {
+        let zones = Vec::from_iter(layout.zones.iter().map(|zone| zone.name.clone()));
+        let pairs = zone_mapping.clone().into_iter();
+        let pairs = pairs.map(|(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone });
+        let (layout, zone_mapping) = (Some(layout), pairs.collect());
+        let change = pb::TripUpdate { layout, rules, zone_mapping, ..Default::default() };
+        let preview = plan::preview(app, &show.trip_id, change.clone()).await?;
+        let mut offer = show.terms.offer();
+        pricing::follow_zones(&mut offer.prices, &preview.zone_mapping);
+        let mut repriced = false;
+        if let Some(prices) = prices {
+            pricing::check(prices, &Vec::from_iter(zones.iter().map(String::as_str)))?;
+            pricing::check_payable(&app.config, &show.terms.currency, prices)?;
+            repriced = pricing::differ(&offer.prices, prices, &zones);
+            offer.prices = prices.to_vec();
+        }
+        let unpriced = |zone: &&String| PricedZone::new(&offer.prices, zone, false).is_none();
+        if let Some(zone) = zones.iter().find(unpriced) {
+            return Err(Error::invalid("prices", format!("zone {zone:?} has no price")));
+        }
+        let aspects = Aspect::select([(Aspect::Vehicle, true), (Aspect::Prices, repriced)]);
+        Ok(Self { change, offer, plan: preview.into(), aspects })
+    }
+
+    pub(super) async fn preview(self, app: &App, show: &Show) -> Result<ChangePlan> {
+        self.plan.labelled(app, show, self.change.layout).await
+    }
+
+    pub(super) async fn apply(
+        self,
+        app: &App,
+        show: &Show,
+        force: bool,
+        plan_id: u64,
+    ) -> Result<()> {
+        let request = UpdateTrip::new(&show.trip_id, self.change).force(force).if_plan(plan_id);
+        edit::update_alone(app, show, request, Some(&self.offer), &self.aspects).await
+    }
+}
