@@ -114,8 +114,8 @@ impl Drawing {
             let problem = if self.name.is_some() {
                 Problem::MissingKey(vec!["zone: …"])
             } else {
-                let allowed = "`{` to begin JSON, or `name: …` and `zone: …` to begin a drawing, \
-                               or the headings `row` and `seat` of a seat list";
+                let allowed = "`{` to begin JSON, or `name: …` and `zone: …` to begin a \
+                               drawing, or the headings `row` and `seat` of a seat list";
                 Problem::WrongType { found: format!("{line:?}"), allowed }
             };
             return Err(ParseError::new(at.clone(), problem));

@@ -86,10 +86,12 @@ fn add(a: Point, b: Point) -> Point {
     [a[0] + b[0], a[1] + b[1]]
 }
 
-/// Moves a section and its shapes to the right of the plan if its seats cover earlier ones. pretix
-/// shows one floor at a time, so its floors often share their coordinates.
+/// Moves a section and its shapes below a wide plan, or to the right of a tall one, if its seats
+/// cover earlier ones. pretix shows one floor at a time, so floors often share their coordinates.
 pub(super) fn separate_sections(plan: &mut Plan) {
-    let Some(mut right) = extent(plan).map(|bounds| bounds.max[0]) else { return };
+    let Some(extent) = extent(plan) else { return };
+    let axis = usize::from(extent.size()[0] > extent.size()[1]);
+    let mut edge = extent.max[axis];
     let size = f64::from(plan.seat_size);
     let cell = |point: &Point| point.map(|coordinate| (coordinate / size).floor() as i64);
     let mut taken = HashSet::new();
@@ -107,11 +109,12 @@ pub(super) fn separate_sections(plan: &mut Plan) {
         let vertices = Vec::from_iter(shapes.chain(&mut plan.sections[index].outline));
         let points = centres.iter().copied().chain(vertices.iter().map(|it| to_float(**it)));
         let Some(bounds) = Bounds::of(points) else { continue };
-        let shift = [right + DECK_GAP * size - bounds.min[0], 0.0];
-        right = bounds.max[0] + shift[0];
+        let mut shift = [0.0, 0.0];
+        shift[axis] = edge + DECK_GAP * size - bounds.min[axis];
+        edge = bounds.max[axis] + shift[axis];
         vertices.into_iter().for_each(|point| *point = to_integer(add(to_float(*point), shift)));
         for (seat, centre) in seats.into_iter().zip(centres) {
-            plan.seats[seat].x = to_integer(add(centre, shift))[0];
+            [plan.seats[seat].x, plan.seats[seat].y] = to_integer(add(centre, shift));
         }
     }
 }
