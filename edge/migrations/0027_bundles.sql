@@ -1,9 +1,12 @@
--- Bundles and seasons.
+-- Bundles, split seats and seasons.
 
 -- The id of the booking's hold in the cluster, if that is not simply its own. All parts of a bundle
 -- have the id of their order.
 ALTER TABLE bookings ADD COLUMN hold_id TEXT;
 CREATE INDEX bookings_by_hold ON bookings (hold_id, show_id) WHERE hold_id IS NOT NULL;
+
+-- JSON: where the party changes seats.
+ALTER TABLE bookings ADD COLUMN seat_changes TEXT NOT NULL DEFAULT '[]';
 
 CREATE TABLE seasons (
     id TEXT PRIMARY KEY,

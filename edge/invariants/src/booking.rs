@@ -13,6 +13,8 @@ pub struct Booking {
     pub title: String,
     pub status: String,
     pub seats: Vec<String>,
+    #[serde(default)]
+    pub seat_changes: Vec<SeatChange>,
     pub quantity: u32,
     pub origin: String,
     pub destination: String,
@@ -29,6 +31,12 @@ pub struct Booking {
     end_reason: Option<String>,
     pub refund_policy: Option<serde_json::Value>,
     pub exchange: Option<Exchange>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct SeatChange {
+    pub stop_name: String,
+    pub seats: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]

@@ -4,6 +4,7 @@ use anyhow::{Context as _, Result, ensure};
 use client_sdk::ids::HoldId;
 use client_sdk::pb;
 
+use crate::booking::SeatChange;
 use crate::{Booking, Ticket};
 
 const DAY_MS: i64 = 86_400_000;
@@ -23,13 +24,19 @@ impl Hold {
     pub fn new(trip_id: &str, stops: &[pb::Stop], hold: pb::GetHoldResponse) -> Result<Self> {
         let legs = hold.legs.context("a hold has no legs")?;
         let stop = |index: u32| stops.get(index as usize).context("a hold has an unknown stop");
-        let (from, to) = (stop(legs.from)?, stop(legs.to)?);
+        let last = hold.segments.last().and_then(|segment| segment.legs).unwrap_or(legs);
+        let (from, to, mut changes) = (stop(legs.from)?, stop(last.to)?, Vec::new());
+        for segment in hold.segments.iter().skip(1) {
+            let stop_name = stop(segment.legs.unwrap_or_default().from)?.name.clone();
+            changes.push(SeatChange { stop_name, seats: segment.seats.clone() });
+        }
         Ok(Self {
             id: HoldId::from_slice(&hold.hold_id)?.to_string(),
             trip_id: trip_id.to_owned(),
             confirmed: hold.state() == pb::HoldState::Confirmed,
             ride: Ride {
                 places: places(&hold.seats, hold.quantity),
+                changes,
                 stops: [from.name.clone(), to.name.clone()],
                 times_ms: [from.departure_ms, to.arrival_ms].map(u64::cast_signed),
             },
@@ -44,6 +51,7 @@ impl Hold {
 pub struct Ride {
     /// Sorted. A standing place has no name.
     pub places: Vec<Option<String>>,
+    pub changes: Vec<SeatChange>,
     stops: [String; 2],
     pub times_ms: [i64; 2],
 }
@@ -52,6 +60,7 @@ impl Ride {
     pub fn of(booking: &Booking) -> Self {
         Self {
             places: places(&booking.seats, booking.quantity),
+            changes: booking.seat_changes.clone(),
             stops: [booking.origin.clone(), booking.destination.clone()],
             times_ms: [booking.departs_at, booking.arrives_at],
         }

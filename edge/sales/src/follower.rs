@@ -158,7 +158,8 @@ async fn follow_booking(app: &App, record: &pb::FeedChange) -> Result<()> {
         ChangeKind::SwappedIn => None,
         _ => return Ok(()),
     };
-    let Ok(hold) = HoldId::from_slice(&change.hold_id) else { return Ok(()) };
+    let id = if record.split_of.is_empty() { &change.hold_id } else { &record.split_of };
+    let Ok(hold) = HoldId::from_slice(id) else { return Ok(()) };
     let row = bookings::by_hold(&app.store, &shows::id_of(&record.trip_id), hold).await?;
     let Some(row) = row.filter(|row| !row.has_ended()) else { return Ok(()) };
     // An archived trip has run, unless its times say otherwise.

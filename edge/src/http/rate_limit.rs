@@ -67,11 +67,12 @@ impl RateLimits {
         method: &Method,
         route: &str,
         caller: &Caller,
+        picker_token: Option<&str>,
         address: IpAddr,
     ) -> Result<()> {
         let route = route.strip_prefix("/api/v1").unwrap_or(route);
         let under = |prefixes: &[&str]| prefixes.iter().any(|prefix| route.starts_with(prefix));
-        let (limiter, account) = match (route, caller.id()) {
+        let (limiter, account) = match (route, caller.id().or(picker_token)) {
             (
                 "/auth/login" | "/auth/me/erase" | "/auth/forgot-password" | "/auth/reset-password",
                 _,
@@ -82,7 +83,7 @@ impl RateLimits {
             (_, id) if method.is_safe() && under(&self.browse_prefixes) => (&self.browse, id),
             (_, None) => (&self.general, None),
             ("/bookings/reserve" | "/v1/inventory/lock" | "/journeys", id) => (&self.reserve, id),
-            ("/seasons/{id}/reserve", id) => (&self.reserve, id),
+            ("/season-tickets/{id}/reserve", id) => (&self.reserve, id),
             ("/bookings/{id}/exchanges" | "/bookings/{id}/seat-changes", id) => (&self.reserve, id),
             ("/bookings/{id}/returns" | "/exchanges/{id}/cancel", id) => (&self.cancel, id),
             ("/waitlist", id) if !method.is_safe() => (&self.reserve, id),
@@ -103,6 +104,7 @@ impl RateLimits {
                         "/seasons",
                         "/feed",
                         "/check-ins",
+                        "/picker-tokens",
                     ]) =>
             {
                 (&self.gateway, id)

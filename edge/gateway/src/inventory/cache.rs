@@ -18,8 +18,10 @@ use tokio::time::Instant;
 use unicode_normalization::UnicodeNormalization as _;
 use utoipa::IntoParams;
 
+use super::general_sale::{self, Access};
 use super::seat_map::{self, SeatAvailability};
-use super::{general_sale, holds, views};
+use super::seating::Snapshot;
+use super::{holds, views};
 
 const TTL: Duration = Duration::from_millis(250);
 /// Limits the reads that `min_version` can cause.
@@ -48,7 +50,25 @@ impl ReadQuery {
     }
 
     pub fn of_legs(legs: Legs) -> Self {
-        Self { from_stop: Some(legs.from()), to_stop: Some(legs.to()), min_version: None }
+        Self::default().with_legs(legs)
+    }
+
+    pub(crate) fn of_stops(from_stop: Option<u16>, to_stop: Option<u16>) -> Self {
+        Self { from_stop, to_stop, min_version: None }
+    }
+
+    pub(crate) fn with_legs(self, legs: Legs) -> Self {
+        Self { from_stop: Some(legs.from()), to_stop: Some(legs.to()), ..self }
+    }
+
+    /// `u64::MAX` asks for a read that starts after the call.
+    pub(crate) fn with_min_version(self, version: u64) -> Self {
+        Self { min_version: Some(version), ..self }
+    }
+
+    #[must_use]
+    pub fn since(self, version: u64) -> Self {
+        Self { min_version: Some(version), ..self }
     }
 
     pub fn legs(self) -> Result<Option<Legs>> {
@@ -72,12 +92,34 @@ pub enum Audience {
     Gateway,
 }
 
+/// An [`Audience`], or a buyer with any channel and entitlements.
+#[derive(Clone, Debug)]
+pub enum Viewer {
+    Buyer(Access),
+    /// Sees all places and its own writes.
+    Seller,
+}
+
+impl From<Audience> for Viewer {
+    fn from(audience: Audience) -> Self {
+        match audience {
+            Audience::Public => Self::Buyer(Access::default()),
+            Audience::Wheelchair => {
+                let entitlements = views::Entitlement::to_wire(views::Entitlement::WHEELCHAIR);
+                Self::Buyer(Access { entitlements, ..Access::default() })
+            }
+            Audience::Gateway => Self::Seller,
+        }
+    }
+}
+
 pub struct CachedTrip {
     pub trip: pb::GetTripResponse,
     started: Instant,
     json: OnceLock<Tagged>,
     availability: OnceLock<Tagged>,
     layout_id: OnceLock<String>,
+    pub(crate) seating: OnceLock<Arc<Snapshot>>,
 }
 
 impl CachedTrip {
@@ -86,13 +128,17 @@ impl CachedTrip {
         self.json.get_or_init(encode).respond(request, "application/json")
     }
 
-    pub fn respond_with_availability(&self, request: &HeaderMap) -> Response {
-        let view = || Data::from(SeatAvailability::new(&self.trip, self.layout_id()));
+    pub(crate) fn respond_with_availability(
+        &self,
+        request: &HeaderMap,
+        plan_url: String,
+    ) -> Response {
+        let view = || Data::from(SeatAvailability::new(&self.trip, self.layout_id(), plan_url));
         let body = self.availability.get_or_init(|| Tagged::new(to_json(&view()).into()));
         body.respond(request, "application/json")
     }
 
-    fn layout_id(&self) -> &str {
+    pub(crate) fn layout_id(&self) -> &str {
         self.layout_id.get_or_init(|| seat_map::layout_id(&self.trip))
     }
 }
@@ -103,9 +149,10 @@ struct Key {
     trip: TripId,
     legs: Option<Legs>,
     detail: Detail,
-    /// `None` for the public.
+    viewer: Viewer,
+    /// `None` for a buyer.
+    #[expect(dead_code, reason = "it only tells keys apart")]
     writes: Option<u64>,
-    wheelchair: bool,
     newer_than: Option<Instant>,
 }
 
@@ -142,11 +189,20 @@ impl TripCache {
         detail: Detail,
         audience: Audience,
     ) -> Result<Arc<CachedTrip>> {
+        self.get_for(trip, query, detail, &audience.into()).await
+    }
+
+    pub(crate) async fn get_for(
+        &self,
+        trip: &TripId,
+        query: ReadQuery,
+        detail: Detail,
+        viewer: &Viewer,
+    ) -> Result<Arc<CachedTrip>> {
         let writes =
-            (audience == Audience::Gateway).then(|| self.writes(trip).load(Ordering::SeqCst));
-        let (legs, wheelchair) = (query.legs()?, audience == Audience::Wheelchair);
-        let mut key =
-            Key { trip: trip.clone(), legs, detail, writes, wheelchair, newer_than: None };
+            matches!(viewer, Viewer::Seller).then(|| self.writes(trip).load(Ordering::SeqCst));
+        let (legs, viewer) = (query.legs()?, viewer.clone());
+        let mut key = Key { trip: trip.clone(), legs, detail, viewer, writes, newer_than: None };
         let called = Instant::now();
         // Callers that find the same read too old share its successor. A read that started after
         // this call is current, whatever version was asked for.
@@ -163,13 +219,15 @@ impl TripCache {
     async fn load(&self, key: &Key) -> Result<Arc<CachedTrip>> {
         let started = Instant::now();
         let view = TripView { seats: key.detail == Detail::Seats, legs: key.legs, stale: false };
-        let stated = if key.wheelchair { views::Entitlement::WHEELCHAIR } else { &[] };
-        let trip = match key.writes {
-            Some(_) => self.cluster.call(&key.trip, |client| client.trip(&key.trip, view)).await?,
-            None => general_sale::read_entitled(&self.cluster, &key.trip, view, stated).await?,
+        let id = &key.trip;
+        let trip = match &key.viewer {
+            Viewer::Seller => self.cluster.call(id, |client| client.trip(id, view)).await?,
+            Viewer::Buyer(access) => {
+                general_sale::read_for(&self.cluster, id, view, access).await?
+            }
         };
-        let (json, availability, layout_id) = Default::default();
-        Ok(Arc::new(CachedTrip { trip, started, json, availability, layout_id }))
+        let (json, availability, layout_id, seating) = Default::default();
+        Ok(Arc::new(CachedTrip { trip, started, json, availability, layout_id, seating }))
     }
 
     /// The trip's layout with this id, as a response body.
@@ -207,7 +265,7 @@ impl TripCache {
         self.standing_zones.invalidate(trip.as_str()).await;
     }
 
-    pub(super) fn record_write(&self, trip: &TripId) {
+    pub(crate) fn record_write(&self, trip: &TripId) {
         self.writes(trip).fetch_add(1, Ordering::SeqCst);
     }
 

@@ -8,7 +8,7 @@ use client_sdk::pb;
 
 use super::gate::{self, Access};
 use super::items::{Item, ReserveRequest};
-use super::reserve::Grant;
+use super::reserve::{Grant, label_seats};
 use super::writer::Written;
 use crate::app::App;
 use crate::catalog::shows::Show;
@@ -46,8 +46,10 @@ pub async fn reservation(
         let quote = items[0].quote(app, true).await?;
         let quote = items[0].granted(app, quote, &hold.fare_class).await?;
         let (seats, expires_at_ms) = (hold.seats.clone(), hold.expires_at_ms);
-        let grant = Grant { id, fence: hold.fence, seats, expires_at_ms };
-        let order = Order::new(vec![grant.into_booking(&app.config, user_id, &items[0], quote)]);
+        let grant = Grant { id, fence: hold.fence, seats, segments: Vec::new(), expires_at_ms };
+        let mut booking = grant.into_booking(&app.config, user_id, &items[0], quote);
+        label_seats(app, &items[0], &mut booking).await;
+        let order = Order::new(vec![booking]);
         let written = admitted.record(app, app.booking_writer.slot()?, order.into()).await?;
         if let Written::OverLimit(refusal) = written {
             return Err(refusal);

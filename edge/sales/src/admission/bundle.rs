@@ -1,5 +1,7 @@
 //! Holds the places of a journey or a season ticket, on all trips or none.
 
+use std::collections::BTreeSet;
+
 use base::error::{Error, Result};
 use client_sdk::ids::TripId;
 use client_sdk::pb::bundle_part::Hold;
@@ -9,8 +11,28 @@ use client_sdk::{HoldBundle, HoldSeason, Outcome, pb};
 use super::items::{Item, Quote, in_trip};
 use super::reserve::Grant;
 use crate::app::App;
+use crate::catalog::versions;
 use crate::ids::OrderId;
 use crate::orders::bookings::Booking;
+
+/// A bundle has several trips, each once, and needs cluster version 4.
+#[base::boxed]
+pub(super) async fn is_possible(app: &App, trips: &[TripId]) -> Result<bool> {
+    if trips.len() < 2 || BTreeSet::from_iter(trips).len() < trips.len() {
+        return Ok(false);
+    }
+    for (position, trip) in trips.iter().enumerate() {
+        match versions::has_version_4(app, trip).await {
+            Ok(false) => return Ok(false),
+            Err(error) if error.status() >= 500 => {
+                return Err(in_trip(error, position, trips.len()));
+            }
+            // The bundle's own refusal names a trip that has ended.
+            _ => {}
+        }
+    }
+    Ok(true)
+}
 
 /// Also returns whether an earlier request made the bundle, so that it may have ended.
 #[base::boxed]
@@ -36,6 +58,7 @@ pub(super) async fn hold(
             id: id.booking(bookings.len()),
             fence: part.fence,
             seats: if named.is_empty() { part.seats } else { named.clone() },
+            segments: Vec::new(),
             expires_at_ms: held.value.expires_at_ms,
         };
         let booking = grant.into_booking(&app.config, user, item, quote);

@@ -46,6 +46,9 @@ pub struct ReserveRequest {
     /// seats that are kept for this. Name the seats, unless the quantity is 1.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wheelchair: bool,
+    /// With a quantity: allows seat changes if no seats are free for the whole ride.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub split_seats: bool,
 }
 
 impl ReserveRequest {
@@ -243,6 +246,7 @@ impl Item {
             to_stop: Some(self.legs.to()),
             channel: self.channel.clone(),
             after_departure: self.by_staff,
+            split_seats: self.request.split_seats,
             cheapest_class: self.takes_class(),
             override_rules: self.by_staff && terms.has_selection_rules,
             ..HoldRequest::default()

@@ -26,7 +26,7 @@ use crate::app::App;
 use crate::ids::OrderId;
 use crate::orders::bookings::{self, Booking, BookingStatus};
 use crate::orders::ride::Ride;
-use crate::orders::{Order, deadlines};
+use crate::orders::{Order, deadlines, split};
 use crate::payments::amounts;
 use crate::payments::records::PaymentMethod;
 
@@ -69,17 +69,21 @@ pub(crate) async fn place(
     let order = OrderId::of_first_booking(id);
     let granted = match items {
         [item] => hold(app, user, id, item, quotes.remove(0)).await.map(|it| (vec![it.0], it.1)),
-        _ => bundle::hold(app, user, order, items, quotes).await,
+        _ => hold_several(app, user, order, items, quotes).await,
     };
     let (mut bookings, replayed) = granted.inspect_err(|error| {
-        let may_be_held = error.status() >= 500 && !error.is(pb::Code::Overloaded);
+        let may_be_held =
+            error.status() >= 500 && (items.len() > 1 || !error.is(pb::Code::Overloaded));
         if may_be_held && key.is_none() {
             Surplus { trips: bundle::trips(items), order, fence: None }.release_later(app);
         }
     })?;
     crash::point("hold_granted");
     let fingerprint = fingerprint::of(items, &zones);
-    bookings.iter_mut().for_each(|booking| booking.fingerprint = fingerprint);
+    for (booking, item) in bookings.iter_mut().zip(items) {
+        booking.fingerprint = fingerprint;
+        label_seats(app, item, booking).await;
+    }
     let order = Arc::new(Order::new(bookings));
     if replayed {
         Box::pin(ensure_recoverable(app, items, &order)).await?;
@@ -106,6 +110,57 @@ pub(crate) async fn place(
     Ok(Placed { order, replayed: false })
 }
 
+/// Holds a bundle, or else one trip after the other.
+#[base::boxed]
+async fn hold_several(
+    app: &App,
+    user: &str,
+    order: OrderId,
+    items: &[Item],
+    quotes: Vec<Quote>,
+) -> Result<(Vec<Booking>, bool)> {
+    if bundle::is_possible(app, &bundle::trips(items)).await? {
+        return bundle::hold(app, user, order, items, quotes).await;
+    }
+    let (mut bookings, mut any_replayed) = (Vec::new(), false);
+    for (position, (item, quote)) in items.iter().zip(quotes).enumerate() {
+        match hold(app, user, order.booking(position), item, quote).await {
+            Ok((booking, replayed)) => {
+                bookings.push(Booking { journey_id: Some(order), ..booking });
+                any_replayed |= replayed;
+            }
+            Err(error) => {
+                let is_refusal = error.status() < 500;
+                if is_refusal
+                    && position > 0
+                    && !bookings::exists(&app.store, bookings[0].id).await?
+                {
+                    surplus::release(app, items, &Order::new(bookings)).await;
+                }
+                return Err(in_trip(error, position, items.len()));
+            }
+        }
+    }
+    if let Some(deadline) = bookings.iter().map(|booking| booking.expires_at).min() {
+        bookings.iter_mut().for_each(|booking| booking.expires_at = deadline);
+    }
+    Ok((bookings, any_replayed))
+}
+
+/// A failure does not cost the buyer the hold. The confirmation then adds the labels.
+pub(super) async fn label_seats(app: &App, item: &Item, booking: &mut Booking) {
+    if item.show.terms.geometry_id == 0 || booking.seats.is_empty() {
+        return;
+    }
+    match app.shows.seat_labels(&app.cluster, &item.show).await {
+        Ok(labels) => {
+            booking.ride.seat_labels = labels.only(&booking.seats);
+            split::label(&mut booking.seat_changes, &labels);
+        }
+        Err(error) => tracing::warn!(booking = %booking.id, %error, "cannot read seat labels"),
+    }
+}
+
 /// Also returns whether the cluster replayed an earlier grant.
 async fn hold(
     app: &App,
@@ -126,7 +181,8 @@ async fn hold(
     };
     let quote = item.granted(app, quote, &held.fare_class).await?;
     let seats = holds::granted_seats(command, held.seats);
-    let grant = Grant { id, fence: held.fence, seats, expires_at_ms: held.expires_at_ms };
+    let segments = held.places.map(|places| places.segments).unwrap_or_default();
+    let grant = Grant { id, fence: held.fence, seats, segments, expires_at_ms: held.expires_at_ms };
     Ok((grant.into_booking(&app.config, user, item, quote), held.replayed))
 }
 
@@ -150,6 +206,8 @@ pub(super) struct Grant {
     pub id: HoldId,
     pub fence: u64,
     pub seats: Vec<String>,
+    /// Empty unless the booking is split.
+    pub segments: Vec<pb::SeatSegment>,
     pub expires_at_ms: u64,
 }
 
@@ -171,6 +229,7 @@ impl Grant {
             fingerprint: 0,
             fence: self.fence.cast_signed(),
             seats: self.seats,
+            seat_changes: split::changes(&item.show, &self.segments),
             zone: quote.zone,
             quantity: quote.fares.quantity(),
             from_stop: item.legs.from(),

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use base::error::Result;
+use base::error::{Error, Result};
 use base::jobs::worker::retry_delay_ms;
 use client_sdk::ids::TripId;
 use client_sdk::{Release, ReleaseBundle};
@@ -24,7 +24,7 @@ const MAX_DELAY_MS: u64 = 10_000;
 const MAX_ATTEMPTS: u32 = 360;
 static RETRYING: Semaphore = Semaphore::const_new(10_000);
 
-/// The hold or the bundle of an order.
+/// The holds or the bundle of an order.
 pub(super) struct Surplus {
     /// In the order of the request.
     pub(super) trips: Vec<TripId>,
@@ -70,18 +70,24 @@ impl Surplus {
 
     /// Fails only if another attempt can succeed.
     async fn release(&self, app: &App) -> Result<()> {
-        // A bundle's lead part is held first, so the bundle can always be found there.
-        let Some(lead) = self.trips.iter().max() else { return Ok(()) };
-        let released = if self.trips.len() == 1 {
-            let release = Release::new(lead, self.order.booking(0));
-            app.cluster.call(lead, |client| client.release(release)).await.map(drop)
-        } else {
-            let release = ReleaseBundle::new(lead, self.order.bundle());
-            app.cluster.call_on_all(&self.trips, |it| it.release_bundle(release)).await.map(drop)
-        };
-        match released {
-            Err(error) if matches!(error.status(), 423 | 429 | 500..) => Err(error),
+        let unless_temporary = |error: Error| match error.status() {
+            423 | 429 | 500.. => Err(error),
             _ => Ok(()),
+        };
+        // A bundle's lead part is held first, so the bundle can always be found there.
+        if let Some(lead) = self.trips.iter().max()
+            && bundle::is_possible(app, &self.trips).await?
+        {
+            let release = ReleaseBundle::new(lead, self.order.bundle());
+            let released = app.cluster.call_on_all(&self.trips, |it| it.release_bundle(release));
+            return released.await.map(drop).or_else(unless_temporary);
         }
+        let mut result = Ok(());
+        for (position, trip) in self.trips.iter().enumerate() {
+            let release = Release::new(trip, self.order.booking(position));
+            let released = app.cluster.call(trip, |client| client.release(release)).await;
+            result = result.and(released.map(drop).or_else(unless_temporary));
+        }
+        result
     }
 }

@@ -2,6 +2,7 @@
 
 use base::error::{Code, Error, Result};
 use base::time::Time;
+use client_sdk::pb;
 use identity::audit;
 use serde::Deserialize;
 use serde_json::json;
@@ -12,7 +13,7 @@ use super::agent::Agent;
 use crate::admission::gate;
 use crate::admission::items::ReserveRequest;
 use crate::app::App;
-use crate::orders::bookings::Booking;
+use crate::orders::bookings::{self, Booking};
 use crate::orders::returns::Conditions;
 use crate::orders::tickets::Ticket;
 use crate::orders::{BookingView, places};
@@ -34,6 +35,9 @@ pub(super) fn check<'a>(
 ) -> Result<&'a str> {
     if ticket.is_void() {
         return Err(Code::CONFLICT.error("the ticket is no longer valid"));
+    } else if booking.is_split() {
+        let message = "a ticket with seat changes cannot be moved; exchange it instead";
+        return Err(Code::from(pb::Code::NotSupported).error(message));
     } else if agent.is_buyer() {
         Conditions::new(&app.config, booking, false).check_unused(
             ticket,
@@ -66,7 +70,10 @@ pub(super) async fn run<'a>(
         places::swap(app, &booking, present, &wanted).await?;
     }
     if let Some(actor) = agent.actor(&booking) {
-        let (subject, details) = (order.id().to_string(), json!({"seats": [present, wanted]}));
+        let mut labels = booking.ride.seat_labels.clone();
+        labels.copy(&bookings::get(&app.store, booking.id).await?.ride.seat_labels, [&wanted]);
+        let details = labels.add_to(json!({}), &[present.to_owned(), wanted]);
+        let subject = order.id().to_string();
         audit::submit(&app.store, actor, "order.change_seat", &subject, details).await?;
     }
     booking.view(app).await

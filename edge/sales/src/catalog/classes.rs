@@ -1,13 +1,20 @@
 //! The prices of a show's fare classes. The cluster has their limits, and grants their places.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use base::error::Result;
 use base::store::columns::{from_json, stored_as, to_json};
 use base::store::{Transaction, sql};
+use client_sdk::pb;
+use gateway::inventory::cache::{Audience, Detail, ReadQuery};
 use serde::{Deserialize, Serialize};
 
 use super::shows::Show;
+use crate::app::App;
+
+/// A list shows the ordinary fare rather than wait longer for a shard that is down.
+const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The class of the ordinary fare, which has no limit and the last rank. A refused hold id stays
 /// refused, so a request for the cheapest class must succeed when all others are closed.
@@ -23,6 +30,21 @@ impl ClassPrices {
     pub(crate) fn of(&self, class: &str) -> Option<u32> {
         self.0.get(class).copied()
     }
+}
+
+/// Of the classes that have a place for the whole trip. `None` also if the cluster does not answer.
+#[base::boxed]
+pub(super) async fn lowest_open_price(app: &App, show: &Show) -> Option<u32> {
+    if !show.terms.sells_by_class {
+        return None;
+    }
+    let read = app.trips.get(&show.trip_id, ReadQuery::default(), Detail::Totals, Audience::Public);
+    let read = tokio::time::timeout(READ_TIMEOUT, read).await.ok()?.ok()?;
+    let is_open = |class: &&pb::FareClass| {
+        let mut zones = read.trip.zones.iter().filter(|it| it.totals.is_some_and(|it| it.free > 0));
+        class.available > 0 && zones.any(|it| class.zone.is_empty() || class.zone == it.zone)
+    };
+    read.trip.classes.iter().filter(is_open).filter_map(|it| show.class_prices.of(&it.name)).min()
 }
 
 /// Sets or removes one price.
@@ -44,6 +66,7 @@ pub(crate) async fn set_price(
 }
 
 pub(super) async fn clear_prices(tx: &mut Transaction, show: &str) -> Result<()> {
-    let update = sql!("UPDATE shows SET class_prices = '{}' WHERE id = $1", show);
+    let update =
+        sql!("UPDATE shows SET class_prices = '{}', schedule_classes = '{}' WHERE id = $1", show);
     update.execute(&mut **tx).await.map(drop)
 }

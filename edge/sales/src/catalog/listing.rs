@@ -5,6 +5,7 @@ use base::http::{Page, Paging};
 use base::store::Statement;
 use base::time::Time;
 use base::validate;
+use futures::future::try_join_all;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
@@ -77,9 +78,7 @@ async fn page(
     bind: impl Fn(Statement) -> Statement,
 ) -> Result<Page<ShowView>> {
     let page: Page<Show> = paging.select(&app.store, source, ORDER, bind).await?;
-    let mut views = Vec::new();
-    for show in &page.data {
-        views.push(ShowView::load(app, show).await?);
-    }
+    let views = Vec::from_iter(page.data.iter().map(|show| ShowView::for_buyers(app, show)));
+    let views = try_join_all(views).await?;
     Ok(page.with(views))
 }

@@ -9,6 +9,7 @@ use base::error::{Code, Result};
 use base::http::{Created, Data, Json, Page, Paging, Path, Query};
 use gateway::inventory::cache::{Audience, Detail, ReadQuery};
 use gateway::inventory::seat_map::{LayoutSeat, SeatAvailability};
+use gateway::inventory::seating::{SeatMap, Seating};
 use gateway::inventory::views::Trip;
 use gateway::inventory::watch::{self, Cursor};
 use identity::accounts::users::Role;
@@ -36,6 +37,8 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(get_show_seats))
         .routes(routes!(get_show_availability))
         .routes(routes!(get_show_layout))
+        .routes(routes!(get_show_seating))
+        .routes(routes!(stream_show_seating))
         .routes(routes!(watch_show))
 }
 
@@ -113,7 +116,7 @@ async fn publish_trip(
 #[utoipa::path(get, path = "/api/v1/shows/{id}", responses((status = 200, body = Data<ShowView>)))]
 async fn get_show(State(app): State<App>, Path(id): Path<String>) -> Result<Data<ShowView>> {
     let show = app.shows.published(&id).await?;
-    let mut view = ShowView::load(&app, &show).await?;
+    let mut view = ShowView::for_buyers(&app, &show).await?;
     view.description = app.shows.description(&show).await?;
     Ok(view.into())
 }
@@ -185,10 +188,38 @@ async fn get_show_availability(
     Query(needs): Query<Needs>,
     headers: HeaderMap,
 ) -> Result<Response> {
-    let show = app.shows.published(&id).await?;
+    Ok(seat_map(&app, &id, query, needs).await?.respond_with_availability(&headers))
+}
+
+async fn seat_map(app: &App, id: &str, query: ReadQuery, needs: Needs) -> Result<SeatMap> {
+    let show = app.shows.published(id).await?;
     let audience = if needs.wheelchair { Audience::Wheelchair } else { Audience::Public };
-    let read = app.trips.get(&show.trip_id, query, Detail::Seats, audience).await?;
-    Ok(read.respond_with_availability(&headers))
+    SeatMap::read(app, &show.trip_id, query, audience.into()).await
+}
+
+/// Read which seats of a show's plan can be bought
+#[utoipa::path(get, path = "/api/v1/shows/{id}/seating", params(ReadQuery, Needs),
+    responses((status = 200, body = Data<Seating>), (status = 304)))]
+async fn get_show_seating(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    Query(query): Query<ReadQuery>,
+    Query(needs): Query<Needs>,
+    headers: HeaderMap,
+) -> Result<Response> {
+    Ok(seat_map(&app, &id, query, needs).await?.respond(&headers))
+}
+
+/// Stream which seats of a show's plan can be bought
+#[utoipa::path(get, path = "/api/v1/shows/{id}/seating/stream", params(ReadQuery, Needs),
+    responses((status = 200, body = String, content_type = "text/event-stream")))]
+async fn stream_show_seating(
+    State(app): State<App>,
+    Path(id): Path<String>,
+    Query(query): Query<ReadQuery>,
+    Query(needs): Query<Needs>,
+) -> Result<Response> {
+    Ok(seat_map(&app, &id, query, needs).await?.stream(&app, None, None))
 }
 
 /// Read a show's seats, without their state

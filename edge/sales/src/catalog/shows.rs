@@ -15,7 +15,7 @@ use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::classes::{ClassPrices, REGULAR};
+use super::classes::{self, ClassPrices, REGULAR};
 use super::events::Status;
 use super::fare_tables::BaseFares;
 use super::pricing::{Price, PricedZone};
@@ -95,6 +95,12 @@ pub struct Terms {
     time_zones: TimeZones,
     /// See [`layout_hash`].
     layout: Option<u64>,
+    /// 0 if the layout has no geometry.
+    #[serde(default)]
+    pub geometry_id: u64,
+    /// Whether the trip's own prices replace its route's fare table.
+    #[serde(default)]
+    pub ignores_fare_table: bool,
     /// Whether holds ask for the cheapest fare class.
     #[serde(default)]
     pub sells_by_class: bool,
@@ -124,6 +130,8 @@ impl Terms {
             prices: Some(offer.prices.clone()),
             incarnation: Some(trip.incarnation),
             layout: Some(layout_hash(trip)),
+            geometry_id: trip.geometry_id,
+            ignores_fare_table: offer.ignores_fare_table,
             sells_by_class: trip.classes.iter().any(|class| class.name == REGULAR),
             has_selection_rules: rules.whole_units || rules.no_single_gaps,
         }
@@ -135,6 +143,7 @@ impl Terms {
             currency: self.currency.clone(),
             prices: self.prices.clone().unwrap_or_else(by_zone),
             waiting_room: self.waiting_room,
+            ignores_fare_table: self.ignores_fare_table,
             close_at_departure: false,
             time_zones: Arc::new(self.time_zones.clone()),
         }
@@ -267,7 +276,7 @@ pub struct ShowView {
     starts_at: Option<Time>,
     ends_at: Option<Time>,
     currency: String,
-    /// The cheapest ticket for the whole trip.
+    /// The cheapest ticket for the whole trip. For buyers, this includes the open fare classes.
     min_price: i64,
     waiting_room: bool,
     /// Whether buyers must queue now, because of `waiting_room` or the load.
@@ -280,6 +289,15 @@ impl ShowView {
     pub async fn load(app: &App, show: &Show) -> Result<Self> {
         let fares = BaseFares::load(app, show, show.terms.legs(None)?).await?;
         Ok(Self::new(show, &fares, &app.config))
+    }
+
+    /// Like [`Self::load`], with the price of the cheapest fare class that has a place.
+    pub(super) async fn for_buyers(app: &App, show: &Show) -> Result<Self> {
+        let mut view = Self::load(app, show).await?;
+        if let Some(price) = classes::lowest_open_price(app, show).await {
+            view.min_price = view.min_price.min(price.into());
+        }
+        Ok(view)
     }
 
     fn new(show: &Show, fares: &BaseFares, config: &Config) -> Self {
@@ -314,6 +332,8 @@ pub struct Offer {
     #[doc(hidden)]
     pub prices: Vec<Price>,
     pub(super) waiting_room: bool,
+    #[doc(hidden)]
+    pub ignores_fare_table: bool,
     pub(super) close_at_departure: bool,
     time_zones: Arc<TimeZones>,
 }
@@ -329,6 +349,7 @@ impl Offer {
             currency: currency.to_ascii_uppercase(),
             prices,
             waiting_room,
+            ignores_fare_table: false,
             close_at_departure: true,
             time_zones: Arc::default(),
         })

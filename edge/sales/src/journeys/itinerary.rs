@@ -1,6 +1,7 @@
 //! Checks that trips can be travelled one after the other and paid together.
 
-use base::error::{Error, Result};
+use base::error::{Code, Error, Result};
+use client_sdk::pb;
 
 use crate::admission::items::{Item, ReserveRequest, in_trip};
 use crate::app::App;
@@ -15,8 +16,16 @@ pub(super) async fn resolve(app: &App, requests: Vec<ReserveRequest>) -> Result<
     }
     let mut items = Vec::new();
     for (position, request) in requests.into_iter().enumerate() {
+        if request.split_seats && trips > 1 {
+            let message = "a ride with seat changes must be reserved by itself";
+            return Err(in_trip(
+                Code::from(pb::Code::NotSupported).error(message),
+                position,
+                trips,
+            ));
+        }
         let item = Item::resolve(app, request).await.map_err(|e| in_trip(e, position, trips))?;
-        if let Some(reason) = mismatch(&items, &item) {
+        if let Some(reason) = items.last().and_then(|previous| mismatch(previous, &item)) {
             let error = Error::invalid(&format!("trips[{position}]"), reason);
             return Err(in_trip(error, position, trips));
         }
@@ -26,11 +35,7 @@ pub(super) async fn resolve(app: &App, requests: Vec<ReserveRequest>) -> Result<
 }
 
 /// The stops need not be the same: a passenger can change stations or return from elsewhere.
-fn mismatch(earlier: &[Item], next: &Item) -> Option<String> {
-    if earlier.iter().any(|item| item.show.id == next.show.id) {
-        return Some("is in the journey twice; reserve the two rides separately".into());
-    }
-    let previous = earlier.last()?;
+fn mismatch(previous: &Item, next: &Item) -> Option<String> {
     let (before, after) = (&previous.show.terms, &next.show.terms);
     if before.currency != after.currency {
         return Some(format!("is sold in {}, not in {}", after.currency, before.currency));

@@ -15,6 +15,7 @@ use utoipa::ToSchema;
 
 use super::exchange::Exchange;
 use super::ride::Ride;
+use super::split::{self, SeatChange};
 use crate::catalog::refund_policy::RefundPolicy;
 use crate::ids::{OrderId, PaymentId};
 use crate::payments::records::PaymentStatus;
@@ -52,6 +53,8 @@ pub struct Booking {
     /// The fencing token of the grant that created the row.
     pub fence: i64,
     pub seats: Vec<String>,
+    /// In travel order. `seats` are then those at the start.
+    pub seat_changes: Vec<SeatChange>,
     pub zone: Option<String>,
     pub quantity: u32,
     pub from_stop: u16,
@@ -78,7 +81,8 @@ pub struct Booking {
 }
 row!(Booking: id, hold_id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone,
     quantity, from_stop, to_stop, ride, fares, fare_class, amount, currency, status, payment_id,
-    refund_status, end_reason, expires_at, created_at, traceparent, refund_policy, exchange);
+    refund_status, end_reason, expires_at, created_at, traceparent, refund_policy, exchange,
+    seat_changes);
 
 impl Booking {
     pub fn order_id(&self) -> OrderId {
@@ -114,7 +118,7 @@ impl Booking {
             let names = |seats: &[String]| BTreeSet::from_iter(seats.iter().map(normalized));
             self.seats == hold.seats || names(&self.seats) == names(&hold.seats)
         };
-        same_places && hold.legs == Some(legs)
+        same_places && split::whole_ride(hold) == legs && self.has_changes_of(hold)
     }
 
     /// How many places of returned or exchanged tickets the hold still has.
@@ -192,7 +196,7 @@ pub async fn exists(store: &Store, id: HoldId) -> Result<bool> {
 
 const INSERTED_COLUMNS: &str = "id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, \
     seats, zone, quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at, \
-    hold_id, traceparent, ride, fare_class, refund_policy";
+    hold_id, traceparent, ride, fare_class, seat_changes, refund_policy";
 static INSERT: LazyLock<BulkInsert> =
     LazyLock::new(|| BulkInsert::new("bookings", INSERTED_COLUMNS, "ON CONFLICT DO NOTHING"));
 static INSERT_RETURNING: LazyLock<BulkInsert> = LazyLock::new(|| {
@@ -237,6 +241,7 @@ fn bind(insert: Statement, row: &&Booking) -> Statement {
         .bind(&row.traceparent)
         .bind(&row.ride)
         .bind(&row.fare_class)
+        .bind(&row.seat_changes)
         .bind(&row.refund_policy)
 }
 
@@ -244,12 +249,13 @@ pub(super) async fn update(tx: &mut Transaction, booking: &Booking) -> Result<()
     let update = "UPDATE bookings SET status = $2, payment_id = $3, expires_at = $4,
             refund_status = $5, end_reason = $6, seats = $7, zone = $8, quantity = $9,
             from_stop = $10, to_stop = $11, ride = $12, fares = $13, amount = $14, starts_at = $15,
-            journey_id = $16, refund_policy = $17, exchange = $18
+            journey_id = $16, refund_policy = $17, exchange = $18, seat_changes = $19
         WHERE id = $1";
     let Booking { id, status, payment_id, expires_at, refund_status, end_reason, .. } = booking;
     let Booking { seats, zone, quantity, from_stop, to_stop, ride, fares, amount, .. } = booking;
     let update = sql!(update, id, status, payment_id, expires_at, refund_status, end_reason, seats);
     let update = update.bind(zone).bind(quantity).bind(from_stop).bind(to_stop).bind(ride);
     let update = update.bind(fares).bind(amount).bind(&ride.starts_at).bind(&booking.journey_id);
-    update.bind(&booking.refund_policy).bind(&booking.exchange).execute(&mut **tx).await.map(drop)
+    let update = update.bind(&booking.refund_policy).bind(&booking.exchange);
+    update.bind(&booking.seat_changes).execute(&mut **tx).await.map(drop)
 }

@@ -82,6 +82,9 @@ impl Order {
             return Err(Code::CONFLICT.error("the ticket is no longer valid"));
         }
         tickets.iter().try_for_each(|ticket| conditions.check_exchange(ticket, now))?;
+        if let Some(first) = tickets.first() {
+            self.booking(first.id.booking)?.check_separable(tickets.len(), "exchanged")?;
+        }
         if self.exchange_count() >= MAX_EXCHANGES {
             let message = format!("an order can have at most {MAX_EXCHANGES} exchanges");
             return Err(Code::CONFLICT.error(message));
@@ -191,12 +194,12 @@ impl Change {
         let Some((old, tickets)) = old.zip(self.order.tickets_to_exchange(exchange)) else {
             return false;
         };
-        let Exchange { fee, credit, .. } = *exchange;
+        let Exchange { fee, credit, amount_due, .. } = *exchange;
         let retained = Retained { kind: RefundKind::Exchange, fee, credit };
         let refund = self.give_up(&old, &tickets, retained, EXCHANGED);
         (exchange.refund, exchange.completed) = (refund, true);
         new.payment_id = new.payment_id.or(old.payment_id);
-        let notice = Notice::Returned { tickets, fee, exchanged: true };
+        let notice = Notice::Exchanged { tickets, fee, paid: amount_due };
         self.effects.extend([Effect::CopyHolders(new.id), Effect::Announce(old.id, notice)]);
         self.log(EventKind::Exchanged, &Booking { quantity: new.quantity, amount: -credit, ..old });
         self.log(EventKind::Exchanged, &Booking { amount: credit, ..new.clone() });

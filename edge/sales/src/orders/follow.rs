@@ -12,7 +12,9 @@ use super::events::EventKind;
 use super::notices::Notice;
 use super::repayment::Retained;
 use super::ride::Ride;
+use super::split::SeatChange;
 use super::tickets::{self, Ticket, TicketState};
+use crate::catalog::seat_labels::SeatLabels;
 
 const ALL_CANCELLED: &str = "the operator cancelled the booking";
 const PLACES_CANCELLED: &str = "the operator cancelled part of the booking";
@@ -22,7 +24,7 @@ const POSTPONEMENT_S: u32 = 6 * 3600;
 /// What the cluster has of one booking.
 pub(super) struct Observation {
     pub(super) hold: Hold,
-    /// The booking's own if its stops or its trip are gone.
+    /// The booking's own if its stops or its trip are gone. A live hold's has its seats' labels.
     pub(super) ride: Ride,
     /// Those of its seats that were cancelled rather than swapped, oldest first, as far as known.
     pub(super) cancelled_seats: Vec<String>,
@@ -34,6 +36,7 @@ pub(super) struct Observation {
 pub(super) enum Hold {
     Live {
         places: Vec<Place>,
+        seat_changes: Vec<SeatChange>,
         from_stop: u16,
         to_stop: u16,
     },
@@ -67,8 +70,9 @@ impl Change {
         let cancelled = |whole_trip, explanation| Notice::Cancelled { whole_trip, explanation };
         let is_ticketed = old.status == BookingStatus::Confirmed;
         let (reason, notice) = match &seen.hold {
-            &Hold::Live { ref places, from_stop, to_stop } => {
-                let new = Booking { from_stop, to_stop, ride: seen.ride.clone(), ..old.clone() };
+            &Hold::Live { ref places, ref seat_changes, from_stop, to_stop } => {
+                let (ride, seat_changes) = (seen.ride.clone(), seat_changes.clone());
+                let new = Booking { from_stop, to_stop, ride, seat_changes, ..old.clone() };
                 if is_ticketed {
                     return self.move_tickets(old, new, places, seen);
                 }
@@ -156,6 +160,8 @@ impl Change {
                 *ticket = new;
             }
         }
+        new.ride.seat_labels = self.labels_of_tickets(&old, &places, &seen.ride.seat_labels);
+        let former_texts = former_texts(&old, &new, &former_seats);
         if new != old {
             self.effects.push(Effect::RenderTickets(old.id));
         }
@@ -163,14 +169,27 @@ impl Change {
         let swapped = old.ride.was_swapped_for(&new.ride) && !seen.is_event;
         let matters = swapped
             || former_seats != new.seats
+            || former_texts != new.ride.seat_labels.texts(&new.seats)
+            || !old.changes_like(&new)
             || !old.ride.has_times_of(&new.ride)
             || old.ride.venue != new.ride.venue;
         if matters && !(old.ride.is_over(self.now) && new.ride.is_over(self.now)) {
-            let notice = Notice::Changed { former: old.ride.into(), former_seats, swapped };
+            let notice = Notice::Changed { former: old.ride.into(), former_texts, swapped };
             self.effects.push(Effect::Announce(old.id, notice));
         }
         self.replace(new);
         self.end_stale_exchanges();
+    }
+
+    /// A ticket that has none of the hold's `places` keeps the label that it had.
+    fn labels_of_tickets(&self, old: &Booking, places: &[Place], held: &SeatLabels) -> SeatLabels {
+        let tickets = || self.order.tickets_of(old.id);
+        let mut labels = old.ride.seat_labels.only(tickets().filter_map(|it| it.seat.as_ref()));
+        let names = places.iter().filter_map(|place| place.seat.as_ref());
+        let names: HashSet<String> = names.map(|seat| seat.nfc().collect()).collect();
+        let live = tickets().filter(|it| !it.is_void()).filter_map(|it| it.seat.as_ref());
+        labels.copy(held, live.filter(|seat| names.contains(&String::from_iter(seat.nfc()))));
+        labels
     }
 
     /// The seat of a returned ticket stays in the hold until a job frees it. Also counts those.
@@ -195,6 +214,17 @@ impl Change {
         self.repay(&part, Retained::default(), PLACES_CANCELLED);
         self.effects.push(Effect::Announce(booking.id, Notice::voided(&part, PLACES_CANCELLED)));
     }
+}
+
+/// What the buyer has read for these seats. A seat that only gains or loses its label counts as
+/// unchanged, and so has its present text.
+fn former_texts(old: &Booking, new: &Booking, seats: &[String]) -> Vec<String> {
+    let label = |booking: &Booking, seat: &String| booking.ride.seat_labels.get(Some(seat));
+    let text = |seat: &String| match (label(old, seat), label(new, seat)) {
+        (Some(_), None) if new.seats.contains(seat) => seat.clone(),
+        (former, now) => former.or(now).unwrap_or_else(|| seat.clone()),
+    };
+    seats.iter().map(text).collect()
 }
 
 /// Returns the tickets on their present places, and those without one, each sorted by number.

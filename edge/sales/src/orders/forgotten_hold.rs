@@ -12,8 +12,12 @@ use crate::app::App;
 use crate::catalog::classes::REGULAR;
 use crate::catalog::shows::Show;
 
-/// A bank debit takes days, and the cluster remembers an expired hold for less.
+/// A bank debit takes days, and the cluster remembers an expired hold for less. The seats of a
+/// split booking cannot be asked for by name, so its payment is refunded.
 pub(super) async fn retake(app: &App, booking: &mut Booking) -> Result<()> {
+    if booking.is_split() {
+        return Ok(());
+    }
     let read = Read::new(app, booking).await?;
     let ride = Ride::new(&read.show, booking.from_stop, booking.to_stop, &app.config);
     let is_as_sold = booking.ride.has_stops_of(&ride) && !read.is_replaced(booking);

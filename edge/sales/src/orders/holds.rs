@@ -1,7 +1,7 @@
 //! The calls that take a purchase's holds through its payment.
 //!
 //! An order of several trips is one bundle. Any other booking has a plain hold: a single one, an
-//! exchange, a journey of release 0.1.0, and a booking that has [left its bundle](unbundle).
+//! exchange, a journey that no bundle can express, and one that has [left its bundle](unbundle).
 
 use std::time::Duration;
 

@@ -41,6 +41,7 @@ pub mod ride;
 mod rows;
 pub(crate) mod saga;
 mod settlement;
+pub mod split;
 pub mod sync;
 pub mod tickets;
 pub mod unknown;
@@ -58,7 +59,7 @@ use crate::payments::webhook;
 pub use self::order::Order;
 pub use self::purchase::Purchase;
 pub use self::rows::{by_reference, get, of};
-pub use self::views::BookingView;
+pub use self::views::{BookingView, TicketView};
 
 pub const SERVICE: Service = Service {
     routes: || {

@@ -10,6 +10,7 @@ use super::Order;
 use super::bookings::{Booking, BookingStatus};
 use super::follow::{Hold, Observation, Place};
 use super::ride::Ride;
+use super::split;
 use super::tickets::MAX_CODES;
 use crate::app::App;
 use crate::catalog::shows::{self, Show};
@@ -86,16 +87,27 @@ impl Read {
         let hold = match (self.live_hold(booking), trip) {
             (Some(hold), _) if !booking.owns(hold) => Hold::Transferred,
             (Some(hold), _) => {
-                let legs = hold.legs.unwrap_or_default();
+                let legs = split::whole_ride(hold);
                 let (from_stop, to_stop) = (legs.from as u16, legs.to as u16);
                 ride = Ride::new(show, from_stop, to_stop, &app.config);
+                let mut seat_changes = split::changes(show, &hold.segments);
+                if !hold.seats.is_empty() {
+                    let labels = app.shows.seat_labels(&app.cluster, show).await?;
+                    ride.seat_labels = labels.only(&hold.seats);
+                    split::label(&mut seat_changes, &labels);
+                }
                 // A returned seat that is not free yet can hide a cancellation from the count.
                 let may_be_hidden = order.tickets_of(booking.id).any(|ticket| ticket.is_void())
                     && booking.seats.iter().any(|seat| !hold.seats.contains(seat));
                 if hold.seats.len() < booking.seats.len() || may_be_hidden {
                     cancelled_seats = cancellations(app, show, booking, hold).await?;
                 }
-                Hold::Live { places: places(app, show, hold).await?, from_stop, to_stop }
+                Hold::Live {
+                    places: places(app, show, hold).await?,
+                    seat_changes,
+                    from_stop,
+                    to_stop,
+                }
             }
             (None, Some(trip)) if trip.cancelled => {
                 Hold::TripCancelled { explanation: show.cancel_reason.clone() }

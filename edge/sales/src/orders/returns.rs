@@ -130,6 +130,7 @@ impl Change {
         conditions: Conditions,
     ) -> Result<Returned> {
         tickets.iter().try_for_each(|ticket| conditions.check_return(ticket, self.now))?;
+        booking.check_separable(tickets.len(), "returned")?;
         let fee = tickets.iter().map(|ticket| conditions.return_fee(ticket)).sum();
         let is_whole = tickets.len() == booking.quantity as usize;
         let reason = if is_whole { CANCELLED } else { RETURNED };
@@ -138,7 +139,7 @@ impl Change {
         let returned = Returned { refund, fee };
         // Otherwise the message about the provider's refund says it all.
         if !is_whole || fee > 0 || refund == 0 || self.order.cash_owed(&booking.tenant_id) > 0 {
-            let notice = Notice::Returned { tickets: tickets.to_vec(), fee, exchanged: false };
+            let notice = Notice::Returned { tickets: tickets.to_vec(), fee };
             self.effects.push(Effect::Announce(booking.id, notice));
         }
         self.end_stale_exchanges();

@@ -8,6 +8,8 @@ use utoipa::ToSchema;
 use super::Order;
 use super::bookings::{Booking, BookingStatus};
 use super::exchange::Exchange;
+use super::split::SeatChange;
+use super::tickets::Ticket;
 use crate::app::App;
 use crate::catalog::refund_policy::RefundPolicy;
 use crate::catalog::shows::Show;
@@ -38,6 +40,11 @@ pub struct BookingView {
     pub departs_at: Option<Time>,
     arrives_at: Option<Time>,
     seats: Vec<String>,
+    /// What to show for `seats`, such as "Stalls, row C, seat 12". Absent if they have no labels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seat_labels: Option<Vec<String>>,
+    /// Where the party changes seats, in travel order. `seats` are then those at the start.
+    seat_changes: Vec<SeatChange>,
     /// Null if the seats are in several zones.
     zone: Option<String>,
     quantity: u32,
@@ -92,6 +99,16 @@ impl From<&Exchange> for ExchangeView {
     }
 }
 
+#[derive(Serialize, ToSchema)]
+#[schema(as = OrderTicket)]
+pub struct TicketView {
+    #[serde(flatten)]
+    pub ticket: Ticket,
+    /// What to show for `seat`, such as "Stalls, row C, seat 12". Absent if it has no label.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seat_label: Option<String>,
+}
+
 impl Booking {
     pub async fn view(&self, app: &App) -> Result<BookingView> {
         let order = super::of(&app.store, self.clone()).await?;
@@ -100,6 +117,12 @@ impl Booking {
 }
 
 impl Order {
+    pub fn ticket_view(&self, ticket: &Ticket) -> TicketView {
+        let booking = self.booking(ticket.id.booking).ok();
+        let seat_label = booking.and_then(|it| it.ride.seat_labels.get(ticket.seat.as_ref()));
+        TicketView { ticket: ticket.clone(), seat_label }
+    }
+
     pub async fn views(&self, app: &App) -> Result<Vec<BookingView>> {
         let mut views = Vec::new();
         for booking in &self.bookings {
@@ -130,6 +153,8 @@ impl Order {
             departs_at: ride.origin.time,
             arrives_at: ride.destination.time,
             seats: booking.seats.clone(),
+            seat_labels: ride.seat_labels.list(&booking.seats),
+            seat_changes: booking.seat_changes.clone(),
             zone: booking.zone.clone(),
             quantity: booking.quantity,
             fares: booking.fares.clone(),

@@ -10,7 +10,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::{Passenger, Tariff, totals_by_zone};
+use super::{Passenger, Tariff, free_with_changes, totals_by_zone};
 use crate::app::{App, Routes};
 use crate::catalog::pricing::PricedZone;
 
@@ -25,6 +25,9 @@ pub(super) fn routes() -> Routes {
 struct ZoneFares {
     zone: String,
     available: u32,
+    /// The seats for a request with `split_seats`. Set if few are `available`, and this is more.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    available_with_changes: Option<u32>,
     /// The price of one ticket, by passenger type, in the cheapest fare class that is open.
     prices: BTreeMap<String, i64>,
     /// The price rules were too much work for this request, so a base fare is shown.
@@ -71,7 +74,15 @@ impl ZoneFares {
             Some(cheapest) => (cheapest.prices.clone(), Some(classes), Some(regular)),
             None => (regular, None, None),
         };
-        Self { zone: zone.name.clone(), available, prices, estimated, classes, regular_prices }
+        Self {
+            zone: zone.name.clone(),
+            available,
+            available_with_changes: None,
+            prices,
+            estimated,
+            classes,
+            regular_prices,
+        }
     }
 }
 
@@ -87,10 +98,13 @@ async fn list_fares(
     let legs = show.terms.legs(query.legs()?)?;
     let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await?;
     let mut tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
+    let with_changes = free_with_changes(&app, &show, legs, &read.trip).await?;
     let (totals, mut fares) = (totals_by_zone(&read.trip), Vec::new());
     for zone in &show.terms.zones {
         let available = totals.get(zone.name.as_str()).map_or(0, |totals| totals.free);
-        fares.push(ZoneFares::new(&mut tariff, zone, available));
+        let available_with_changes = with_changes.get(&zone.name).copied();
+        let own = ZoneFares::new(&mut tariff, zone, available);
+        fares.push(ZoneFares { available_with_changes, ..own });
         // A venue can have hundreds of zones.
         tokio::task::coop::consume_budget().await;
     }

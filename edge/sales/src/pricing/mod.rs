@@ -7,6 +7,7 @@ mod fares;
 mod preview;
 mod rule_routes;
 mod rule_set;
+mod split_offers;
 mod tariff;
 
 pub use self::fares::{Fare, Fares, Passenger};
@@ -17,6 +18,7 @@ use self::rule_set::PriceRules;
 use crate::app::Service;
 use crate::rules::RuleSets;
 
+pub use self::split_offers::free_with_changes;
 pub use self::tariff::{Places, Tariff, minutes_until, totals_by_zone};
 
 pub const SERVICE: Service = Service {

@@ -28,7 +28,7 @@ pub(crate) use self::shop_routes::AvailabilityCache;
 pub(crate) const SERVICE: Service = Service {
     routes: staff_routes::routes,
     direct_routes: shop_routes::routes,
-    browse: &["/seasons"],
+    browse: &["/season-tickets"],
     audit_labels: &["SELECT title, 0 FROM seasons WHERE id = $1 AND tenant_id = $2"],
     ..Service::NONE
 };

@@ -26,8 +26,8 @@ const MAX_CACHED_SEASONS: u64 = 100;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .routes(routes!(list_seasons))
-        .routes(routes!(get_season))
+        .routes(routes!(list_season_tickets))
+        .routes(routes!(get_season_ticket))
         .routes(routes!(get_season_availability))
         .routes(routes!(reserve_season))
 }
@@ -39,9 +39,9 @@ struct SeasonListing {
 }
 
 /// List the seasons whose last show is yet to start, those that end first at the top
-#[utoipa::path(get, path = "/api/v1/seasons", params(Paging),
+#[utoipa::path(get, path = "/api/v1/season-tickets", params(Paging),
     responses((status = 200, body = Page<SeasonListing>)))]
-async fn list_seasons(
+async fn list_season_tickets(
     State(app): State<App>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<SeasonListing>> {
@@ -58,9 +58,12 @@ async fn list_seasons(
 }
 
 /// Read a season with its remaining dates and their price
-#[utoipa::path(get, path = "/api/v1/seasons/{id}",
+#[utoipa::path(get, path = "/api/v1/season-tickets/{id}",
     responses((status = 200, body = Data<SeasonView>)))]
-async fn get_season(State(app): State<App>, Path(id): Path<String>) -> Result<Data<SeasonView>> {
+async fn get_season_ticket(
+    State(app): State<App>,
+    Path(id): Path<String>,
+) -> Result<Data<SeasonView>> {
     Ok(Season::get(&app.store, &id).await?.view(&app).await?.into())
 }
 
@@ -88,7 +91,7 @@ impl Default for AvailabilityCache {
 }
 
 /// Read the places that are free on all remaining dates of a season
-#[utoipa::path(get, path = "/api/v1/seasons/{id}/availability",
+#[utoipa::path(get, path = "/api/v1/season-tickets/{id}/availability",
     responses((status = 200, body = Data<SeasonAvailability>)))]
 async fn get_season_availability(
     State(app): State<App>,
@@ -128,7 +131,7 @@ struct SeasonTicketRequest {
 }
 
 /// Reserve the same places on all remaining dates of a season, as one order
-#[utoipa::path(post, path = "/api/v1/seasons/{id}/reserve", security(("token" = [])),
+#[utoipa::path(post, path = "/api/v1/season-tickets/{id}/reserve", security(("token" = [])),
     params(("Queue-Token" = Option<String>, Header, description = "The waiting room's pass")),
     responses((status = 201, body = Data<JourneyView>), (status = 303, description = "Queue")))]
 async fn reserve_season(

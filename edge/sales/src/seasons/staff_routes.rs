@@ -26,7 +26,9 @@ use crate::ids::MAX_BOOKINGS;
 const MAX_SEASONS: i64 = 20;
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(list_own_seasons, create_season)).routes(routes!(delete_season))
+    Routes::new()
+        .routes(routes!(list_own_seasons, create_season))
+        .routes(routes!(delete_own_season))
 }
 
 /// List the organisation's seasons, the latest first
@@ -127,7 +129,7 @@ fn check_prices(app: &App, show: &Show, prices: &[SeasonPrice]) -> Result<()> {
 /// Take a season off sale. Its shows and its tickets stay
 #[utoipa::path(delete, path = "/api/v1/catalog/seasons/{id}",
     security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Empty>)))]
-async fn delete_season(
+async fn delete_own_season(
     State(app): State<App>,
     staff: Staff<can::Catalog>,
     Path(id): Path<String>,

@@ -12,6 +12,7 @@ use super::keys;
 use crate::app::App;
 use crate::catalog::shows::Show;
 use crate::orders::bookings::{Booking, BookingStatus};
+use crate::orders::split::TicketSeatChange;
 use crate::orders::tickets::Ticket;
 use crate::orders::{self, Order, holders, ride, sync};
 use crate::payments::records::PaymentMethod;
@@ -51,6 +52,8 @@ pub struct Page {
     pub code: String,
     /// The passenger's name, or else the buyer's.
     pub holder: String,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub seat_changes: Vec<TicketSeatChange>,
     #[serde(skip)]
     pub checked_in_at: Option<Time>,
 }
@@ -80,7 +83,8 @@ impl Content {
         let names = holders::of_order(store, order.id()).await?;
         let sign = |(claims, ticket): (Claims, &Ticket)| {
             let (holder, checked_in_at) = (names.get(ticket.id).to_owned(), ticket.checked_in_at);
-            key.sign(&claims).map(|code| Page { claims, code, holder, checked_in_at })
+            let seat_changes = booking.changes_of(claims.seat.as_ref());
+            key.sign(&claims).map(|code| Page { claims, code, holder, seat_changes, checked_in_at })
         };
         let pages =
             claims(config, &order, booking, &show).into_iter().map(sign).collect::<Result<_>>()?;
@@ -129,6 +133,7 @@ pub(super) fn claims<'a>(
         from: short(&ride.origin.name),
         to: short(&ride.destination.name),
         seat: None,
+        label: None,
         zone: booking.zone.as_ref().map(short),
         fare: None,
         group: Some(booking.quantity),
@@ -142,6 +147,7 @@ pub(super) fn claims<'a>(
     let single = |ticket: &Ticket| Claims {
         n: ticket.id.number,
         seat: ticket.seat.clone(),
+        label: ride.seat_labels.get(ticket.seat.as_ref()),
         zone: Some(short(&ticket.zone)),
         fare: Some(ticket.passenger.to_string()),
         group: None,

@@ -18,6 +18,7 @@ use crate::ids::TicketId;
 use crate::orders::bookings::Booking;
 use crate::orders::locked::Locked;
 use crate::orders::ride::Ride;
+use crate::orders::split::TicketSeatChange;
 use crate::orders::tickets::{self, Scan};
 use crate::orders::{Order, bookings, holders, sync};
 
@@ -51,6 +52,8 @@ pub(super) struct Conditions {
 pub(super) struct Admission {
     /// As it is now, whatever the code says.
     ticket: Ticket,
+    /// Where the passenger changes seats, in travel order.
+    seat_changes: Vec<TicketSeatChange>,
     title: String,
     /// Set for a performance, whose stops have no meaningful names.
     venue: Option<String>,
@@ -122,9 +125,11 @@ impl Check<'_> {
         let locked = Locked::begin(self.app, stored.order_id()).await?;
         let booking = locked.change.order.booking(stored.id)?.clone();
         let (present, first) = self.present(&locked.change.order, &booking)?;
-        // Codes of earlier releases have no zone if the booking has several.
+        // Codes of earlier releases have no zone if the booking has several. A seat that has only
+        // gained or lost its label is the same.
         let outdated = self.scanned.clone().is_some_and(|scanned| {
-            Claims { zone: scanned.zone.or(present.zone.clone()), ..scanned } != present
+            let label = present.label.clone().map(|now| scanned.label.unwrap_or(now));
+            Claims { zone: scanned.zone.or(present.zone.clone()), label, ..scanned } != present
         });
         let (ticket, ride) = (Ticket::from(present), &booking.ride);
         self.ensure_trip(&ticket, ride)?;
@@ -140,6 +145,7 @@ impl Check<'_> {
             None => self.record(locked, &booking).await?,
         };
         Ok(Admission {
+            seat_changes: booking.changes_of(ticket.seat.as_ref()),
             ticket,
             title: ride.title.clone(),
             venue: self.venue(ride),
@@ -198,7 +204,8 @@ impl Check<'_> {
         usage::add(&mut locked.tx, &booking.tenant_id, Meter::CheckIns, 1).await?;
         if self.scanned.is_none() {
             let actor = Actor::user(&booking.tenant_id, self.inspector.id);
-            let (order, details) = (booking.order_id().to_string(), json!({"seats": seats}));
+            let order = booking.order_id().to_string();
+            let details = booking.ride.seat_labels.add_to(json!({}), &seats);
             audit::record(&mut locked.tx, actor, "order.check_in", &order, details).await?;
         }
         locked.commit().await?;

@@ -1,12 +1,13 @@
 //! A trip's passenger list, and finding a passenger that has no code to show.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Data, Path, Query};
-use base::store::{row, sql};
+use base::store::{Statement, row, sql};
 use base::time::Time;
 use base::validate;
 use client_sdk::ids::HoldId;
@@ -18,26 +19,35 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use crate::app::{App, Routes};
+use crate::catalog::seat_labels::SeatLabels;
 use crate::catalog::shows::{self, Show, ShowView};
 use crate::ids::TicketId;
 use crate::orders;
 use crate::orders::holders::{self, Holders};
 use crate::orders::ride::Ride;
+use crate::orders::split::{self, SeatChange, TicketSeatChange};
 use crate::pricing::Passenger;
 
 const MAX_FOUND: usize = 100;
 /// A driver gets the shop's own passengers rather than wait longer for a shard that is down.
 const CLUSTER_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The statements for the tickets and for their bookings' rides. A ride has the labels of all its
+/// seats, so it is read only once.
 macro_rules! live_tickets {
     ($filter:literal) => {
-        concat!(
+        [concat!(
             "SELECT t.id, o.reference, t.seat, t.zone, t.passenger, t.checked_in_at, b.from_stop,
-                b.to_stop, b.ride
+                b.to_stop, b.seat_changes,
+                CASE WHEN b.seat_changes = '[]' THEN '[]' ELSE b.seats END AS first_seats
             FROM tickets t JOIN bookings b ON b.id = t.booking_id JOIN orders o ON o.id = t.order_id
             WHERE t.state <> 'void' AND ",
             $filter
-        )
+        ), concat!(
+            "SELECT id, ride FROM bookings WHERE id IN (SELECT booking_id FROM tickets t WHERE ",
+            $filter,
+            ")"
+        )]
     };
 }
 
@@ -64,6 +74,9 @@ struct ListedPassenger {
     /// The order's, or that of the outside seller.
     reference: Option<String>,
     seat: Option<String>,
+    /// What to show for `seat`, such as "Stalls, row C, seat 12". Absent if it has no label.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seat_label: Option<String>,
     zone: String,
     passenger: Option<Passenger>,
     from_stop: u32,
@@ -72,15 +85,7 @@ struct ListedPassenger {
     wheelchair: bool,
     checked_in_at: Option<Time>,
     /// For a split booking, in travel order. `seat` is the first seat.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    seat_changes: Option<Vec<SeatChange>>,
-}
-
-#[derive(Serialize, ToSchema)]
-#[schema(as = PassengerSeatChange)]
-struct SeatChange {
-    stop: u32,
-    seat: String,
+    seat_changes: Vec<TicketSeatChange>,
 }
 
 /// List a trip's passengers by boarding stop
@@ -97,7 +102,7 @@ async fn list_passengers(
     let manifest = manifest.ok().and_then(Result::ok);
     let (rows, names) = of_show(&app, &show).await?;
     let complete = manifest.is_some();
-    let passengers = manifest.unwrap_or_default().passengers(&rows, &names);
+    let passengers = manifest.unwrap_or_default().passengers(&show, &rows, &names);
     Ok(PassengerList { show: ShowView::load(&app, &show).await?, passengers, complete }.into())
 }
 
@@ -135,7 +140,7 @@ async fn find_passengers(
         let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
         let (mut rows, names) = of_show(&app, &show).await?;
         let matching = BTreeSet::from_iter(names.matching(&typed));
-        rows.retain(|row| matching.contains(&row.id));
+        rows.retain(|(row, _)| matching.contains(&row.id));
         found = results(rows, &names);
     }
     Ok(found.into())
@@ -146,25 +151,34 @@ async fn by_reference(app: &App, org: &str, typed: &str) -> Result<Vec<FoundPass
         Err(error) if error.status() == 404 => return Ok(Vec::new()),
         order => order?,
     };
-    let select = sql!(live_tickets!("t.order_id = $1 AND t.tenant_id = $2"), order, org);
-    Ok(results(select.all(&app.store.reader).await?, &holders::of_order(&app.store, order).await?))
+    let selects = live_tickets!("t.order_id = $1 AND t.tenant_id = $2");
+    let rows = read(app, selects.map(|select| sql!(select, order, org))).await?;
+    Ok(results(rows, &holders::of_order(&app.store, order).await?))
 }
 
-fn results(mut rows: Vec<Row>, names: &Holders) -> Vec<FoundPassenger> {
-    rows.sort_by_key(|row| (row.ride.starts_at, row.id));
-    Vec::from_iter(rows.into_iter().take(MAX_FOUND).map(|row| FoundPassenger {
-        passenger: row.listed(names),
-        title: row.ride.title,
-        departs_at: row.ride.origin.time,
-        time_zone: row.ride.origin.time_zone,
+async fn read(app: &App, [tickets, rides]: [Statement; 2]) -> Result<Rows> {
+    let rows: Vec<Row> = tickets.all(&app.store.reader).await?;
+    let rides: Vec<BookedRide> = rides.all(&app.store.reader).await?;
+    let rides = BTreeMap::from_iter(rides.into_iter().map(|it| (it.id, Arc::new(it.ride))));
+    let with_ride = |row: Row| rides.get(&row.id.booking).map(|ride| (row, ride.clone()));
+    Ok(rows.into_iter().filter_map(with_ride).collect())
+}
+
+fn results(mut rows: Rows, names: &Holders) -> Vec<FoundPassenger> {
+    rows.sort_by_key(|(row, ride)| (ride.starts_at, row.id));
+    Vec::from_iter(rows.into_iter().take(MAX_FOUND).map(|(row, ride)| FoundPassenger {
+        passenger: row.listed(&ride, names),
+        title: ride.title.clone(),
+        departs_at: ride.origin.time,
+        time_zone: ride.origin.time_zone.clone(),
     }))
 }
 
 /// Leaves out the tickets of an earlier trip with the same id.
-async fn of_show(app: &App, show: &Show) -> Result<(Vec<Row>, Holders)> {
-    let mut rows: Vec<Row> =
-        sql!(live_tickets!("t.show_id = $1"), show.id).all(&app.store.reader).await?;
-    rows.retain(|row| row.ride.is_on(show.terms.incarnation));
+async fn of_show(app: &App, show: &Show) -> Result<(Rows, Holders)> {
+    let selects = live_tickets!("t.show_id = $1");
+    let mut rows = read(app, selects.map(|select| sql!(select, show.id))).await?;
+    rows.retain(|(_, ride)| ride.is_on(show.terms.incarnation));
     Ok((rows, holders::of_show(&app.store, &show.id).await?))
 }
 
@@ -178,34 +192,42 @@ struct Row {
     checked_in_at: Option<Time>,
     from_stop: u32,
     to_stop: u32,
+    seat_changes: Vec<SeatChange>,
+    /// Of the whole party. Empty unless it changes seats.
+    first_seats: Vec<String>,
+}
+row!(Row: id, reference, seat, zone, passenger, checked_in_at, from_stop, to_stop, seat_changes,
+    first_seats);
+
+type Rows = Vec<(Row, Arc<Ride>)>;
+
+struct BookedRide {
+    id: HoldId,
     ride: Ride,
 }
-row!(Row: id, reference, seat, zone, passenger, checked_in_at, from_stop, to_stop, ride);
+row!(BookedRide: id, ride);
 
 impl Row {
-    fn listed(&self, names: &Holders) -> ListedPassenger {
+    fn listed(&self, ride: &Ride, names: &Holders) -> ListedPassenger {
         ListedPassenger {
             ticket_id: Some(self.id.to_string()),
             name: names.get(self.id).to_owned(),
             reference: Some(self.reference.clone()),
             seat: self.seat.clone(),
+            seat_label: ride.seat_labels.get(self.seat.as_ref()),
             zone: self.zone.clone(),
             passenger: Some(self.passenger),
             from_stop: self.from_stop,
             to_stop: self.to_stop,
             wheelchair: false,
             checked_in_at: self.checked_in_at,
-            seat_changes: None,
+            seat_changes: split::of_passenger(
+                &self.seat_changes,
+                &self.first_seats,
+                self.seat.as_ref(),
+            ),
         }
     }
-}
-
-/// Where the passenger with this position in the party moves.
-fn seat_changes(later: &[pb::GetHoldResponse], position: usize) -> Vec<SeatChange> {
-    let change = |segment: &pb::GetHoldResponse| {
-        Some(SeatChange { stop: segment.legs?.from, seat: segment.seats.get(position)?.clone() })
-    };
-    later.iter().filter_map(change).collect()
 }
 
 /// The cluster's side of a trip.
@@ -217,8 +239,8 @@ struct Manifest {
     stated: BTreeMap<HoldId, u32>,
     /// The bookings of other sellers, and those that were transferred away from the shop.
     outside: Vec<pb::GetHoldResponse>,
-    /// The later segments of split bookings, by booking and in travel order.
-    segments: BTreeMap<HoldId, Vec<pb::GetHoldResponse>>,
+    /// Read only if there are `outside` bookings.
+    labels: Arc<SeatLabels>,
 }
 
 impl Manifest {
@@ -226,7 +248,8 @@ impl Manifest {
     async fn read(app: &App, show: &Show) -> Result<Self> {
         let id = &show.trip_id;
         let (_, mut holds) = app.cluster.trip_with_holds(id).await?;
-        holds.sort_by_key(|hold| hold.legs.unwrap_or_default().from);
+        // The first segment stands for a split booking.
+        holds.retain(|hold| hold.state() == pb::HoldState::Confirmed && hold.split_of.is_empty());
         let trip = app.cluster.call(id, |client| client.trip(id, TripView::with_seats())).await?;
         if !show.terms.describe(&trip) {
             return Err(Error::not_found("trip"));
@@ -238,11 +261,7 @@ impl Manifest {
         let own: HashMap<_, _> = own.iter().map(|(hold, id, buyer)| (hold, (id, buyer))).collect();
         let seats = trip.seats.into_iter().enumerate().map(|seat| (seat.1.name.clone(), seat));
         let mut manifest = Self { seats: seats.collect(), ..Self::default() };
-        for hold in holds.into_iter().filter(|hold| hold.state() == pb::HoldState::Confirmed) {
-            if let Ok(first) = HoldId::from_slice(&hold.split_of) {
-                manifest.segments.entry(first).or_default().push(hold);
-                continue;
-            }
+        for hold in holds {
             let booking = own.get(&HoldId::from_slice(&hold.hold_id)?.to_string());
             if let Some((id, _)) = booking {
                 manifest.stated.insert(id.parse()?, hold.entitlements);
@@ -251,18 +270,22 @@ impl Manifest {
                 manifest.outside.push(hold);
             }
         }
+        if !manifest.outside.is_empty() {
+            manifest.labels = app.shows.seat_labels(&app.cluster, show).await?;
+        }
         Ok(manifest)
     }
 
-    fn passengers(&self, rows: &[Row], names: &Holders) -> Vec<ListedPassenger> {
-        let own = rows.iter().map(|row| {
+    fn passengers(&self, show: &Show, rows: &Rows, names: &Holders) -> Vec<ListedPassenger> {
+        let own = rows.iter().map(|(row, ride)| {
             let stated = self.stated.get(&row.id.booking).copied().unwrap_or(0);
             ListedPassenger {
                 wheelchair: self.is_wheelchair(row.seat.as_ref(), stated),
-                ..row.listed(names)
+                ..row.listed(ride, names)
             }
         });
-        let mut all = Vec::from_iter(own.chain(self.outside.iter().flat_map(|it| self.places(it))));
+        let mut all =
+            Vec::from_iter(own.chain(self.outside.iter().flat_map(|it| self.places(show, it))));
         all.sort_by_cached_key(|it| {
             let position = self.seat(it.seat.as_ref()).map_or(usize::MAX, |seat| seat.0);
             (it.from_stop, position, it.name.to_lowercase(), it.ticket_id.clone())
@@ -270,19 +293,19 @@ impl Manifest {
         all
     }
 
-    fn places(&self, hold: &pb::GetHoldResponse) -> Vec<ListedPassenger> {
-        let legs = hold.legs.unwrap_or_default();
-        let later = HoldId::from_slice(&hold.hold_id).ok().and_then(|id| self.segments.get(&id));
-        let last = later.and_then(|later| later.last()).unwrap_or(hold);
+    fn places(&self, show: &Show, hold: &pb::GetHoldResponse) -> Vec<ListedPassenger> {
+        let (legs, mut changes) = (split::whole_ride(hold), split::changes(show, &hold.segments));
+        split::label(&mut changes, &self.labels);
         let count = hold.seats.len().max(hold.quantity as usize);
-        let seats = (0..count).map(|at| (at, hold.seats.get(at)));
-        Vec::from_iter(seats.map(|(at, seat)| ListedPassenger {
+        let seats = (0..count).map(|at| hold.seats.get(at));
+        Vec::from_iter(seats.map(|seat| ListedPassenger {
             reference: non_empty(&hold.reference),
             seat: seat.cloned(),
+            seat_label: self.labels.get(seat),
             zone: self.seat(seat).map_or(&hold.zone, |seat| &seat.1.zone).clone(),
             from_stop: legs.from,
-            to_stop: last.legs.unwrap_or_default().to,
-            seat_changes: later.map(|later| seat_changes(later, at)),
+            to_stop: legs.to,
+            seat_changes: split::of_passenger(&changes, &hold.seats, seat),
             wheelchair: self.is_wheelchair(seat, hold.entitlements),
             ..ListedPassenger::default()
         }))

@@ -17,6 +17,7 @@ use super::content::{Content, Page};
 use super::{Link, keys};
 use crate::app::{App, Routes};
 use crate::orders::bookings;
+use crate::orders::split::TicketSeatChange;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -39,6 +40,8 @@ struct IssuedTicket {
     ticket: Ticket,
     /// The text of the QR code.
     code: String,
+    /// In travel order. `seat` is then the first seat.
+    seat_changes: Vec<TicketSeatChange>,
     checked_in_at: Option<Time>,
 }
 
@@ -53,10 +56,14 @@ async fn list_booking_tickets(
     let booking = bookings::get_if(&app.store, &id, |owner| user.is_admin_or(owner)).await?;
     let Link { path, expires_at } = Link::new(&app, booking.id);
     let pages = Content::current(&app, booking).await?.pages;
-    let tickets =
-        Vec::from_iter(pages.into_iter().map(|Page { claims, code, checked_in_at, .. }| {
-            IssuedTicket { ticket: claims.into(), code, checked_in_at }
-        }));
+    let tickets = Vec::from_iter(pages.into_iter().map(
+        |Page { claims, code, seat_changes, checked_in_at, .. }| IssuedTicket {
+            ticket: claims.into(),
+            code,
+            seat_changes,
+            checked_in_at,
+        },
+    ));
     Ok(BookingTickets { pdf_url: path, pdf_url_expires_at: expires_at, tickets }.into())
 }
 

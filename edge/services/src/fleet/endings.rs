@@ -36,7 +36,8 @@ impl Endings {
         holds: impl IntoIterator<Item = &'a pb::GetHoldResponse>,
     ) -> Self {
         let mut endings = Self::default();
-        for hold in holds {
+        // The first segment stands for a split booking.
+        for hold in holds.into_iter().filter(|hold| hold.split_of.is_empty()) {
             let is_block = hold.state() == pb::HoldState::Unspecified;
             let set = if is_block { &mut endings.allocations } else { &mut endings.bookings };
             set.insert(entry(trip, &hex::encode(&hold.hold_id)));

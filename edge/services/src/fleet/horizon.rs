@@ -193,7 +193,9 @@ async fn open_missing(template: &Template<'_>) -> Result<()> {
     };
     publish::all(app, &left_over, &offer, origin).await?;
     let opened = plans::with_trips(app, org, new.len(), Box::pin(open_all)).await?;
-    let schedule = Some((schedule.id.as_str(), schedule.revision));
+    // Fare classes are set by the update that follows.
+    let revision = if terms.classes.is_empty() { schedule.revision } else { 0 };
+    let schedule = Some((schedule.id.as_str(), revision));
     let origin = Origin { bus: Some(&bus.id), schedule, ..origin };
     publish::all(app, &opened, &offer, origin).await.map(drop)
 }

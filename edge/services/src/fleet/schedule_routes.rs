@@ -13,6 +13,7 @@ use identity::orgs::plans::{self, Resource};
 use identity::orgs::{self, Member, Staff, can};
 use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::pricing::Price;
+use sales::catalog::schedule_classes::{self, ScheduleClass};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
@@ -58,6 +59,9 @@ struct ScheduleRequest {
     /// The default is the organisation's. It cannot be changed.
     currency: Option<String>,
     prices: Vec<Price>,
+    /// Fare classes of every trip. Without this field, they stay as they are.
+    #[schema(max_items = 8)]
+    classes: Option<Vec<ScheduleClass>>,
     #[serde(default)]
     waiting_room: bool,
     #[serde(default)]
@@ -73,7 +77,12 @@ struct ScheduleRequest {
 }
 
 impl ScheduleRequest {
-    fn definition(&self, line: &Line, currency: &str) -> Result<Definition> {
+    fn definition(
+        &self,
+        line: &Line,
+        currency: &str,
+        classes: &[ScheduleClass],
+    ) -> Result<Definition> {
         let mut weekdays = self.weekdays.clone().unwrap_or_else(|| Weekday::ALL.into());
         weekdays.sort_unstable();
         weekdays.dedup();
@@ -100,6 +109,7 @@ impl ScheduleRequest {
             )?,
             currency: self.currency.as_deref().unwrap_or(currency).to_ascii_uppercase(),
             prices: self.prices.clone(),
+            classes: self.classes.as_deref().unwrap_or(classes).to_vec(),
             waiting_room: self.waiting_room,
         })
     }
@@ -229,8 +239,15 @@ async fn revise(
     let line = named_in("route_id", lines::get(db, &org.id, &body.route_id).await)?;
     let bus = named_in("bus_id", buses::get(db, &org.id, &body.bus_id).await)?;
     let currency = old.as_ref().map_or(&org.currency, |old| &old.definition.currency);
-    let definition = body.definition(&line, currency)?;
+    let classes = old.as_ref().map(|old| old.definition.classes.as_slice());
+    let mut definition = body.definition(&line, currency, classes.unwrap_or_default())?;
     bus.offer(&app.config, &definition.currency, &definition.prices, false)?;
+    schedule_classes::check(
+        &app.config,
+        &definition.currency,
+        &bus.zones,
+        &mut definition.classes,
+    )?;
     if old.is_some() && definition.currency != *currency {
         return Err(Error::invalid("currency", "cannot be changed"));
     }

@@ -8,6 +8,7 @@ use client_sdk::ids::TripId;
 use identity::orgs::Org;
 use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::pricing::Price;
+use sales::catalog::schedule_classes::ScheduleClass;
 use sales::catalog::shows::{Show, TripState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -44,6 +45,8 @@ pub(super) struct Definition {
     pub(super) horizon_days: u32,
     pub(super) currency: String,
     pub(super) prices: Vec<Price>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) classes: Vec<ScheduleClass>,
     pub(super) waiting_room: bool,
 }
 stored_as!(Definition, String, to_json, from_json);

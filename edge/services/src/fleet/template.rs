@@ -9,7 +9,7 @@ use sales::catalog::edit::overrides::{self, Aspect};
 use sales::catalog::edit::{self, times};
 use sales::catalog::local::Day;
 use sales::catalog::shows::{self, Offer, Show};
-use sales::catalog::{plan, pricing, sync, time_zones};
+use sales::catalog::{plan, pricing, schedule_classes, sync, time_zones};
 
 use super::buses::{self, Bus};
 use super::endings::Endings;
@@ -158,6 +158,9 @@ impl<'a> Template<'a> {
             edit::assign_vehicle(app, &show, &self.bus.id).await?;
         }
         edit::assign_route(app, &show, &self.line.id).await?;
+        let (classes, resets) =
+            (&self.schedule.definition.classes, reset.contains(&Aspect::Prices));
+        schedule_classes::apply(app, &show, classes, &zones, resets).await?;
         overrides::set_revision(&app.store, &show, self.schedule.revision).await
     }
 
@@ -190,7 +193,9 @@ impl<'a> Template<'a> {
             let known = || time_zones::name(&show.time_zone(&stop.name, &self.app.config));
             local.stops.entry(stop.name.clone()).or_insert_with(known);
         }
-        Ok(Offer::new(&show.terms.currency, prices, queued)?.time_zones(local))
+        let mut offer = Offer::new(&show.terms.currency, prices, queued)?.time_zones(local);
+        offer.ignores_fare_table = show.terms.ignores_fare_table && own.contains(&Aspect::Prices);
+        Ok(offer)
     }
 
     /// A trip has no schedule revision if an earlier release edited it, or if it was published

@@ -6,6 +6,7 @@ use base::http::{Data, Path};
 use identity::auth::SignedIn;
 use qrcode::{Color, EcLevel, QrCode};
 use sales::orders::bookings;
+use sales::orders::split::TicketSeatChange;
 use sales::tickets::content::{Content, Page};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -37,6 +38,11 @@ pub(super) fn encode(text: &str) -> Result<(usize, Vec<[usize; 3]>)> {
 struct TicketQrCode {
     holder: String,
     seat: Option<String>,
+    /// What to show for `seat`, such as "Stalls, row C, seat 12". Absent if it has no label.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seat_label: Option<String>,
+    /// In travel order. `seat` is then the first seat.
+    seat_changes: Vec<TicketSeatChange>,
     zone: Option<String>,
     /// In modules. A scanner needs a light margin of four more on each side.
     size: usize,
@@ -48,7 +54,15 @@ fn draw(page: Page) -> Result<TicketQrCode> {
     let (size, runs) = encode(&page.code)?;
     let rectangle = |[x, y, length]: [usize; 3]| format!("M{x} {y}h{length}v1H{x}");
     let (path, claims) = (runs.into_iter().map(rectangle).collect(), page.claims);
-    Ok(TicketQrCode { holder: page.holder, seat: claims.seat, zone: claims.zone, size, path })
+    Ok(TicketQrCode {
+        holder: page.holder,
+        seat: claims.seat,
+        seat_label: claims.label,
+        seat_changes: page.seat_changes,
+        zone: claims.zone,
+        size,
+        path,
+    })
 }
 
 /// List the QR codes of a confirmed booking's tickets

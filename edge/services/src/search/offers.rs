@@ -15,7 +15,7 @@ use sales::catalog::fare_tables::BaseFares;
 use sales::catalog::pricing::PricedZone;
 use sales::catalog::shows::Show;
 use sales::catalog::time_zones;
-use sales::pricing::{Passenger, Tariff, totals_by_zone};
+use sales::pricing::{Passenger, Tariff, free_with_changes, totals_by_zone};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -71,6 +71,8 @@ struct Part {
     /// Places that are free on every leg between the two stops.
     free: Option<u32>,
     availability: Availability,
+    /// The part is sold out, but by itself it has seats for a party that changes them on the way.
+    with_seat_changes: bool,
     waiting_room: bool,
     /// At most 64: those with room and the lowest base fares.
     zones: Vec<Zone>,
@@ -182,6 +184,15 @@ async fn part(app: &App, ride: &Ride, party: &Party<'_>, trips: usize) -> Result
         Some(_) if party.fits(cheapest.free) => Availability::Available,
         Some(_) => Availability::SoldOut,
     };
+    let with_seat_changes = match trip.filter(|_| availability == Availability::SoldOut) {
+        Some(trip) => {
+            let read =
+                tokio::time::timeout(READ_TIMEOUT, free_with_changes(app, &show, legs, trip));
+            let free = read.await.ok().and_then(Result::ok).unwrap_or_default();
+            wanted.iter().any(|(zone, _)| party.fits(free.get(&zone.name).copied()))
+        }
+        None => false,
+    };
     let operator_id = Some(show.tenant_id.clone()).filter(|id| id != tenant::PLATFORM);
     Ok(Some(Part {
         show_id: show.id.clone(),
@@ -195,6 +206,7 @@ async fn part(app: &App, ride: &Ride, party: &Party<'_>, trips: usize) -> Result
         price: cheapest.price,
         free: wanted.iter().map(|&(_, free)| free).sum(),
         availability,
+        with_seat_changes,
         waiting_room: show.terms.waiting_room,
         zones,
     }))

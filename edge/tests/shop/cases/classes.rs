@@ -1,4 +1,4 @@
-//! Fare classes, selection rules, and split bookings of other sellers.
+//! Fare classes and selection rules.
 
 use anyhow::Result;
 use client_sdk::SetClass;
@@ -107,7 +107,7 @@ fn the_counter_exchanges_journeys_and_the_waitlist_pay_for_the_granted_class() -
         let later = org.show(app, at(1, "11:00")).await?;
         let trips = json!({"trips": [show.seats(&["2A"]), later.seats(&["2A"])]});
         let buyer = app.buyer().await?;
-        let journey = buyer.http.post("journeys/reserve", trips).await?.ok()?;
+        let journey = buyer.http.post("journeys", trips).await?.ok()?;
         assert_eq!(journey["amount"], SAVER + FARE);
         assert_eq!(sell("2B", "cash", SAVER).await?.code(), "PRICE_CHANGED");
 
@@ -156,25 +156,5 @@ fn selection_rules_bind_buyers_but_not_staff() -> Result<()> {
 
         let sale = json!({"places": show.seats(&["1A"]), "method": "cash"});
         org.staff.post("operator/counter/sales", sale).await?.ok().map(drop)
-    })
-}
-
-#[test]
-fn a_split_booking_is_one_passenger_with_a_seat_change() -> Result<()> {
-    run(async |app| {
-        let (org, show) = morning_trip(app).await?;
-        let hold = async |body: Value| app.gateway.post(&show.inventory("/holds"), body).await;
-        hold(json!({"seats": ["1A", "2A", "2B"], "from_stop": 1, "to_stop": 2})).await?.ok()?;
-        hold(json!({"seats": ["1B", "2A", "2B"], "from_stop": 0, "to_stop": 1})).await?.ok()?;
-        hold(json!({"seats": ["3A", "3B"]})).await?.ok()?;
-        let split = hold(json!({"zone": "Standard", "quantity": 1, "split_seats": true})).await?;
-        app.gateway.post(&show.hold(&split.text("hold_id")?, "confirm"), json!({})).await?.ok()?;
-
-        let list = org.staff.get(&format!("operator/boarding/{}", show.id)).await?.ok()?;
-        let rides = list["passengers"].as_array().into_iter().flatten();
-        let rides = rides.map(|it| json!([it["seat"], it["to_stop"], it["seat_changes"]]));
-        assert_eq!(Vec::from_iter(rides), [json!(["1A", 2, [{"stop": 1, "seat": "1B"}]])]);
-        assert_eq!(org.staff.get(&show.console("")).await?.ok()?["tickets"], 1);
-        Ok(())
     })
 }

@@ -7,6 +7,7 @@ mod finished_rides;
 mod outside_changes;
 mod payments;
 mod reminders;
+mod split_seats;
 mod trip_changes;
 
 use anyhow::Result;

@@ -5,6 +5,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};
 
+use super::gateway;
 use super::observation::Sale;
 use super::steps::{pick, trip};
 use super::world::{CONNECTING, SCHEDULED, Skipped, World};
@@ -27,6 +28,8 @@ pub(super) enum BuyerAction {
     ReserveJourney(Party, Payment),
     /// Reserves both scheduled trips as a season, which staff define on first use.
     ReserveSeason(Party, Payment),
+    /// Accepts a seat change, after a gateway has sold a part of every free seat.
+    ReserveSplit(Party, Payment),
     Disconnect {
         party: Party,
         round_trips: u8,
@@ -102,8 +105,15 @@ pub(super) fn opening() -> impl Strategy<Value = [BuyerAction; 2]> {
 
 fn reservations() -> impl Strategy<Value = BuyerAction> {
     use BuyerAction::*;
-    let ways: Vec<fn(Party, Payment) -> BuyerAction> =
-        vec![Reserve, Reserve, ReserveTwice, ReserveQueued, ReserveJourney, ReserveSeason];
+    let ways: Vec<fn(Party, Payment) -> BuyerAction> = vec![
+        Reserve,
+        Reserve,
+        ReserveTwice,
+        ReserveQueued,
+        ReserveJourney,
+        ReserveSeason,
+        ReserveSplit,
+    ];
     (select(ways), party(), payment()).prop_map(|(way, party, payment)| way(party, payment))
 }
 
@@ -164,6 +174,14 @@ impl BuyerAction {
             Self::ReserveSeason(party, payment) => {
                 let order = reserve_season(world, party).await?;
                 pay_order(world, party.buyer, order, payment).await
+            }
+            Self::ReserveSplit(party, payment) => {
+                gateway::fragment(world, party.trip).await?;
+                let party = Party { places: Places::BestSeats, stops: (0, 2), ..party };
+                let (buyer, mut request) = party.enter(world).await?;
+                request["split_seats"] = json!(true);
+                let sale = world.record(party.buyer, buyer.reserve(request).await?)?;
+                pay(world, &sale, payment).await
             }
             Self::Disconnect { party, round_trips } => {
                 let (buyer, request) = party.enter(world).await?;
@@ -239,7 +257,7 @@ async fn reserve_season(world: &mut World<'_>, party: Party) -> Result<Value> {
         _ => json!({"zone": request["zone"], "quantity": party.size}),
     };
     let season = world.season.as_ref().context(Skipped)?;
-    buyer.http.post(&format!("seasons/{season}/reserve"), places).await?.ok()
+    buyer.http.post(&format!("season-tickets/{season}/reserve"), places).await?.ok()
 }
 
 async fn pay_order(

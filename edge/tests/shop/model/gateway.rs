@@ -72,11 +72,7 @@ impl GatewayAction {
         let is_live = |it: &Booking| it.is_confirmed() || it.awaits_payment();
         match self {
             Self::Sell { trip, quantity } => {
-                let show = &world.shows[trip];
-                let hold = json!({"zone": "Standard", "quantity": quantity, "buyer_id": CUSTOMER});
-                let id = gateway.post(&show.inventory("/holds"), hold).await?.text("hold_id")?;
-                gateway.post(&show.hold(&id, "confirm"), json!({})).await?.ok()?;
-                world.foreign_holds.insert((trip, id));
+                sell(world, trip, json!({"zone": "Standard", "quantity": quantity})).await?;
             }
             Self::Release { nth } => {
                 command(world, &world.pick(nth, Booking::awaits_payment)?, "release", json!({}))
@@ -116,6 +112,26 @@ impl GatewayAction {
         }
         Ok(())
     }
+}
+
+async fn sell(world: &mut World<'_>, trip: usize, mut hold: Value) -> Result<()> {
+    let (gateway, show) = (&world.app.gateway, &world.shows[trip]);
+    hold["buyer_id"] = json!(CUSTOMER);
+    let id = gateway.post(&show.inventory("/holds"), hold).await?.text("hold_id")?;
+    gateway.post(&show.hold(&id, "confirm"), json!({})).await?.ok()?;
+    world.foreign_holds.insert((trip, id));
+    Ok(())
+}
+
+/// Sells each seat that is free for the whole trip on one of its two legs.
+pub(super) async fn fragment(world: &mut World<'_>, trip: usize) -> Result<()> {
+    let map = world.app.gateway.get(&world.shows[trip].inventory("/seats")).await?.ok()?;
+    let seats = map["seats"].as_array().context("no seats")?.iter();
+    let free = Vec::from_iter(seats.filter(|it| it["state"] == "free").map(|it| &it["name"]));
+    for (leg, seats) in free.chunks(free.len().div_ceil(2).max(1)).enumerate() {
+        sell(world, trip, json!({"seats": seats, "from_stop": leg, "to_stop": leg + 1})).await?;
+    }
+    Ok(())
 }
 
 async fn command(world: &World<'_>, sale: &Sale, name: &str, body: Value) -> Result<()> {

@@ -117,7 +117,8 @@ fn buyers_were_told(world: &World<'_>, now: &Observation) -> Result<()> {
     let was_told =
         |sale: &Sale| sale.messages > before.sale(&sale.booking.id).map_or(0, |old| old.messages);
     let paid_ride = |sale: &Sale| {
-        sale.booking.is_confirmed().then(|| sale.ride()).map(|ride| (ride.places, ride.times_ms))
+        let ride = sale.booking.is_confirmed().then(|| sale.ride());
+        ride.map(|ride| (ride.places, ride.changes, ride.times_ms))
     };
     for sale in now.sales.iter().filter(|sale| sale.booking.arrives_at > now.time_ms) {
         let (booking, old) = (&sale.booking, before.sale(&sale.booking.id).and_then(paid_ride));

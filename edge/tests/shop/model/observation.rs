@@ -102,7 +102,8 @@ impl Observation {
             self.holds.extend(known.map(|(id, hold)| (id.clone(), hold.clone())));
             return Ok(());
         }
-        for hold in world.app.holds(show).await? {
+        // The first segment of a split booking lists the others.
+        for hold in world.app.holds(show).await?.into_iter().filter(|it| it.split_of.is_empty()) {
             let hold = Hold::new(&show.trip_id, &read.stops, hold)?;
             self.holds.insert((trip, hold.id.clone()), hold);
         }

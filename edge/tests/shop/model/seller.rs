@@ -61,8 +61,9 @@ impl SellerAction {
 }
 
 pub(super) fn prices_match_classes(now: &Observation) -> Result<()> {
-    for booking in now.sales.iter().map(|sale| &sale.booking).filter(|it| it.status != "expired") {
-        let Some(hold) = now.holds.get(&booking.id) else { continue };
+    for sale in now.sales.iter().filter(|sale| sale.booking.status != "expired") {
+        let booking = &sale.booking;
+        let Some(hold) = now.holds.get(&sale.hold_key()) else { continue };
         // A waived exchange can make a ticket cheaper.
         let is_right =
             |price| if hold.fare_class == "saver" { price <= SAVER } else { price != SAVER };

@@ -30,6 +30,15 @@ impl Places {
             legs: Legs::new(legs.from as u16, legs.to as u16)?,
         })
     }
+
+    /// One entry, unless the hold is split.
+    pub(super) fn of_segments(hold: &pb::GetHoldResponse) -> Result<Vec<Self>> {
+        let later = hold.segments.iter().skip(1).map(|segment| {
+            let (seats, legs) = (segment.seats.clone(), segment.legs);
+            Self::of_hold(&pb::GetHoldResponse { seats, legs, ..Default::default() })
+        });
+        std::iter::once(Self::of_hold(hold)).chain(later).collect()
+    }
 }
 
 pub(super) struct Obstacles<'a> {
@@ -42,7 +51,9 @@ pub(super) struct Obstacles<'a> {
 
 impl<'a> Obstacles<'a> {
     pub(super) fn new(trip: Trip<'a>, paid: &[&'a Booking]) -> Self {
-        let wanted = paid.iter().flat_map(|it| &it.seats).map(|seat| nfc(seat)).collect();
+        let later = paid.iter().flat_map(|it| &it.seat_changes).flat_map(|change| &change.seats);
+        let seats = paid.iter().flat_map(|it| &it.seats).chain(later);
+        let wanted = seats.map(|seat| nfc(seat)).collect();
         Self { trip, paid: paid.iter().map(|&it| (it.hold(), it)).collect(), wanted }
     }
 
@@ -110,6 +121,9 @@ impl<'a> Obstacles<'a> {
 
     async fn release(&self, id: HoldId, findings: &mut Findings) -> Result<()> {
         let trip = self.trip;
+        // A split booking is released through its first segment.
+        let first = trip.hold(id).await?.and_then(|hold| HoldId::from_slice(&hold.split_of).ok());
+        let id = first.unwrap_or(id);
         if !self.paid.contains_key(&id)
             && refusal(trip.call(|it| it.release(Release::new(trip.id, id))).await)?.is_none()
         {

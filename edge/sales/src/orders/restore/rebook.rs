@@ -63,9 +63,12 @@ impl Rebooking<'_> {
         paid.sort_by_key(|booking| booking.seats.is_empty().then(|| rank(booking)));
         let mut unseated = Vec::new();
         for booking in paid {
-            if let Some(places) = self.missing(booking, &read).await?
-                && !self.book(booking, &places, sold_at(booking), read.closed).await?
-            {
+            let Some(places) = self.missing(booking, &read).await? else { continue };
+            let is_booked = match booking.is_split() {
+                true => self.clear_segments(booking, &places, sold_at(booking), &read).await?,
+                false => self.book(booking, &places, sold_at(booking), read.closed).await?,
+            };
+            if !is_booked {
                 unseated.push((booking, places));
             }
         }
@@ -88,7 +91,9 @@ impl Rebooking<'_> {
         let places = Places::of_hold(&hold)?;
         if hold.state() == HoldState::Expired {
             let sold_at = if booking.matches(&hold) { sold_at } else { 0 };
-            self.obstacles.clear(&places, sold_at, self.findings).await?;
+            for segment in Places::of_segments(&hold)? {
+                self.obstacles.clear(&segment, sold_at, self.findings).await?;
+            }
         }
         if hold.state() != HoldState::Confirmed {
             refusal(trip.call(|client| client.confirm(confirm(trip, id))).await)?;
@@ -112,7 +117,8 @@ impl Rebooking<'_> {
         let trip = self.trip;
         let Some(hold) = trip.hold(booking.hold()).await? else { return Ok(false) };
         let is_newer = sold_at == 0 || (sold_at + 1..=self.target.position).contains(&hold.fence);
-        if is_newer || hold.state() != HoldState::Confirmed || !booking.owns(&hold) {
+        let is_split = booking.is_split() || !hold.segments.is_empty();
+        if is_newer || is_split || hold.state() != HoldState::Confirmed || !booking.owns(&hold) {
             return Ok(false);
         }
         let (give, take) =
@@ -136,13 +142,7 @@ impl Rebooking<'_> {
         if self.trip.hold(booking.hold()).await?.is_some() {
             return Ok(None);
         }
-        let find = |name: &str, former: u16| {
-            let visits = read.stops.iter().zip(0_u16..).filter(|(stop, _)| stop.name == name);
-            visits.map(|(_, index)| index).min_by_key(|index| index.abs_diff(former))
-        };
-        let from = find(&booking.ride.origin.name, booking.from_stop);
-        let to = find(&booking.ride.destination.name, booking.to_stop);
-        Ok(from.zip(to).and_then(|(from, to)| Legs::new(from, to).ok()).map(|legs| Places {
+        Ok(legs_of(booking, read).map(|legs| Places {
             seats: booking.seats.clone(),
             zone: booking.zone.clone().unwrap_or_default(),
             quantity: booking.quantity,
@@ -169,10 +169,33 @@ impl Rebooking<'_> {
         Ok(self.grant(booking, hold).await?.is_none())
     }
 
+    /// The seats of a split booking cannot be held by name. This frees them for [`split_again`],
+    /// or blocks them if the sale is closed. Returns whether they are blocked.
+    async fn clear_segments(
+        &mut self,
+        booking: &Booking,
+        whole: &Places,
+        sold_at: u64,
+        read: &pb::GetTripResponse,
+    ) -> Result<bool> {
+        let Some(segments) = segments(booking, whole, read) else { return Ok(false) };
+        let mut is_blocked = read.closed;
+        for places in &segments {
+            match read.closed {
+                true => is_blocked &= self.block(booking, places, sold_at).await?,
+                false => self.obstacles.clear(places, sold_at, self.findings).await?,
+            }
+        }
+        Ok(is_blocked)
+    }
+
     /// A closed sale grants no hold, so a block keeps the places for the tickets.
     async fn block(&mut self, booking: &Booking, places: &Places, sold_at: u64) -> Result<bool> {
         let trip = self.trip;
-        if booking.status != BookingStatus::Confirmed || has_block(trip, booking).await? {
+        let starts_here = |legs: &pb::Legs| legs.from == u32::from(places.legs.from());
+        if booking.status != BookingStatus::Confirmed
+            || blocked_legs(trip, booking).await?.iter().any(starts_here)
+        {
             return Ok(true);
         }
         self.obstacles.clear(places, sold_at, self.findings).await?;
@@ -186,13 +209,8 @@ impl Rebooking<'_> {
 
     /// Books other seats, in the zone of the dearest ticket.
     async fn reseat(&self, booking: &Booking, places: &Places) -> Result<()> {
-        // A late payment may never have had its seats.
-        let is_owed = booking.status != BookingStatus::Confirming && !places.seats.is_empty();
-        let dearest = tickets::issue(booking).into_iter().max_by_key(|ticket| ticket.price);
-        if let Some(ticket) = dearest.filter(|_| is_owed && !booking.ride.is_over(Time::now())) {
-            let hold = HoldBest::new(self.trip.id, places.quantity).zone(ticket.zone);
-            let hold = hold.id(booking.hold()).buyer(booking.user_id.parse()?).legs(places.legs);
-            self.grant(booking, hold.into()).await?;
+        if let Some(hold) = other_seats(self.trip, booking, places.legs)? {
+            self.grant(booking, hold).await?;
         }
         Ok(())
     }
@@ -222,12 +240,9 @@ impl Rebooking<'_> {
     }
 
     /// Holds the places, and confirms them if they are paid. Returns the refusal, if any.
-    async fn grant(&self, booking: &Booking, mut hold: HoldWith) -> Result<Option<Error>> {
+    async fn grant(&self, booking: &Booking, hold: HoldWith) -> Result<Option<Error>> {
         let (trip, id) = (self.trip, booking.hold());
-        let mut classes = self.target.definition.trip.classes.iter();
-        if let Some(class) = classes.find(|it| Some(&it.name) == booking.fare_class.as_ref()) {
-            hold = hold.fare_class(&class.name).override_rules(true);
-        }
+        let hold = in_class(hold, booking, &self.target.definition.trip);
         let send = |hold: HoldWith| {
             trip.thawed(move |batch| match booking.is_unpaid() {
                 true => batch.hold(hold),
@@ -241,21 +256,90 @@ impl Rebooking<'_> {
             refused = send(hold).await?;
         }
         crash::point("booking_restored");
-        if let Some(hold) = trip.hold(id).await? {
-            // A repeated reserve releases a hold whose fence it does not know. Other seats are no
-            // new claim on the booked ones, which a repair after a crash would take back.
-            let update = match booking.matches(&hold) {
-                true => "UPDATE bookings SET fence = $2, followed_fence = NULL WHERE id = $1",
-                false => {
-                    "UPDATE bookings SET fence = $2,
-                    followed_fence = COALESCE(followed_fence, fence) WHERE id = $1"
-                }
-            };
-            let update = sql!(update, booking.id, hold.fence.cast_signed());
-            update.execute(&trip.app.store.writer).await?;
-        }
+        record_fence(trip, booking).await?;
         Ok(refused)
     }
+}
+
+/// Books seats with changes for a paid split booking that still has none. The trip must be on sale
+/// again, because the batch that holds on a frozen trip cannot ask for them.
+pub(super) async fn split_again(trip: Trip<'_>, booking: &Booking) -> Result<()> {
+    let (id, read) = (booking.hold(), trip.read(TripView::default()).await?);
+    let Some(legs) = legs_of(booking, &read) else { return Ok(()) };
+    let Some(hold) = other_seats(trip, booking, legs)? else { return Ok(()) };
+    if trip.hold(id).await?.is_some() {
+        return Ok(());
+    }
+    let hold = in_class(hold, booking, &read).split_seats(true);
+    let hold = hold.after_departure(true).override_rules(true);
+    if refusal(trip.call(|client| client.send(hold)).await)?.is_none() {
+        refusal(trip.call(|client| client.confirm(confirm(trip, id))).await)?;
+    }
+    record_fence(trip, booking).await
+}
+
+/// The booking's ride, if the trip serves its stops.
+fn legs_of(booking: &Booking, trip: &pb::GetTripResponse) -> Option<Legs> {
+    let from = find_stop(trip, &booking.ride.origin.name, booking.from_stop)?;
+    Legs::new(from, find_stop(trip, &booking.ride.destination.name, booking.to_stop)?).ok()
+}
+
+fn find_stop(trip: &pb::GetTripResponse, name: &str, former: u16) -> Option<u16> {
+    let visits = trip.stops.iter().zip(0_u16..).filter(|(stop, _)| stop.name == name);
+    visits.map(|(_, index)| index).min_by_key(|index| index.abs_diff(former))
+}
+
+/// `None` if the trip lacks the stop of a change.
+fn segments(booking: &Booking, whole: &Places, trip: &pb::GetTripResponse) -> Option<Vec<Places>> {
+    let part = |seats: &[String], from, to| {
+        let legs = Legs::new(from, to).ok()?;
+        Some(Places { seats: seats.to_vec(), zone: whole.zone.clone(), legs, ..*whole })
+    };
+    let (mut all, mut seats, mut from) = (Vec::new(), &whole.seats, whole.legs.from());
+    for change in &booking.seat_changes {
+        let to = find_stop(trip, &change.stop_name, change.stop)?;
+        all.push(part(seats, from, to)?);
+        (seats, from) = (&change.seats, to);
+    }
+    all.push(part(seats, from, whole.legs.to())?);
+    Some(all)
+}
+
+/// The best seats in the zone of the dearest ticket, if the booking is owed any.
+fn other_seats(trip: Trip<'_>, booking: &Booking, legs: Legs) -> Result<Option<HoldWith>> {
+    // A late payment may never have had its seats.
+    let is_owed = booking.status != BookingStatus::Confirming && !booking.seats.is_empty();
+    let dearest = tickets::issue(booking).into_iter().max_by_key(|ticket| ticket.price);
+    let Some(ticket) = dearest.filter(|_| is_owed && !booking.ride.is_over(Time::now())) else {
+        return Ok(None);
+    };
+    let hold = HoldBest::new(trip.id, booking.quantity).zone(ticket.zone);
+    Ok(Some(hold.id(booking.hold()).buyer(booking.user_id.parse()?).legs(legs).into()))
+}
+
+/// Counts the hold against the booking's class, even above its limit.
+fn in_class(hold: HoldWith, booking: &Booking, trip: &pb::GetTripResponse) -> HoldWith {
+    match trip.classes.iter().find(|class| Some(&class.name) == booking.fare_class.as_ref()) {
+        Some(class) => hold.fare_class(&class.name).override_rules(true),
+        None => hold,
+    }
+}
+
+async fn record_fence(trip: Trip<'_>, booking: &Booking) -> Result<()> {
+    if let Some(hold) = trip.hold(booking.hold()).await? {
+        // A repeated reserve releases a hold whose fence it does not know. Other seats are no
+        // new claim on the booked ones, which a repair after a crash would take back.
+        let update = match booking.matches(&hold) {
+            true => "UPDATE bookings SET fence = $2, followed_fence = NULL WHERE id = $1",
+            false => {
+                "UPDATE bookings SET fence = $2,
+                    followed_fence = COALESCE(followed_fence, fence) WHERE id = $1"
+            }
+        };
+        let update = sql!(update, booking.id, hold.fence.cast_signed());
+        update.execute(&trip.app.store.writer).await?;
+    }
+    Ok(())
 }
 
 fn confirm(trip: Trip<'_>, id: HoldId) -> Confirm {
@@ -278,9 +362,15 @@ async fn payment_times(trip: Trip<'_>, show: &Show) -> Result<HashMap<HoldId, i6
     rows.into_iter().map(|(id, at)| Ok((id.parse()?, at))).collect()
 }
 
+/// Whether blocks keep places for the whole booking.
 pub(super) async fn has_block(trip: Trip<'_>, booking: &Booking) -> Result<bool> {
+    Ok(blocked_legs(trip, booking).await?.len() > booking.seat_changes.len())
+}
+
+async fn blocked_legs(trip: Trip<'_>, booking: &Booking) -> Result<Vec<pb::Legs>> {
     let blocks = trip.call(|client| client.list_blocks(trip.id)).await?;
-    Ok(blocks.iter().any(|block| block.reason == block_reason(booking)))
+    let own = blocks.iter().filter(|block| block.reason == block_reason(booking));
+    Ok(own.map(|block| block.legs.unwrap_or_default()).collect())
 }
 
 fn block_reason(booking: &Booking) -> String {

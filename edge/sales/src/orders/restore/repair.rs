@@ -134,6 +134,7 @@ impl Repair<'_> {
         if needs_repair {
             trip.resume_sale(wanted, self.findings).await?;
             crash::point("sale_resumed");
+            Box::pin(self.split_again()).await?;
         }
         catalog::run(app, trip.id, None).await?;
         if !is_intact {
@@ -229,6 +230,16 @@ impl Repair<'_> {
         Rebooking { trip, target, obstacles, findings: self.findings }.run(&self.show, &live).await
     }
 
+    async fn split_again(&self) -> Result<()> {
+        for row in self.compare().await?.lacking {
+            let was_cancelled = self.unseen.cancelled.contains_key(&row.hold());
+            if row.is_split() && !row.is_unpaid() && !was_cancelled {
+                rebook::split_again(self.trip, &row).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// A backup is not atomic across shards, so a bundle may lack parts, and trips are repaired one
     /// by one. An unconfirmed part is therefore released, and its booking gets a plain hold.
     async fn leave_bundle(&self, booking: &mut Booking) -> Result<()> {
@@ -264,10 +275,12 @@ impl Repair<'_> {
                 self.findings.refunded(line("cancelled in the cluster or at the provider"));
             }
         } else if read.live_hold(&booking).is_some() {
-            self.findings.repaired(line(match booking.seats == before.seats {
-                true => "missing or outdated in the cluster; has its places again",
-                false => "has other seats in the cluster; tickets updated",
-            }));
+            self.findings.repaired(line(
+                match booking.seats == before.seats && booking.changes_like(before) {
+                    true => "missing or outdated in the cluster; has its places again",
+                    false => "has other seats in the cluster; tickets updated",
+                },
+            ));
         } else if rebook::has_block(self.trip, &booking).await? {
             self.findings.unresolved(line("the sale is closed; a block keeps its places"));
         } else if !booking.ride.is_over(Time::now()) {

@@ -23,6 +23,8 @@ const MARGIN: f32 = 30.0;
 const INNER: f32 = WIDTH - 2.0 * MARGIN;
 const GAP: f32 = 14.0;
 const QR_SIZE: f32 = 204.0;
+/// What the QR code gives up for the seat changes.
+const CHANGES_HEIGHT: f32 = 36.0;
 
 const NAVY: Colour = [0x10, 0x23, 0x3f];
 const MUTED: Colour = [0x55, 0x63, 0x7a];
@@ -106,21 +108,41 @@ fn place(canvas: &mut Canvas<'_>, ticket: &Page) {
     field(canvas, "NAME", &ticket.holder, [MARGIN, 206.0], INNER);
     let fare = claims.fare.as_ref().map(|fare| fare[..1].to_uppercase() + &fare[1..]);
     let facts = [
-        ("SEAT", claims.seat.clone()),
+        ("SEAT", claims.label.clone().or(claims.seat.clone())),
         ("ADMITS", claims.group.map(|size| format!("{size} persons"))),
         ("ZONE", claims.zone.clone()),
         ("FARE", fare),
     ];
     let facts = facts.into_iter().filter_map(|(label, value)| Some((label, value?)));
-    let third = (INNER - 2.0 * GAP) / 3.0;
-    for (column, (label, value)) in (0_u8..).zip(facts) {
-        field(canvas, label, &value, [MARGIN + f32::from(column) * (third + GAP), 248.0], third);
+    let shares = if claims.label.is_some() { [0.55, 0.28, 0.17] } else { [1.0 / 3.0; 3] };
+    let mut left = MARGIN;
+    for (share, (label, value)) in shares.into_iter().zip(facts) {
+        let width = share * (INNER - 2.0 * GAP);
+        field(canvas, label, &value, [left, 248.0], width);
+        left += width + GAP;
     }
     canvas.rectangle([MARGIN, 292.0, INNER, 0.6], LINE);
 }
 
+/// Returns the height that they take.
+fn seat_changes(canvas: &mut Canvas<'_>, ticket: &Page) -> f32 {
+    if ticket.seat_changes.is_empty() {
+        return 0.0;
+    }
+    let changes = ticket
+        .seat_changes
+        .iter()
+        .map(|it| format!("{} at {}", it.seat_label.as_ref().unwrap_or(&it.seat), it.stop_name));
+    let text = format!("Change to {}", Vec::from_iter(changes).join(", then "));
+    let style = Style { size: 12.0, height: CHANGES_HEIGHT, ..VALUE };
+    canvas.text(&text, [MARGIN, 295.0], INNER, style);
+    CHANGES_HEIGHT
+}
+
 fn code(canvas: &mut Canvas<'_>, content: &Content, ticket: &Page) -> Result<()> {
-    canvas.qr_code(&ticket.code, [(WIDTH - QR_SIZE) / 2.0, 306.0], QR_SIZE)?;
+    let taken = seat_changes(canvas, ticket);
+    let size = QR_SIZE - taken;
+    canvas.qr_code(&ticket.code, [(WIDTH - size) / 2.0, 306.0 + taken], size)?;
     let sandbox = if content.sandbox { " (sandbox payment: no money was moved)" } else { "" };
     let notes = [
         "Show this code on paper or on a screen. It can be used once.".to_owned(),

@@ -1,0 +1,117 @@
+//! Changes a show's fare classes. Only what a caller names is sent to the cluster, so the limits of
+//! a revenue management system stay.
+
+use base::error::{Error, Result};
+use base::validate;
+use client_sdk::{SetClass, pb};
+
+use super::classes::{self, REGULAR};
+use super::shows::Show;
+use super::{edit, sync};
+use crate::app::App;
+use crate::payments::amounts;
+
+/// The cluster's limit.
+const MAX_NAME_BYTES: usize = 32;
+
+pub(super) fn valid_name(field: &str, name: &str) -> Result<String> {
+    let name = validate::line(field, name, 1..=MAX_NAME_BYTES)?;
+    if name.len() > MAX_NAME_BYTES {
+        return Err(Error::invalid(field, format!("must fit in {MAX_NAME_BYTES} bytes")));
+    } else if name == REGULAR {
+        return Err(Error::invalid(field, "regular is the name of the ordinary fare"));
+    }
+    Ok(name)
+}
+
+/// Puts the changed classes on sale.
+pub(crate) async fn publish(app: &App, show: &Show) -> Result<()> {
+    app.trips.record_update(&show.trip_id).await;
+    sync::run(app, &show.trip_id, None).await
+}
+
+/// A change of one class. Repeating the request completes one that was interrupted.
+pub(crate) struct ClassEdit<'a> {
+    app: &'a App,
+    show: &'a Show,
+    pub(crate) name: String,
+    /// The entries of all classes before the change.
+    before: Vec<pb::FareClass>,
+}
+
+impl<'a> ClassEdit<'a> {
+    #[base::boxed]
+    pub(crate) async fn new(app: &'a App, show: &'a Show, name: &str) -> Result<Self> {
+        let name = valid_name("class", name)?;
+        let before = edit::live_trip(app, show).await?.classes;
+        Ok(Self { app, show, name, before })
+    }
+
+    pub(super) fn exists_in(&self, zone: Option<&str>) -> bool {
+        self.zones(&self.name).iter().any(|own| own == zone.unwrap_or_default())
+    }
+
+    /// The zones in which a class has an entry.
+    fn zones(&self, name: &str) -> Vec<String> {
+        self.before.iter().filter(|it| it.name == name).map(|it| it.zone.clone()).collect()
+    }
+
+    #[base::boxed]
+    pub(crate) async fn set(
+        &self,
+        amount: Option<u32>,
+        limit: Option<u32>,
+        zone: Option<String>,
+    ) -> Result<()> {
+        let (Self { app, show, name, .. }, zone) = (self, zone.unwrap_or_default());
+        let entry = |zone: &str| SetClass::new(&show.trip_id, name).zone(zone);
+        let (mut zones, price) = (self.zones(name), show.class_prices.of(name));
+        if let Some(amount) = amount.filter(|&amount| amount > 0) {
+            amounts::check_price(&app.config, &show.terms.currency, amount, 0)?;
+        }
+        let is_new = zones.is_empty();
+        if is_new && (amount.is_none() || limit.is_none()) {
+            let field = if amount.is_none() { "amount" } else { "limit" };
+            return Err(Error::invalid(field, "is required for a new class"));
+        }
+        if limit.is_some() && !zones.contains(&zone) {
+            // The entry stays closed until it has its price.
+            self.send(entry(&zone).limit(0)).await?;
+            zones.push(zone.clone());
+        }
+        if let Some(amount) = amount.filter(|&amount| is_new || price != Some(amount)) {
+            for zone in &zones {
+                self.send(entry(zone).rank(amount.min(u32::MAX - 1))).await?;
+            }
+            self.set_price(Some(amount)).await?;
+        }
+        if self.zones(REGULAR).is_empty() {
+            self.send(SetClass::new(&show.trip_id, REGULAR).rank(u32::MAX)).await?;
+        }
+        match limit {
+            Some(limit) => self.send(entry(&zone).limit(limit)).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Without its last class, the show sells as if it never had one.
+    #[base::boxed]
+    pub(crate) async fn remove(&self) -> Result<()> {
+        let is_last = self.before.iter().all(|it| it.name == self.name || it.name == REGULAR);
+        for class in self.before.iter().filter(|it| is_last || it.name == self.name) {
+            self.send(SetClass::remove(&self.show.trip_id, &class.name).zone(&class.zone)).await?;
+        }
+        self.set_price(None).await
+    }
+
+    async fn send(&self, request: SetClass) -> Result<()> {
+        let trip = &self.show.trip_id;
+        self.app.cluster.call(trip, |client| client.set_class(request)).await.map(drop)
+    }
+
+    async fn set_price(&self, amount: Option<u32>) -> Result<()> {
+        let mut tx = self.app.store.begin().await?;
+        classes::set_price(&mut tx, &self.show.id, &self.name, amount).await?;
+        tx.commit().await
+    }
+}
