@@ -2,6 +2,7 @@
 
 import { h } from "../ui/dom.js";
 import { count, dateAndTime, joined, money } from "../ui/format.js";
+import { seatList } from "../ui/seats.js";
 import { PASSENGER_LABELS } from "./passengers.js";
 
 /** @import { Booking, Payment } from "../api/types.js" */
@@ -66,6 +67,16 @@ function fareLines({ fares, quantity, zone, currency }) {
   });
 }
 
+/** @param {Booking["seat_changes"][0]} change */
+function changeLine(change) {
+  return h("span", {}, `To ${seatList(change)} at ${change.stop_name}`);
+}
+
+/** A label has commas, and so gets a line of its own. @param {Booking} booking */
+function seatLines({ seats, seat_labels }) {
+  return seat_labels?.map((label) => h("span", {}, label)) ?? [seats.join(", ")];
+}
+
 /**
  * @param {Booking} booking
  * @param {Payment | null} payment
@@ -79,7 +90,8 @@ export function ticket(booking, payment, part, ...actions) {
     [event_id ? "Starts" : "Departs", dateAndTime(departs_at, time_zones[0])],
     ["Arrives", !event_id && dateAndTime(arrives_at, time_zones[1])],
     ["Tickets", ...fareLines(booking)],
-    ["Seats", booking.seats.join(", ")],
+    ["Seats", ...seatLines(booking)],
+    ["Change seats", ...(booking.seat_changes ?? []).map(changeLine)],
     ["Cancelled", part && endReason(booking)],
     [
       "Payment",

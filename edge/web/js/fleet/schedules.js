@@ -7,6 +7,7 @@ import { readDates } from "../ui/dates.js";
 import { h } from "../ui/dom.js";
 import { field, form, linkButton, parsedField, submitButton } from "../ui/form.js";
 import { askingToForce, go, read, readAll, write } from "./api.js";
+import { ClassFields } from "./class-fields.js";
 import {
   PriceFields,
   busField,
@@ -74,8 +75,11 @@ export async function schedulePage({ id, org }) {
   const back = { label: "Schedules", href: "#/console/schedules" };
   const missing = prerequisite(buses, routes);
   if (missing) return consolePage("Add schedule", { back }, missing);
-  const prices = new PriceFields(schedule?.currency ?? org.currency, schedule?.prices);
-  const policy = await PolicyFields.load(schedule && path, schedule?.currency ?? org.currency);
+  const currency = schedule?.currency ?? org.currency;
+  const prices = new PriceFields(currency, schedule?.prices);
+  const zones = new Set(buses.flatMap((bus) => bus.zones));
+  const classes = new ClassFields(currency, [...zones], schedule?.classes);
+  const policy = await PolicyFields.load(schedule && path, currency);
   const done = () => go("/schedules");
   const overlap = new OverlapConsent();
   const editor = form(
@@ -83,6 +87,7 @@ export async function schedulePage({ id, org }) {
       const body = {
         ...definition(values),
         prices: prices.read(values),
+        classes: classes.read(values),
         if_vehicle_free: overlap.isMissing,
       };
       const { save } = policy.read(values);
@@ -101,6 +106,7 @@ export async function schedulePage({ id, org }) {
     h("h2", {}, "Prices"),
     prices.element,
     h("small", {}, "These prices apply where the route’s fare table has no fare."),
+    classes.element,
     checkbox("Buyers queue in a waiting room", { name: "queue", checked: schedule?.waiting_room }),
     policy.element,
     h("h2", {}, "Crew"),

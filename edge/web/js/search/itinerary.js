@@ -59,8 +59,10 @@ function rides(parts) {
 }
 
 /** @param {Itinerary} itinerary */
-function seats({ availability, free }) {
+function seats({ availability, free, parts }) {
   if (availability === "not_on_sale") return h("span", "badge neutral", "Not on sale");
+  if (parts.length === 1 && parts[0].with_seat_changes)
+    return h("span", "badge warning", "With a seat change");
   if (availability === "sold_out") {
     return h("span", "badge danger", free ? "Too few seats" : "Sold out");
   }

@@ -114,7 +114,9 @@ function action({ parts, availability, departs_at, arrives_at, currency }, query
     new URLSearchParams({ from: `${from.stop}`, to: `${to.stop}`, passengers });
   if (availability === "not_on_sale") return null;
   const full = parts.find((part) => part.availability === "sold_out");
-  if (full) {
+  // A ride with a seat change cannot be part of a journey.
+  const canSplit = full?.with_seat_changes && parts.length === 1 && !query.has("return");
+  if (full && !canSplit) {
     return linkButton(
       "Join waitlist",
       `#/shows/${full.show_id}/waitlist?${stops(full)}`,

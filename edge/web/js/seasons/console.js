@@ -67,7 +67,12 @@ async function newSeasonPage({ query }) {
   const back = { label: "Seasons", href: "#/console/seasons" };
   const intro = "Choose 2 to 64 dates with the same seats and zones.";
   const content = trips.length > 0 ? seasonForm(trips) : h("p", "muted", "Nothing is on sale.");
-  return consolePage("Add season", { back, intro }, h("div", "card", search), h("div", "card", content));
+  return consolePage(
+    "Add season",
+    { back, intro },
+    h("div", "card", search),
+    h("div", "card", content),
+  );
 }
 
 /** @param {import("../fleet/api.js").Trip[]} trips */

@@ -4,8 +4,9 @@ import { request } from "../api/http.js";
 import { h } from "../ui/dom.js";
 import { linkButton } from "../ui/form.js";
 
+/** The catalog is still shown if this list fails. */
 export async function seasonLinks() {
-  const { data } = await request("GET", "/seasons?per_page=100");
+  const { data } = await request("GET", "/season-tickets?per_page=100").catch(() => ({ data: [] }));
   const links = data.map(({ id, title }) => linkButton(title, `#/seasons/${id}`, "secondary"));
   return (
     links.length > 0 &&

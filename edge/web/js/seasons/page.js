@@ -19,7 +19,7 @@ import { backLink, statusCard } from "../ui/layout.js";
 
 /** @param {import("../router.js").PageContext} context */
 export async function seasonPage({ id, signal }) {
-  const season = (await request("GET", `/seasons/${id}`)).data;
+  const season = (await request("GET", `/season-tickets/${id}`)).data;
   // The waiting room of this date admits to the whole season.
   const show = season.shows.find((it) => it.waiting_room_active) ?? season.shows.at(0);
   if (!show) {
@@ -87,7 +87,7 @@ function seasonSource({ id, prices }) {
     async map(show, legs, version) {
       const [map, { data }] = await Promise.all([
         generalSale(false).map(show, legs, version),
-        request("GET", `/seasons/${id}/availability`),
+        request("GET", `/season-tickets/${id}/availability`),
       ]);
       const freeSeats = new Set(data.free_seats);
       const seats = map.seats.map((it) => (freeSeats.has(it.name) ? it : { ...it, state: "sold" }));
@@ -115,7 +115,7 @@ class SeasonSelection extends Selection {
   /** @override @param {string | null} pass */
   async reserve(pass) {
     const headers = pass ? { "Queue-Token": pass } : undefined;
-    const path = /** @type {const} */ (`/seasons/${this.#season}/reserve`);
+    const path = /** @type {const} */ (`/season-tickets/${this.#season}/reserve`);
     try {
       const order = await this.submit(({ seats, zone, quantity }, key) =>
         userRequest("POST", path, { body: { seats, zone, quantity }, key, headers }),

@@ -95,6 +95,10 @@ function editClass(availability, known) {
     !known && field("Class name", { name: "class", required: true, maxlength: 32 }),
     !known && zones.length > 2 && select("Zone", { name: "zone" }, zones),
     amountField("Class price", { name: "amount", currency, amount: known?.amount }),
-    field("Places at this price", limit, "Counted on each leg. Sold tickets stay if it is lowered."),
+    field(
+      "Places at this price",
+      limit,
+      "Counted on each leg. Sold tickets stay if it is lowered.",
+    ),
   ]);
 }

@@ -74,7 +74,7 @@ export class Availability extends Observable {
     const map = await source.map(this.show, legs, minVersion);
     if (definition(map) !== this.#definition) return false;
     // Price rules can depend on the occupancy.
-    const fares = await source.fares(this.show, legs);
+    const fares = await source.fares(this.show, legs, map.version);
     if (legs !== this.legs || source !== this.source || map.version <= this.map.version)
       return true;
     this.fares = fares;
@@ -138,6 +138,16 @@ export class Availability extends Observable {
     return this.map.zones.find(({ name }) => name === zone)?.totals.free ?? 0;
   }
 
+  /** The most tickets of a zone, if the party accepts seat changes. @param {string} zone */
+  freeWithChanges(zone) {
+    const fare = this.source.channel ? undefined : this.fares.find((it) => it.zone === zone);
+    return Math.max(this.free(zone), fare?.available_with_changes ?? 0);
+  }
+
+  get offersSeatChanges() {
+    return this.map.zones.some(({ name }) => this.freeWithChanges(name) > this.free(name));
+  }
+
   /** @param {string} zone */
   colorClass(zone) {
     return `zone-${this.map.zones.findIndex(({ name }) => name === zone) % ZONE_COLORS}`;
@@ -153,7 +163,8 @@ export class Availability extends Observable {
       return `On sale from ${dateAndTime(rules.sale_opens_at, this.show.time_zones[this.legs.from_stop])}.`;
     }
     if (frozen) return "Sales are paused.";
-    return totals.free === 0 ? "No tickets are available right now." : "";
+    const isFull = totals.free === 0 && !this.offersSeatChanges;
+    return isFull ? "No tickets are available right now." : "";
   }
 }
 

@@ -7,10 +7,11 @@ import { count } from "../ui/format.js";
 import { Observable } from "./observable.js";
 
 /** @import { Passenger } from "../api/types.js" */
-/** @typedef {{seats: string[], zone: string, quantity: number}} Choice */
+/** @typedef {{seats: string[], zone: string, quantity: number, split?: boolean}} Choice */
 
 /** @type {Choice} */
 const EMPTY = { seats: [], zone: "", quantity: 0 };
+const SPLIT = "You change seats on the way, because too few are free for the whole ride.";
 const REPLACED = "Your earlier selection was replaced. Book it separately to get both.";
 
 export class Selection extends Observable {
@@ -45,6 +46,11 @@ export class Selection extends Observable {
 
   get size() {
     return this.choice.seats.length + this.choice.quantity;
+  }
+
+  /** Empty unless the party has to change seats. */
+  get splitNotice() {
+    return this.choice.split && this.choice.quantity > 0 ? SPLIT : "";
   }
 
   get seats() {
@@ -97,8 +103,9 @@ export class Selection extends Observable {
   /** @param {string} zone @param {number} change */
   changeQuantity(zone, change) {
     const quantity = this.quantityIn(zone) + change;
-    if (quantity < 0 || (change > 0 && quantity > this.availability.free(zone))) return;
-    this.#choose({ seats: [], zone, quantity }, this.size > this.quantityIn(zone) ? REPLACED : "");
+    if (quantity < 0 || (change > 0 && quantity > this.availability.freeWithChanges(zone))) return;
+    const choice = { seats: [], zone, quantity, split: quantity > this.availability.free(zone) };
+    this.#choose(choice, this.size > this.quantityIn(zone) ? REPLACED : "");
   }
 
   clear() {
@@ -139,13 +146,14 @@ export class Selection extends Observable {
   }
 
   #requestBody() {
-    const { seats, zone, quantity } = this.choice;
+    const { seats, zone, quantity, split } = this.choice;
     const { show, legs, source } = this.availability;
     const passengers = this.tickets.map(({ passenger }) => passenger);
     return {
       show_id: show.id,
       ...legs,
       ...(quantity ? { zone, quantity } : { seats }),
+      ...(split && { split_seats: true }),
       passengers,
       ...(source.wheelchair && { wheelchair: true }),
     };
@@ -169,14 +177,17 @@ export class Selection extends Observable {
   #dropUnavailable() {
     // During a reservation, the seats may be taken by the buyer's own hold.
     if (this.#pendingKey()) return this.notify();
-    const { seats, zone, quantity } = this.choice;
+    const { seats, zone, quantity, split } = this.choice;
     const lost = seats.filter((name) => !this.#isFree(name));
-    const free = this.availability.free(zone);
+    const free = split ? this.availability.freeWithChanges(zone) : this.availability.free(zone);
     if (lost.length > 0) {
       const kept = seats.filter((name) => this.#isFree(name));
       this.#choose({ ...EMPTY, seats: kept }, `No longer available: ${lost.join(", ")}.`);
     } else if (quantity > free) {
-      this.#choose({ seats, zone, quantity: free }, `${zone} has ${count(free, "ticket")} left.`);
+      this.#choose(
+        { ...this.choice, quantity: free },
+        `${zone} has ${count(free, "ticket")} left.`,
+      );
     } else {
       this.notify();
     }

@@ -8,7 +8,7 @@ import { request } from "../api/http.js";
 /**
  * @typedef {object} Source
  * @property {(show: Show, legs: Legs, minVersion: number) => Promise<SeatMap>} map
- * @property {(show: Show, legs: Legs) => Promise<ZoneFares[]>} fares
+ * @property {(show: Show, legs: Legs, minVersion?: number) => Promise<ZoneFares[]>} fares
  * @property {boolean} [wheelchair] The party has stated the need for a wheelchair place.
  * @property {string} [channel] Only this channel's places are offered.
  */
@@ -34,8 +34,9 @@ export function generalSale(wheelchair) {
       const { data } = await request("GET", path);
       return withLayout(data, () => request("GET", `/shows/${show.id}/layouts/${data.layout_id}`));
     },
-    async fares(show, legs) {
-      return (await request("GET", `/shows/${show.id}/fares?${legsQuery(legs)}`)).data;
+    async fares(show, legs, version = 0) {
+      const query = `${legsQuery(legs)}&min_version=${version}`;
+      return (await request("GET", `/shows/${show.id}/fares?${query}`)).data;
     },
   };
 }

@@ -81,7 +81,7 @@ export function selectionSummary(selection, pass, signal, page) {
 }
 
 /** @param {Selection} selection */
-export function lineItems({ availability, choice, tickets, total }) {
+export function lineItems({ availability, choice, tickets, total, splitNotice }) {
   /** @param {string} label @param {number} price */
   const item = (label, price) =>
     h(
@@ -92,7 +92,8 @@ export function lineItems({ availability, choice, tickets, total }) {
     );
   const { zone, quantity } = choice;
   if (tickets.length === 0) return [h("li", "muted", "Nothing selected yet.")];
-  if (quantity) return [item(`${quantity} × ${zone}`, total)];
+  const note = splitNotice ? [h("li", "notice info", splitNotice)] : [];
+  if (quantity) return [item(`${quantity} × ${zone}`, total), ...note];
   return tickets.map(({ seat, zone, passenger, price }) =>
     item(joined(`Seat ${seat}`, zone, passenger !== "adult" && PASSENGER_LABELS[passenger]), price),
   );

@@ -30,15 +30,15 @@ function zoneRow({ name, general_admission }, selection) {
   selection.subscribe(() => {
     const [free, chosen] = [availability.free(name), selection.quantityIn(name)];
     setText(title, joined(name, availability.priceText(name)));
-    setText(
-      stock,
-      joined(free ? `${free} left` : "None left", general_admission && "no fixed seat"),
-    );
+    const most = availability.freeWithChanges(name);
+    const left = free ? `${free} left` : most === 0 && "None left";
+    const split = most > free && `${most} with a seat change`;
+    setText(stock, joined(left, split, general_admission && "no fixed seat"));
     setText(offer, availability.offerText(name));
     setText(quantity, `${chosen}`);
     // A natively disabled button would lose the keyboard focus.
     assign(fewer, { "aria-disabled": chosen === 0 });
-    assign(more, { "aria-disabled": chosen >= free });
+    assign(more, { "aria-disabled": chosen >= most });
   });
   return h(
     "li",

@@ -2,12 +2,14 @@
 
 import { ApiError } from "../api/http.js";
 import { PASSENGER_LABELS } from "../checkout/passengers.js";
+import { changeTexts } from "../checkout/seat-changes.js";
 import { staffCommand } from "../console/api.js";
 import { badge, consolePage, table } from "../console/ui.js";
 import { read } from "../fleet/api.js";
 import { assign, fill, h, setText } from "../ui/dom.js";
 import { button, form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, timeOfDay } from "../ui/format.js";
+import { seatPhrase } from "../ui/seats.js";
 
 /** @import { Show } from "../api/types.js" */
 /** @typedef {import("#api").Schema<"ListedPassenger">} Passenger */
@@ -78,7 +80,10 @@ function passengerTable(label, show, rows, onChange) {
         label: "Name",
         cell: (it) => h("strong", {}, name(it), " ", it.wheelchair && badge("Wheelchair", "info")),
       },
-      { label: "Place", cell: (it) => joined(it.seat, it.zone, ...seatChanges(show, it)) },
+      {
+        label: "Place",
+        cell: (it) => joined(it.seat_label ?? it.seat, it.zone, ...changeTexts(it.seat_changes)),
+      },
       ...(show.event_id ? [] : [{ label: "To", cell: destination }]),
       { label: "Fare", cell: (it) => it.passenger && PASSENGER_LABELS[it.passenger] },
       { label: "Order", cell: (it) => it.reference },
@@ -88,11 +93,6 @@ function passengerTable(label, show, rows, onChange) {
     "No tickets are sold yet.",
   );
   return h("div", "passengers", element);
-}
-
-/** @param {Show} show @param {Passenger} passenger */
-function seatChanges({ stops }, { seat_changes }) {
-  return (seat_changes ?? []).map(({ stop, seat }) => `change to ${seat} at ${stops[stop]?.name}`);
 }
 
 /** @param {Show} show @param {Passenger} passenger @param {() => void} onChange */
@@ -119,7 +119,7 @@ function checkInCell({ trip_id }, passenger, onChange) {
 }
 
 /** @param {Passenger} passenger */
-export function checkInButton({ name, reference, seat, zone }) {
-  const label = `Check in ${name || reference}, ${seat ? `seat ${seat}` : zone}`;
+export function checkInButton({ name, reference, seat, seat_label, zone }) {
+  const label = `Check in ${name || reference}, ${seatPhrase({ seat, seat_label }) || zone}`;
   return assign(submitButton("Check in", "secondary"), { "aria-label": label });
 }

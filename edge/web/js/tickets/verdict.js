@@ -1,10 +1,12 @@
 // The result of one scan.
 
 import { ApiError } from "../api/http.js";
+import { changeTexts } from "../checkout/seat-changes.js";
 import { h } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
 import { icon } from "../ui/icons.js";
+import { seatTitle } from "../ui/seats.js";
 
 /** @import { Schema } from "#api" */
 /** @import { Child } from "../ui/dom.js" */
@@ -75,14 +77,15 @@ export function verdict(tone, title, text, ...children) {
 }
 
 /** @param {Ticket} ticket @param {Partial<Admission>} ride */
-function facts(ticket, { title, venue, time_zone }) {
+function facts(ticket, { title, venue, time_zone, seat_changes }) {
   const isShow = typeof venue === "string";
   const fare = ticket.passenger?.replace(/^./, (first) => first.toUpperCase());
   const rows = [
     [isShow ? "Show" : "Trip", title],
     isShow ? ["Venue", venue] : ["Journey", `${ticket.origin} → ${ticket.destination}`],
     [isShow ? "Starts" : "Departs", dateAndTime(ticket.departs_at, time_zone)],
-    ["Place", joined(ticket.seat && `Seat ${ticket.seat}`, ticket.zone)],
+    ["Place", joined(seatTitle(ticket), ticket.zone)],
+    ["On the way", changeTexts(seat_changes).join(". ")],
     ["Fare", fare ?? count(ticket.admits, "person")],
   ];
   const shown = rows.filter(([, value]) => value);
