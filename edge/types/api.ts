@@ -112,6 +112,7 @@ export interface ErrorDetails {
   column?: number;
   show_id?: string;
   trip?: number;
+  version?: number;
   suggestions?: string[];
   alternatives?: string[];
   ticket?: Schema<"Ticket">;

@@ -14,9 +14,13 @@ import { byId, fill, focusHeading } from "./ui/dom.js";
  */
 
 let controller = new AbortController();
+let shownHash = location.hash;
+let hasUnsavedChanges = () => false;
 
 /** @param {Route[]} routes */
 export async function renderRoute(routes) {
+  if (currentUser() && !mayLeave()) return history.pushState(null, "", shownHash);
+  [shownHash, hasUnsavedChanges] = [location.hash, () => false];
   controller.abort();
   controller = new AbortController();
   const { signal } = controller;
@@ -35,6 +39,29 @@ export async function renderRoute(routes) {
     content = errorPage(error);
   }
   if (!signal.aborted) display(content);
+}
+
+/**
+ * Makes the current page ask before it is left with unsaved changes.
+ * @param {AbortSignal} signal
+ * @param {() => boolean} hasChanges
+ */
+export function confirmLeaving(signal, hasChanges) {
+  if (signal.aborted) return;
+  hasUnsavedChanges = hasChanges;
+  addEventListener("beforeunload", (event) => hasChanges() && event.preventDefault(), { signal });
+}
+
+/** Asks if the current page has unsaved changes, and does not ask again after a yes. */
+export function mayLeave() {
+  if (hasUnsavedChanges() && !confirm("Leave this page and discard your changes?")) return false;
+  hasUnsavedChanges = () => false;
+  return true;
+}
+
+/** Gives the current page another address without rendering it again. @param {string} hash */
+export function renameLocation(hash) {
+  history.replaceState(null, "", (shownHash = hash));
 }
 
 export function reloadPage() {

@@ -5,6 +5,7 @@ import { currentUser, userRequest } from "../api/session.js";
 import { sections as counter } from "../counter/console.js";
 import { sections as fleet } from "../fleet/console.js";
 import { sections as fraud } from "../fraud/console.js";
+import { sections as halls } from "../halls/console.js";
 import { sections as orders } from "../orders/console.js";
 import { ADMIN_PAGES } from "../orgs/admin.js";
 import { sections as orgs } from "../orgs/console.js";
@@ -14,6 +15,7 @@ import { errorPage, notFoundPage } from "../pages/error.js";
 import { sections as payments } from "../payments/console.js";
 import { sections as pricing } from "../pricing/console.js";
 import { sections as reports } from "../reports/console.js";
+import { mayLeave } from "../router.js";
 import { sections as seasons } from "../seasons/console.js";
 import { sections as tickets } from "../tickets/console.js";
 import { h } from "../ui/dom.js";
@@ -39,6 +41,7 @@ import { select } from "./ui.js";
 
 const SECTIONS = [
   ...fleet,
+  ...halls,
   ...seasons,
   ...orders,
   ...pricing,
@@ -127,7 +130,9 @@ function switcher(org, choices) {
   const options = choices.map(({ id, name }) => ({ value: id, label: name }));
   const field = select("Organisation", { name: "org", value: org.id }, options, role);
   field.addEventListener("change", ({ target }) => {
-    if (target instanceof HTMLSelectElement) openOrg(target.value);
+    if (!(target instanceof HTMLSelectElement)) return;
+    if (mayLeave()) openOrg(target.value);
+    else target.value = org.id;
   });
   return field;
 }

@@ -4,6 +4,7 @@ import { staffRequest } from "../console/api.js";
 import { confirmAction, consolePage, fieldRow, fileField, panel, table } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
+import { readText } from "../ui/file-text.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
 import { go, read, readAll, write } from "./api.js";
 import { seatingPlan } from "./plan.js";
@@ -94,7 +95,7 @@ function layoutChooser(present) {
   function onFile(chosen) {
     if (!chosen) return;
     numberInput.value = "";
-    choose(chosen.text().then((layout) => ({ layout })));
+    choose(readText(chosen).then((layout) => ({ layout })));
   }
   numberInput.addEventListener("input", () => {
     fileInput.value = "";

@@ -18,10 +18,11 @@ import {
 import { reloadPage } from "../router.js";
 import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
+import { readText } from "../ui/file-text.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
 import { pager } from "../ui/layout.js";
 import { go, read, readAll, write } from "./api.js";
-import { PriceFields, fromLocal, toLocal } from "./fields.js";
+import { PriceFields, fromLocal, hallOptions, toLocal } from "./fields.js";
 import { tripTable } from "./trips.js";
 
 /** @import { Schema } from "#api" */
@@ -61,7 +62,7 @@ export async function eventPage({ id, org, query }) {
   const { data, meta } = await staffRequest("GET", `/catalog/trips?${filter}`);
   const remove = () => write("DELETE", path).then(() => go("/events"));
   const actions = [
-    addShowButton(event, org),
+    addShowButton(event, org, await readAll("/catalog/halls")),
     confirmAction(
       "Delete event",
       "Its shows go off sale. Cancel those with tickets first.",
@@ -124,9 +125,12 @@ async function eventForm({ time_zone, currency }, event) {
   );
 }
 
-/** @param {SaleEvent} event @param {Org} org */
-function addShowButton({ slug }, { time_zone, currency }) {
-  const prices = new PriceFields(currency, [], false);
+/**
+ * A saved hall or a layout file. Shows the price fields of its zones.
+ * @param {Schema<"Hall">[]} halls
+ * @param {PriceFields} prices
+ */
+function layoutChooser(halls, prices) {
   const problem = alertBox();
   /** The layout whose zones have price fields. @type {string | undefined} */
   let checked;
@@ -139,7 +143,7 @@ function addShowButton({ slug }, { time_zone, currency }) {
     prices.show([]);
     if (!file) return;
     try {
-      const body = { layout: await file.text() };
+      const body = { layout: await readText(file) };
       const { data } = await staffRequest("POST", "/catalog/layouts/zones", { body });
       if (own !== choices) return;
       checked = body.layout;
@@ -148,28 +152,50 @@ function addShowButton({ slug }, { time_zone, currency }) {
       if (own === choices) fill(problem, describeError(error));
     }
   };
+  const hint = "You then set a price for each of its zones. Save it under Halls to reuse it.";
+  const upload = fileField("Layout file", { name: "layout", required: "" }, showZones, hint);
+  const options = [...hallOptions(halls), { value: "", label: "Upload a file" }];
+  const saved = select("Hall", { name: "hall_id" }, options);
+  const [[file], [hall]] = [upload.querySelectorAll("input"), saved.querySelectorAll("select")];
+  const showChoice = () => {
+    saved.hidden = halls.length === 0;
+    upload.hidden = file.disabled = hall.value !== "";
+    showZones(hall.value ? undefined : file.files?.[0]);
+    if (hall.value) prices.show(halls[hall.selectedIndex].zones);
+  };
+  hall.addEventListener("change", showChoice);
+  showChoice();
+  const chosen = () => {
+    if (hall.value) return { hall_id: hall.value };
+    if (!checked) throw new Error("Choose a valid layout file, then enter a fare for each zone.");
+    return { layout: checked };
+  };
+  return { fields: [saved, upload, problem], chosen };
+}
+
+/** @param {SaleEvent} event @param {Org} org @param {Schema<"Hall">[]} halls */
+function addShowButton({ slug }, { time_zone, currency }, halls) {
+  const prices = new PriceFields(currency, [], false);
+  const layout = layoutChooser(halls, prices);
   /** @param {Record<string, string>} values */
   const submit = async (values) => {
-    if (!checked) throw new Error("Choose a valid layout file, then enter a fare for each zone.");
     await write("POST", `/catalog/events/${slug}/shows`, {
       starts_at: fromLocal(values.starts_at, time_zone),
       ends_at: values.ends_at ? fromLocal(values.ends_at, time_zone) : null,
-      layout: checked,
+      ...layout.chosen(),
       currency,
       prices: prices.read(values),
       waiting_room: Boolean(values.queue),
     });
     reloadPage();
   };
-  const layout = { name: "layout", required: "" };
   return dialogButton(
     "Add show",
     "Put on sale",
     submit,
     field("Start", { name: "starts_at", type: "datetime-local", required: "" }, time_zone),
     field("End (optional)", { name: "ends_at", type: "datetime-local" }),
-    fileField("Layout file", layout, showZones, "You then set a price for each of its zones."),
-    problem,
+    ...layout.fields,
     prices.element,
     checkbox("Buyers queue in a waiting room", { name: "queue" }),
   );

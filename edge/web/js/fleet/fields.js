@@ -4,9 +4,9 @@ import { consolePage, fieldRow, select, tabs } from "../console/ui.js";
 import { amountField, amountText, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
 import { linkButton } from "../ui/form.js";
-import { joined } from "../ui/format.js";
+import { count, joined } from "../ui/format.js";
 
-/** @import { Input } from "#api" */
+/** @import { Input, Schema } from "#api" */
 /** @import { Child } from "../ui/dom.js" */
 /** @import { Bus, CrewMember, Price, Route, StaffMember } from "./api.js" */
 
@@ -98,6 +98,14 @@ export function busField(buses, value, prices) {
   element.addEventListener("change", update);
   update();
   return element;
+}
+
+/** @param {Schema<"Hall">[]} halls */
+export function hallOptions(halls) {
+  return halls.map(({ id, name, capacity }) => ({
+    value: id,
+    label: joined(name, count(capacity, "place")),
+  }));
 }
 
 /** @param {Route[]} routes @param {string} [value] */

@@ -1,4 +1,4 @@
-// The vehicle swap dialog. It applies only the plan that it shows.
+// The dialog that gives a trip another vehicle or hall. It applies only the plan that it shows.
 
 import { hasCode } from "../api/http.js";
 import { staffRequest } from "../console/api.js";
@@ -8,14 +8,26 @@ import { fill, h } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { button, submitButton } from "../ui/form.js";
 import { count } from "../ui/format.js";
+import { seatList } from "../ui/seats.js";
 import { write } from "./api.js";
-import { PriceFields, busField } from "./fields.js";
+import { PriceFields, busField, hallOptions } from "./fields.js";
 import { OverlapConsent } from "./overlap.js";
 
-/** @import { Schema } from "#api" */
+/** @import { Input, Schema } from "#api" */
 /** @import { Bus, Trip } from "./api.js" */
 
 /** @typedef {Schema<"SwapPlan">} SwapPlan */
+/** @typedef {Omit<Input<"HallChangeRequest">, "hall_id">} Change */
+/**
+ * @typedef {object} LayoutSource
+ * @property {string} title
+ * @property {string} verb
+ * @property {{zones: string[]}[]} choices
+ * @property {HTMLElement} field Selects one of the choices, and shows the prices of its zones.
+ * @property {HTMLElement} [consent]
+ * @property {(id: string, body: Change) => Promise<{data: SwapPlan}>} preview
+ * @property {(id: string, body: Change) => Promise<unknown>} apply
+ */
 
 /** @param {Trip} trip @param {Bus[]} buses */
 export function swapButton(trip, buses) {
@@ -26,15 +38,51 @@ export function swapButton(trip, buses) {
 function openSwap(trip, buses) {
   const path = /** @type {const} */ (`/catalog/trips/${trip.id}/vehicle`);
   const prices = new PriceFields(trip.currency, trip.prices);
-  const [vehicle, zones] = [busField(buses, null, prices), h("div", "stack")];
-  const outcome = h("div", { class: "stack", role: "status" });
-  const choice = vehicle.getElementsByTagName("select")[0];
   const overlap = new OverlapConsent();
-  const confirm = submitButton("Swap and notify");
+  openLayoutChange(trip, prices, {
+    title: "Swap vehicle",
+    verb: "Swap",
+    choices: buses,
+    field: busField(buses, null, prices),
+    consent: overlap.element,
+    preview: (bus_id, body) =>
+      staffRequest("POST", `${path}/preview`, { body: { ...body, bus_id } }),
+    apply: (bus_id, body) =>
+      write("POST", path, { ...body, bus_id, if_vehicle_free: overlap.isMissing }).catch(
+        overlap.ask,
+      ),
+  });
+}
+
+/** @param {Trip} trip @param {Schema<"Hall">[]} halls */
+export function openHallChange(trip, halls) {
+  const path = /** @type {const} */ (`/catalog/trips/${trip.id}/hall`);
+  const prices = new PriceFields(trip.currency, trip.prices, false);
+  const field = select("Hall", { name: "hall_id" }, hallOptions(halls));
+  const showPrices = () =>
+    prices.show(halls[field.querySelector("select")?.selectedIndex ?? 0].zones);
+  field.addEventListener("change", showPrices);
+  showPrices();
+  openLayoutChange(trip, prices, {
+    title: "Apply a hall’s plan",
+    verb: "Apply",
+    choices: halls,
+    field,
+    preview: (hall_id, body) =>
+      staffRequest("POST", `${path}/preview`, { body: { ...body, hall_id } }),
+    apply: (hall_id, body) => write("POST", path, { ...body, hall_id }),
+  });
+}
+
+/** @param {Trip} trip @param {PriceFields} prices @param {LayoutSource} source */
+function openLayoutChange(trip, prices, source) {
+  const zones = h("div", "stack");
+  const outcome = h("div", { class: "stack", role: "status" });
+  const choice = source.field.getElementsByTagName("select")[0];
+  const confirm = submitButton(`${source.verb} and notify`);
   const request = () => {
     const chosen = [...zones.querySelectorAll("select")].filter((it) => it.value);
-    const zone_mapping = Object.fromEntries(chosen.map((it) => [it.dataset.zone, it.value]));
-    return { bus_id: choice.value, zone_mapping };
+    return { zone_mapping: Object.fromEntries(chosen.map((it) => [it.dataset.zone, it.value])) };
   };
   /** @type {SwapPlan | undefined} */
   let shown;
@@ -45,7 +93,7 @@ function openSwap(trip, buses) {
     try {
       // The prices do not affect who fits.
       const body = { ...request(), prices: [{ amount: 1 }] };
-      const { data } = await staffRequest("POST", `${path}/preview`, { body });
+      const { data } = await source.preview(choice.value, body);
       if (own !== previews) return;
       shown = data;
       prices.follow(data.zone_mapping);
@@ -55,58 +103,51 @@ function openSwap(trip, buses) {
       if (own === previews) fill(outcome, h("p", "notice danger", describeError(error)));
     }
   };
-  const showVehicle = () => {
-    fill(zones, ...zoneFields(trip, buses[choice.selectedIndex]));
+  const showChoice = () => {
+    fill(zones, ...zoneFields(trip, source.choices[choice.selectedIndex].zones));
     preview();
   };
-  choice.addEventListener("change", showVehicle);
+  choice.addEventListener("change", showChoice);
   zones.addEventListener("change", preview);
-  showVehicle();
+  showChoice();
   /** @param {Record<string, string>} values */
   const submit = async (values) => {
-    const consent = {
-      force: Boolean(values.force),
-      plan_id: shown?.plan_id,
-      if_vehicle_free: overlap.isMissing,
-    };
+    const consent = { force: Boolean(values.force), plan_id: shown?.plan_id };
     try {
-      await write("POST", path, { ...request(), ...consent, prices: prices.read(values) }).catch(
-        overlap.ask,
-      );
+      await source.apply(choice.value, { ...request(), ...consent, prices: prices.read(values) });
     } catch (error) {
       if (!hasCode(error, "VERSION_MISMATCH") && !hasCode(error, "BOOKINGS_AFFECTED")) throw error;
       await preview();
-      throw new Error("The bookings have changed. Check the new plan, then swap again.");
+      throw new Error(
+        `The bookings have changed. Check the new plan, then ${source.verb.toLowerCase()} again.`,
+      );
     }
     reloadPage();
   };
-  openDialog("Swap vehicle", confirm, submit, [
-    vehicle,
-    zones,
-    outcome,
-    prices.element,
-    overlap.element,
-  ]);
+  const fields = [source.field, zones, outcome, prices.element, source.consent];
+  openDialog(source.title, confirm, submit, fields);
 }
 
-/** A choice for each zone that the vehicle lacks. @param {Trip} trip @param {Bus} bus */
-function zoneFields(trip, bus) {
+/** A choice for each zone that the new layout lacks. @param {Trip} trip @param {string[]} zones */
+function zoneFields(trip, zones) {
   const options = [
     { value: "", label: "Match automatically" },
-    ...bus.zones.map((value) => ({ value, label: value })),
+    ...zones.map((value) => ({ value, label: value })),
   ];
   return trip.zones
-    .filter((zone) => !bus.zones.includes(zone))
+    .filter((zone) => !zones.includes(zone))
     .map((zone) => select(`New zone for ${zone}`, { "data-zone": zone }, options));
 }
 
 /** @param {SwapPlan} plan */
 function planView({ kept, moved, unfit, shrunk, moves, allocations, zone_mapping }) {
-  const losses = moves.flatMap(({ seats, new_seats, unfit_reason, lost_attributes }) => {
-    const from = seats.join(", ") || "Unnumbered places";
+  const losses = moves.flatMap((move) => {
+    const { new_seats, new_seat_labels, unfit_reason, lost_attributes } = move;
+    const to = seatList({ seats: new_seats, seat_labels: new_seat_labels });
+    const from = seatList(move) || "Unnumbered places";
     if (unfit_reason) return `${from}: ${unfit_reason}`;
     const kinds = lost_attributes.join(" or ").replaceAll("_", "-");
-    return kinds ? `${from} → ${new_seats.join(", ")}: no ${kinds} seat` : [];
+    return kinds ? `${from} → ${to}: no ${kinds} seat` : [];
   });
   const lines = [
     ...Object.entries(zone_mapping).map(([from, to]) => `Zone ${from} becomes ${to}`),

@@ -18,7 +18,7 @@ import { read, readAll, write } from "./api.js";
 import { fareTableNotice } from "./fares.js";
 import { PriceFields, crewFields, priceOf, readCrew } from "./fields.js";
 import { delayButton, rescheduleButton } from "./retime.js";
-import { swapButton } from "./swap.js";
+import { openHallChange, swapButton } from "./swap.js";
 import { aspectNames, stateBadge, ticketCount } from "./trips.js";
 import { waitingRoomPanel } from "./waiting-room.js";
 
@@ -38,9 +38,11 @@ export async function tripPage({ id, org, signal }) {
     isLive && org.permissions.includes("fleet"),
   ];
   const others = buses.filter((bus) => bus.id !== trip.bus_id);
+  const halls = mayEdit && trip.event_id ? await readAll("/catalog/halls") : [];
   const actions = [
     mayEdit && (trip.event_id ? rescheduleButton(trip) : delayButton(trip)),
     mayAssign && !trip.event_id && others.length > 0 && swapButton(trip, others),
+    halls.length > 0 && button("Change hall", () => openHallChange(trip, halls)),
     mayEdit && trip.overrides.length > 0 && trip.state !== "departed" && followButton(trip),
     mayEdit && cancelButton(trip),
   ];
@@ -60,7 +62,7 @@ export async function tripPage({ id, org, signal }) {
     shortcuts(trip, org),
     isLive && (await seatControl(trip, mayEdit, signal)),
     !trip.event_id && panel("Stops", stopTable(trip)),
-    panel("Prices", await fareTableNotice(trip), mayEdit ? priceForm(trip) : priceTable(trip)),
+    await pricePanel(trip, mayEdit),
     mayEdit && (await waitingRoomPanel(trip.id)),
     !trip.event_id && panel("Crew", mayAssign ? crewForm(trip, staff) : crewTable(trip, staff)),
   );
@@ -103,6 +105,12 @@ function stopTable({ stops, time_zones }) {
   );
 }
 
+/** @param {Trip} trip @param {boolean} mayEdit */
+async function pricePanel(trip, mayEdit) {
+  const notice = await fareTableNotice(trip);
+  return panel("Prices", notice, mayEdit ? priceForm(trip, Boolean(notice)) : priceTable(trip));
+}
+
 /** @param {Trip} trip */
 function priceTable({ zones, prices, currency }) {
   /** @param {string} zone @param {"amount" | "per_leg"} part */
@@ -118,17 +126,20 @@ function priceTable({ zones, prices, currency }) {
   );
 }
 
-/** @param {Trip} trip */
-function priceForm(trip) {
+/** @param {Trip} trip @param {boolean} hasFareTable */
+function priceForm(trip, hasFareTable) {
   const prices = new PriceFields(trip.currency, trip.prices, !trip.event_id);
   return form(
     async (values) => {
       const all = prices.read(values).map((it, n) => ({ ...it, zone: trip.zones[n] ?? null }));
-      const body = { prices: all, waiting_room: Boolean(values.queue) };
+      const use_fare_table = hasFareTable ? Boolean(values.table) : undefined;
+      const body = { prices: all, use_fare_table, waiting_room: Boolean(values.queue) };
       await write("PUT", `/catalog/trips/${trip.id}`, body);
       reloadPage();
     },
     prices.show(trip.state === "unpriced" ? [...trip.zones, "New zones"] : trip.zones),
+    hasFareTable &&
+      checkbox("Use the route’s fare table", { name: "table", checked: trip.use_fare_table }),
     checkbox("Buyers queue in a waiting room", { name: "queue", checked: trip.waiting_room }),
     submitButton("Save prices", "secondary"),
   );

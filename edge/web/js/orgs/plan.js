@@ -12,6 +12,7 @@ import { capitalised } from "./roles.js";
 const RESOURCES = /** @type {const} */ ([
   ["trips", "Open trips"],
   ["vehicles", "Vehicles"],
+  ["halls", "Halls"],
   ["schedules", "Schedules"],
   ["price_rules", "Price rules"],
   ["staff", "Staff and invitations"],

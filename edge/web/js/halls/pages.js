@@ -1,0 +1,155 @@
+// The list of halls, and one hall with its plan and its shows.
+
+import { hasCode } from "../api/http.js";
+import {
+  badge,
+  confirmAction,
+  consolePage,
+  fileField,
+  openDialog,
+  panel,
+  table,
+} from "../console/ui.js";
+import { go, read, readAll, write } from "../fleet/api.js";
+import { openHallChange } from "../fleet/swap.js";
+import { reloadPage } from "../router.js";
+import { fill, h } from "../ui/dom.js";
+import { alertBox, describeError } from "../ui/errors.js";
+import { readText } from "../ui/file-text.js";
+import { button, field, linkButton, submitButton } from "../ui/form.js";
+import { count, dateAndTime, joined } from "../ui/format.js";
+import { openFile } from "./file.js";
+import { SHOWS_KEEP_PLAN, notEditable, planPreview, saveLayout } from "./parts.js";
+
+/** @import { Schema } from "#api" */
+/** @import { ConsoleContext } from "../console/frame.js" */
+
+/** @typedef {Schema<"HallDetails">} Hall */
+
+const NAME = { name: "name", required: "", maxlength: 100 };
+
+/** @param {ConsoleContext} context */
+export async function hallsPage({ org }) {
+  const list = table(
+    "Halls",
+    [
+      { label: "Name", cell: (it) => h("a", { href: `#/console/halls/${it.id}` }, it.name) },
+      { label: "Zones", cell: (it) => it.zones.join(", ") },
+      { label: "Places", cell: (it) => it.capacity.toLocaleString("en"), numeric: true },
+      { label: "Changed", cell: (it) => dateAndTime(it.updated_at, org.time_zone) },
+    ],
+    await readAll("/catalog/halls"),
+    "No halls yet. Draw one, or upload a seat list.",
+  );
+  const actions = [button("Upload hall", upload), linkButton("Draw hall", "#/console/halls/new")];
+  return consolePage(
+    "Halls",
+    { intro: "Save a plan once and use it for any show.", actions },
+    list,
+  );
+}
+
+/** A file field, and a function that reads the chosen file. */
+function layoutField() {
+  /** @type {File | undefined} */
+  let chosen;
+  const hint =
+    "A CSV seat list with the columns section, row, seat and zone, a pretix plan, Seatgrid JSON or a text drawing.";
+  const attributes = { name: "layout", required: "" };
+  const element = fileField("Layout file", attributes, (file) => (chosen = file), hint);
+  return { element, text: () => readText(chosen ?? new Blob()) };
+}
+
+function upload() {
+  const file = layoutField();
+  /** @param {Record<string, string>} values */
+  const submit = async ({ name }) => {
+    const hall = await write("POST", "/catalog/halls", { name, layout: await file.text() });
+    go(`/halls/${hall.id}`);
+  };
+  const fields = [field("Hall name", NAME), file.element];
+  openDialog("Upload hall", submitButton("Save hall"), submit, fields);
+}
+
+/** @param {ConsoleContext} context */
+export async function hallPage({ id, org }) {
+  const hall = await read(`/catalog/halls/${id}`);
+  const opened = openFile(hall.layout);
+  const remove = () => write("DELETE", `/catalog/halls/${id}`).then(() => go("/halls"));
+  const actions = [
+    "hall" in opened && linkButton("Edit plan", `#/console/halls/${id}/edit`),
+    button("Rename", () => rename(hall)),
+    button("Replace file", () => replaceFile(hall)),
+    button("Download", () => saveLayout(hall.name, hall.layout)),
+    confirmAction("Delete hall", "Its shows stay on sale with the plan that they have.", remove),
+  ];
+  const intro = joined(count(hall.capacity, "place"), count(hall.zones.length, "zone"));
+  return consolePage(
+    hall.name,
+    { back: { label: "Halls", href: "#/console/halls" }, intro, actions },
+    "reason" in opened && notEditable(opened.reason),
+    panel(
+      "Plan",
+      planPreview(() => hall.layout),
+    ),
+    panel("Upcoming shows", h("p", "muted", SHOWS_KEEP_PLAN), ...showTable(hall, org.time_zone)),
+  );
+}
+
+/** @param {Hall} hall @param {{name?: string, layout?: string}} fields */
+async function save({ id, version }, fields) {
+  try {
+    await write("PUT", `/catalog/halls/${id}`, { ...fields, if_version: version });
+  } catch (error) {
+    if (!hasCode(error, "VERSION_MISMATCH")) throw error;
+    throw new Error("This hall was saved elsewhere after you opened it. Reload the page first.");
+  }
+  reloadPage();
+}
+
+/** @param {Hall} hall */
+function rename(hall) {
+  const fields = [field("Hall name", { ...NAME, value: hall.name })];
+  openDialog("Rename hall", submitButton("Save name"), ({ name }) => save(hall, { name }), fields);
+}
+
+/** @param {Hall} hall */
+function replaceFile(hall) {
+  const file = layoutField();
+  const submit = async () => save(hall, { layout: await file.text() });
+  const fields = [h("p", "muted", SHOWS_KEEP_PLAN), file.element];
+  openDialog("Replace file", submitButton("Save hall"), submit, fields);
+}
+
+/** @param {Hall} hall @param {string} timeZone */
+function showTable(hall, timeZone) {
+  const problem = alertBox();
+  /** @param {string} id */
+  const apply = (id) =>
+    read(`/catalog/trips/${id}`).then(
+      (trip) => openHallChange(trip, [hall]),
+      (error) => fill(problem, describeError(error)),
+    );
+  const list = table(
+    "Shows in this hall",
+    [
+      { label: "Show", cell: (it) => h("a", { href: `#/console/trips/${it.id}` }, it.title) },
+      { label: "Start", cell: (it) => dateAndTime(it.starts_at, timeZone) },
+      {
+        label: "Plan",
+        cell: ({ id, outdated }) =>
+          outdated
+            ? h(
+                "div",
+                "toolbar",
+                badge("Earlier plan", "warning"),
+                button("Apply new plan", () => apply(id)),
+              )
+            : badge("Current", "success"),
+      },
+    ],
+    hall.shows,
+    "None yet. Choose this hall when you add a show to an event.",
+  );
+  return [problem, list];
+}

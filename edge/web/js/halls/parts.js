@@ -1,0 +1,36 @@
+// What several pages about halls share.
+
+import "../../picker/index.js";
+import { fill, h } from "../ui/dom.js";
+import { saveFile } from "../ui/download.js";
+import { alertBox, describeError } from "../ui/errors.js";
+import { previewPlan } from "./geometry.js";
+
+export const SHOWS_KEEP_PLAN = "Shows on sale keep their plan until you apply the new one to them.";
+
+/** @param {string} reason */
+export function notEditable(reason) {
+  const text = `The editor cannot open this hall: ${reason}. You can use it for shows. To change it, download the file, edit it and choose Replace file.`;
+  return h("p", "notice info", text);
+}
+
+/** The plan of a layout file, or its error. @param {() => string} layout */
+export function planPreview(layout) {
+  const element = h("div", {}, h("p", "muted", "Drawing the plan…"));
+  const show = async () => {
+    const picker = document.createElement("seatgrid-picker");
+    picker.toggleAttribute("readonly");
+    fill(element, Object.assign(picker, { plan: await previewPlan(layout()) }));
+  };
+  show().catch((error) => fill(element, alertBox(describeError(error))));
+  return element;
+}
+
+/** @param {string} name @param {string} layout */
+export function saveLayout(name, layout) {
+  const isList = /^.*[,;\t]/.test(layout) && !/^\s*(#|name:)/.test(layout);
+  const extension = /^\s*(\{|\/[/*])/.test(layout) ? "json" : isList ? "csv" : "txt";
+  // Excel reads a CSV file as UTF-8 only if it has a byte order mark.
+  const parts = extension === "csv" ? ["\ufeff", layout] : [layout];
+  saveFile(new Blob(parts), `${name.trim() || "hall"}.${extension}`);
+}
