@@ -1,0 +1,206 @@
+// Keeps the model in step with the edge, and holds places if there is a token.
+
+import { ApiError, sleep } from "./api.js";
+import { Feed } from "./feed.js";
+import { Plan } from "./plan.js";
+
+/** @import { Api } from "./api.js" */
+/** @import { Seating } from "./feed.js" */
+/** @import { Choice, Hold } from "./index.js" */
+/** @import { Model, Proposal } from "./model.js" */
+/** @import { Legs, Session } from "./session.js" */
+/**
+ * @typedef {object} Host
+ * @property {() => void} render
+ * @property {(proposal?: Proposal) => void} propose
+ * @property {(type: string, detail: object) => void} emit
+ */
+
+const RECHECK_MS = 2000;
+
+export class Connection {
+  /** @type {Seating | undefined} */
+  seating;
+  /** Why the map is not live. @type {ApiError | null} */
+  failure = null;
+  /** A change of the holds or the legs is under way. */
+  busy = false;
+  /**
+   * What the edge offered for a refused choice.
+   * @type {{seats: string[], choice: Choice} | undefined}
+   */
+  offer;
+  #api;
+  #url;
+  #model;
+  #host;
+  /** @type {Feed | undefined} */
+  #feed;
+  #stopped = false;
+  #refreshing = false;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #expiry;
+
+  /**
+   * @param {Api} api
+   * @param {URL} url
+   * @param {Session | undefined} session
+   * @param {Model} model
+   * @param {Host} host
+   */
+  constructor(api, url, session, model, host) {
+    this.#api = api;
+    this.#url = url;
+    this.session = session;
+    this.#model = model;
+    this.#host = host;
+  }
+
+  get canHold() {
+    return Boolean(this.seating?.on_sale) && !this.busy && this.failure?.temporary !== false;
+  }
+
+  /** @param {Legs} [legs] */
+  async start(legs) {
+    while (this.session && !this.#stopped) {
+      const error = await this.session.read().then(() => null, ApiError.from);
+      if (!error) break;
+      this.#onConnection(error);
+      if (!error.temporary) return;
+      await sleep(Math.max(RECHECK_MS, error.retryAfterMs));
+    }
+    if (!this.#stopped) this.follow(this.session?.fixedLegs ?? legs);
+  }
+
+  stop() {
+    this.#stopped = true;
+    this.#feed?.stop();
+    clearTimeout(this.#expiry);
+  }
+
+  /** @param {Legs} [legs] */
+  follow(legs) {
+    const url = new URL(this.#url);
+    for (const [name, stop] of Object.entries(legs ?? {})) url.searchParams.set(name, `${stop}`);
+    this.busy = true;
+    let first = true;
+    /** @param {Seating} seating */
+    const onSeating = (seating) => {
+      if (first) this.busy = first = false;
+      this.#onSeating(seating);
+    };
+    /** @param {ApiError | null} error */
+    const onConnection = (error) => this.#onConnection(error);
+    this.#feed?.stop();
+    this.#feed = new Feed(this.#api, url, { onSeating, onConnection }, this.seating);
+  }
+
+  /**
+   * @param {Choice} choice
+   * @param {boolean} [replace] The seats take the place of the held ones.
+   */
+  hold(choice, replace = false) {
+    const { session, seating } = this;
+    if (!session || !seating) return;
+    const legs = { from_stop: seating.from, to_stop: seating.to };
+    return this.#change(choice, () =>
+      session.hold(choice, this.#model.plan?.zones ?? [], legs, replace),
+    );
+  }
+
+  async release() {
+    await this.#change(undefined, async () => this.session?.release());
+  }
+
+  /** Reads the holds again, which the integrator's server may have confirmed or released. */
+  async refresh() {
+    const { session } = this;
+    if (!session || this.#refreshing) return;
+    this.#refreshing = true;
+    const before = session.holds.length;
+    const error = await session.read().then(() => null, ApiError.from);
+    this.#refreshing = false;
+    if (this.#stopped) return;
+    if (error && !error.temporary) return this.#onConnection(error);
+    if (session.holds.length < before && !this.busy) {
+      this.#host.propose({ notice: this.#model.texts.get("expired") });
+      this.#host.emit("expire", { holds: session.holds });
+    }
+    this.#sync();
+  }
+
+  /** @param {Hold} hold @param {string} zone */
+  priceIn({ fare_class, from_stop, to_stop }, zone) {
+    return this.session?.price(zone, fare_class, to_stop - from_stop) ?? this.#model.price(zone);
+  }
+
+  /** @param {Choice | undefined} choice @param {() => Promise<void>} send */
+  async #change(choice, send) {
+    if (this.busy) return;
+    this.busy = true;
+    this.#host.render();
+    const error = await send().then(() => null, ApiError.from);
+    // The request may have acted although its reply was lost.
+    if (error?.temporary) await this.session?.read().catch(() => {});
+    this.busy = false;
+    if (this.#stopped) return;
+    const { texts } = this.#model;
+    const cleared = choice && { seats: [], quantities: {} };
+    if (!error) this.#host.propose({ choice: cleared, notice: "" });
+    this.#sync();
+    if (!error) return;
+    this.#host.propose({ notice: texts.error(error.code) });
+    this.#host.emit("error", { code: error.code, message: error.message });
+    // Only a rule's alternative is a whole choice.
+    if (choice && error.code === "SELECTION_RULE" && error.alternatives.length > 0)
+      this.offer = { seats: error.alternatives, choice };
+    this.#host.render();
+  }
+
+  /** @param {Seating} seating */
+  #onSeating(seating) {
+    const model = this.#model;
+    this.seating = seating;
+    model.plan = Plan.of(seating.plan);
+    model.availability = seating;
+    this.#sync();
+    const own = model.holds
+      .flatMap(({ seats }) => seats)
+      .flatMap((it) => model.plan?.seat(it) ?? []);
+    if (!this.busy && own.some((seat) => model.isFree(seat))) this.refresh();
+  }
+
+  /** @param {ApiError | null} error */
+  #onConnection(error) {
+    if (this.#stopped) return;
+    this.failure = error;
+    if (error && !error.temporary) {
+      this.#feed?.stop();
+      if (error.status === 401) this.session?.forget();
+      this.#host.emit("error", { code: error.code, message: error.message });
+    }
+    this.#sync();
+  }
+
+  #sync() {
+    const { session, seating } = this;
+    const model = this.#model;
+    const changed = session && JSON.stringify(session.holds) !== JSON.stringify(model.holds);
+    if (session && seating) {
+      model.holds = session.holds;
+      const prices = seating.zones.flatMap(({ name, class: fareClass }) => {
+        const price = session.price(name, fareClass, seating.to - seating.from);
+        return price === undefined ? [] : [[name, price]];
+      });
+      if (prices.length > 0) model.prices = Object.fromEntries(prices);
+      clearTimeout(this.#expiry);
+      const left = session.millisecondsLeft;
+      if (left !== undefined && this.failure?.temporary !== false)
+        this.#expiry = setTimeout(() => this.refresh(), left > 0 ? left : RECHECK_MS);
+    }
+    // While a request is under way, the seats may be taken by the user's own hold.
+    if (!this.busy) this.#host.propose(model.withoutLost());
+    this.#host.render();
+    if (changed && seating) this.#host.emit("hold", { holds: model.holds });
+  }
+}

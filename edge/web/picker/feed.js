@@ -1,0 +1,162 @@
+// Follows a trip's seating: a snapshot, then deltas, reconnecting for as long as that can help.
+
+import { ApiError, sleep } from "./api.js";
+
+/** @import { Api } from "./api.js" */
+/** @import { Availability, PlanDocument } from "./index.js" */
+/** @typedef {{name: string, no_boarding?: boolean, no_alighting?: boolean}} Stop */
+/** @typedef {{name: string, free: number, class?: string | null}} ZoneStock */
+/**
+ * @typedef {object} Snapshot
+ * @property {string} plan_url
+ * @property {Stop[]} stops
+ * @property {number} from
+ * @property {number} to
+ * @property {boolean} on_sale
+ * @property {Availability["rules"]} rules
+ * @property {ZoneStock[]} zones
+ * @property {string} free A bitmap in base64.
+ */
+/** @typedef {Omit<Snapshot, "free"> & {plan: PlanDocument, states: string[]}} Seating */
+/**
+ * @typedef {object} Listener
+ * @property {(seating: Seating) => void} onSeating
+ * @property {(error: ApiError | null) => void} onConnection Null once it is live.
+ */
+
+/** The edge sends a heartbeat every 15 seconds. */
+const SILENCE_MS = 40_000;
+const MAX_BACKOFF_MS = 15_000;
+
+export class Feed {
+  #api;
+  #url;
+  #listener;
+  #stopped = new AbortController();
+  #failures = 0;
+  /** @type {Seating | undefined} */
+  #seating;
+
+  /** @param {Api} api @param {URL} url @param {Listener} listener @param {Seating} [known] */
+  constructor(api, url, listener, known) {
+    this.#api = api;
+    this.#url = url;
+    this.#listener = listener;
+    this.#seating = known;
+    this.#run();
+  }
+
+  stop() {
+    this.#stopped.abort();
+  }
+
+  async #run() {
+    const { signal } = this.#stopped;
+    while (!signal.aborted) {
+      let error = await this.#stream().then(() => null, ApiError.from);
+      // Where a stream is refused or blocked, snapshots still keep the map usable.
+      if (error?.temporary && !signal.aborted) {
+        const polled = this.#api.request(this.#url).then((snapshot) => this.#reset(snapshot));
+        error = await polled.then(() => error, ApiError.from);
+      }
+      if (signal.aborted) return;
+      if (error) this.#listener.onConnection(error);
+      if (error && !error.temporary) return;
+      const backoff = Math.min(MAX_BACKOFF_MS, 500 * 2 ** this.#failures++);
+      await sleep(Math.max(error?.retryAfterMs ?? 0, backoff) * (0.75 + Math.random() / 2));
+      while (document.hidden && !signal.aborted) await visibilityChange(signal);
+    }
+  }
+
+  /** Ends when the tab is hidden, because browsers allow six HTTP/1.1 connections per host. */
+  async #stream() {
+    const ended = new AbortController();
+    const signal = AbortSignal.any([this.#stopped.signal, ended.signal]);
+    const url = new URL(this.#url);
+    url.pathname += "/stream";
+    document.addEventListener("visibilitychange", () => document.hidden && ended.abort(), {
+      signal,
+    });
+    let watchdog = setTimeout(() => ended.abort(), SILENCE_MS / 4);
+    try {
+      const { body } = await this.#api.open(url, { signal });
+      for await (const { type, data } of events(body ?? new ReadableStream())) {
+        clearTimeout(watchdog);
+        watchdog = setTimeout(() => ended.abort(), SILENCE_MS);
+        if (type === "delta") this.#apply(JSON.parse(data));
+        if (type !== "snapshot") continue;
+        await this.#reset(JSON.parse(data));
+        this.#failures = 0;
+        if (!signal.aborted) this.#listener.onConnection(null);
+      }
+    } catch (error) {
+      if (!(document.hidden && ended.signal.aborted)) throw error;
+    } finally {
+      clearTimeout(watchdog);
+      ended.abort();
+    }
+  }
+
+  /** @param {Snapshot} snapshot */
+  async #reset({ free, ...snapshot }) {
+    const known = this.#seating?.plan_url === snapshot.plan_url ? this.#seating?.plan : undefined;
+    /** @type {PlanDocument} */
+    const plan = known ?? (await this.#readPlan(snapshot.plan_url));
+    const bytes = atob(free);
+    const states = plan.seats.name.map((_, n) =>
+      (bytes.charCodeAt(n >> 3) >> (n & 7)) & 1 ? "f" : "t",
+    );
+    this.#report({ ...snapshot, plan, states });
+  }
+
+  /** @param {string} path */
+  #readPlan(path) {
+    return this.#api.requestPublic(new URL(path, this.#url)).catch((error) => {
+      // The layout has just been replaced, and the next snapshot names the new plan.
+      throw error.status === 404 ? new ApiError({ code: "UNAVAILABLE" }) : error;
+    });
+  }
+
+  /** @param {{taken: number[], freed: number[], zones: ZoneStock[]}} delta */
+  #apply({ taken, freed, zones }) {
+    if (!this.#seating) return;
+    for (const index of taken) this.#seating.states[index] = "t";
+    for (const index of freed) this.#seating.states[index] = "f";
+    this.#report({ ...this.#seating, zones });
+  }
+
+  /** @param {Seating} seating */
+  #report(seating) {
+    this.#seating = seating;
+    if (!this.#stopped.signal.aborted) this.#listener.onSeating(seating);
+  }
+}
+
+/** @param {AbortSignal} signal */
+function visibilityChange(signal) {
+  return new Promise((resolve) =>
+    document.addEventListener("visibilitychange", resolve, { once: true, signal }),
+  );
+}
+
+/**
+ * Server-sent events, read from a response because `EventSource` cannot send a token.
+ * @param {ReadableStream<Uint8Array>} body
+ */
+async function* events(body) {
+  const [reader, decoder] = [body.getReader(), new TextDecoder()];
+  let pending = "";
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const blocks = (pending + decoder.decode(chunk.value, { stream: true })).split("\n\n");
+    pending = blocks.pop() ?? "";
+    for (const lines of blocks.map((block) => block.split("\n"))) {
+      /** @param {string} name */
+      const field = (name) =>
+        lines
+          .find((line) => line.startsWith(name))
+          ?.slice(name.length)
+          .trim() ?? "";
+      yield { type: field("event:"), data: field("data:") };
+    }
+  }
+}

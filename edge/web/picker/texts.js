@@ -1,0 +1,119 @@
+// Every text that the picker shows. `{name}` is replaced by a value.
+
+/** @import { Plan, Seat } from "./plan.js" */
+
+export const DEFAULT_TEXTS = {
+  loading: "Loading the seat map…",
+  map: "Seat map. Use the arrow keys to move and Space to select.",
+  overview: "Sections. Use the arrow keys to move, Enter to open one and Escape to return.",
+  preview: "Seat map",
+  row: "row {row}",
+  seat: "seat {seat}",
+  unnamed_seat: "Seat {name}",
+  section: "Section",
+  unnamed_section: "Section {number}",
+  all_sections: "All sections",
+  front: "Front",
+  zoom_in: "Zoom in",
+  zoom_out: "Zoom out",
+  show_all: "Show the whole plan",
+  legend: "Legend",
+  free_count: "{count} free",
+  none_free: "None free",
+  selected_count: "{count} selected",
+  legend_selected: "Selected",
+  legend_taken: "Taken",
+  legend_sold: "Sold",
+  legend_held: "Reserved",
+  legend_blocked: "Blocked",
+  legend_allocated: "Channel",
+  state_taken: "taken",
+  state_held: "reserved",
+  state_sold: "sold",
+  state_blocked: "not for sale",
+  state_allocated: "kept for a channel",
+  state_own: "reserved for you",
+  accessible: "Accessible",
+  attribute_berth_lower: "lower berth",
+  attribute_berth_middle: "middle berth",
+  attribute_berth_upper: "upper berth",
+  from: "From",
+  to: "To",
+  tickets: "Tickets",
+  best_available: "Add tickets here to get the best available seats.",
+  standing: "no fixed seat",
+  add_ticket: "Add a ticket: {zone}",
+  remove_ticket: "Remove a ticket: {zone}",
+  selection: "Your selection",
+  nothing_selected: "Nothing selected yet.",
+  quantity: "{count} × {zone}",
+  total: "Total",
+  hold: "Reserve",
+  held: "Reserved for you",
+  time_left: "Time left: {time}",
+  release: "Release",
+  choose_instead: "Choose {seats} instead",
+  reconnecting: "Reconnecting…",
+  not_on_sale: "Tickets are not on sale.",
+  whole_unit: "These {count} seats are sold together.",
+  limit: "The most you can choose is {count}.",
+  lost: "No longer available: {seats}.",
+  fewer_left: "{zone} has only {count} left.",
+  expired: "Your reservation has ended.",
+  error: "The request failed. Please try again.",
+  error_NETWORK: "There is no connection. Please try again.",
+  error_SEAT_TAKEN: "A seat was just taken. Please choose another.",
+  error_SELECTION_RULE: "These seats would leave a single empty seat or split a table.",
+  error_INSUFFICIENT_STOCK: "Not enough places are left.",
+  error_TOKEN_LIMIT_EXCEEDED: "You cannot reserve that many places.",
+  error_MAX_PER_USER_EXCEEDED: "You cannot reserve that many places.",
+  error_SALE_NOT_OPEN: "The sale has not started.",
+  error_SALE_CLOSED: "The sale has ended.",
+  error_UNAUTHORIZED: "Your session has ended. Please reload the page.",
+  error_FORBIDDEN: "These tickets are not available here.",
+};
+
+export class Texts {
+  /** @type {Record<string, string | undefined>} */
+  #texts;
+
+  /** @param {Record<string, string | undefined>} [overrides] */
+  constructor(overrides) {
+    this.#texts = { ...DEFAULT_TEXTS, ...overrides };
+  }
+
+  /** @param {keyof typeof DEFAULT_TEXTS} key @param {Record<string, string | number>} [values] */
+  get(key, values = {}) {
+    const text = this.#texts[key] ?? DEFAULT_TEXTS[key];
+    return text.replace(/\{(\w+)\}/g, (match, name) => `${values[name] ?? match}`);
+  }
+
+  /** @param {string} name */
+  attribute(name) {
+    return this.#texts[`attribute_${name}`] ?? name.replaceAll("_", " ");
+  }
+
+  /** @param {string} look */
+  legend(look) {
+    return this.#texts[`legend_${look}`] ?? look;
+  }
+
+  /** @param {string} code */
+  error(code) {
+    return this.#texts[`error_${code}`] ?? this.get("error");
+  }
+
+  /** For example "Stalls, row C, seat 12". @param {Plan} plan @param {Seat} seat */
+  seat(plan, { name, label, row }) {
+    if (!label) return this.get("unnamed_seat", { name });
+    const section = plan.sections.length > 1 ? row.section.label : "";
+    // A label such as "Table 3" needs no word before it.
+    const isNamed = !row.label || /^\p{L}{3,} /u.test(row.label);
+    const place = [
+      isNamed ? row.label : this.get("row", { row: row.label }),
+      this.get("seat", { seat: label }),
+    ];
+    const text = place.filter(Boolean).join(", ");
+    return section ? `${section}, ${text}` : text.replace(/^./u, (first) => first.toUpperCase());
+  }
+}
