@@ -6,6 +6,8 @@ use base::error::Result;
 
 use crate::history::Monitor;
 use crate::inventory::cache::TripCache;
+use crate::inventory::seating::plans::Plans;
+use crate::inventory::seating::streams::Streams;
 use crate::inventory::watch::Watches;
 use crate::sinks::Sink;
 
@@ -14,14 +16,21 @@ pub type Routes = base::service::Routes<App>;
 pub type Service = base::service::Service<App>;
 pub type Tasks<'a> = base::jobs::Tasks<'a, App>;
 
-pub const SERVICES: &[Service] =
-    &[crate::history::SERVICE, crate::inventory::SERVICE, crate::sinks::SERVICE];
+pub const SERVICES: &[Service] = &[
+    crate::history::SERVICE,
+    crate::inventory::SERVICE,
+    crate::inventory::seating::SERVICE,
+    crate::picker::SERVICE,
+    crate::sinks::SERVICE,
+];
 
 pub struct Services {
     below: identity::app::App,
     pub history: Monitor,
     pub trips: TripCache,
     pub watches: Watches,
+    pub(crate) plans: Plans,
+    pub(crate) streams: Streams,
     pub sinks: Vec<Arc<Sink>>,
 }
 base::layer!(Services, identity::app::App);
@@ -33,6 +42,8 @@ impl Services {
             history: Monitor::default(),
             trips: TripCache::new(below.cluster.clone()),
             watches: Watches::new(below.cluster.clone()),
+            plans: Plans::new(),
+            streams: Streams::default(),
             sinks: Sink::all(config, store)?,
             below,
         }))

@@ -5,4 +5,5 @@
 pub mod app;
 pub mod history;
 pub mod inventory;
+pub mod picker;
 pub mod sinks;

@@ -1,5 +1,7 @@
 //! A trip's seat map for its staff: blocks, channels, and pausing the sale.
 
+use std::time::Duration;
+
 use axum::extract::{FromRequestParts, State};
 use axum::http::HeaderMap;
 use axum::http::request::Parts;
@@ -10,8 +12,9 @@ use base::{crash, validate};
 use client_sdk::ids::CommandId;
 use client_sdk::pb::pipeline_command::Command;
 use client_sdk::{SetChannel, SetSale, Unblock, UpdateTrip, new_command_id, pb};
-use gateway::inventory::cache::{Audience, Detail, ReadQuery};
+use gateway::inventory::cache::{ReadQuery, Viewer};
 use gateway::inventory::seat_map::{LayoutSeat, SeatAvailability};
+use gateway::inventory::seating::{SeatMap, Seating};
 use gateway::inventory::views::Entitlement;
 use gateway::inventory::{BlockPage, BlockQuery, BlockRequest, ChannelRequest};
 use identity::audit;
@@ -28,10 +31,15 @@ use crate::catalog::shows::{self, Show};
 pub(crate) const SERVICE: Service =
     Service { routes, browse: &["/operator/seat-maps"], ..Service::NONE };
 
+/// A client then connects again, which checks its permissions.
+const STREAM_LIFETIME: Duration = Duration::from_secs(60);
+
 fn routes() -> Routes {
     Routes::new()
         .routes(routes!(get_seat_map))
         .routes(routes!(get_seat_map_layout))
+        .routes(routes!(get_own_seating))
+        .routes(routes!(stream_own_seating))
         .routes(routes!(list_own_blocks, create_own_block))
         .routes(routes!(remove_own_block))
         .routes(routes!(set_own_channel, remove_own_channel))
@@ -51,12 +59,44 @@ async fn get_seat_map(
     Query(query): Query<ReadQuery>,
     headers: HeaderMap,
 ) -> Result<Response> {
-    let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
-    let read = app.trips.get(&show.trip_id, query, Detail::Seats, Audience::Gateway).await?;
-    if !show.terms.describe(&read.trip) {
+    Ok(own_seat_map(&app, &staff.org.id, &id, query).await?.respond_with_availability(&headers))
+}
+
+async fn own_seat_map(app: &App, org: &str, id: &str, query: ReadQuery) -> Result<SeatMap> {
+    let show = shows::of_org(&app.store, org, id).await?;
+    let map = SeatMap::read(app, &show.trip_id, query, Viewer::Seller).await?;
+    if !show.terms.describe(map.trip()) {
         return Err(Error::not_found("trip"));
     }
-    Ok(read.respond_with_availability(&headers))
+    Ok(map)
+}
+
+/// Read the state of a trip's seats in the order of its plan
+#[utoipa::path(get, path = "/api/v1/operator/seat-maps/{id}/seating", params(ReadQuery),
+    security(("token" = ["staff:view"])),
+    responses((status = 200, body = Data<Seating>), (status = 304)))]
+async fn get_own_seating(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Path(id): Path<String>,
+    Query(query): Query<ReadQuery>,
+    headers: HeaderMap,
+) -> Result<Response> {
+    Ok(own_seat_map(&app, &staff.org.id, &id, query).await?.respond(&headers))
+}
+
+/// Stream the state of a trip's seats, for a minute
+#[utoipa::path(get, path = "/api/v1/operator/seat-maps/{id}/seating/stream", params(ReadQuery),
+    security(("token" = ["staff:view"])),
+    responses((status = 200, body = String, content_type = "text/event-stream")))]
+async fn stream_own_seating(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+    Path(id): Path<String>,
+    Query(query): Query<ReadQuery>,
+) -> Result<Response> {
+    let map = own_seat_map(&app, &staff.org.id, &id, query).await?;
+    Ok(map.stream(&app, Some(STREAM_LIFETIME), None))
 }
 
 /// Read a trip's seats, without their state

@@ -2,13 +2,19 @@
 
 use std::time::Duration;
 
-use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
+use axum::extract::Request;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse as _, Response};
 use base::config::{Config, ProviderName};
 use base::error::{Error, Result};
 use base::http::REPLAYED;
 use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
 
 pub(super) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
+
+const PICKER_PATHS: [&str; 4] =
+    ["/api/v1/picker/", "/api/v1/plans/", "/picker.js", "/assets/picker/"];
 
 const BASE_POLICY: &str =
     "default-src 'self'; img-src 'self' data:; base-uri 'none'; frame-ancestors 'none'";
@@ -56,6 +62,29 @@ impl SecurityHeaders {
         };
         headers.insert(header::CONTENT_SECURITY_POLICY, policy);
     }
+}
+
+/// Opens what the seat picker uses to every site, whatever origins are configured. None of it
+/// depends on cookies.
+pub(super) async fn allow_any_origin(request: Request, next: Next) -> Response {
+    if !PICKER_PATHS.iter().any(|prefix| request.uri().path().starts_with(prefix)) {
+        return next.run(request).await;
+    }
+    let any_origin = [
+        ("access-control-allow-origin", "*"),
+        ("access-control-expose-headers", "etag, retry-after, date, idempotent-replayed"),
+        ("cross-origin-resource-policy", "cross-origin"),
+    ];
+    if request.method() != Method::OPTIONS {
+        return (any_origin, next.run(request).await).into_response();
+    }
+    let preflight = [
+        ("access-control-allow-methods", "GET, PUT"),
+        // The wildcard does not cover `Authorization`.
+        ("access-control-allow-headers", "authorization, *"),
+        ("access-control-max-age", "7200"),
+    ];
+    (StatusCode::NO_CONTENT, any_origin, preflight).into_response()
 }
 
 pub(super) fn cors(origins: &[String]) -> Result<Option<CorsLayer>> {

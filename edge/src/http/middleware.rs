@@ -98,7 +98,9 @@ impl Gateway {
         let address = self.proxies.client_address(peer, &parts.headers);
         if route.starts_with("/api/") || route.starts_with("/v1/") {
             let caller = app.auth.identify(&parts.headers).await;
-            self.rate_limits.check(&parts.method, route, &caller, address)?;
+            let picker = route.starts_with("/api/v1/picker/");
+            let token = picker.then(|| gateway::picker::token_id(app, &parts.headers)).flatten();
+            self.rate_limits.check(&parts.method, route, &caller, token, address)?;
             parts.extensions.insert(caller);
         }
         let is_read = parts.method.is_safe();

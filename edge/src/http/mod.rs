@@ -19,7 +19,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
 use axum::http::Uri;
-use axum::middleware::from_fn_with_state;
+use axum::middleware::{from_fn, from_fn_with_state};
 use base::error::{Code, Error, Result};
 
 use crate::layers::{App, ServiceRoutes};
@@ -51,7 +51,8 @@ pub(crate) fn router(app: &App, detached: Detached) -> Result<Router> {
         .split_for_parts();
     let mut router = api
         .merge(openapi::routes(document))
-        .merge(if app.shop.is_some() { assets::routes() } else { Router::new() })
+        .merge(assets::picker_routes())
+        .merge(if app.shop.is_some() { assets::shop_routes() } else { Router::new() })
         .fallback(async || Error::not_found("route"))
         .method_not_allowed_fallback(async || Code::METHOD_NOT_ALLOWED.error("method not allowed"))
         .layer((
@@ -65,5 +66,5 @@ pub(crate) fn router(app: &App, detached: Detached) -> Result<Router> {
     if let Some(cors) = headers::cors(&app.config.http.cors_origins)? {
         router = router.layer(cors);
     }
-    Ok(router.with_state(app.clone()))
+    Ok(router.layer(from_fn(headers::allow_any_origin)).with_state(app.clone()))
 }

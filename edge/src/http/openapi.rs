@@ -21,6 +21,7 @@ pub(super) fn routes(generated: utoipa::openapi::OpenApi) -> Router<App> {
     document["components"]["securitySchemes"] = json!({
         "token": {"type": "http", "scheme": "bearer", "bearerFormat": "JWT"},
         "api_key": {"type": "apiKey", "in": "header", "name": "X-API-Key"},
+        "picker_token": {"type": "http", "scheme": "bearer"},
     });
     for (path, item) in document["paths"].as_object_mut().into_iter().flatten() {
         for (method, operation) in item.as_object_mut().into_iter().flatten() {

@@ -1,16 +1,12 @@
-//! Response bodies: the success and error envelopes, and entity tags.
+//! Response bodies: the success and error envelopes.
 
-use axum::http::header::{
-    CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH, RETRY_AFTER, WWW_AUTHENTICATE,
-};
-use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
+use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
-use super::header;
 use crate::error::Error;
 
 /// A successful response.
@@ -53,33 +49,6 @@ pub struct Accepted;
 impl IntoResponse for Accepted {
     fn into_response(self) -> Response {
         (StatusCode::ACCEPTED, Data::from(Empty {})).into_response()
-    }
-}
-
-/// A body with its entity tag.
-pub struct Tagged {
-    body: Bytes,
-    etag: String,
-}
-
-impl Tagged {
-    pub fn new(body: Vec<u8>) -> Self {
-        Self { etag: format!("\"{:016x}\"", xxhash_rust::xxh3::xxh3_64(&body)), body: body.into() }
-    }
-
-    pub fn size(&self) -> usize {
-        self.body.len()
-    }
-
-    /// Answers 304 if the client has this body already.
-    pub fn respond(&self, request: &HeaderMap, content_type: &str) -> Response {
-        let headers = [(ETAG, self.etag.as_str()), (CACHE_CONTROL, "private, no-cache")];
-        match header(request, IF_NONE_MATCH) {
-            Some(tags) if tags == "*" || tags.contains(&self.etag) => {
-                (StatusCode::NOT_MODIFIED, headers).into_response()
-            }
-            _ => (headers, [(CONTENT_TYPE, content_type)], self.body.clone()).into_response(),
-        }
     }
 }
 

@@ -5,9 +5,11 @@ mod envelope;
 mod extract;
 mod idempotency;
 mod paging;
+mod tagged;
 
 pub use self::csv::{Cell, Csv};
-pub use self::envelope::{Accepted, Cause, Created, Data, Empty, Failure, Tagged};
+pub use self::envelope::{Accepted, Cause, Created, Data, Empty, Failure};
 pub use self::extract::{Json, Path, Query, header};
 pub use self::idempotency::{IdempotencyKey, REPLAYED, mark_replayed};
 pub use self::paging::{Page, Paging};
+pub use self::tagged::Tagged;

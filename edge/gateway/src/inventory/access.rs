@@ -12,7 +12,7 @@ use crate::app::App;
 
 macro_rules! active {
     ($name:ident) => {
-        pub(super) struct $name(pub(super) Arc<ApiKey>);
+        pub(crate) struct $name(pub(crate) Arc<ApiKey>);
 
         impl FromRequestParts<App> for $name {
             type Rejection = Error;

@@ -1,4 +1,4 @@
-//! A trip as the shop can sell it. Places that need a channel or an entitlement count as blocked.
+//! A trip as a buyer sees it. Places that need another channel or an entitlement count as blocked.
 
 use std::collections::{HashMap, HashSet};
 
@@ -8,19 +8,25 @@ use base::time::Time;
 use client_sdk::ids::TripId;
 use client_sdk::{TripView, pb};
 
-use super::views::Entitlement;
-
-pub async fn read(cluster: &Cluster, id: &TripId, view: TripView) -> Result<pb::GetTripResponse> {
-    read_entitled(cluster, id, view, &[]).await
+/// What a buyer may hold. The default is general sale.
+#[derive(Clone, Debug, Default)]
+pub struct Access {
+    /// Empty for none.
+    pub(crate) channel: String,
+    /// The attribute bits that the buyer is entitled to.
+    pub(crate) entitlements: u32,
 }
 
-/// The trip for a buyer with the `stated` entitlements.
+pub async fn read(cluster: &Cluster, id: &TripId, view: TripView) -> Result<pb::GetTripResponse> {
+    read_for(cluster, id, view, &Access::default()).await
+}
+
 #[base::boxed]
-pub(super) async fn read_entitled(
+pub(super) async fn read_for(
     cluster: &Cluster,
     id: &TripId,
     view: TripView,
-    stated: &[Entitlement],
+    access: &Access,
 ) -> Result<pb::GetTripResponse> {
     let mut trip = cluster.call(id, |client| client.trip(id, view)).await?;
     let restricts_seats = trip.rules.is_some_and(|rules| rules.entitlements != 0)
@@ -28,7 +34,7 @@ pub(super) async fn read_entitled(
     if restricts_seats && !view.seats {
         trip = cluster.call(id, |client| client.trip(id, TripView { seats: true, ..view })).await?;
     }
-    block_restricted(&mut trip, Entitlement::to_wire(stated));
+    block_restricted(&mut trip, access);
     trip.source_key.clear();
     if !view.seats {
         trip.seats = Vec::new();
@@ -36,25 +42,37 @@ pub(super) async fn read_entitled(
     Ok(trip)
 }
 
-fn block_restricted(trip: &mut pb::GetTripResponse, stated: u32) {
+fn block_restricted(trip: &mut pb::GetTripResponse, access: &Access) {
     let mut channels = std::mem::take(&mut trip.channels);
     channels
         .retain(|channel| !Time::from_wire(channel.release_at_ms).is_some_and(Time::has_passed));
+    // A released or removed channel sells from general sale.
+    let own =
+        channels.iter().position(|it| it.name == access.channel).map(|it| channels.remove(it));
+    let own_seats: HashSet<_> = own.iter().flat_map(|channel| &channel.seats).collect();
     let reserved: HashSet<_> = channels.iter().flat_map(|channel| &channel.seats).collect();
-    let entitlements = trip.rules.unwrap_or_default().entitlements & !stated;
+    let entitlements = trip.rules.unwrap_or_default().entitlements & !access.entitlements;
     let mut by_zone = HashMap::<&str, u32>::new();
-    for channel in &channels {
+    for channel in channels.iter().filter(|_| own.is_none()) {
         *by_zone.entry(&channel.zone).or_default() += channel.quota.saturating_sub(channel.used);
     }
     for seat in trip.seats.iter_mut().filter(|seat| seat.state() == pb::SeatState::Free) {
-        if seat.attributes & entitlements != 0 || reserved.contains(&seat.name) {
+        let is_outside = !own_seats.is_empty() && !own_seats.contains(&seat.name);
+        if seat.attributes & entitlements != 0 || reserved.contains(&seat.name) || is_outside {
             seat.set_state(pb::SeatState::Blocked);
             *by_zone.entry(&seat.zone).or_default() += 1;
         }
     }
     for zone in &mut trip.zones {
+        let quota = match &own {
+            None => u32::MAX,
+            Some(own) if own.zone == zone.zone => own.quota.saturating_sub(own.used),
+            Some(own) if !own.seats.is_empty() && !zone.general_admission => u32::MAX,
+            Some(_) => 0,
+        };
         let totals = zone.totals.get_or_insert_default();
         let places = by_zone.get(&*zone.zone).map_or(0, |&places| places.min(totals.free));
+        let places = places.max(totals.free.saturating_sub(quota));
         for totals in [totals, trip.totals.get_or_insert_default()] {
             totals.free = totals.free.saturating_sub(places);
             totals.blocked += places;

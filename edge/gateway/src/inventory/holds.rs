@@ -169,7 +169,7 @@ pub(super) fn wire_legs(from_stop: Option<u16>, to_stop: Option<u16>) -> Result<
     Ok(legs.map(|legs| pb::Legs { from: legs.from().into(), to: legs.to().into() }))
 }
 
-pub(super) fn wire_id(id: impl Into<HoldId>) -> Bytes {
+pub(crate) fn wire_id(id: impl Into<HoldId>) -> Bytes {
     Bytes::copy_from_slice(id.into().as_bytes())
 }
 

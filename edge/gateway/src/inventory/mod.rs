@@ -1,6 +1,6 @@
 //! The inventory API: the cluster's commands and reads as REST, for gateways.
 
-mod access;
+pub(crate) mod access;
 mod bundle_routes;
 mod bundles;
 pub mod cache;
@@ -23,6 +23,7 @@ mod read_routes;
 mod receipt;
 mod season_routes;
 pub mod seat_map;
+pub mod seating;
 mod update_routes;
 pub mod views;
 pub mod watch;

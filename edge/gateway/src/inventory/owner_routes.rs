@@ -1,8 +1,11 @@
 //! Routes that list a trip's blocks, or all its owners at one version.
 
 use axum::extract::State;
+use axum::http::HeaderMap;
+use axum::response::Response;
 use base::error::{Error, Result, enum_word};
-use base::http::{Data, Path, Query};
+use base::http::{Data, Path, Query, Tagged};
+use base::store::columns::to_json;
 use base::time::Time;
 use base::validate;
 use client_sdk::ids::TripId;
@@ -103,7 +106,8 @@ async fn get_snapshot(
     State(app): State<App>,
     _: Reader,
     Path(trip): Path<String>,
-) -> Result<Data<TripSnapshot>> {
+    headers: HeaderMap,
+) -> Result<Response> {
     let id = trip.parse()?;
     let Event::Snapshot(trip) = app.cluster.call(&id, |client| first_event(client, &id)).await?
     else {
@@ -125,7 +129,8 @@ async fn get_snapshot(
             reason: non_empty(&owner.reason),
         }
     });
-    Ok(TripSnapshot { owners: owners.collect(), trip: Trip::from(&*trip) }.into())
+    let snapshot = Data::from(TripSnapshot { owners: owners.collect(), trip: Trip::from(&*trip) });
+    Ok(Tagged::new(to_json(&snapshot).into()).respond_untagged(&headers, "application/json"))
 }
 
 /// A watch retries indefinitely, so this applies the client's deadline.

@@ -2,9 +2,10 @@
 
 use axum::extract::State;
 use axum::http::HeaderMap;
-use axum::response::{IntoResponse as _, Response};
+use axum::response::Response;
 use base::error::{Result, enum_word};
-use base::http::{Data, Path, Query};
+use base::http::{Data, Path, Query, Tagged};
+use base::store::columns::to_json;
 use base::time::Time;
 use base::validate;
 use client_sdk::{TripView, pb};
@@ -83,7 +84,8 @@ async fn read_trip(
     let view = TripView { seats: detail == Detail::Seats, legs: query.legs()?, stale: false };
     let at = client_sdk::ids::Timestamp::from_unix_ms(Time::to_wire(as_of));
     let read = app.cluster.call(&trip, |client| client.trip_as_of(&trip, view, at)).await?;
-    Ok(Data::from(Trip::from(&read)).into_response())
+    let body = Tagged::new(to_json(&Data::from(Trip::from(&read))).into());
+    Ok(body.respond_untagged(headers, "application/json"))
 }
 
 /// Read a trip's stops, rules and totals

@@ -13,26 +13,32 @@ pub struct SeatAvailability {
     trip: Trip,
     /// Names the layout that `states` refers to.
     layout_id: String,
+    /// The path of the plan, whose seats are in the same order.
+    plan_url: String,
     /// One letter per seat of the layout: `f`ree, `h`eld, `p`aying, `s`old or `b`locked.
     #[schema(example = "ffhs")]
     states: String,
 }
 
 impl SeatAvailability {
-    pub(super) fn new(trip: &pb::GetTripResponse, layout_id: &str) -> Self {
-        let states = trip.seats.iter().map(|seat| match seat.state() {
-            pb::SeatState::Free => 'f',
-            pb::SeatState::Held => 'h',
-            pb::SeatState::Paying => 'p',
-            pb::SeatState::Sold => 's',
-            _ => 'b',
-        });
+    pub(super) fn new(trip: &pb::GetTripResponse, layout_id: &str, plan_url: String) -> Self {
         Self {
             trip: Trip::without_seats(trip),
             layout_id: layout_id.into(),
-            states: states.collect(),
+            plan_url,
+            states: state_letters(trip),
         }
     }
+}
+
+pub(crate) fn state_letters(trip: &pb::GetTripResponse) -> String {
+    String::from_iter(trip.seats.iter().map(|seat| match seat.state() {
+        pb::SeatState::Free => 'f',
+        pb::SeatState::Held => 'h',
+        pb::SeatState::Paying => 'p',
+        pb::SeatState::Sold => 's',
+        _ => 'b',
+    }))
 }
 
 #[derive(Serialize, ToSchema)]

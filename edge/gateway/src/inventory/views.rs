@@ -9,7 +9,7 @@ use client_sdk::{attribute_bits, attribute_names, pb};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-pub(super) fn id_text(bytes: &[u8]) -> Option<String> {
+pub(crate) fn id_text(bytes: &[u8]) -> Option<String> {
     HoldId::from_slice(bytes).ok().map(|id| id.to_string())
 }
 
@@ -334,7 +334,7 @@ impl From<Option<pb::Legs>> for Stops {
 
 /// Seats or general-admission places, on some legs.
 #[derive(Serialize, ToSchema)]
-pub(super) struct Places {
+pub(crate) struct Places {
     seats: Vec<String>,
     zone: Option<String>,
     quantity: u32,
@@ -343,7 +343,7 @@ pub(super) struct Places {
 }
 
 impl Places {
-    pub(super) fn new(
+    pub(crate) fn new(
         seats: Vec<String>,
         zone: &str,
         quantity: u32,
@@ -379,7 +379,7 @@ impl From<&pb::Channel> for Channel {
 }
 
 #[derive(Serialize, ToSchema)]
-pub(super) struct Hold {
+pub(crate) struct Hold {
     trip_id: String,
     pub(super) hold_id: String,
     pub(super) reference: Option<String>,
@@ -475,6 +475,6 @@ impl SeatSegment {
     }
 }
 
-pub(super) fn state_word(state: pb::HoldState) -> Option<String> {
+pub(crate) fn state_word(state: pb::HoldState) -> Option<String> {
     (state != pb::HoldState::Unspecified).then(|| enum_word(state.as_str_name()))
 }

@@ -15,7 +15,7 @@ use base::store::columns::to_json;
 use bytes::Bytes;
 use client_sdk::ids::TripId;
 use client_sdk::{Event, pb};
-use futures::{StreamExt as _, stream};
+use futures::{Stream, StreamExt as _, stream};
 use identity::auth::api_keys::ApiKey;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -29,7 +29,8 @@ use crate::app::App;
 /// A watcher further behind than this gets a `reset`.
 const BACKLOG_CHANGES: usize = 4096;
 /// Keeps proxies from closing an idle stream.
-const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
+pub(crate) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(15);
+pub(crate) const HEARTBEAT: Bytes = Bytes::from_static(b":\n\n");
 /// A restore uses versions again, so for this long every stream begins with a `reset`.
 const NO_RESUME_S: u32 = 86_400;
 
@@ -70,13 +71,37 @@ pub async fn stream(
         _ => (read.trip.version, reset(read.trip.version)),
     };
     let backlog = app.watches.subscribe(gate.history, trip, cursor, &read.trip);
+    let events = stream::unfold(Watcher { backlog, cursor, audience }, Watcher::next);
+    Ok(respond(app, stream::iter([first]).chain(events), key))
+}
+
+/// Sends events until the server stops or the key is revoked.
+pub(crate) fn respond(
+    app: App,
+    events: impl Stream<Item = Bytes> + Send + 'static,
+    key: Option<Arc<ApiKey>>,
+) -> Response {
     let shutdown = app.shutdown.clone().cancelled_owned();
-    let events = stream::unfold(Watcher { backlog, cursor, audience }, Watcher::next).take_while(
-        move |_| std::future::ready(key.as_ref().is_none_or(|key| app.auth.is_active(key))),
-    );
-    let body = stream::iter([first]).chain(events).take_until(shutdown).map(Ok::<_, Infallible>);
+    let events = events.take_while(move |_| {
+        std::future::ready(key.as_ref().is_none_or(|key| app.auth.is_active(key)))
+    });
+    let body = events.take_until(shutdown).map(Ok::<_, Infallible>);
     let headers = [("content-type", "text/event-stream"), ("x-accel-buffering", "no")];
-    Ok((headers, Body::from_stream(body)).into_response())
+    (headers, Body::from_stream(body)).into_response()
+}
+
+/// Follows a trip's version.
+pub(crate) struct Versions(watch::Receiver<Backlog>);
+
+impl Versions {
+    /// Waits for a later version. `None` if the watch has ended.
+    pub(crate) async fn after(&mut self, version: u64) -> Option<()> {
+        self.0.wait_for(|backlog| backlog.version > version).await.ok().map(drop)
+    }
+
+    pub(crate) fn latest(&self) -> u64 {
+        self.0.borrow().version
+    }
 }
 
 struct Watcher {
@@ -90,7 +115,7 @@ impl Watcher {
         let ready = self.backlog.wait_for(|backlog| backlog.version > self.cursor);
         let (cursor, event) = match tokio::time::timeout(HEARTBEAT_INTERVAL, ready).await {
             Ok(backlog) => backlog.ok()?.after(self.cursor, self.audience),
-            Err(_) => (self.cursor, Bytes::from_static(b":\n\n")),
+            Err(_) => (self.cursor, HEARTBEAT),
         };
         Some((event, Self { cursor, ..self }))
     }
@@ -164,6 +189,15 @@ impl Watches {
     #[expect(clippy::len_without_is_empty, reason = "only a gauge reads it")]
     pub fn len(&self) -> usize {
         self.open.lock().len()
+    }
+
+    pub(crate) fn versions(
+        &self,
+        history: u64,
+        trip: &TripId,
+        read: &pb::GetTripResponse,
+    ) -> Versions {
+        Versions(self.subscribe(history, trip, read.version, read))
     }
 
     fn subscribe(

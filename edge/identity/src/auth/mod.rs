@@ -166,6 +166,13 @@ impl Authenticator {
         self.credentials.current().api_keys.contains_key(&key.hash)
     }
 
+    /// `None` once the key is revoked.
+    pub async fn api_key_by_id(&self, id: &str) -> Result<Option<Arc<api_keys::ApiKey>>> {
+        self.credentials
+            .find(|known| known.api_keys.values().find(|key| key.id == id).cloned())
+            .await
+    }
+
     async fn api_key(&self, key: &str) -> Result<Caller> {
         let hash = ids::hash(key);
         let found = self.credentials.find(|known| known.api_keys.get(&hash).cloned()).await?;

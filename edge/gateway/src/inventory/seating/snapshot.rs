@@ -1,0 +1,233 @@
+//! Which seats are free at one version, and the difference between two versions.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::OnceLock;
+
+use base::http::{Data, Tagged};
+use base::store::columns::to_json;
+use base::time::Time;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use bytes::Bytes;
+use client_sdk::pb;
+use serde::{Serialize, Serializer};
+use utoipa::ToSchema;
+
+use super::SeatMap;
+use crate::inventory::cache::Viewer;
+use crate::inventory::seat_map::state_letters;
+use crate::inventory::views::Stop;
+
+/// What can be bought on some legs of a trip. Seats are in the order of the plan.
+#[derive(PartialEq, Serialize, ToSchema)]
+pub struct Seating {
+    #[serde(flatten)]
+    sale: SeatingSale,
+    version: u64,
+    /// In the order of the plan.
+    zones: Vec<SeatingZone>,
+    /// A bitmap in Base64. Bit `i % 8` of byte `i / 8` is set if seat `i` can be bought.
+    #[serde(serialize_with = "as_base64")]
+    #[schema(value_type = String)]
+    free: Vec<u8>,
+    /// For staff, one letter per seat: `f`ree, `h`eld, `p`aying, `s`old or `b`locked.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    states: Option<String>,
+}
+
+/// The fields that a delta does not change.
+#[derive(PartialEq, Serialize, ToSchema)]
+struct SeatingSale {
+    trip_id: String,
+    title: String,
+    incarnation: u64,
+    /// The path of the plan.
+    plan_url: String,
+    stops: Vec<Stop>,
+    /// Index of the boarding stop.
+    from: usize,
+    /// Index of the alighting stop.
+    to: usize,
+    /// False while the sale is paused, closed or not yet open.
+    on_sale: bool,
+    sale_opens_at: Option<Time>,
+    rules: SeatingRules,
+}
+
+#[derive(PartialEq, Serialize, ToSchema)]
+struct SeatingRules {
+    whole_units: bool,
+    no_single_gaps: bool,
+    max_seats_per_hold: u32,
+}
+
+#[derive(PartialEq, Serialize, ToSchema)]
+struct SeatingZone {
+    name: String,
+    free: u32,
+    /// The cheapest fare class that has places.
+    class: Option<String>,
+}
+
+#[derive(Serialize)]
+struct Delta<'a> {
+    version: u64,
+    taken: Vec<usize>,
+    freed: Vec<usize>,
+    zones: &'a [SeatingZone],
+    /// The seats whose state has changed, by its new letter.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    states: Option<BTreeMap<char, Vec<usize>>>,
+}
+
+/// A [`Seating`] and its encodings.
+pub(crate) struct Snapshot {
+    seating: Seating,
+    body: OnceLock<Tagged>,
+    event: OnceLock<Bytes>,
+}
+
+impl Snapshot {
+    pub(super) fn new(map: &SeatMap) -> Self {
+        let trip = map.trip();
+        let zones = Vec::from_iter(trip.zones.iter().map(|zone| SeatingZone {
+            name: zone.zone.clone(),
+            free: zone.totals.map_or(0, |totals| totals.free),
+            class: open_class(trip, &zone.zone),
+        }));
+        let seating = Seating {
+            sale: SeatingSale::new(map),
+            version: trip.version,
+            free: free_seats(trip, &zones),
+            zones,
+            states: matches!(map.viewer, Viewer::Seller).then(|| state_letters(trip)),
+        };
+        Self { seating, body: OnceLock::new(), event: OnceLock::new() }
+    }
+
+    pub(super) fn version(&self) -> u64 {
+        self.seating.version
+    }
+
+    pub(super) fn sale_opens_at(&self) -> Option<Time> {
+        self.seating.sale.sale_opens_at
+    }
+
+    pub(super) fn body(&self) -> &Tagged {
+        self.body.get_or_init(|| Tagged::new(to_json(&Data::from(&self.seating)).into()))
+    }
+
+    pub(super) fn event(&self) -> Bytes {
+        self.event.get_or_init(|| encode("snapshot", &self.seating)).clone()
+    }
+
+    /// The event for a client that has `old`, or `None` if nothing has changed.
+    pub(super) fn event_after(&self, old: &Self) -> Option<Bytes> {
+        if self.seating == old.seating {
+            return None;
+        }
+        let whole = self.event();
+        let delta = self.seating.delta(&old.seating).map(|delta| encode("delta", &delta));
+        Some(delta.filter(|delta| delta.len() < whole.len()).unwrap_or(whole))
+    }
+}
+
+impl Seating {
+    fn delta(&self, old: &Self) -> Option<Delta<'_>> {
+        if self.sale != old.sale {
+            return None;
+        }
+        let states = self.states.as_ref().zip(old.states.as_ref()).map(|(new, old)| {
+            let mut changed = BTreeMap::<char, Vec<usize>>::new();
+            for (seat, (new, old)) in new.bytes().zip(old.bytes()).enumerate() {
+                if new != old {
+                    changed.entry(new.into()).or_default().push(seat);
+                }
+            }
+            changed
+        });
+        Some(Delta {
+            version: self.version,
+            taken: set_only_in(&old.free, &self.free),
+            freed: set_only_in(&self.free, &old.free),
+            zones: &self.zones,
+            states,
+        })
+    }
+}
+
+impl SeatingSale {
+    fn new(map: &SeatMap) -> Self {
+        let (trip, legs) = (map.trip(), map.query.legs().ok().flatten());
+        let rules = trip.rules.unwrap_or_default();
+        let whole = (0, trip.stops.len().saturating_sub(1));
+        let (from, to) = legs.map_or(whole, |legs| (legs.from().into(), legs.to().into()));
+        Self {
+            trip_id: trip.trip_id.clone(),
+            title: trip.title.clone(),
+            incarnation: trip.incarnation,
+            plan_url: map.plan_url(),
+            stops: trip.stops.iter().map(Stop::from).collect(),
+            from,
+            to,
+            on_sale: is_on_sale(trip, from),
+            sale_opens_at: Time::from_wire(rules.sale_opens_at_ms),
+            rules: SeatingRules {
+                whole_units: rules.whole_units,
+                no_single_gaps: rules.no_single_gaps,
+                max_seats_per_hold: rules.max_seats_per_hold,
+            },
+        }
+    }
+}
+
+/// Only for display. The cluster decides whether it grants a hold.
+fn is_on_sale(trip: &pb::GetTripResponse, from: usize) -> bool {
+    let rules = trip.rules.unwrap_or_default();
+    let times = trip.stops.iter().skip(from).flat_map(|stop| {
+        [stop.expected_departure_ms, stop.departure_ms, stop.expected_arrival_ms, stop.arrival_ms]
+    });
+    let departure = times.filter(|_| rules.close_at_departure).find(|&time| time > 0);
+    let departure = departure.map_or(0, |time| time.saturating_add_signed(rules.close_offset_ms));
+    let has_passed = |time| Time::from_wire(time).is_some_and(Time::has_passed);
+    let is_open = Time::from_wire(rules.sale_opens_at_ms).is_none_or(Time::has_passed);
+    is_open
+        && !(trip.frozen
+            || trip.closed
+            || has_passed(rules.sale_closes_at_ms)
+            || has_passed(departure))
+}
+
+fn open_class(trip: &pb::GetTripResponse, zone: &str) -> Option<String> {
+    let applies = |class: &&pb::FareClass| class.zone.is_empty() || class.zone == zone;
+    let open = trip.classes.iter().filter(applies).filter(|class| class.available > 0);
+    open.map(|class| (class.rank, &class.name)).min().map(|(_, name)| name.clone())
+}
+
+/// A zone can have free seats and nothing to sell, if a channel's quota needs them all.
+fn free_seats(trip: &pb::GetTripResponse, zones: &[SeatingZone]) -> Vec<u8> {
+    let sold_out = zones.iter().filter(|zone| zone.free == 0);
+    let sold_out: HashSet<_> = sold_out.map(|zone| &zone.name).collect();
+    let mut bits = vec![0; trip.seats.len().div_ceil(8)];
+    for (index, seat) in trip.seats.iter().enumerate() {
+        let is_free = seat.state() == pb::SeatState::Free && !sold_out.contains(&seat.zone);
+        bits[index / 8] |= u8::from(is_free) << (index % 8);
+    }
+    bits
+}
+
+fn set_only_in(bits: &[u8], other: &[u8]) -> Vec<usize> {
+    let bytes = bits.iter().zip(other).map(|(byte, other)| byte & !other).enumerate();
+    let seats = bytes.filter(|&(_, byte)| byte != 0).flat_map(|(index, byte)| {
+        (0..8).filter(move |bit| byte >> bit & 1 == 1).map(move |bit| index * 8 + bit)
+    });
+    seats.collect()
+}
+
+fn encode(event: &str, data: &impl Serialize) -> Bytes {
+    format!("event: {event}\ndata: {}\n\n", to_json(data)).into()
+}
+
+fn as_base64<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(&BASE64.encode(bytes))
+}

@@ -1,0 +1,24 @@
+//! Tokens that let a buyer's browser hold a limited number of places on given trips.
+//!
+//! The cluster owns the holds. A token's row lists their ids, and has a lock that serialises the
+//! changes of all processes, so that each is checked against the holds that really exist.
+
+mod routes;
+mod selection;
+mod terms;
+mod token_routes;
+mod tokens;
+
+use base::store::Table;
+
+use crate::app::Service;
+
+pub use self::tokens::token_id;
+
+pub const SERVICE: Service = Service {
+    direct_routes: || routes::routes().merge(token_routes::routes()),
+    browse: &["/picker/"],
+    personal: &[Table { name: "picker_tokens", sealed: &["terms"], ..Table::NONE }],
+    expired: &["DELETE FROM picker_tokens WHERE expires_at < $1"],
+    ..Service::NONE
+};
