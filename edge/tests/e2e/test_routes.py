@@ -14,6 +14,7 @@ from harness.restore import await_followed, show_per_shard
 from harness.routes import (
     OWNER,
     PERMISSIONS,
+    PICKER,
     PUBLIC,
     RIVAL,
     STAFF,
@@ -23,6 +24,7 @@ from harness.routes import (
     operations,
 )
 from harness.rules import RULES
+from harness.seating import PickerToken
 from harness.waiting import until_equal
 
 # Background tasks write to these tables at any time.
@@ -70,6 +72,7 @@ def callers(shop):
         "rival": rival,
         "intruder": org.acting(rival),
         "anonymous": shop.public,
+        "picker token": PickerToken(shop.shared_trip, ttl_ms=3_600_000).browser,
         "revoked admin": revoked,
         "deleted key": shop.public.bearer(deleted["key"]),
         "owner": shop.user(),
@@ -113,7 +116,7 @@ def send(client, request):
 
 
 def denial(rule, name):
-    if name in UNAUTHENTICATED:
+    if name in UNAUTHENTICATED or rule.allowed == PICKER:
         return 401, "UNAUTHORIZED"
     if (name in USERS and rule.allowed >= OWNER) or (name in RIVAL and rule.allowed & STAFF):
         return 404, rule.not_found

@@ -21,9 +21,10 @@ CHECKS = [
     "response_schema_conformance",
 ]
 # Streams never end, and logging out would leave the remaining requests unauthenticated.
-EXCLUDED = "/(changes|logout)$"
+EXCLUDED = "/(changes|stream|logout)$"
 HOLDS = "^/api/v1/(holds|trips/.+/(holds|blocks|batch))"
-INVENTORY = [HOLDS, f"^(?!{HOLDS})/api/v1/trips", "^/api/v1/(feed|check-ins|bundles|seasons)"]
+OTHER_KEYED = "^/api/v1/(feed|check-ins|bundles|seasons|picker-tokens)"
+INVENTORY = [HOLDS, f"^(?!{HOLDS})/api/v1/trips", OTHER_KEYED]
 CATALOG = "^/api/v1/(events|shows|search)"
 FLEET = "^/api/v1/(catalog|operator/(buses|layouts|routes|schedules|imports))"
 STAFF = [FLEET, f"^(?!{FLEET})/api/v1/(operator|orgs)"]

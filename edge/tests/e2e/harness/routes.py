@@ -28,7 +28,9 @@ PERMISSIONS = {
 STAFF = {f"org {role}" for role in PERMISSIONS}
 RIVAL = {"rival"}
 USERS = ORGANIZERS | OWNER | STAFF | RIVAL | {"other user", "intruder"}
-UNAUTHENTICATED = {"anonymous", "revoked admin", "deleted key"}
+PICKER = {"picker token"}
+# A picker token is no credential outside its own routes.
+UNAUTHENTICATED = PICKER | {"anonymous", "revoked admin", "deleted key"}
 PUBLIC = USERS | READ | UNAUTHENTICATED
 
 
@@ -266,6 +268,8 @@ RULES = [
     Rule("GET shows/{show}/zones", PUBLIC),
     Rule("GET shows/{show}/seats", PUBLIC),
     Rule("GET shows/{show}/availability", PUBLIC),
+    Rule("GET shows/{show}/seating", PUBLIC),
+    Rule("GET shows/{show}/seating/stream", PUBLIC),
     Rule("GET shows/{show}/layouts/{layout_id}", PUBLIC),
     Rule("GET shows/{show}/waiting-room", HOST),
     Rule("PUT shows/{show}/waiting-room", HOST, {"admit_per_minute": 60}),

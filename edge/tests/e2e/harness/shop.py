@@ -225,6 +225,10 @@ class Shop:
         return self.org()
 
     @cached_property
+    def shared_trip(self):
+        return self.trip()
+
+    @cached_property
     def gateway(self):
         created = ok(self.admin.post("admin/api-keys", name="gateway", scope="manage"), 201)
         return self.public.bearer(created["key"])

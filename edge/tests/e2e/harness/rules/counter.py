@@ -58,6 +58,8 @@ RULES = [
     Rule("POST operator/check-ins/{ticket}", CHECK_IN, not_found="FOREIGN_TICKET"),
     Rule(f"GET {MAP}", VIEW),
     Rule(f"GET {MAP}/layouts/{{layout_id}}", VIEW),
+    Rule(f"GET {MAP}/seating", VIEW),
+    Rule(f"GET {MAP}/seating/stream", VIEW),
     Rule(f"GET {MAP}/blocks", VIEW),
     Rule(f"POST {MAP}/blocks", CATALOG, {"seats": ["1A"]}),
     Rule(f"DELETE {MAP}/blocks/{{block}}", CATALOG),
