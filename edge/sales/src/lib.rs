@@ -9,7 +9,6 @@ pub mod catalog;
 mod counter;
 mod follower;
 pub mod guests;
-pub mod halls;
 pub mod hooks;
 pub mod ids;
 mod journeys;

@@ -9,6 +9,7 @@ pub mod edit;
 mod event_routes;
 pub mod events;
 pub mod fare_tables;
+pub mod halls;
 mod layout_routes;
 pub mod legacy;
 mod listing;
@@ -39,7 +40,7 @@ use crate::app::{Routes, Service};
 pub const SERVICE: Service = Service {
     routes,
     direct_routes: || suspension_routes::routes().merge(layout_routes::plan_route()),
-    uploads: &[crate::halls::layout_upload("/api/v1/catalog/layouts/plan")],
+    uploads: &[halls::layout_upload("/api/v1/catalog/layouts/plan")],
     browse: &["/shows", "/events", "/shop"],
     personal: &[Table {
         name: "events",

@@ -18,9 +18,8 @@ use super::events::Event;
 use super::pricing::{self, Price};
 use super::shows::{self, Offer, Show, ShowView};
 use super::time_zones::TimeZones;
-use super::{edit, publish};
+use super::{edit, halls, publish};
 use crate::app::App;
-use crate::halls;
 
 /// How long an organisation's trip stays in the cluster, and counts towards its plan, once it is
 /// over.

@@ -27,7 +27,7 @@ pub(crate) const SERVICE: Service = Service {
 };
 
 /// The seat list of an arena exceeds the usual limit on a request's body.
-pub(crate) const fn layout_upload(route: &'static str) -> Upload {
+pub(super) const fn layout_upload(route: &'static str) -> Upload {
     Upload { route, max_bytes: 8 << 20, permission: "catalog" }
 }
 
