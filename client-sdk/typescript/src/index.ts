@@ -71,6 +71,7 @@ export type {
   Zone,
   ZoneMapping,
 } from "./model/definition.js";
+export type { Geometry, Section, Shape, ShapeKind } from "./model/geometry.js";
 export type { HoldPlaces, ListsPlaces, Part, Segment } from "./model/places.js";
 export type {
   Block,

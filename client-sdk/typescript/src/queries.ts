@@ -25,6 +25,8 @@ export interface TripQuery {
   stale?: boolean;
   /** Shows the trip as it was at this time, without its channels. */
   asOfMs?: number;
+  /** Whether to include the positions, labels and shapes of the layout. */
+  geometry?: boolean;
 }
 
 export interface SeatQuery {
@@ -55,6 +57,7 @@ export async function getTrip(
     tripId: query.tripId,
     mode: query.stale ? pb.ReadMode.STALE : pb.ReadMode.LINEARIZABLE,
     seats: query.seats,
+    geometry: Boolean(query.geometry),
     legs: query.legs,
     asOfMs: wirePositiveMs("asOfMs", query.asOfMs),
   });

@@ -15,8 +15,10 @@ const { client, endpoint, dir, cli, stop } = await startNode();
 after(stop);
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
-const folder = join(root, "samples/layouts");
-const SAMPLES = readdirSync(folder).map((name) => join(folder, name));
+const SAMPLES = ["samples/layouts", "client-sdk/conformance/layouts"].flatMap((folder) =>
+  readdirSync(join(root, folder)).map((name) => join(root, folder, name)),
+);
+const fixture = (name) => join(root, "client-sdk/conformance/layouts", name);
 const STADIUM = join(root, "../shared/data/stadium-plan/plan.json");
 
 const seatAt = (x, y, fields) => ({ position: { x, y }, ...fields });
@@ -69,20 +71,81 @@ async function assertSameAsRust(content, layout) {
   const [ours, theirs, file] = [newId(), newId(), join(dir, "layout")];
   writeFileSync(file, content);
   if (layout === undefined) return assert.rejects(cli("layout", "lint", file), Error, `${content}`);
-  await cli("--endpoints", endpoint, "trip", "open", theirs, "--layout", file).catch((error) =>
+  const open = ["trip", "open", theirs, "--layout", file, "--timeout", "60s"];
+  await cli("--endpoints", endpoint, ...open).catch((error) =>
     assert.fail(`${error.stderr}${content}`),
   );
   await client.openTrip({ tripId: ours, layout });
   const read = async (tripId) => {
-    const { seats, zones } = await client.getTrip({ tripId, seats: true });
-    return { seats, zones };
+    const { seats, zones, geometry } = await client.getTrip({
+      tripId,
+      seats: true,
+      geometry: true,
+    });
+    return { seats, zones, geometry };
   };
-  assert.deepEqual(await read(ours), await read(theirs), `${content}`);
+  const [found, expected] = [await read(ours), await read(theirs)];
+  // Sines differ in their last bit between libraries, which can change the rounding.
+  const wanted = lengthsOf(expected.geometry);
+  for (const [list, lengths] of lengthsOf(found.geometry).entries()) {
+    for (const [at, length] of lengths.entries()) {
+      if (Math.abs(length - wanted[list]?.[at]) === 1) lengths[at] = wanted[list][at];
+    }
+  }
+  assert.deepEqual(found, expected, `${content}`);
+}
+
+function lengthsOf({ x = [], y = [], sections = [], shapes = [] } = {}) {
+  return [x, y, ...sections.map(({ outline }) => outline), ...shapes.map(({ points }) => points)];
 }
 
 test("every sample opens the same trip as in Rust", async () => {
   for (const file of SAMPLES) await assertSameAsRust(readFileSync(file), await readLayout(file));
   for (const text of RARE_FORMS) await assertSameAsRust(text, parseLayout(text));
+});
+
+test("a plan with positions beyond the limits keeps only its labels, as in Rust", async () => {
+  const far = JSON.stringify({ zones: [{ rows: [{ seats: [seatAt(1e7, 0)] }] }] });
+  assert.deepEqual(parseLayout(far).geometry.x, []);
+  await assertSameAsRust(far, parseLayout(far));
+});
+
+test("a seat list is read in the encodings of spreadsheets", async () => {
+  const text = readFileSync(fixture("seat-list.csv"), "utf8");
+  const utf16 = () => Buffer.from(`\ufeff${text}`, "utf16le");
+  const windows = Buffer.from(text.replace("–", "\x96").replace("€", "\x80"), "latin1");
+  assert.equal(parseLayout(text).name, 'Théâtre "Nord" – €');
+  for (const bytes of [utf16(), utf16().swap16(), windows]) {
+    assert.deepEqual(parseLayout(bytes), parseLayout(text));
+    await assertSameAsRust(bytes, parseLayout(bytes));
+  }
+});
+
+test("geometry is stored, replaced and read on request", async () => {
+  const [tripId, layout] = [newId(), await readLayout(fixture("geometry.json"))];
+  await client.openTrip({ tripId, layout });
+  const held = await client.hold({ tripId, seats: ["F1"] });
+  assert.equal((await client.getTrip({ tripId })).geometry, undefined);
+  const before = await client.getTrip({ tripId, geometry: true });
+  assert.deepEqual(before.geometry, layout.geometry);
+
+  const stage = { kind: "STAGE", points: [0, 0, -5, 0, 0, 5], label: "Stage", section: 0 };
+  const update = (geometry) => client.updateTrip({ ...before, layout: { ...layout, geometry } });
+  await update({ shapes: [stage] });
+  const after = await client.getTrip({ tripId, geometry: true });
+  assert.deepEqual(after.geometry.shapes, [{ ...stage, color: "", zone: undefined }]);
+  assert.notEqual(after.geometryId, before.geometryId);
+  assert.deepEqual((await client.getHold(held)).seats, ["F1"]);
+
+  const cases = [
+    [{ x: [0.5] }, /x.* 32-bit integers/],
+    [{ seatLabel: [] }, /did you mean `seatLabels`/],
+    [{ shapes: [{ ...stage, kind: "stage" }] }, /kind.* must be one of STAGE/],
+    [{ x: [1], y: [1] }, /one element per seat/],
+  ];
+  for (const [geometry, message] of cases) {
+    await assert.rejects(update(geometry), { kind: "invalid", message });
+  }
 });
 
 const skip = !existsSync(STADIUM) && `${STADIUM} is absent`;
@@ -92,7 +155,8 @@ test("a real stadium plan opens the same trip as in Rust", { skip }, async () =>
 
 test("mutated files are read or refused as in Rust, and never crash the parser", async () => {
   const { below, pick } = seeded();
-  const texts = [...RARE_FORMS, ...SAMPLES.map((file) => readFileSync(file, "utf8"))];
+  const small = SAMPLES.filter((file) => !file.includes("arena"));
+  const texts = [...RARE_FORMS, ...small.map((file) => readFileSync(file, "utf8"))];
   const corpus = texts.map((text) => text.match(/"[^"\n]*"|\w+|\s+|./gsu));
   const odd = [
     ...'"\\#{}[],:|_\n\0\u0085\u00a0',
@@ -144,6 +208,10 @@ test("unreadable and oversized input is refused with its cause", async () => {
     [rows({ from: 1, to: 200_000, pattern: "1..4096" }), /seats: found 200704/],
     [rows([["\u00c51"], ["A\u030a1"]]), /more than once: Å1 \(in row 1; row 2\)/],
     ["name: X\nzone: Z\n1A, 1B", /^layout:3: .* separated by spaces/],
+    ["row,seat\nA,1\n\nA,1", /^layout:4: seat "A-1" is already listed on line 2/],
+    ['row,seat,note\nA,1,"x\nA,2,\n', /^layout:2: found an opening quote/],
+    ["section,row,seat\nS,A,1\n,A,2", /^layout:3: found seats with and without a section/],
+    [rows({ pattern: "AB", curve: 1 }), /rows: found 2 places on a circle of radius 1/],
   ];
   for (const [content, message] of cases) assert.throws(() => parseLayout(content), { message });
   await assert.rejects(readLayout(join(dir, "none")), { field: "layout", message: /ENOENT/ });

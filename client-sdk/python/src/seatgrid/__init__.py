@@ -27,6 +27,7 @@ from seatgrid._enums import (
     LatePolicy,
     SaleAction,
     SeatState,
+    ShapeKind,
 )
 from seatgrid._errors import (
     CursorExpiredError,
@@ -40,6 +41,7 @@ from seatgrid._errors import (
     UnknownOutcomeError,
 )
 from seatgrid._feed import AsyncTail, FeedBatch, FeedChange, FeedStart, GroupState, ShardFeed
+from seatgrid._geometry import Geometry, Section, Shape
 from seatgrid._guard import AsyncHoldGuard
 from seatgrid._ids import new_id
 from seatgrid._lease import AsyncDelivery
@@ -117,6 +119,7 @@ __all__ = [
     "FeedBatch",
     "FeedChange",
     "FeedStart",
+    "Geometry",
     "GroupState",
     "Held",
     "HoldGuard",
@@ -156,7 +159,10 @@ __all__ = [
     "SeatOwner",
     "SeatState",
     "SeatgridError",
+    "Section",
     "Segment",
+    "Shape",
+    "ShapeKind",
     "ShardFeed",
     "Stop",
     "Tail",

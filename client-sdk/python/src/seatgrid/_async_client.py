@@ -185,11 +185,12 @@ class AsyncClient:
         seats: bool = False,
         legs: tuple[int, int] | None = None,
         as_of: datetime | None = None,
+        geometry: bool = False,
     ) -> Trip:
         """Returns a trip's availability on `legs`, now or at an earlier time."""
         as_of_ms = wire.to_unix_ms("as_of", as_of)
         request = pb.GetTripRequest(
-            trip_id=trip, seats=seats, legs=wire.to_legs(legs), as_of_ms=as_of_ms
+            trip_id=trip, seats=seats, legs=wire.to_legs(legs), as_of_ms=as_of_ms, geometry=geometry
         )
         # Going back in time reads the feed from disk.
         timeout = self._session.options.deadline if as_of else 0

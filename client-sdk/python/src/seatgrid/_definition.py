@@ -10,6 +10,7 @@ from typing import Self
 from seatgrid import _wire as wire
 from seatgrid._enums import Attribute, LatePolicy
 from seatgrid._errors import invalid
+from seatgrid._geometry import Geometry, from_geometry, to_geometry
 from seatgrid._wire import Duration
 from seatgrid.v1 import feed_pb2, management_pb2, types_pb2
 
@@ -50,6 +51,8 @@ class Layout:
     rows: Sequence[Row] = ()
     zones: Sequence[Zone] = (Zone("Standard"),)
     name: str = ""
+    #: A cluster below version 4 does not store it.
+    geometry: Geometry | None = None
 
     @classmethod
     def grid(cls, rows: int, pattern: str = "AB_CD") -> Self:
@@ -59,7 +62,7 @@ class Layout:
 
     @staticmethod
     def read(path: str | PathLike[str]) -> "Layout":
-        """Reads a JSON layout, a drawing or a pretix seating plan. Raises `LayoutError`."""
+        """Reads a JSON layout, drawing, pretix seating plan or seat list. Raises `LayoutError`."""
         # The parser imports this module.
         from seatgrid._layout import read
 
@@ -226,7 +229,9 @@ def to_layout(layout: Layout) -> types_pb2.Layout:
         types_pb2.Row(deck=wire.to_uint("deck", row.deck), places=map(to_place, row.places))
         for row in layout.rows
     ]
-    return types_pb2.Layout(name=layout.name, zones=map(to_zone, layout.zones), rows=rows)
+    zones = map(to_zone, layout.zones)
+    geometry = None if layout.geometry is None else to_geometry(layout.geometry)
+    return types_pb2.Layout(name=layout.name, zones=zones, rows=rows, geometry=geometry)
 
 
 # The trips of a timetable share a few layouts, and converting one is slow.
@@ -245,7 +250,8 @@ def _from_layout(encoded: bytes) -> Layout:
 
     zones = tuple(map(from_zone, layout.zones))
     rows = tuple(Row(tuple(map(from_place, row.places)), row.deck) for row in layout.rows)
-    return Layout(rows, zones, layout.name)
+    geometry = from_geometry(layout.geometry) if layout.HasField("geometry") else None
+    return Layout(rows, zones, layout.name, geometry)
 
 
 def to_stops(stops: Iterable[Stop | str]) -> list[types_pb2.Stop]:

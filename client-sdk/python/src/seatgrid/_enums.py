@@ -151,6 +151,16 @@ class SaleAction(_WireEnum):
     CLOSE = 3
 
 
+class ShapeKind(_WireEnum):
+    """What a shape in a layout shows. UNSPECIFIED is any other area, such as a bar or pitch."""
+
+    UNSPECIFIED = 0
+    STAGE = 1
+    TABLE = 2
+    STANDING = 3
+    TEXT = 4
+
+
 class Attribute(IntFlag):
     """Properties of a seat. Combine them with `|`."""
 

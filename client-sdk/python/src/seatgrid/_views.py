@@ -17,6 +17,7 @@ from seatgrid._definition import (
     from_stop,
 )
 from seatgrid._enums import Attribute, ChangeKind, HoldState, SeatState
+from seatgrid._geometry import Geometry, from_geometry
 from seatgrid._results import HoldRef, Legs, Position, Segment
 from seatgrid.v1 import inventory_pb2 as pb
 from seatgrid.v1 import management_pb2, waitlist_pb2
@@ -98,6 +99,10 @@ class Trip:
     owners: tuple[Owner, ...] = ()
     #: By zone, then cheapest first. Empty with `as_of`. A watch does not update their counts.
     classes: tuple[FareClass, ...] = ()
+    #: A hash of the layout's geometry, or 0 if it has none.
+    geometry_id: int = 0
+    #: `None` unless requested, or if the layout has none.
+    geometry: Geometry | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -270,6 +275,8 @@ def from_trip(trip: pb.GetTripResponse) -> Trip:
         source_key=trip.source_key,
         owners=tuple(_from_trip_owner(owner, seats) for owner in trip.owners),
         classes=tuple(map(from_class, trip.classes)),
+        geometry_id=trip.geometry_id,
+        geometry=from_geometry(trip.geometry) if trip.HasField("geometry") else None,
     )
 
 

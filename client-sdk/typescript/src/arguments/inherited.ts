@@ -25,7 +25,7 @@ const RESULTS = Object.entries({
   atMs: `${PLACES} version position kind seatNumbers after previousBuyerId offset reference channel
     definition ${LINKS}`,
   liveHolds: `tripId title stops rules version incarnation position frozen closed cancelled totals
-    zones seats channels source sourceKey owners classes`,
+    zones seats channels source sourceKey owners classes geometryId geometry`,
   layout: "title stops rules source sourceKey",
   active: "tripId shard",
   moves: `version kept moved unfit planId retimed shrunk allocations retimings zoneMapping

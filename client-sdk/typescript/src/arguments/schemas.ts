@@ -11,6 +11,7 @@ import type * as manage from "../management.js";
 import type { ManifestQuery } from "../manifest.js";
 import { wireEnum, type Legs } from "../model/basics.js";
 import type * as definition from "../model/definition.js";
+import type { Geometry, Section, Shape } from "../model/geometry.js";
 import type { CallOptions, ClientOptions, TlsOptions } from "../options.js";
 import type { HoldFilter, SeatQuery, TripQuery } from "../queries.js";
 import type * as seasons from "../seasons.js";
@@ -53,10 +54,26 @@ const place: Check = (name, value, lenient) => {
   if (value !== null) seat(name, value, lenient);
 };
 const zoneTotals = ignoring("zone", "generalAdmission", "totals");
+const lengths = list(rule("32-bit integers", (it) => typeof it === "number" && (it | 0) === it));
+const shape = object<Shape>(
+  { kind: converted, points: lengths, label: text, color: text, zone: count, section: count },
+  { required: ["points"] },
+);
+const geometry = object<Geometry>({
+  x: lengths,
+  y: lengths,
+  seatSize: count,
+  seatLabels: names,
+  rowLabels: names,
+  sections: list(object<Section>({ label: text, outline: lengths })),
+  shapes: list(shape),
+  zoneColors: names,
+});
 const layout = object<definition.Layout>({
   name: text,
   zones: list(object<definition.Zone>({ name: text, capacity: count }, zoneTotals)),
   rows: list(object<definition.Row>({ deck: count, places: list(place) })),
+  geometry,
 });
 const stop = object<definition.Stop>({
   ...named("arrivalMs", "departureMs", "expectedArrivalMs", "expectedDepartureMs"),
@@ -272,7 +289,7 @@ const schemas = {
   waitlistStatus: holdRef,
   listWaitlist: object<WaitlistFilter>(named("tripId", "buyerId"), read),
   getTrip: object<TripQuery>(
-    { ...named("tripId", "seats", "asOfMs"), legs, stale: flag },
+    { ...named("tripId", "seats", "asOfMs", "geometry"), legs, stale: flag },
     inherits(READ, { seat: ["seats"], fromStop: ["legs"], toStop: ["legs"] }),
   ),
   getHold: holdRef,

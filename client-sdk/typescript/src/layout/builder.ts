@@ -6,6 +6,7 @@ import { suggest } from "../suggest.js";
 import { checkExclusive, positionBits } from "./attributes.js";
 import { checkRange, firstFew, quoted, unexpected, type Source } from "./error.js";
 import { rankByDistance } from "./focal-point.js";
+import { GeometryBuilder } from "./geometry.js";
 import * as limits from "./limits.js";
 import { trim, unsigned } from "./strings.js";
 
@@ -20,6 +21,8 @@ export interface NamedRow {
 type Effect = (seat: Seat) => unknown;
 
 export class Builder {
+  /** Readers add to it after each `addRow`. */
+  readonly geometry: GeometryBuilder;
   readonly #zones: Zone[] = [];
   readonly #zoneIndexes = new Map<string, number>();
   readonly #rows: NamedRow[] = [];
@@ -30,7 +33,9 @@ export class Builder {
   #places = 0;
   #references = 0;
 
-  constructor(private readonly file: Source) {}
+  constructor(private readonly file: Source) {
+    this.geometry = new GeometryBuilder(file);
+  }
 
   get zoneNames(): string[] {
     return [...this.#zoneIndexes.keys()];
@@ -53,15 +58,17 @@ export class Builder {
   }
 
   numberedZone(at: Source, name: string): number {
-    const index = this.#zoneIndexes.get(name);
-    if (index === undefined) {
-      const problem = `zone \`${name}\` is not declared; declared zones: ${quoted(this.zoneNames)}`;
-      throw at.error(problem, suggest(name, this.zoneNames));
-    }
+    const index = this.#declaredZone(at, name);
     if (this.#isNumbered(index)) return index;
     throw at.error(
       `zone \`${name}\` is general admission (it has a capacity) and cannot hold numbered seats`,
     );
+  }
+
+  generalAdmissionZone(at: Source, name: string): number {
+    const index = this.#declaredZone(at, name);
+    if (!this.#isNumbered(index)) return index;
+    throw at.error(`found the numbered zone \`${name}\`, expected a zone with a \`capacity\``);
   }
 
   numberedOrNewZone(at: Source, name: string): number {
@@ -141,7 +148,16 @@ export class Builder {
       if (!decks.has(deck)) decks.set(deck, decks.size);
       return { deck: decks.get(deck)!, places: places.map((seat) => seat ?? gap) };
     });
-    return layout({ name, zones: this.#zones, rows });
+    const seats = this.#seats.map(({ seat }) => seat);
+    const names = { zones: this.zoneNames, decks: [...decks.keys()], seats };
+    return layout({ name, zones: this.#zones, rows, geometry: this.geometry.finish(names) });
+  }
+
+  #declaredZone(at: Source, name: string): number {
+    const index = this.#zoneIndexes.get(name);
+    if (index !== undefined) return index;
+    const problem = `zone \`${name}\` is not declared; declared zones: ${quoted(this.zoneNames)}`;
+    throw at.error(problem, suggest(name, this.zoneNames));
   }
 
   #isNumbered(zone: number): boolean {
@@ -178,7 +194,7 @@ export class Builder {
   }
 }
 
-function checkName(at: Source, what: string, name: string, maxBytes: number): void {
+export function checkName(at: Source, what: string, name: string, maxBytes: number): void {
   const error = (why: string): Error =>
     at.error(`${what} ${JSON.stringify(name.slice(0, 80))} ${why}`);
   const bytes = Buffer.byteLength(name);

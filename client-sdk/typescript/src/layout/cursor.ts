@@ -55,7 +55,7 @@ export class Cursor implements Source {
   }
 
   members(): [string, Cursor][] {
-    if (!(this.value instanceof Map)) throw this.#wrongType("an object");
+    if (!(this.value instanceof Map)) throw this.wrongType("an object");
     return [...this.value.keys()].map((key) => [key, this.get(key)!]);
   }
 
@@ -68,12 +68,12 @@ export class Cursor implements Source {
   }
 
   items(): Cursor[] {
-    if (!Array.isArray(this.value)) throw this.#wrongType("a list");
+    if (!Array.isArray(this.value)) throw this.wrongType("a list");
     return this.value.map((node, at) => new Cursor(this.document, node, `${this.path}[${at}]`));
   }
 
   text(maxBytes = MAX_STRING_BYTES): string {
-    if (typeof this.value !== "string") throw this.#wrongType("a string");
+    if (typeof this.value !== "string") throw this.wrongType("a string");
     checkRange(this, "bytes in the string", Buffer.byteLength(this.value), maxBytes);
     return this.value;
   }
@@ -81,7 +81,7 @@ export class Cursor implements Source {
   /** Reads a string or an integer, so `"row": 13` equals `"row": "13"`. */
   label(): string {
     if (typeof this.value === "bigint") return String(this.value);
-    if (typeof this.value !== "string") throw this.#wrongType("a string or an integer");
+    if (typeof this.value !== "string") throw this.wrongType("a string or an integer");
     return this.text(MAX_LABEL_BYTES);
   }
 
@@ -91,7 +91,7 @@ export class Cursor implements Source {
 
   integer(what: string, min: number, max: number): number {
     const found = this.#numeric(INTEGER);
-    if (found === undefined) throw this.#wrongType("an integer");
+    if (found === undefined) throw this.wrongType("an integer");
     return checkRange(this, what, found, max, min);
   }
 
@@ -101,7 +101,7 @@ export class Cursor implements Source {
 
   number(): number {
     const found = this.#numeric(NUMBER);
-    if (found === undefined) throw this.#wrongType("a number");
+    if (found === undefined) throw this.wrongType("a number");
     return found;
   }
 
@@ -121,7 +121,7 @@ export class Cursor implements Source {
     return form.test(text) && Number.isFinite(Number(text)) ? Number(text) : undefined;
   }
 
-  #wrongType(expected: string): LayoutError {
+  wrongType(expected: string): LayoutError {
     return this.error(`found ${describe(this.value)}, expected ${expected}`);
   }
 }

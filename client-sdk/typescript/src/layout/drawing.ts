@@ -4,6 +4,8 @@ import type { Layout } from "../model/definition.js";
 import { ATTRIBUTE_NAMES, attributeBit, DERIVABLE } from "./attributes.js";
 import type { Builder, NamedRow } from "./builder.js";
 import { checkRange, source, unexpected, unknownKey, type Source } from "./error.js";
+import { ORIGIN } from "./frame.js";
+import { defaultLabel } from "./geometry.js";
 import { MAX_CAPACITY, MAX_LINE_BYTES, MAX_PLACES_PER_ROW } from "./limits.js";
 import { isGap, lines, splitOnce, trim, unsigned, words } from "./strings.js";
 
@@ -24,14 +26,15 @@ export function readDrawing(file: string, text: string, builder: Builder): Layou
     else drawing.readRow(at, content);
   }
   if (drawing.name === undefined) throw source(file).error("`name: …` is missing");
+  builder.geometry.endDeck(drawing.deck);
   return builder.finish(drawing.name.at, drawing.name.value);
 }
 
 /** The settings that apply to the following rows. */
 class Drawing {
   name: { at: Source; value: string } | undefined;
+  deck = { name: "", label: "", rows: 0 };
   #zone: number | undefined;
-  #deck = { name: "", rows: 0 };
   #derive = 0;
 
   constructor(private readonly builder: Builder) {}
@@ -42,7 +45,7 @@ class Drawing {
     if (key === "name") this.name = { at, value };
     else if (key === "zone") this.#zone = builder.numberedOrNewZone(at, value);
     else if (key === "standing") this.#readStanding(at, value);
-    else if (DECK_KEYS.includes(key)) this.#deck = { name: value, rows: 0 };
+    else if (DECK_KEYS.includes(key)) this.#beginDeck(key, value);
     else if (key === "derive") this.#derive = readDerive(at, value);
     else if (key === "focal_point") builder.markFocalPoint(at, words(value));
     else if (key.startsWith("rank ")) builder.markRank(at, words(value), key.slice("rank ".length));
@@ -54,11 +57,13 @@ class Drawing {
   readRow(at: Source, line: string): void {
     const zone = this.#zone;
     if (zone === undefined) {
-      const expected = "`{` to begin JSON, or `name: …` and `zone: …` to begin a drawing";
+      const expected =
+        "`{` to begin JSON, `name: …` and `zone: …` to begin a drawing, " +
+        "or the headings `row` and `seat` of a seat list";
       throw this.name ? at.error("`zone: …` is missing") : unexpected(at, line, expected);
     }
-    this.#deck.rows++;
-    const [name, drawn] = splitOnce(line, "|") ?? [String(this.#deck.rows), line];
+    this.deck.rows++;
+    const [name, drawn] = splitOnce(line, "|") ?? [String(this.deck.rows), line];
     const places: NamedRow["places"] = [];
     for (const word of words(drawn)) {
       const gaps = isGap(word) ? word.length : 0;
@@ -69,7 +74,15 @@ class Drawing {
       if (gaps > 0) places.push(...Array<null>(gaps).fill(null));
       else places.push({ seat: word, zone, attributes: 0, rank: 0, unit: 0 });
     }
-    this.builder.addRow(at, { name: trim(name), deck: this.#deck.name, places }, this.#derive);
+    this.builder.addRow(at, { name: trim(name), deck: this.deck.name, places }, this.#derive);
+    const seats = places.filter(Boolean).map(() => ({ label: "", at: ORIGIN }));
+    this.builder.geometry.addRow(trim(name), seats);
+  }
+
+  #beginDeck(key: string, name: string): void {
+    this.builder.geometry.endDeck(this.deck);
+    const noun = key.charAt(0).toUpperCase() + key.slice(1);
+    this.deck = { name, label: defaultLabel(noun, name), rows: 0 };
   }
 
   #readStanding(at: Source, value: string): void {

@@ -2,8 +2,9 @@
 // are centred on one axis, and each deck lies behind the previous one.
 
 import type { NamedRow, Seat } from "./builder.js";
-import { centre, type Point } from "./geometry.js";
+import type { Point } from "./frame.js";
 import { MAX_RANK } from "./limits.js";
+import { centre } from "./row-order.js";
 
 /** Ranks every seat by its explicit rank, then by its distance from the midpoint of `focus`. */
 export function rankByDistance(rows: readonly NamedRow[], focus: readonly Seat[]): void {

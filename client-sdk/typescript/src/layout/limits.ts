@@ -26,3 +26,14 @@ export const MAX_LABEL_BYTES = 256;
 export const MAX_STRING_BYTES = 2 * MAX_PLACES_PER_ROW * MAX_SEAT_NAME_BYTES;
 /** Fits a list of all seats in a drawing. */
 export const MAX_LINE_BYTES = MAX_SEATS * (MAX_SEAT_NAME_BYTES + 2);
+
+/** The label of a seat, row, deck or shape. */
+export const MAX_DISPLAY_LABEL_BYTES = 64;
+/** The magnitude of a coordinate or length, in plan units. */
+export const MAX_COORDINATE = 1_000_000;
+export const MAX_POLYGON_POINTS = 1_000;
+/** Including tables. */
+export const MAX_SHAPES = 10_000;
+/** The decks of a layout with geometry. */
+export const MAX_SECTIONS = 256;
+export const MAX_GEOMETRY_BYTES = 3 << 20;

@@ -41,7 +41,13 @@ export function readPattern(at: Cursor): (string | null)[] {
 
 type Field = "deck" | "row" | "place" | "number";
 
-export type SeatName = (values: Record<Field, string>) => string;
+type Template = (values: Record<Field, string>) => string;
+
+export interface SeatName {
+  of: Template;
+  /** The value that is the seat's label. */
+  labelField: "place" | "number";
+}
 
 const FIELDS = new Map<string, Field>([
   ["deck", "deck"],
@@ -58,8 +64,8 @@ export function readSeatName(at: Cursor): SeatName {
   const error = (why: string): Error => at.error(`seat_name ${JSON.stringify(template)} ${why}`);
   // Literal text and placeholders alternate.
   const pieces = template.split(/\{([^}]*)\}/);
-  let isDistinct = false;
-  const parts = pieces.map((piece, index): SeatName => {
+  const used = new Set<Field>();
+  const parts = pieces.map((piece, index): Template => {
     if (index % 2 === 0) return () => piece;
     const [name, digits] = splitOnce(piece, ":") ?? [piece, "0"];
     const [field, width] = [FIELDS.get(name), unsigned(digits)];
@@ -67,12 +73,13 @@ export function readSeatName(at: Cursor): SeatName {
       throw error(`has {${name}}; expected one of {${[...FIELDS.keys()].join("}, {")}}`);
     if (width === undefined || width > 9)
       throw error(`has the width ${JSON.stringify(digits)}; expected 0 to 9 digits, as {row:02}`);
-    isDistinct ||= field === "place" || field === "number";
+    used.add(field);
     return ({ [field]: value }) => "0".repeat(Math.max(width - [...value].length, 0)) + value;
   });
   if (pieces.at(-1)!.includes("{")) throw error("has a `{` without a `}`");
   if (pieces.at(-1)!.includes("}")) throw error("has a `}` without a `{`");
-  if (!isDistinct)
+  if (!used.has("place") && !used.has("number"))
     throw error("gives all seats in a row the same name; it needs {place} or {number}");
-  return (values) => parts.map((part) => part(values)).join("");
+  const labelField = used.has("place") ? "place" : "number";
+  return { of: (values) => parts.map((part) => part(values)).join(""), labelField };
 }

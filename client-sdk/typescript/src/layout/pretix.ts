@@ -1,32 +1,41 @@
 // Imports pretix seating plans. Categories become zones, plan zones become decks, and `seat_guid`
-// becomes the seat name. Presentation data and unknown keys are ignored.
+// becomes the seat name. Unknown keys are ignored.
 
 import type { Layout } from "../model/definition.js";
 import type { Builder, Seat } from "./builder.js";
 import type { Cursor } from "./cursor.js";
 import { checkRange } from "./error.js";
-import { arrange, type Point } from "./geometry.js";
+import type { Point } from "./frame.js";
+import { asColor, optional } from "./geometry-keys.js";
 import * as limits from "./limits.js";
+import { areas, displayLabel, itemsOf, position } from "./pretix-geometry.js";
+import { arrange } from "./row-order.js";
 import { trim, truncate } from "./strings.js";
 
 /** The zone of seats that have no category. */
 const DEFAULT_ZONE = "Uncategorized";
 
+type Placed = Seat & Point & { label: string };
+
 /** The zones of a native layout have no rows. */
 export function isPlan(root: Cursor): boolean {
-  const items = (list: Cursor | undefined): Cursor[] => (list?.isList ? list.items() : []);
   const hasSeats = (zone: Cursor): boolean =>
-    items(zone.get("rows")).some((row) => row.get("seats"));
-  return root.get("categories") !== undefined || items(root.get("zones")).some(hasSeats);
+    itemsOf(zone.get("rows")).some((row) => row.get("seats"));
+  return root.get("categories") !== undefined || itemsOf(root.get("zones")).some(hasSeats);
 }
 
 export function readPlan(root: Cursor, builder: Builder): Layout {
+  const { geometry } = builder;
+  geometry.source = "import";
+  geometry.isPositioned = true;
   const plan = new Plan(root, builder);
+  let room = limits.MAX_SHAPES;
   for (const [zoneIndex, zone] of root.need("zones").items().entries()) {
     const deck = truncate(
       label(zone, "name") ?? `Zone ${zoneIndex + 1}`,
       limits.MAX_ROW_NAME_BYTES,
     );
+    for (const area of areas(zone, deck)) if (room-- > 0) geometry.addShape(zone, area);
     for (const [index, row] of list(zone, "rows").entries()) {
       const name = truncate(label(row, "row_number") ?? `${index + 1}`, limits.MAX_ROW_NAME_BYTES);
       const prefixes = {
@@ -34,7 +43,14 @@ export function readPlan(root: Cursor, builder: Builder): Layout {
         short: `Z${zoneIndex + 1}-${truncate(name, 16)}`,
       };
       const places = arrange(plan.readSeats(row, prefixes));
-      if (places.length > 0) builder.addRow(row, { name, deck, places });
+      if (places.length === 0) continue;
+      builder.addRow(row, { name, deck, places });
+      const origin = position(row, position(zone));
+      const seats = places.filter((seat) => seat !== null);
+      geometry.addRow(
+        name,
+        seats.map(({ label, x, y }) => ({ label, at: { x: origin.x + x, y: origin.y + y } })),
+      );
     }
   }
   const name = label(root, "name") ?? "Seating plan";
@@ -67,25 +83,29 @@ class Plan {
     this.#declaresCategories = categories.length > 0;
     for (const category of categories) {
       const name = label(category, "name");
-      if (name !== undefined && used.has(name)) builder.numberedOrNewZone(category, name);
+      if (name === undefined || !used.has(name)) continue;
+      const zone = builder.numberedOrNewZone(category, name);
+      const color = optional(category, "color", asColor);
+      if (color !== undefined) builder.geometry.zoneColors.set(zone, color);
     }
   }
 
   /** `prefixes` are the two ways to begin a generated seat name. */
-  readSeats(row: Cursor, prefixes: { long: string; short: string }): (Seat & Point)[] {
+  readSeats(row: Cursor, prefixes: { long: string; short: string }): Placed[] {
     const seats = row.need("seats").items();
     checkRange(row, "places in the row", seats.length, limits.MAX_PLACES_PER_ROW);
     return seats.map((seat, index) => {
       const zone = this.#zone(seat);
-      const position = seat.need("position");
-      const [x, y] = [position.need("x").number(), position.need("y").number()];
+      const at = seat.need("position");
+      const [x, y] = [at.need("x").number(), at.need("y").number()];
       let name = usableId(seat);
       if (name === undefined || !this.#isUniqueId(name)) {
         const number = label(seat, "seat_number") ?? index + 1;
         const long = `${prefixes.long}-${number}`;
         name = this.#unusedName(fitsSeatName(long) ? long : `${prefixes.short}-${number}`);
       }
-      return { seat: name, zone, attributes: 0, rank: 0, unit: 0, x, y };
+      const shown = displayLabel(seat.get("seat_number"));
+      return { seat: name, zone, attributes: 0, rank: 0, unit: 0, x, y, label: shown };
     });
   }
 

@@ -3,11 +3,16 @@
 import { DERIVABLE } from "./attributes.js";
 import type { Builder } from "./builder.js";
 import type { Cursor } from "./cursor.js";
+import { spacing } from "./geometry-keys.js";
 import { MAX_RANK } from "./limits.js";
 import { readSeatName, type SeatName } from "./pattern.js";
+import { DEFAULT_SPACING, type Spacing } from "./placement.js";
 
 /** The keys that a layout, a deck and a row have in common. */
-export const SCOPE_KEYS = "comment zone attributes columns derive seat_name rank".split(" ");
+export const SCOPE_KEYS = [
+  ...["comment", "zone", "attributes", "columns", "derive", "seat_name", "rank"],
+  ...["curve", "seat_spacing", "row_spacing"],
+];
 
 export interface Scope {
   zone: number | undefined;
@@ -18,6 +23,7 @@ export interface Scope {
   derive: number;
   seatName: SeatName;
   firstNumber: number;
+  spacing: Spacing;
 }
 
 export function defaultScope(builder: Builder): Scope {
@@ -27,8 +33,9 @@ export function defaultScope(builder: Builder): Scope {
     rank: 0,
     column: () => 0,
     derive: 0,
-    seatName: ({ row, place }) => row + place,
+    seatName: { of: ({ row, place }) => row + place, labelField: "place" },
     firstNumber: 1,
+    spacing: DEFAULT_SPACING,
   };
 }
 
@@ -54,5 +61,7 @@ export function narrow(outer: Scope, object: Cursor, builder: Builder): Scope {
   if (seatName) scope.seatName = readSeatName(seatName);
   const firstNumber = object.get("first_number");
   if (firstNumber) scope.firstNumber = firstNumber.integer("first_number", 0, 1_000_000);
+  scope.spacing = spacing(object, outer.spacing);
+  builder.geometry.noteKeys(object);
   return scope;
 }

@@ -46,3 +46,8 @@ export function truncate(text: string, maxBytes: number): string {
 export function isGap(word: string): boolean {
   return !/[^_]/.test(word);
 }
+
+/** Replaces control characters with spaces. */
+export function oneLine(text: string): string {
+  return text.replace(/\p{Cc}/gu, " ");
+}

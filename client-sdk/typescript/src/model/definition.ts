@@ -15,6 +15,7 @@ import {
   type LatePolicy,
   type SeatAttribute,
 } from "./basics.js";
+import { geometry, wireGeometry, type Geometry } from "./geometry.js";
 
 /** The seating plan of a coach, train or hall. */
 export interface Layout {
@@ -23,6 +24,8 @@ export interface Layout {
   zones: readonly Zone[];
   /** Seat numbers are assigned in this order. */
   rows?: readonly Row[];
+  /** A cluster below version 4 does not store it. */
+  geometry?: Geometry;
 }
 
 export interface Zone {
@@ -181,10 +184,12 @@ export function wireLayout(layout: Layout): pb.Layout {
       generalAdmissionCapacity: zone.capacity,
     })),
     rows: layout.rows?.map(row),
+    geometry: layout.geometry && wireGeometry(layout.geometry),
   });
 }
 
-export function layout({ name, zones, rows }: pb.Layout): Layout {
+export function layout(wire: pb.Layout): Layout {
+  const { name, zones, rows } = wire;
   const place = ({ seat, zone, attributes, rank, unit }: pb.Place): Place | null =>
     seat === ""
       ? null
@@ -199,6 +204,7 @@ export function layout({ name, zones, rows }: pb.Layout): Layout {
     name,
     zones: zones.map((zone) => ({ name: zone.name, capacity: zone.generalAdmissionCapacity })),
     rows: rows.map(({ deck, places }) => ({ deck, places: places.map(place) })),
+    ...(wire.geometry && { geometry: geometry(wire.geometry) }),
   };
 }
 

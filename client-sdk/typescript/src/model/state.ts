@@ -28,6 +28,7 @@ import {
   type SaleRules,
   type Stop,
 } from "./definition.js";
+import { geometry, type Geometry } from "./geometry.js";
 import { AllPlaces, presentSegments, type ListsPlaces, type Segment } from "./places.js";
 
 export interface Trip {
@@ -62,6 +63,10 @@ export interface Trip {
    * watch does not update the counts.
    */
   classes?: (FareClass & { used: number; available: number })[];
+  /** A hash of the layout's geometry, if it has one. */
+  geometryId?: bigint;
+  /** Set if it was requested and the layout has one. */
+  geometry?: Required<Geometry>;
 }
 
 export interface Totals {
@@ -225,6 +230,8 @@ export function trip(wire: pb.GetTripResponse): Trip {
     source: wire.source,
     ...(wire.sourceKey && { sourceKey: wire.sourceKey }),
     ...(classes.length > 0 && { classes }),
+    ...(wire.geometryId > 0 && { geometryId: wire.geometryId }),
+    ...(wire.geometry && { geometry: geometry(wire.geometry) }),
   };
 }
 

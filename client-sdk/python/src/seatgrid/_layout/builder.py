@@ -9,6 +9,7 @@ from itertools import combinations
 from seatgrid._definition import Layout, Place, Row, Zone
 from seatgrid._enums import Attribute
 from seatgrid._layout import limits
+from seatgrid._layout.geometry import GeometryBuilder
 from seatgrid._layout.problem import (
     Location,
     ParseError,
@@ -57,6 +58,8 @@ def canonical(name: str) -> str:
 class Builder:
     def __init__(self) -> None:
         self.zones: dict[str, Zone] = {}
+        #: Readers add to it after each `add_row`.
+        self.geometry = GeometryBuilder()
         self._rows: list[NamedRow] = []
         self._marks: list[Mark] = []
         self._counts = Counter[str]()
@@ -77,6 +80,14 @@ class Builder:
         if self.zones[name].capacity is not None:
             raise ParseError(f"zone `{name}` has a capacity and cannot hold numbered seats", at)
         return name
+
+    def general_admission(self, name: str, at: Location) -> int:
+        """The index of a zone that must have a capacity."""
+        if name not in self.zones:
+            raise unknown("zone", name, self.zones, at)
+        if self.zones[name].capacity is None:
+            raise ParseError(f"found the numbered zone `{name}`, expected one with a capacity", at)
+        return list(self.zones).index(name)
 
     def mark(self, mark: Mark) -> None:
         """Its seats may be defined later."""
@@ -122,8 +133,9 @@ class Builder:
             if zone.capacity is None and zone.name not in used:
                 raise ParseError(f"zone `{zone.name}` has no seats and no capacity")
         decks: dict[str, int] = {}
-        rows = (Row(tuple(it.places), decks.setdefault(it.deck, len(decks))) for it in self._rows)
-        return Layout(tuple(rows), tuple(self.zones.values()), name)
+        rows = [Row(tuple(it.places), decks.setdefault(it.deck, len(decks))) for it in self._rows]
+        geometry = self.geometry.finish(list(self.zones), list(decks), [it.name for it in seats])
+        return Layout(tuple(rows), tuple(self.zones.values()), name, geometry)
 
     def _count(self, what: str, added: int, limit: int, at: Location) -> None:
         self._counts[what] += added

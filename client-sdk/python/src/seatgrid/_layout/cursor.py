@@ -43,6 +43,10 @@ class Cursor:
             raise self.error(f"`{found[0]}` and `{found[1]}` are mutually exclusive")
         return Cursor(members[found[0]], (*self.path, found[0])) if found else None
 
+    def exclusive(self, key: str, other: str) -> None:
+        """Raises if the object has both keys."""
+        self.get(key, other)
+
     def need(self, *keys: str) -> "Cursor":
         if (member := self.get(*keys)) is None:
             raise self.error(f"`{'` or `'.join(keys)}` is missing")
@@ -57,10 +61,7 @@ class Cursor:
     def text(self, limit: int = limits.STRING_BYTES) -> str:
         if not isinstance(self.value, str):
             raise self.expected("a string")
-        try:
-            check_count("bytes in the string", len(self.value.encode()), limit, self.path)
-        except UnicodeEncodeError:
-            raise self.expected("a string without lone surrogates") from None
+        check_count("bytes in the string", len(self.value.encode()), limit, self.path)
         return self.value
 
     def label(self) -> str:
@@ -78,7 +79,10 @@ class Cursor:
         return to_integer(str(self.path[-1]), self.label(), low, high, self.path)
 
     def number(self) -> float:
-        text = str(self.value) if isinstance(self.value, int | float | str) else ""
-        if not _NUMBER.fullmatch(text) or not math.isfinite(float(text)):
+        if (number := self.as_number()) is None:
             raise self.expected("a number")
-        return float(text)
+        return number
+
+    def as_number(self) -> float | None:
+        text = str(self.value) if isinstance(self.value, int | float | str) else ""
+        return float(text) if _NUMBER.fullmatch(text) and math.isfinite(float(text)) else None

@@ -13,6 +13,7 @@ _STRING = r'"(?:[^"\\]++|\\.)*+"?'
 _COMMENT = re.compile(rf"{_STRING}|((?://|#)[^\n]*|/\*.*?\*/)|/\*.*", re.DOTALL)
 _TRAILING_COMMA = re.compile(rf"{_STRING}|(,)(?=\s*+[]}}])", re.DOTALL)
 _VALUE_OR_KEY = re.compile(rf'{_STRING}(\s*+:)?|[\[{{]|[^\s,:"\[\]{{}}]+', re.DOTALL)
+_SURROGATE = re.compile(r"\\u[dD][89a-fA-F]")
 _SEPARATORS = re.compile(r"[\s,:]*")
 
 
@@ -32,18 +33,23 @@ def parse(text: str) -> object:
         for count, _ in enumerate(values, 1):
             check_count("JSON values", count, limits.VALUES, None)
     try:
-        return json.loads(
+        value = json.loads(
             text,
             object_pairs_hook=_object,
             parse_int=lambda digits: int(digits) if len(digits) < 20 else _number(digits),
             parse_float=_number,
             parse_constant=_number,
         )
+        if _SURROGATE.search(text):
+            json.dumps(value, ensure_ascii=False).encode()
+    except UnicodeEncodeError:
+        raise ParseError("is not valid JSON: a string has an unpaired surrogate") from None
     except json.JSONDecodeError as error:
         reason = f"is not valid JSON: {error.msg.removesuffix(' at')}"
         raise ParseError(reason, error.lineno, error.colno) from None
     except RecursionError:
         raise ParseError("the JSON is nested too deeply") from None
+    return value
 
 
 def _object(members: list[tuple[str, object]]) -> dict[str, object]:

@@ -6,6 +6,8 @@ from seatgrid._definition import Layout, Place
 from seatgrid._enums import Attribute
 from seatgrid._layout import limits
 from seatgrid._layout.builder import ATTRIBUTES, DERIVABLE, Builder, Mark, NamedRow
+from seatgrid._layout.frame import ORIGIN
+from seatgrid._layout.geometry import PlacedDeck, default_label
 from seatgrid._layout.problem import ParseError, check_count, to_integer, unknown
 
 _KEYS = ("name", "zone", "standing", "deck", "coach", "section", "derive", "focal_point", "rank N")
@@ -23,6 +25,7 @@ def read(text: str) -> Layout:
             drawing.read_row(content, number)
     if drawing.name is None:
         raise ParseError("`name: …` is missing")
+    drawing.builder.geometry.end_deck(drawing.deck)
     return drawing.builder.finish(*drawing.name)
 
 
@@ -34,7 +37,7 @@ class _Drawing:
         #: The layout's name and its line.
         self.name: tuple[str, int] | None = None
         self._zone: str | None = None
-        self._deck, self._rows_of_deck = "", 0
+        self.deck, self._rows_of_deck = PlacedDeck("", ""), 0
         self._derive = Attribute.NONE
 
     def read_setting(self, key: str, value: str, line: int) -> None:
@@ -49,7 +52,9 @@ class _Drawing:
                 capacity = to_integer("capacity", words[1], 1, limits.CAPACITY, line)
                 self.builder.declare(words[0], capacity, line)
             case "deck" | "coach" | "section":
-                self._deck, self._rows_of_deck = value, 0
+                self.builder.geometry.end_deck(self.deck)
+                self.deck = PlacedDeck(value, default_label(key.title(), value))
+                self._rows_of_deck = 0
             case "derive":
                 self._derive = Attribute.NONE
                 for word in value.lower().split():
@@ -61,7 +66,10 @@ class _Drawing:
 
     def read_row(self, content: str, line: int) -> None:
         if self._zone is None:
-            allowed = "`{` to begin JSON, or `name: …` and `zone: …` to begin a drawing"
+            allowed = (
+                "`{` to begin JSON, `name: …` and `zone: …` to begin a drawing, "
+                "or the headings `row` and `seat` of a seat list"
+            )
             raise ParseError(f"found {content!r}, expected {allowed}", line)
         self._rows_of_deck += 1
         name, drawn = content.split("|", 1) if "|" in content else (self._rows_of_deck, content)
@@ -71,7 +79,9 @@ class _Drawing:
             if word.endswith((",", ";")) or word.count(",") + word.count(";") > 1:
                 raise ParseError(f"found {word!r}, expected seat names separated by spaces", line)
             places += [Place(word, self._zone)] if word.strip("_") else [None] * len(word)
-        self.builder.add_row(NamedRow(str(name).strip(), self._deck, places), line, self._derive)
+        row = NamedRow(str(name).strip(), self.deck.name, places)
+        self.builder.add_row(row, line, self._derive)
+        self.builder.geometry.add_row(row.name, (("", ORIGIN) for seat in places if seat))
 
 
 def _mark(key: str, seats: list[str], line: int) -> Mark:

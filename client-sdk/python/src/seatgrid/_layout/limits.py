@@ -20,3 +20,13 @@ LABEL_BYTES = 256
 STRING_BYTES = 2 * PLACES_PER_ROW * SEAT_NAME_BYTES
 LINE_BYTES = SEATS * (SEAT_NAME_BYTES + 2)
 RANK = 65_535
+#: The label of a seat, row, deck or shape.
+DISPLAY_LABEL_BYTES = 64
+#: The magnitude of a coordinate or length, in plan units.
+COORDINATE = 1_000_000
+POLYGON_POINTS = 1000
+#: Including tables.
+SHAPES = 10_000
+#: The decks of a layout with geometry.
+SECTIONS = 256
+GEOMETRY_BYTES = 3 << 20

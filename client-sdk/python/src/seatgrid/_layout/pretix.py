@@ -8,8 +8,10 @@ from seatgrid._definition import Layout, Place
 from seatgrid._layout import limits
 from seatgrid._layout.builder import Builder, NamedRow, canonical
 from seatgrid._layout.cursor import Cursor
-from seatgrid._layout.geometry import Placed, arrange
-from seatgrid._layout.problem import check_count
+from seatgrid._layout.frame import Point
+from seatgrid._layout.pretix_geometry import areas, color_of, display_label, position
+from seatgrid._layout.problem import Location, check_count, cut
+from seatgrid._layout.row_order import Placed, arrange
 
 _UUID = re.compile("[^-]{8}(-[^-]{4}){3}-[^-]{12}")
 
@@ -25,23 +27,27 @@ def is_plan(root: Cursor) -> bool:
 
 
 def read(root: Cursor) -> Layout:
-    plan = _Plan(root)
+    plan, shapes = _Plan(root), []
     for zone_number, zone in enumerate(root.need("zones").items(), 1):
-        deck = _cut(_label(zone, "name") or f"Zone {zone_number}", limits.ROW_NAME_BYTES)
+        deck = cut(_label(zone, "name") or f"Zone {zone_number}", limits.ROW_NAME_BYTES)
+        shapes += areas(zone, deck)
         for number, row in enumerate(_list(zone, "rows"), 1):
-            name = _cut(_label(row, "row_number") or str(number), limits.ROW_NAME_BYTES)
-            prefixes = f"{deck}-{name}", f"Z{zone_number}-{_cut(name, 16)}"
+            name = cut(_label(row, "row_number") or str(number), limits.ROW_NAME_BYTES)
+            prefixes = f"{deck}-{name}", f"Z{zone_number}-{cut(name, 16)}"
             seats = enumerate(row.need("seats").items(), 1)
             if placed := [plan.read_seat(seat, index, prefixes) for index, seat in seats]:
-                plan.builder.add_row(NamedRow(name, deck, arrange(placed)), row.path)
+                plan.add_row(name, deck, placed, position(row, position(zone)), row.path)
+    for shape in shapes[: limits.SHAPES]:
+        plan.builder.geometry.add_shape(shape, None)
     name = _label(root, "name") or "Seating plan"
-    return plan.builder.finish(_cut(name, limits.LAYOUT_NAME_BYTES), None)
+    return plan.builder.finish(cut(name, limits.LAYOUT_NAME_BYTES), None)
 
 
 class _Plan:
     def __init__(self, root: Cursor) -> None:
         """Counts the seat ids and declares the categories that have seats."""
         self.builder = Builder()
+        self.builder.geometry.source, self.builder.geometry.is_positioned = "import", True
         # All three are keyed by canonical names.
         self._ids, self._suffixes = Counter[str](), Counter[str]()
         self._generated: set[str] = set()
@@ -56,6 +62,8 @@ class _Plan:
         for category in categories:
             if (name := _label(category, "name")) and name in used:
                 self.builder.numbered(name, category.path, declare=True)
+                if color := color_of(category):
+                    self.builder.geometry.zone_colors[name] = color
 
     def read_seat(self, seat: Cursor, index: int, prefixes: tuple[str, str]) -> Placed:
         """`prefixes` are the long and the short way to begin a generated name."""
@@ -66,13 +74,23 @@ class _Plan:
         if not name or self._ids[canonical(name)] > 1:
             long, short = (f"{it}-{_label(seat, 'seat_number') or index}" for it in prefixes)
             name = self._unused(long if len(long.encode()) <= limits.SEAT_NAME_BYTES else short)
-        position = seat.need("position")
-        return Placed(Place(name, zone), position.need("x").number(), position.need("y").number())
+        x, y = (seat.need("position").need(axis).number() for axis in "xy")
+        return Placed(Place(name, zone), display_label(seat, "seat_number"), x, y)
+
+    def add_row(
+        self, name: str, deck: str, seats: list[Placed], origin: Point, at: Location
+    ) -> None:
+        """The positions of `seats` are relative to `origin`."""
+        order, (x, y) = arrange(seats), origin
+        self.builder.add_row(NamedRow(name, deck, [it.seat if it else None for it in order]), at)
+        self.builder.geometry.add_row(
+            name, ((it.label, (x + it.x, y + it.y)) for it in order if it)
+        )
 
     def _unused(self, wanted: str) -> str:
         """Appends `~2`, `~3` and so on if another seat has the name."""
-        name = _cut(wanted, limits.SEAT_NAME_BYTES)
-        stem = _cut(wanted, limits.SEAT_NAME_BYTES - len(f"~{limits.SEATS}"))
+        name = cut(wanted, limits.SEAT_NAME_BYTES)
+        stem = cut(wanted, limits.SEAT_NAME_BYTES - len(f"~{limits.SEATS}"))
         while self._ids[canonical(name)] == 1 or canonical(name) in self._generated:
             self._suffixes[canonical(stem)] += 1
             name = f"{stem}~{self._suffixes[canonical(stem)] + 1}"
@@ -94,7 +112,3 @@ def _label(parent: Cursor, key: str) -> str:
 
 def _list(parent: Cursor, key: str) -> Iterable[Cursor]:
     return it.items() if (it := parent.get(key)) and it.value is not None else ()
-
-
-def _cut(text: str, max_bytes: int) -> str:
-    return text.encode()[:max_bytes].decode(errors="ignore").rstrip()

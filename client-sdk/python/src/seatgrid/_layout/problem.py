@@ -72,3 +72,12 @@ def to_integer(what: str, text: str, low: int, high: int, at: Location) -> int:
     if not re.fullmatch("[+-]?[0-9]{1,64}", text.strip()) or not low <= int(text.strip()) <= high:
         raise ParseError(f"{what}: found `{text}`, expected an integer from {low} to {high}", at)
     return int(text.strip())
+
+
+def cut(text: str, max_bytes: int) -> str:
+    return text.encode()[:max_bytes].decode(errors="ignore").rstrip()
+
+
+def one_line(text: str) -> str:
+    """Replaces control characters with spaces."""
+    return _CONTROL.sub(" ", text)
