@@ -4,18 +4,28 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
+import { BLOCK, EMPTY_HALL, TEMPLATES, add, addZone, toPlan } from "../../web/js/halls/edits.js";
+import { fileText, openFile, toFile } from "../../web/js/halls/file.js";
+import { isBlock, problems, seatsOf } from "../../web/js/halls/model.js";
+import { Plan } from "../../web/picker/plan.js";
 import { PHONE } from "./buyer.js";
 import { useShop } from "./fixture.js";
 
 const { shop, visit } = useShop();
 const YEAR = new Date().getFullYear() + 1;
 
-async function theatre(t, id, options) {
+async function organisation(id) {
   const session = await shop.register();
   const api = (path, body) => shop.api(path, body, session.access_token);
   await api("/orgs", { id, name: "Playhouse", time_zone: "UTC", currency: "EUR" });
+  return { api, session };
+}
+
+async function theatre(t, id, options) {
+  const { api, session } = await organisation(id);
   await api("/catalog/events", { slug: id, name: `Gala ${id}`, max_per_user: 8 });
-  return { api, owner: await visit(t, "/console/halls", { session, ...options }) };
+  const owner = await visit(t, "/console/halls", { session, ...options });
+  return { api, token: session.access_token, owner };
 }
 
 const block = ({ page }, name) => page.getByRole("application").getByRole("group", { name });
@@ -97,7 +107,7 @@ async function download(owner) {
 }
 
 test("a drawn hall is used for two shows, and a later edit changes neither", async (t) => {
-  const { api, owner } = await theatre(t, "playhouse");
+  const { api, token, owner } = await theatre(t, "playhouse");
   const { page } = owner;
   await owner.follow("Draw hall");
   await draw(owner);
@@ -136,7 +146,16 @@ test("a drawn hall is used for two shows, and a later edit changes neither", asy
   await owner.assertSees("188 places · Saved");
   assert.equal(await download(owner), text);
   await block(owner, "Balcony <b>").press("Delete");
+  await owner.press("Preview");
+  await page.getByRole("dialog").locator('[data-seat="Tables-2-8"]').waitFor();
+  await owner.press("Close");
+  await fetch(`${shop.url}/api/v1/catalog/halls/${hall.id}`, {
+    method: "PUT",
+    headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
+    body: JSON.stringify({ if_version: hall.version, name: "Renamed elsewhere" }),
+  });
   await owner.press("Save hall");
+  await owner.press("Replace them");
   await owner.assertSees("164 places · Saved");
   await owner.follow("Saved");
   await page.locator('seatgrid-picker [data-seat="Stalls-A-5"]').waitFor();
@@ -168,4 +187,57 @@ test("a seat list is read in the encodings of spreadsheets, and is not editable"
   await upload(Buffer.from(`\ufeff${list}Parterre;A;3;Ложа\r\n`.replaceAll(";", "\t"), "utf16le"));
   await owner.assertSees("3 places");
   assert.deepEqual((await api("/catalog/halls"))[0].zones, ["Fauteuil é", "Ложа"]);
+});
+
+function randomHall(seed) {
+  const pick = (...options) => options[(seed = (seed * 48271) % 0x7fffffff) % options.length];
+  let hall = addZone(addZone(EMPTY_HALL));
+  for (let index = pick(1, 2, 5); index > 0; index--) {
+    const item = { ...pick(...Object.values(TEMPLATES)), rotate: pick(0, 15, -90, 180) };
+    if (isBlock(item)) {
+      item.section = pick("Stalls", "7", '{row} "é', "Балкон, левая сторона", "Балкон, левая ложа");
+      item.seats = pick(1, 2, 7, 12);
+      item.zone = pick(0, 1);
+      item.attributes = pick([], ["limited_view"]);
+      item.whole = item.type === "table" && pick(true, false);
+      const mark = { zone: item.whole ? undefined : pick(0, 2), attributes: pick([], ["aisle"]) };
+      item.marks = { "0,0": mark, "3,9": mark };
+    }
+    if (item.type === "rows") {
+      Object.assign(item, { rows: pick(1, 4), firstRow: pick("A", "1"), firstSeat: pick(1, 10) });
+      Object.assign(item, { step: pick(1, 2), reversed: pick(true, false) });
+      Object.assign(item, { aisles: pick([], [1], [3, 4, 20]), curve: pick(0, 1, 50, 270) });
+    }
+    hall = add(hall, item, { x: 1000 * index, y: pick(-500, 0, 35) });
+  }
+  return add(hall, TEMPLATES["Standing area"], { x: 0, y: 0 });
+}
+
+test("the server reads a drawn hall as the editor shows it, and the editor reopens it", async () => {
+  const { api } = await organisation("random");
+  const planOf = async (hall) =>
+    new Plan(await api("/catalog/layouts/plan", { layout: fileText(toFile(hall, "Hall")) }));
+  for (let seed = 1; seed <= 30; seed++) {
+    const hall = randomHall(seed * 7919);
+    const [text, plan] = [fileText(toFile(hall, "Hall")), await planOf(hall)];
+    assert.deepEqual([...problems(hall)], []);
+    assert.equal(fileText(toFile(openFile(text).hall ?? assert.fail(text), "Hall")), text);
+    for (const block of hall.items.filter(isBlock)) {
+      const { x, y, rotate } = BLOCK;
+      const alone = await planOf({ ...hall, items: [{ ...block, x, y, rotate }] });
+      for (const [index, seat] of seatsOf(block).flat().entries()) {
+        const [read, shown] = [plan.seat(seat.name), toPlan(block, alone.seats[index])];
+        assert.deepEqual(
+          [read.label, read.zone.name, read.attributes.toSorted(), read.unit > 0],
+          [
+            `${seat.number}`,
+            hall.zones[seat.zone].name,
+            [...seat.attributes, ...block.attributes],
+            block.whole,
+          ],
+        );
+        assert.ok(Math.hypot(read.x - shown.x, read.y - shown.y) < 0.2, `${seat.name} in ${text}`);
+      }
+    }
+  }
 });
