@@ -8,11 +8,12 @@ from httpx import Response
 
 from harness.client import invalid, ok, refused
 from harness.crashes import crash_at, recover, stopped_at
+from harness.fleet import Fleet, day
 from harness.order import await_saga
 from harness.restore import await_followed, await_reconciled, restore_cluster
 from harness.shop import Shop, User, address
 from harness.tickets import org_show
-from harness.waiting import until_equal
+from harness.waiting import until, until_equal
 
 FARE = 1500
 SAGA = {"step_timeout_ms": 3000, "max_retries": 6}
@@ -34,8 +35,10 @@ def shop(run_cluster: Callable, run_shop: Callable, backend: str) -> Iterator[Sh
 class Sale:
     """Three confirmed tickets on a trip of the shared organisation."""
 
-    def __init__(self, shop: Shop, user: User | None = None, **places: object) -> None:
-        self.shop, self.show, self.user = shop, org_show(shop), user or shop.user()
+    def __init__(
+        self, shop: Shop, user: User | None = None, show: dict | None = None, **places: object
+    ) -> None:
+        self.shop, self.show, self.user = shop, show or org_show(shop), user or shop.user()
         booking = ok(self.user.reserve(self.show, **places or {"seats": ["1A", "1B", "1C"]}), 201)
         self.id, self.payment = booking["id"], self.capture(booking)
         self.path = f"bookings/{self.id}"
@@ -153,6 +156,22 @@ def test_a_guest_is_not_charged_less_than_the_providers_minimum(shop: Shop) -> N
     assert ok(sale.confirm(ok(sale.exchange(1, later), 201)))["amount"] == FARE
     ok(sale.give_back(2))
     sale.assert_left(["1C"], FARE)
+
+
+def test_the_exchange_message_says_what_the_buyer_has_paid(shop: Shop) -> None:
+    fleet = Fleet(shop.org().owner)
+    schedule = fleet.schedule(fleet.schedule_body(last_day=day(3), prices=[{"amount": FARE}]))
+    ok(fleet.staff.put(f"operator/schedules/{schedule['id']}/refund-policy", exchange_fee=100))
+    first, second = fleet.trips()
+    sale = Sale(shop, show=first, seats=["1A"])
+    exchange = ok(sale.exchange(1, second), 201)
+    sale.capture(exchange)
+    ok(sale.confirm(exchange))
+    [mail] = until(
+        lambda: [it for it in shop.mail.to(sale.user.email) if "exchanged" in it["Subject"]]
+    )
+    text = "You have paid 1.00 EUR for the exchange. This takes into account a fee of 1.00 EUR."
+    assert all(text in mail.get_body((kind,)).get_content() for kind in ("plain", "html"))
 
 
 def test_a_restored_cluster_gets_the_changes_again(shop: Shop, tmp_path: Path) -> None:

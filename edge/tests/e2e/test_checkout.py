@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from harness.client import not_found, ok, refused
+from harness.client import cause, not_found, ok, refused
 from harness.order import Order
 from harness.shop import SHORT_HOLDS
 from harness.waiting import concurrently, until, until_equal
@@ -32,8 +32,11 @@ def test_concurrent_orders_share_one_payment(shop):
 
 def test_confirm_asks_the_provider(shop):
     order = Order(shop)
-    refused(order.confirm(), 402, "PAYMENT_FAILED")
-    refused(order.begin().confirm(), 402, "PAYMENT_FAILED")
+    assert "no payment has been started" in cause(order.confirm(), 402, "PAYMENT_FAILED")
+    assert refused(order.begin().confirm(), 402, "PAYMENT_FAILED") == {"reason": "pending"}
+    order.decline()
+    assert refused(order.confirm(), 402, "PAYMENT_FAILED") == {"reason": "failed"}
+    order.begin()
     order.capture()
     for response in concurrently(*[order.confirm] * 4):
         assert ok(response)["status"] == "confirmed"
@@ -120,7 +123,7 @@ def test_payment_of_another_amount_is_refunded(shop):
     shop.stripe.api.post(f"/v1/payment_intents/{order.payment['transaction_id']}", amount=1)
     order.capture().webhook().await_payment("refunded")
     assert shop.stripe.refunds(order.payment) == [1]
-    refused(order.confirm(), 402, "PAYMENT_FAILED")
+    assert refused(order.confirm(), 402, "PAYMENT_FAILED") == {"reason": "refunded"}
 
 
 def test_cancel_racing_payment(shop):

@@ -66,6 +66,27 @@ def test_new_and_renamed_stops_leave_the_fares_alone(shop: Shop) -> None:
     assert route.fares() == {(0, 2, None): 1500}
 
 
+def test_a_price_set_on_a_trip_replaces_the_table(route: Route) -> None:
+    body = route.fleet.schedule_body(last_day=day(3), **route.run)
+    schedule = route.fleet.schedule(body)
+    trip, other = route.fleet.trips()
+    ok(route.upload(CLEAN))
+    path, own = f"catalog/trips/{trip['id']}", [{"amount": 4000}]
+    assert "fare table" in cause(route.staff.put(path, prices=route.run["prices"]))
+    edited = ok(route.staff.put(path, prices=own))
+    assert (edited["overrides"], edited["use_fare_table"]) == (["prices"], False)
+    route.fleet.edit(schedule, body | {"departure": "09:00"})
+    assert [route.price(it, 0, 2) for it in (trip, other)] == [4000, 1500]
+    assert ok(route.shop.user().reserve(trip, "1A"), 201)["amount"] == 4000
+    ok(route.staff.put(path, use_fare_table=True))
+    assert [route.price(trip, start, 2) for start in (0, 1)] == [1500, 4000]
+    ok(route.staff.put(path, use_fare_table=False))
+    assert ok(route.staff.post(f"{path}/follow", aspects=["prices"]))["use_fare_table"]
+    assert [route.price(trip, start, 2) for start in (0, 1)] == [1500, 1500]
+    ok(route.staff.post(f"{path}/vehicle", bus_id=route.fleet.bus()["id"], prices=own))
+    assert route.price(trip, 0, 2) == 4000
+
+
 def test_zone_fares_currencies_and_price_rules(route: Route) -> None:
     trip, abroad = route.fleet.trip(**route.run), route.fleet.trip(currency="CHF", **route.run)
     other = next(zone for zone in trip["zones"] if zone != "Standard")

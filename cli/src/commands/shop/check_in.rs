@@ -128,7 +128,8 @@ impl Show for Verdict {
         if let Some(ticket) = &self.ticket {
             parts.push(format!("{} to {}", ticket.origin, ticket.destination));
             parts.extend(ticket.departs_at.map(|at| format!("{at:.0}")));
-            parts.extend(ticket.seat.as_ref().map(|seat| format!("seat {seat}")));
+            let name = || ticket.seat.as_ref().map(|seat| format!("seat {seat}"));
+            parts.extend(ticket.seat_label.clone().or_else(name));
             parts.extend([&ticket.zone, &ticket.passenger].into_iter().flatten().cloned());
             parts.extend((ticket.admits > 1).then(|| format!("{} persons", ticket.admits)));
             parts.push(format!("trip {}", ticket.trip_id));

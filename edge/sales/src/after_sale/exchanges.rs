@@ -160,8 +160,9 @@ impl Attempt<'_> {
         if agent.is_buyer() && amounts::check_minimum(&app.config, &old.currency, due).is_err() {
             change.waive_difference(*id)?;
         }
-        let details = json!({"seats": tickets::seats(&tickets), "quantity": tickets.len(),
-            "override_policy": request.override_policy});
+        let details =
+            json!({"quantity": tickets.len(), "override_policy": request.override_policy});
+        let details = old.ride.seat_labels.add_to(details, &tickets::seats(&tickets));
         agent.commit(locked, &old, "order.exchange", details).await?;
         crash::point("exchange_recorded");
         Ok(())

@@ -11,7 +11,7 @@ use super::seat_changes;
 use crate::app::App;
 use crate::orders::bookings::Booking;
 use crate::orders::tickets::Ticket;
-use crate::orders::{self, holders};
+use crate::orders::{self, TicketView, holders};
 
 #[derive(Serialize, ToSchema)]
 pub(super) struct BookingOptions {
@@ -29,7 +29,7 @@ pub(super) struct BookingOptions {
 
 #[derive(Serialize, ToSchema)]
 struct TicketOptions {
-    ticket: Ticket,
+    ticket: TicketView,
     holder: String,
     return_fee: i64,
     /// Why the ticket cannot be returned. Null if it can, as for the other two.
@@ -53,7 +53,7 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
         return_refusal: refusal(conditions.check_return(&ticket, now)),
         exchange_refusal: refusal(conditions.check_exchange(&ticket, now)),
         seat_change_refusal: refusal(seat_changes::check(app, agent, booking, &ticket).map(drop)),
-        ticket,
+        ticket: order.ticket_view(&ticket),
     };
     Ok(BookingOptions {
         deadline: conditions.deadline(),

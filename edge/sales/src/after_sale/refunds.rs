@@ -48,9 +48,10 @@ pub(super) async fn return_tickets<'a>(
     }
     let returned = locked.change.return_tickets(&booking, &chosen, conditions)?;
     let rest = locked.change.order.booking(booking.id)?.clone();
-    let details = json!({"seats": tickets::seats(&chosen), "quantity": chosen.len(),
+    let details = json!({"quantity": chosen.len(),
         "amount": returned.refund, "fee": returned.fee, "currency": booking.currency,
         "override_policy": request.override_policy});
+    let details = booking.ride.seat_labels.add_to(details, &tickets::seats(&chosen));
     agent.commit(locked, &booking, "order.return", details).await?;
     crash::point("return_recorded");
     places::release_early(app, &rest).await;

@@ -10,11 +10,14 @@ use base::error::{Error, Result};
 use base::http::{Page, Paging};
 use base::store::Store;
 use client_sdk::TripView;
+use client_sdk::plan::Plan;
+use tokio::task::spawn_blocking;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::events;
 use super::fare_tables::{self, FareTable};
 use super::listing::{self, ShowFilter};
+use super::seat_labels::SeatLabels;
 use super::shows::{self, Show, ShowView};
 use crate::app::App;
 
@@ -25,6 +28,7 @@ const MAX_SHOWS: u64 = 20_000;
 const MAX_LISTS: u64 = 256;
 const MAX_DESCRIPTIONS: u64 = 1000;
 const MAX_SEATS: u64 = 2_000_000;
+const MAX_LABELS: u64 = 500_000;
 
 /// Each seat's index into its show's zones, by its name in Unicode NFC.
 pub(crate) type SeatZones = Arc<HashMap<String, usize>>;
@@ -39,6 +43,8 @@ pub struct ShowCache {
     descriptions: Cache<String>,
     /// By trip and the show's revision.
     seat_zones: Cache<SeatZones>,
+    /// Likewise.
+    seat_labels: Cache<Arc<SeatLabels>>,
 }
 
 impl ShowCache {
@@ -51,6 +57,9 @@ impl ShowCache {
             fare_tables: fare_tables::cache(),
             descriptions: Cache::new(MAX_DESCRIPTIONS, Some(SHOW_TTL)),
             seat_zones: Cache::weighted(MAX_SEATS, None, weight),
+            seat_labels: Cache::weighted(MAX_LABELS, None, |it: &Arc<SeatLabels>| {
+                it.len() as u32 + 1
+            }),
         }
     }
 
@@ -98,10 +107,31 @@ impl ShowCache {
         self.seat_zones.get_or_load(&format!("{} {trip}", show.revision), load).await
     }
 
+    /// Reads the cluster only for a layout with geometry.
+    #[base::boxed]
+    pub(crate) async fn seat_labels(
+        &self,
+        cluster: &Cluster,
+        show: &Show,
+    ) -> Result<Arc<SeatLabels>> {
+        if show.terms.geometry_id == 0 {
+            return Ok(Arc::default());
+        }
+        let trip = &show.trip_id;
+        let load = async {
+            let view = TripView::with_seats();
+            let read = cluster.call(trip, |client| client.trip_with_geometry(trip, view)).await?;
+            let labels = spawn_blocking(move || SeatLabels::of_plan(&Plan::from_trip(&read)));
+            labels.await.map(Arc::new).map_err(Error::internal)
+        };
+        self.seat_labels.get_or_load(&format!("{} {trip}", show.revision), load).await
+    }
+
     /// Also drops what is cached by revision, which a restored database uses again.
     pub(crate) fn clear(&self) {
         self.invalidate();
         self.seat_zones.invalidate_all();
+        self.seat_labels.invalidate_all();
     }
 
     /// Makes the next lookup of one show read the database.

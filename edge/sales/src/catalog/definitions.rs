@@ -6,6 +6,7 @@ use base::error::Result;
 use base::store::columns::{from_json, stored_as, to_json};
 use base::store::{Store, Transaction, row, sql};
 use base::time::Time;
+use client_sdk::ids::TripId;
 use client_sdk::{TripView, pb};
 use serde::{Deserialize, Serialize};
 
@@ -16,7 +17,7 @@ use crate::app::App;
 pub(crate) struct Definition {
     /// The history in which the trip was read.
     pub history: u64,
-    /// Without its seats and zones.
+    /// Without its seats, zones and geometry.
     #[serde(with = "protobuf")]
     pub trip: pb::GetTripResponse,
     #[serde(with = "protobuf")]
@@ -25,9 +26,9 @@ pub(crate) struct Definition {
 stored_as!(Definition, String, to_json, from_json);
 
 impl Definition {
-    /// The trip must have been read with its seats.
+    /// The trip must have been read with [`read`].
     pub(crate) fn new(history: u64, mut trip: pb::GetTripResponse) -> Self {
-        let layout = layout_of(&trip);
+        let layout = layout_of(&mut trip);
         (trip.seats, trip.zones) = (Vec::new(), Vec::new());
         trip.channels.iter_mut().for_each(|channel| channel.used = 0);
         trip.channels.sort_by(|a, b| a.name.cmp(&b.name));
@@ -42,7 +43,14 @@ impl Definition {
     }
 }
 
-fn layout_of(trip: &pb::GetTripResponse) -> pb::Layout {
+/// The trip with its seats and geometry.
+#[base::boxed]
+pub(crate) async fn read(app: &App, trip: &TripId) -> Result<pb::GetTripResponse> {
+    app.cluster.call(trip, |client| client.trip_with_geometry(trip, TripView::with_seats())).await
+}
+
+/// Takes the geometry out of the trip.
+fn layout_of(trip: &mut pb::GetTripResponse) -> pb::Layout {
     let numbers: HashMap<&String, u32> = trip.zones.iter().map(|it| &it.zone).zip(0..).collect();
     let mut rows = Vec::<pb::Row>::new();
     for seat in &trip.seats {
@@ -64,7 +72,8 @@ fn layout_of(trip: &pb::GetTripResponse) -> pb::Layout {
             .general_admission
             .then_some(zone.totals.unwrap_or_default().capacity),
     };
-    pb::Layout { name: String::new(), zones: trip.zones.iter().map(zone).collect(), rows }
+    let zones = trip.zones.iter().map(zone).collect();
+    pb::Layout { name: String::new(), zones, rows, geometry: trip.geometry.take() }
 }
 
 struct Row {
@@ -113,8 +122,7 @@ pub(crate) async fn backfill(app: App) -> Result<()> {
         SELECT id, tenant_id, $3 FROM shows WHERE id = $1 AND revision = $2 ON CONFLICT DO NOTHING";
     for (id,) in sql!(select, Time::now()).all::<(String,)>(&app.store.reader).await? {
         let (show, history) = (shows::get(&app.store, &id).await?, app.cluster.history());
-        let trip = &show.trip_id;
-        match app.cluster.call(trip, |client| client.trip(trip, TripView::with_seats())).await {
+        match read(&app, &show.trip_id).await {
             Ok(read) if show.terms.describe(&read) => {
                 let definition = Definition::new(history, read);
                 sql!(insert, id, show.revision, definition).execute(&app.store.writer).await?;

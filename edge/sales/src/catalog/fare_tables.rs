@@ -1,4 +1,5 @@
-//! Fares by pair of stops. A route's table takes precedence over the prices of its trips.
+//! Fares by pair of stops. A route's table takes precedence over the prices of its trips, unless
+//! those were edited on the trip.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -106,13 +107,9 @@ pub struct BaseFares {
 impl BaseFares {
     pub async fn load(app: &App, show: &Show, legs: Legs) -> Result<Self> {
         let mut fares = Self { legs: legs.count(), by_zone: BTreeMap::new(), other_zones: None };
-        let Some(route) = &show.route_id else { return Ok(fares) };
-        let table = cached(app, route).await?;
+        let Some(table) = table_of(app, show).await? else { return Ok(fares) };
         let id = |stop: u16| table.id_of(show.terms.stops.get(usize::from(stop))?);
-        let pair = id(legs.from()).zip(id(legs.to()));
-        let Some(pair) = pair.filter(|_| table.currency == show.terms.currency) else {
-            return Ok(fares);
-        };
+        let Some(pair) = id(legs.from()).zip(id(legs.to())) else { return Ok(fares) };
         let first = table.fares.partition_point(|it| (&it.from, &it.to) < pair);
         for fare in table.fares[first..].iter().take_while(|it| (&it.from, &it.to) == pair) {
             match &fare.zone {
@@ -128,6 +125,18 @@ impl BaseFares {
         let listed = self.by_zone.get(&zone.name).copied().or(self.other_zones);
         listed.map_or_else(|| zone.price(self.legs), i64::from)
     }
+}
+
+/// Whether a table takes precedence over the show's prices.
+pub(super) async fn applies(app: &App, show: &Show) -> Result<bool> {
+    Ok(table_of(app, show).await?.is_some())
+}
+
+async fn table_of(app: &App, show: &Show) -> Result<Option<Arc<FareTable>>> {
+    let route = show.route_id.as_ref().filter(|_| !show.terms.ignores_fare_table);
+    let Some(route) = route else { return Ok(None) };
+    let table = cached(app, route).await?;
+    Ok((table.currency == show.terms.currency && !table.fares.is_empty()).then_some(table))
 }
 
 #[base::boxed]

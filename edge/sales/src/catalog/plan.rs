@@ -6,10 +6,14 @@ use base::error::{Error, Result};
 use base::time::Time;
 use client_sdk::ids::TripId;
 use client_sdk::pb;
+use client_sdk::plan::Plan;
 use gateway::inventory::views::{Entitlement, non_empty};
 use serde::Serialize;
+use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
 
+use super::seat_labels::SeatLabels;
+use super::shows::Show;
 use crate::app::App;
 
 /// What a change would do to the holds, bookings, blocks and channels. The counts are complete,
@@ -36,7 +40,12 @@ pub struct ChangePlan {
 #[derive(Serialize, ToSchema)]
 struct SwapMove {
     seats: Vec<String>,
+    /// What to show for `seats`. Absent if they have no labels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seat_labels: Option<Vec<String>>,
     new_seats: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    new_seat_labels: Option<Vec<String>>,
     unfit_reason: Option<String>,
     /// Kinds of seat that it gives up for ordinary ones.
     lost_attributes: Vec<Entitlement>,
@@ -64,7 +73,9 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
     fn from(plan: pb::PreviewUpdateResponse) -> Self {
         let moves = plan.moves.into_iter().map(|one| SwapMove {
             seats: one.hold.unwrap_or_default().seats,
+            seat_labels: None,
             new_seats: one.new_seats,
+            new_seat_labels: None,
             unfit_reason: non_empty(&one.unfit_reason),
             lost_attributes: Entitlement::from_wire(one.lost_attributes),
         });
@@ -94,6 +105,30 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
             retimings: retimings.collect(),
             zone_mapping: zones.collect(),
         }
+    }
+}
+
+impl ChangePlan {
+    /// Adds the labels of the seats that move. `layout` is the new one, if it changes.
+    #[base::boxed]
+    pub async fn labelled(
+        self,
+        app: &App,
+        show: &Show,
+        layout: Option<pb::Layout>,
+    ) -> Result<Self> {
+        let mut plan = self;
+        if plan.moves.is_empty() {
+            return Ok(plan);
+        }
+        let old = app.shows.seat_labels(&app.cluster, show).await?;
+        let labels = move || layout.map(|it| SeatLabels::of_plan(&Plan::from_layout(&it)));
+        let new = spawn_blocking(labels).await.map_err(Error::internal)?;
+        for one in &mut plan.moves {
+            one.seat_labels = old.list(&one.seats);
+            one.new_seat_labels = new.as_ref().unwrap_or(&old).list(&one.new_seats);
+        }
+        Ok(plan)
     }
 }
 

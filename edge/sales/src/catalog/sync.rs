@@ -6,7 +6,7 @@ use base::store::columns::to_json;
 use base::store::sql;
 use base::time::Time;
 use client_sdk::ids::TripId;
-use client_sdk::{TripView, pb};
+use client_sdk::pb;
 
 use super::definitions::{self, Definition};
 use super::shows::{self, Offer, Show, Terms, TripState};
@@ -45,11 +45,7 @@ impl Listed {
 pub async fn run(app: &App, trip: &TripId, offer: Option<&Offer>) -> Result<()> {
     while let Some(show) = shows::find(&app.store, &shows::id_of(trip.as_str())).await? {
         let history = app.cluster.history();
-        let written = match app
-            .cluster
-            .call(trip, |client| client.trip(trip, TripView::with_seats()))
-            .await
-        {
+        let written = match definitions::read(app, trip).await {
             // A restore can bring a deleted trip back, which reconciliation then freezes.
             Ok(trip) if offer.is_none() && show.trip_state == TripState::Removed && trip.frozen => {
                 break;
@@ -139,6 +135,7 @@ async fn write(
     if state != show.trip_state
         || terms.stops != show.terms.stops
         || show.terms.was_swapped(&terms)
+        || terms.geometry_id != show.terms.geometry_id
         || names(&terms) != names(&show.terms)
         || show.event_id.is_none() && title != show.title
     {

@@ -167,10 +167,10 @@ async fn pay(app: &App, staff: &Member, id: HoldId, body: &CounterSaleRequest) -
     let details = json!({
         "method": body.method,
         "quantity": booking.quantity,
-        "seats": booking.seats,
         "amount": booking.amount,
         "currency": booking.currency,
     });
+    let details = booking.ride.seat_labels.add_to(details, &booking.seats);
     audit::record(&mut locked.tx, staff.actor(), "order.sell", &id.to_string(), details).await?;
     locked.commit().await?;
     crash::point("direct_payment_recorded");

@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use axum::http::StatusCode;
-use base::error::{Code, Result};
+use base::error::{Code, Error, Result};
 use base::http::{Data, Empty, Json, Page, Paging, Path, Query};
 use base::store::Statement;
 use base::time::Time;
@@ -11,9 +11,10 @@ use utoipa_axum::routes;
 
 use super::bookings::{self, Booking, BookingStatus};
 use super::cancellation::cancel_as;
-use super::{BookingView, deadlines, locked, saga, sync};
+use super::{BookingView, Order, deadlines, locked, saga, sync};
 use crate::app::{App, Routes};
 use crate::orders;
+use crate::payments::records::PaymentStatus;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -113,9 +114,21 @@ async fn confirm_booking(
     let status = match booking.status {
         BookingStatus::Confirmed => StatusCode::OK,
         BookingStatus::Review | BookingStatus::Confirming => StatusCode::ACCEPTED,
-        _ => return Err(Code::PAYMENT_FAILED.error("the booking has no successful payment")),
+        _ => return Err(unpaid(&orders::get(&app.store, booking.order_id()).await?, &booking)),
     };
     Ok((status, booking.view(&app).await?.into()))
+}
+
+/// Released clients expect one code for all causes.
+fn unpaid(order: &Order, booking: &Booking) -> Error {
+    let payment = booking.payment_id.and_then(|id| order.payment(id));
+    let (reason, message) = match payment.map(|it| it.status) {
+        None => ("not_started", "no payment has been started for this booking; pay for it first"),
+        Some(PaymentStatus::Failed) => ("failed", "the last payment attempt has failed; pay again"),
+        Some(PaymentStatus::Pending) => ("pending", "the payment has not been completed yet"),
+        Some(_) => ("refunded", "the last payment was not accepted and is refunded; pay again"),
+    };
+    Code::PAYMENT_FAILED.error(message).detail("reason", reason)
 }
 
 /// Cancel a booking and refund it. A journey that is not confirmed yet is cancelled whole

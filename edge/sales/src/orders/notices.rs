@@ -13,17 +13,19 @@ use crate::payments::records::PaymentMethod;
 
 pub(super) enum Notice {
     Confirmed,
-    Changed { former: Box<Ride>, former_seats: Vec<String>, swapped: bool },
+    Changed { former: Box<Ride>, former_texts: Vec<String>, swapped: bool },
     Cancelled { whole_trip: bool, explanation: Option<String> },
     Voided { seats: Vec<String>, quantity: u32, reason: &'static str },
-    Returned { tickets: Vec<Ticket>, fee: i64, exchanged: bool },
+    Returned { tickets: Vec<Ticket>, fee: i64 },
+    Exchanged { tickets: Vec<Ticket>, fee: i64, paid: i64 },
     RefundDelayed { reason: String, disputed: bool },
     Refunded { amount: i64, earlier: i64, reason: String, method: PaymentMethod },
 }
 
 impl Notice {
     pub(super) fn voided(places: &Booking, reason: &'static str) -> Self {
-        Self::Voided { seats: places.seats.clone(), quantity: places.quantity, reason }
+        let seats = places.ride.seat_labels.texts(&places.seats);
+        Self::Voided { seats, quantity: places.quantity, reason }
     }
 
     /// `refunds` are those that the same change has made.
@@ -44,17 +46,23 @@ impl Notice {
                 .value("refund", own().map(|it| it.amount).sum::<i64>())
                 .value("cash", own().filter(is_cash).map(|it| it.amount).sum::<i64>())
         };
+        let returned = |tickets: &[Ticket], fee: i64| {
+            with_refund("tickets_returned")
+                .value("seats", ride.seat_labels.texts(&tickets::seats(tickets)))
+                .value("quantity", tickets.len())
+                .value("fee", fee)
+        };
         let call = |new: &Call, old: &Call| {
             let Call { name, time, time_zone } = new;
             json!({"name": name, "time": time, "time_zone": time_zone, "former_time": old.time})
         };
         match self {
             Self::Confirmed => message("booking_confirmed"),
-            Self::Changed { former, former_seats, swapped } => message("trip_changed")
+            Self::Changed { former, former_texts, swapped } => message("trip_changed")
                 .value("departure", call(&ride.origin, &former.origin))
                 .value("arrival", call(&ride.destination, &former.destination))
-                .value("seats", &booking.seats)
-                .value("former_seats", former_seats)
+                .value("seats", ride.seat_labels.texts(&booking.seats))
+                .value("former_seats", former_texts)
                 .value("retimed", !former.has_times_of(ride))
                 .value("relocated", former.venue != ride.venue)
                 .value("former_venue", former.venue)
@@ -69,11 +77,10 @@ impl Notice {
                 .value("seats", seats)
                 .value("quantity", quantity)
                 .value("reason", reason),
-            Self::Returned { tickets, fee, exchanged } => with_refund("tickets_returned")
-                .value("seats", tickets::seats(&tickets))
-                .value("quantity", tickets.len())
-                .value("fee", fee)
-                .value("exchanged", exchanged),
+            Self::Returned { tickets, fee } => returned(&tickets, fee).value("exchanged", false),
+            Self::Exchanged { tickets, fee, paid } => {
+                returned(&tickets, fee).value("exchanged", true).value("paid", paid)
+            }
             Self::RefundDelayed { reason, disputed } => {
                 message("refund_delayed").value("reason", reason).value("disputed", disputed)
             }

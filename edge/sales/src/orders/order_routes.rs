@@ -10,8 +10,7 @@ use utoipa_axum::routes;
 
 use super::bookings::BookingStatus;
 use super::refunds::Refund;
-use super::tickets::Ticket;
-use super::{BookingView, Order, deadlines, rows};
+use super::{BookingView, Order, TicketView, deadlines, rows};
 use crate::app::{App, Routes};
 use crate::payments::records::Payment;
 
@@ -30,7 +29,7 @@ struct OrderView {
     /// The status of the bookings that have not ended, if there are any.
     status: BookingStatus,
     bookings: Vec<BookingView>,
-    tickets: Vec<Ticket>,
+    tickets: Vec<TicketView>,
     payments: Vec<Payment>,
     refunds: Vec<Refund>,
 }
@@ -53,7 +52,8 @@ async fn get_order(
     }
     let order = deadlines::current_order(&app, first).await?;
     let (status, bookings) = (order.representative().visible_status(), order.views(&app).await?);
-    let Order { reference, tickets, payments, refunds, .. } = order;
+    let tickets = order.tickets.iter().map(|ticket| order.ticket_view(ticket)).collect();
+    let Order { reference, payments, refunds, .. } = order;
     Ok(OrderView { id: id.to_string(), reference, status, bookings, tickets, payments, refunds }
         .into())
 }

@@ -7,6 +7,7 @@ use gateway::inventory::views::Stop;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
+use crate::catalog::seat_labels::SeatLabels;
 use crate::catalog::shows::Show;
 use crate::catalog::time_zones;
 
@@ -26,6 +27,9 @@ pub struct Ride {
     pub starts_at: Option<Time>,
     pub ends_at: Option<Time>,
     pub vehicle: Option<u64>,
+    /// Of the booking's seats and void tickets. [`Self::new`] leaves them empty.
+    #[serde(default, skip_serializing_if = "SeatLabels::is_empty")]
+    pub seat_labels: SeatLabels,
 }
 stored_as!(Ride, String, to_json, from_json);
 
@@ -65,6 +69,7 @@ impl Ride {
             starts_at: origin.departure.or(origin.arrival),
             ends_at: destination.arrival.or(destination.departure),
             vehicle: show.vehicle(),
+            seat_labels: SeatLabels::default(),
         }
     }
 

@@ -93,7 +93,8 @@ pub async fn try_now(app: &App, booking: &Booking) -> Result<bool> {
 /// Follows a change of the show ahead of its job, so that a reader sees both change together.
 pub async fn with_show(app: &App, booking: Booking) -> Result<Booking> {
     let show = app.shows.get(&booking.show_id).await?;
-    let ride = Ride::new(&show, booking.from_stop, booking.to_stop, &app.config);
+    let mut ride = Ride::new(&show, booking.from_stop, booking.to_stop, &app.config);
+    ride.seat_labels.clone_from(&booking.ride.seat_labels);
     if ride == booking.ride
         || booking.ensure_live().is_err()
         || !booking.ride.is_on(ride.incarnation)

@@ -30,7 +30,7 @@ pub enum TicketState {
 text_enum!(TicketState);
 
 #[derive(Clone, PartialEq, Serialize, ToSchema)]
-#[schema(as = OrderTicket)]
+#[schema(as = TicketFields)]
 pub struct Ticket {
     /// `BOOKING.NUMBER`. It stays the same when the seat or the times change.
     #[schema(value_type = String)]

@@ -32,6 +32,9 @@ pub struct Claims {
     pub to: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seat: Option<String>,
+    /// The seat's label, for scanners that are offline.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub label: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
     /// The passenger type.
@@ -87,6 +90,9 @@ pub struct Ticket {
     pub destination: String,
     /// Absent for general admission.
     pub seat: Option<String>,
+    /// What to show for `seat`, such as "Stalls, row C, seat 12". Absent if it has no label.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seat_label: Option<String>,
     /// Absent on a group's ticket for several zones.
     pub zone: Option<String>,
     /// The passenger type, such as `child`. Absent on a group's ticket.
@@ -108,6 +114,7 @@ impl From<Claims> for Ticket {
             origin: claims.from,
             destination: claims.to,
             seat: claims.seat,
+            seat_label: claims.label,
             zone: claims.zone,
             passenger: claims.fare,
             admits: claims.group.unwrap_or(1),

@@ -42,6 +42,7 @@ impl Swap {
             pricing::check_payable(&app.config, &show.terms.currency, prices)?;
             repriced = pricing::differ(&offer.prices, prices, &zones);
             offer.prices = prices.to_vec();
+            offer.ignores_fare_table |= repriced;
         }
         let unpriced = |zone: &&String| PricedZone::new(&offer.prices, zone, false).is_none();
         if let Some(zone) = zones.iter().find(unpriced) {

@@ -69,8 +69,9 @@ pub(super) struct CatalogTrip {
     plate: Option<String>,
     /// Names another trip that needs the vehicle at the same time.
     vehicle_conflict: Option<String>,
-    /// The route whose fare table takes precedence over `prices`.
     route_id: Option<String>,
+    /// Whether the route's fare table, if there is one, takes precedence over `prices`.
+    use_fare_table: bool,
     schedule_id: Option<String>,
     /// Whether it has a schedule and no overrides.
     follows_schedule: bool,
@@ -111,6 +112,7 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
         plate: plate.optional::<(String,)>(&app.store.reader).await?.map(|(plate,)| plate),
         vehicle_conflict: overlaps::of_show(app, show).await?,
         route_id: show.route_id.clone(),
+        use_fare_table: !show.terms.ignores_fare_table,
         schedule_id: show.schedule_id.clone(),
         follows_schedule: show.schedule_id.is_some() && overrides.is_empty(),
         overrides,

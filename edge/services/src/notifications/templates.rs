@@ -41,6 +41,9 @@ impl Templates {
         engine.add_filter("money", |amount: i64, currency: String| {
             money::format(amount, &currency).map_err(failure)
         });
+        engine.add_filter("seat_list", |seats: Vec<String>| {
+            seats.join(if seats.iter().any(|seat| seat.contains(',')) { "; " } else { ", " })
+        });
         engine.add_filter("time", move |time: String, zone: Option<String>| {
             let zone = zone.map_or_else(|| Ok(shop_zone.clone()), |name| TimeZone::get(&name));
             zone.and_then(|zone| Ok(local_time(time.parse()?, zone))).map_err(failure)

@@ -52,6 +52,7 @@ pub(super) async fn of(
         variables["departs"] = json!(view.departs_at.map(|at| local_time(at.timestamp(), zone)));
         // For messages that an earlier release has queued without these values.
         (variables["refund"], variables["cash"]) = (json!(view.amount), json!(0));
+        variables["seats"] = json!(booking.ride.seat_labels.texts(&booking.seats));
         variables["booking"] = json!(view);
         variables["seller_lines"] = json!(sales::receipts::seller_lines(app, booking).await?);
     }

@@ -18,7 +18,7 @@ use sales::orders::locked::Locked;
 use sales::orders::tickets::{TICKET_USED, TicketState};
 use sales::orders::{contacts, holders};
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
@@ -69,8 +69,8 @@ async fn correct_order(
         entries.push(("order.correct_address", json!({})));
     }
     if !body.names.is_empty() {
-        let seats = rename(&app, &mut locked, &order.bookings, &body.names).await?;
-        entries.push(("order.correct_name", json!({"quantity": body.names.len(), "seats": seats})));
+        let details = rename(&app, &mut locked, &order.bookings, &body.names).await?;
+        entries.push(("order.correct_name", details));
     }
     if entries.is_empty() {
         return Err(Error::invalid("names", "must not be empty unless an email is given"));
@@ -113,18 +113,18 @@ async fn readdress(app: &App, locked: &mut Locked<'_>, own: &Booking, typed: &st
     }
 }
 
-/// Names unused tickets of the `allowed` bookings, and returns their seats. Codes have no name in
-/// them, so they stay valid.
+/// Names unused tickets of the `allowed` bookings, and returns the details for the audit log. Codes
+/// have no name in them, so they stay valid.
 pub(super) async fn rename(
     app: &App,
     locked: &mut Locked<'_>,
     allowed: &[Booking],
     names: &[TicketName],
-) -> Result<Vec<String>> {
+) -> Result<Value> {
     if names.len() > MAX_NAMES {
         return Err(Error::invalid("names", format!("must have at most {MAX_NAMES} entries")));
     }
-    let (mut seen, mut seats) = (BTreeSet::new(), Vec::new());
+    let (mut seen, mut seats, mut texts) = (BTreeSet::new(), Vec::new(), Vec::new());
     for TicketName { ticket_id, name } in names {
         let id: TicketId = ticket_id.parse()?;
         let booking = allowed.iter().find(|booking| booking.id == id.booking);
@@ -136,10 +136,15 @@ pub(super) async fn rename(
             TicketState::Used => return Err(TICKET_USED.error("a used ticket keeps its name")),
             TicketState::Void => return Err(Code::CONFLICT.error("the ticket is void")),
         }
+        texts.extend(ticket.seat.as_ref().map(|seat| booking.ride.seat_labels.text(seat)));
         holders::set(&app.store, &mut locked.tx, booking, id.number, name).await?;
         RenderTicket(booking.id).job(&booking.tenant_id).unique().enqueue(&mut locked.tx).await?;
     }
-    Ok(seats)
+    let mut details = json!({"quantity": names.len(), "seats": seats});
+    if texts != seats {
+        details["seat_labels"] = json!(texts);
+    }
+    Ok(details)
 }
 
 /// E-mail an order's present tickets again, in one message per confirmed booking

@@ -9,7 +9,7 @@ use identity::accounts::users;
 use sales::orders::bookings::Booking;
 use sales::orders::refunds::Refund;
 use sales::orders::tickets::Ticket;
-use sales::orders::{BookingView, Order, contacts, holders};
+use sales::orders::{BookingView, Order, TicketView, contacts, holders};
 use sales::payments::records::{Payment, PaymentMethod, PaymentStatus};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -54,7 +54,7 @@ impl OrderBuyer {
 #[derive(Serialize, ToSchema)]
 pub(super) struct NamedTicket {
     #[serde(flatten)]
-    pub(super) ticket: Ticket,
+    pub(super) view: TicketView,
     /// The passenger's name, or else the buyer's.
     name: String,
 }
@@ -62,8 +62,9 @@ pub(super) struct NamedTicket {
 impl NamedTicket {
     pub(super) async fn all(store: &Store, order: &Order) -> Result<Vec<Self>> {
         let names = holders::of_order(store, order.id()).await?;
-        let named = |ticket: Ticket| Self { name: names.get(ticket.id).to_owned(), ticket };
-        Ok(order.tickets.iter().cloned().map(named).collect())
+        let named =
+            |it: &Ticket| Self { name: names.get(it.id).to_owned(), view: order.ticket_view(it) };
+        Ok(order.tickets.iter().map(named).collect())
     }
 }
 

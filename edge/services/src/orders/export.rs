@@ -59,16 +59,24 @@ async fn export_orders(
     let zone = time_zone(&app, &seller)?;
     let write = move || {
         let mut csv = Csv::new("orders.csv", &COLUMNS);
-        lines.into_iter().try_for_each(|line| line.write(&mut csv, &app.store, &zone)).map(|()| csv)
+        let mut ride = None;
+        for mut line in lines {
+            ride = line.ride.take().or(ride);
+            let ride = ride.as_ref().ok_or_else(|| Error::internal("a booking lacks ticket 1"))?;
+            line.write(&mut csv, ride, &app.store, &zone)?;
+        }
+        Ok(csv)
     };
     spawn_blocking(write).await.map_err(Error::internal)?
 }
 
 async fn read(store: &Store, selection: &Selection) -> Result<Vec<Line>> {
     // SQLite keeps the order of a CROSS JOIN. Sorting here would read all rows despite the limit.
+    // A ride has the labels of all its booking's seats, so only the first ticket brings it.
     let select = format!(
-        "SELECT o.reference, b.created_at, u.full_name AS buyer, b.ride, b.currency, t.id, t.seat,
+        "SELECT o.reference, b.created_at, u.full_name AS buyer, b.currency, t.id, t.seat,
             t.zone, t.passenger, t.state, t.checked_in_at, t.price,
+            CASE WHEN t.id = b.id || '.1' THEN b.ride END AS ride,
             (SELECT name FROM ticket_names WHERE id = t.id) AS name,
             (SELECT event_id FROM shows WHERE id = b.show_id) AS event_id,
             (SELECT method FROM payments WHERE id = b.payment_id) AS method,
@@ -97,7 +105,7 @@ struct Line {
     created_at: Time,
     buyer: Sealed,
     email: Option<Sealed>,
-    ride: Ride,
+    ride: Option<Ride>,
     name: Option<Sealed>,
     seat: Option<String>,
     zone: String,
@@ -113,8 +121,8 @@ row!(Line: id, reference, created_at, buyer, email, ride, name, seat, zone, pass
     checked_in_at, price, currency, method, event_id);
 
 impl Line {
-    fn write(self, csv: &mut Csv, store: &Store, zone: &TimeZone) -> Result<()> {
-        let (vault, Ride { title, origin, destination, .. }) = (&store.vault, self.ride);
+    fn write(self, csv: &mut Csv, ride: &Ride, store: &Store, zone: &TimeZone) -> Result<()> {
+        let (vault, Ride { title, origin, destination, .. }) = (&store.vault, ride);
         let (buyer, name) = (vault.open(&self.buyer)?, vault.open_optional(self.name)?);
         let price = money::format(self.price, &self.currency)?;
         let stop = |name| Cell::Text(if self.event_id.is_none() { name } else { "" });
@@ -123,12 +131,12 @@ impl Line {
             time(Some(self.created_at), zone),
             Cell::Text(&buyer),
             Cell::Text(&vault.open_optional(self.email)?.unwrap_or_default()),
-            Cell::Text(&title),
+            Cell::Text(title),
             stop(origin.name.as_str()),
             stop(destination.name.as_str()),
             time(origin.time, &origin.zone()),
             Cell::Text(name.as_ref().unwrap_or(&buyer)),
-            Cell::Text(&self.seat.unwrap_or_default()),
+            Cell::Text(&self.seat.map(|seat| ride.seat_labels.text(&seat)).unwrap_or_default()),
             Cell::Text(&self.zone),
             Cell::Text(&self.passenger),
             Cell::Text(&self.state),

@@ -128,9 +128,9 @@ async fn check_ins(store: &Store, order: &Order) -> Result<Vec<Entry>> {
     let mut entries = Vec::new();
     for ticket in order.tickets.iter().take(MAX_ENTRIES as usize) {
         let Some((at, scan)) = ticket.checked_in_at.zip(ticket.scan.as_ref()) else { continue };
-        let (booking, seats) = (ticket.id.booking.to_string(), ticket.seat.as_slice());
-        let entry =
-            Entry::new(at, "check_in", "checked_in", Some(booking), json!({"seats": seats}));
+        let booking = order.booking(ticket.id.booking)?;
+        let details = booking.ride.seat_labels.add_to(json!({}), ticket.seat.as_slice());
+        let entry = Entry::new(at, "check_in", "checked_in", Some(booking.id.to_string()), details);
         entries.push(entry.by(store, Some(&scan.inspector_id)).await?);
     }
     Ok(entries)

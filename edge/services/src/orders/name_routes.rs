@@ -28,7 +28,7 @@ async fn list_passenger_names(
     let booking = bookings::get_if(&app.store, &id, |owner| owner == user.id).await?;
     let order = orders::get(&app.store, booking.order_id()).await?;
     let mut tickets = NamedTicket::all(&app.store, &order).await?;
-    tickets.retain(|it| it.ticket.id.booking == booking.id && !it.ticket.is_void());
+    tickets.retain(|it| it.view.ticket.id.booking == booking.id && !it.view.ticket.is_void());
     Ok(tickets.into())
 }
 

@@ -88,6 +88,9 @@ struct OfferView {
     booking_id: String,
     status: BookingStatus,
     seats: Vec<String>,
+    /// What to show for `seats`, such as "Stalls, row C, seat 12". Absent if they have no labels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seat_labels: Option<Vec<String>>,
     amount: i64,
     currency: String,
     expires_at: Time,
@@ -135,6 +138,7 @@ impl Entry {
         Ok(Some(OfferView {
             booking_id: booking.id.to_string(),
             status: booking.visible_status(),
+            seat_labels: booking.ride.seat_labels.list(&booking.seats),
             seats: booking.seats,
             amount: booking.amount,
             currency: booking.currency,

@@ -17,6 +17,7 @@ use serde_json::json;
 use utoipa::ToSchema;
 
 use self::overrides::Aspect;
+use super::fare_tables;
 use super::plan::{self, ChangePlan};
 use super::pricing::{self, Price};
 use super::shows::{self, Offer, Show, TripState};
@@ -36,6 +37,9 @@ pub struct ShowEdit {
     starts_at: Option<Time>,
     ends_at: Option<Time>,
     prices: Option<Vec<Price>>,
+    /// Whether the route's fare table takes precedence over `prices`. If absent, changed prices
+    /// replace the table.
+    use_fare_table: Option<bool>,
     waiting_room: Option<bool>,
     /// Ends and refunds the bookings that do not fit the new stops.
     #[serde(default)]
@@ -100,32 +104,62 @@ pub async fn preview(app: &App, show: &Show, edit: &ShowEdit) -> Result<ChangePl
     let mut change = edit.to_update(show.event_id.is_some(), &trip)?;
     // An edit of prices alone would be an empty update.
     change.title.get_or_insert(trip.title);
-    plan::preview(app, &show.trip_id, change).await.map(ChangePlan::from)
+    let plan = ChangePlan::from(plan::preview(app, &show.trip_id, change).await?);
+    plan.labelled(app, show, None).await
 }
 
 pub async fn apply(app: &App, actor: Actor<'_>, show: &Show, edit: ShowEdit) -> Result<()> {
     let trip = live_trip(app, show).await?;
     let change = edit.to_update(show.event_id.is_some(), &trip)?;
-    let details = json!({
+    let mut details = json!({
         "title": change.title,
         "times_or_stops": !change.stops.is_empty(),
         "prices": edit.prices,
         "waiting_room": edit.waiting_room,
         "force": edit.force,
     });
+    if let Some(used) = edit.use_fare_table {
+        details["use_fare_table"] = used.into();
+    }
     let mut offer = show.terms.offer();
     if let Some(prices) = edit.prices.clone() {
         pricing::check(&prices, &Vec::from_iter(trip.zones.iter().map(|zone| &*zone.zone)))?;
         pricing::check_payable(&app.config, &offer.currency, &prices)?;
         offer.prices = prices;
     }
+    offer.ignores_fare_table = ignores_fare_table(app, show, &trip, &edit).await?;
     offer.waiting_room = edit.waiting_room.unwrap_or(offer.waiting_room);
     let aspects = changed_aspects(show, &trip, &change, &offer);
-    let offer = (edit.prices.is_some() || edit.waiting_room.is_some()).then_some(&offer);
+    let is_repriced = edit.prices.is_some() || edit.use_fare_table.is_some();
+    let offer = (is_repriced || edit.waiting_room.is_some()).then_some(&offer);
     let request = UpdateTrip::new(&show.trip_id, change).force(edit.force);
     let request = request.if_plan(plan::parse_id(edit.plan_id.as_deref())?);
     update_alone(app, show, request, offer, &aspects).await?;
     audit::submit(&app.store, actor, "show.update", &show.id, details).await
+}
+
+async fn ignores_fare_table(
+    app: &App,
+    show: &Show,
+    trip: &pb::GetTripResponse,
+    edit: &ShowEdit,
+) -> Result<bool> {
+    match (edit.use_fare_table, &edit.prices) {
+        (Some(used), _) => Ok(!used),
+        (None, Some(prices)) if differs_in_price(show, trip, prices) => Ok(true),
+        // These may be meant to replace the table, or come from a form that was not edited.
+        (None, Some(_)) if fare_tables::applies(app, show).await? => Err(Error::invalid(
+            "use_fare_table",
+            "is required, because the route's fare table takes precedence over these prices; \
+            false charges them instead",
+        )),
+        (None, _) => Ok(show.terms.ignores_fare_table),
+    }
+}
+
+fn differs_in_price(show: &Show, trip: &pb::GetTripResponse, prices: &[Price]) -> bool {
+    let zones = Vec::from_iter(trip.zones.iter().map(|zone| zone.zone.clone()));
+    pricing::differ(&show.terms.offer().prices, prices, &zones)
 }
 
 /// Forms send back values that were not edited, and those override nothing.
@@ -135,10 +169,10 @@ fn changed_aspects(
     change: &pb::TripUpdate,
     offer: &Offer,
 ) -> Vec<Aspect> {
-    let zones = Vec::from_iter(trip.zones.iter().map(|zone| zone.zone.clone()));
+    let leaves_table = offer.ignores_fare_table && !show.terms.ignores_fare_table;
     let mut aspects = Aspect::select([
         (Aspect::Title, change.title.as_ref().is_some_and(|title| *title != trip.title)),
-        (Aspect::Prices, pricing::differ(&show.terms.offer().prices, &offer.prices, &zones)),
+        (Aspect::Prices, leaves_table || differs_in_price(show, trip, &offer.prices)),
         (Aspect::WaitingRoom, offer.waiting_room != show.terms.waiting_room),
     ]);
     if !change.stops.is_empty() {

@@ -19,7 +19,7 @@ use gateway::history::blocked;
 use super::findings::Findings;
 use super::target::Target;
 use crate::app::App;
-use crate::catalog::definitions::Definition;
+use crate::catalog::definitions::{self, Definition};
 
 /// The year 9000. Keeps a new trip off sale until it is frozen.
 const NEVER_MS: u64 = 221_845_392_000_000;
@@ -44,7 +44,7 @@ impl<'a> Trip<'a> {
     }
 
     pub(super) async fn definition(self) -> Result<Definition> {
-        Ok(Definition::new(self.gate.history, self.read(TripView::with_seats()).await?))
+        Ok(Definition::new(self.gate.history, definitions::read(self.app, self.id).await?))
     }
 
     pub(super) async fn hold(self, id: HoldId) -> Result<Option<pb::GetHoldResponse>> {
