@@ -72,7 +72,7 @@ test("tickets are returned, moved and exchanged under the seller's policy", asyn
   await buyer.assertSees(/Difference\s*€1.00/);
   await buyer.audit("exchange-review");
   await buyer.pay();
-  await buyer.assertSees("We have refunded €18.50. Fees of €2.50 were kept.");
+  await buyer.assertSees("We have refunded €18.50. Fees came to €2.50.");
   await buyer.page.getByRole("img", { name: "QR code: Seat 3A" }).waitFor();
 
   await owner.page.goto(`/#/console/orders/${id}`);

@@ -6,6 +6,7 @@ import { amountField, readAmount } from "../ui/amount.js";
 import { h } from "../ui/dom.js";
 import { form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
+import { seatList } from "../ui/seats.js";
 import { STAFF, keysByBody } from "./agent.js";
 import { changeButton, changeButtons } from "./buttons.js";
 import { isUnpaid, openExchangeOf, settlementLines } from "./exchange-card.js";
@@ -37,11 +38,11 @@ export function staffActions({ bookings, tickets }, reload) {
 }
 
 /** @param {Booking} booking */
-function describe({ title, departs_at, time_zones, seats, quantity }) {
+function describe({ title, departs_at, time_zones, seats, seat_labels, quantity }) {
   return joined(
     title,
     dateAndTime(departs_at, time_zones[0]),
-    seats.join(", ") || count(quantity, "ticket"),
+    seatList({ seats, seat_labels }) || count(quantity, "ticket"),
   );
 }
 

@@ -4,12 +4,13 @@ import { PASSENGER_LABELS } from "../checkout/passengers.js";
 import { h } from "../ui/dom.js";
 import { sentence } from "../ui/errors.js";
 import { joined, money } from "../ui/format.js";
+import { seatTitle } from "../ui/seats.js";
 
 /** @import { Subject, TicketOptions } from "./agent.js" */
 
 /** @param {TicketOptions} options */
-export function ticketName({ ticket: { id, seat, zone }, holder }) {
-  return joined(seat ? `Seat ${seat}` : `${zone}, ticket ${id.split(".")[1]}`, holder);
+export function ticketName({ ticket, holder }) {
+  return joined(seatTitle(ticket) || `${ticket.zone}, ticket ${ticket.id.split(".")[1]}`, holder);
 }
 
 /**

@@ -81,7 +81,7 @@ function expiryText(order) {
     : "The time ran out and the seats were released. You have not been charged.";
 }
 
-/** Empty if no money goes back and no fee was kept. @param {Order} order */
+/** Empty if no money goes back and there was no fee. @param {Order} order */
 function refundText({ bookings: [{ currency }], payments, refunds }) {
   const totals = { refunded: 0, due: 0, withheld: 0, cash: 0, fees: 0 };
   for (const { state, amount, fee, payment_id } of refunds) {
@@ -94,7 +94,7 @@ function refundText({ bookings: [{ currency }], payments, refunds }) {
     refunded && `We have refunded ${money(refunded, currency)}.`,
     due && `We are refunding ${money(due, currency)}.`,
     cash && `You can collect ${money(cash, currency)} at the counter.`,
-    fees && `Fees of ${money(fees, currency)} were kept.`,
+    fees && `Fees came to ${money(fees, currency)}.`,
   ];
   return sentences.filter(Boolean).join(" ");
 }

@@ -91,7 +91,7 @@ export function ticket(booking, payment, part, ...actions) {
     ["Arrives", !event_id && dateAndTime(arrives_at, time_zones[1])],
     ["Tickets", ...fareLines(booking)],
     ["Seats", ...seatLines(booking)],
-    ["Change seats", ...(booking.seat_changes ?? []).map(changeLine)],
+    ["Change seats", ...booking.seat_changes.map(changeLine)],
     ["Cancelled", part && endReason(booking)],
     [
       "Payment",

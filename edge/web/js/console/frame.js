@@ -39,6 +39,9 @@ import { select } from "./ui.js";
  * @property {{path: RegExp, page: (context: ConsoleContext) => HTMLElement | Promise<HTMLElement>}[]} routes
  */
 
+/** On a phone, a longer navigation is collapsed. */
+const MAX_OPEN_SECTIONS = 4;
+
 const SECTIONS = [
   ...fleet,
   ...halls,
@@ -81,6 +84,7 @@ export async function consoleFrame(context) {
     "div",
     "console-side",
     org && switcher(org, choices),
+    allowed.length > MAX_OPEN_SECTIONS && menuButton(),
     h(
       "nav",
       { "aria-label": "Console" },
@@ -98,6 +102,18 @@ export async function consoleFrame(context) {
     side,
     reason ? h("div", "stack", suspensionNotice(reason), main) : main,
   );
+}
+
+function menuButton() {
+  const element = h(
+    "button",
+    { class: "button secondary console-menu", type: "button", "aria-expanded": "false" },
+    "Menu",
+  );
+  element.addEventListener("click", () => {
+    element.ariaExpanded = `${element.ariaExpanded !== "true"}`;
+  });
+  return element;
 }
 
 /** @param {string} reason */

@@ -19,6 +19,7 @@ import { assign, fill, h, setText } from "../ui/dom.js";
 import { button, field, form, linkButton, submitButton } from "../ui/form.js";
 import { count, joined, money } from "../ui/format.js";
 import { statusCard } from "../ui/layout.js";
+import { seatList } from "../ui/seats.js";
 
 /** @typedef {import("#api").Schema<"CounterSale">} Sale */
 
@@ -52,8 +53,7 @@ export async function salePage({ id, org, signal }) {
     scheduleLine(availability),
     !show.event_id && show.stops.length > 2 && stopPicker(availability, true),
     channels.length > 0 && channelChooser(availability, channels),
-    availability.map.seats.length > 0 &&
-      seatPicker(selection, connection, signal, { title: "Seats" }),
+    availability.map.seats.length > 0 && seatPicker(selection, connection, { title: "Seats" }),
     h("div", "counter", options, saleForm(selection, org.permissions.includes("pricing"), onSold)),
   );
   return page;
@@ -139,9 +139,11 @@ function nameFields(selection) {
 }
 
 /** A single ticket has the customer's name. @param {Selection} selection */
-function nameLabels({ tickets }) {
+function nameLabels({ availability, tickets }) {
   if (tickets.length < 2) return [];
-  return tickets.map(({ seat }, index) => `Name for ${seat ?? `ticket ${index + 1}`}`);
+  return tickets.map(
+    ({ seat }, index) => `Name for ${seat ? availability.seatText(seat) : `ticket ${index + 1}`}`,
+  );
 }
 
 /** @param {Selection} selection @param {Record<string, string>} values */
@@ -167,7 +169,7 @@ async function sell(selection, values) {
 
 /** @param {Sale} sale */
 function outcome({ booking, pdf_url }) {
-  const { id, show_id, order_reference, seats, quantity, zone, amount, currency } = booking;
+  const { id, show_id, order_reference, quantity, zone, amount, currency } = booking;
   if (!pdf_url) {
     const text = `Order ${order_reference} has ended because ${booking.end_reason}. Record any cash as paid back.`;
     return statusCard(
@@ -180,7 +182,7 @@ function outcome({ booking, pdf_url }) {
   return statusCard(
     "check",
     "Tickets issued",
-    joined(`Order ${order_reference}`, seats.join(", ") || `${quantity} × ${zone}`),
+    joined(`Order ${order_reference}`, seatList(booking) || `${quantity} × ${zone}`),
     h(
       "p",
       "total",

@@ -6,7 +6,7 @@ import { today } from "../fleet/fields.js";
 import { h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { button, field, form, submitButton } from "../ui/form.js";
-import { datePart, money } from "../ui/format.js";
+import { dayText, money } from "../ui/format.js";
 
 /** @typedef {import("#api").Schema<"CounterTotal">} Total */
 
@@ -51,7 +51,7 @@ function totalTable(totals) {
   return table(
     "Takings",
     [
-      { label: "Day", cell: (it) => datePart(it.day, { dateStyle: "medium" }, "UTC") },
+      { label: "Day", cell: (it) => dayText(it.day) },
       { label: "Staff member", cell: (it) => it.staff_name || "Deleted account" },
       { label: "Tickets sold", cell: (it) => `${it.tickets}`, numeric: true },
       { label: "Complimentary", cell: (it) => `${it.complimentary}`, numeric: true },

@@ -65,7 +65,7 @@ export async function faresPage({ id, query }) {
     {
       back: { label: route.name, href: `#/console/routes/${id}` },
       intro:
-        "These fares apply to all trips of the route. Where a field is empty, the trip’s own price applies.",
+        "A trip uses these fares unless its page says otherwise. Where a field is empty, its own price applies.",
       actions: [form(saveFile, submitButton("Download CSV", "secondary"))],
     },
     saved,
@@ -162,11 +162,14 @@ function keyOf({ from, to, zone }) {
   return [from, to, zone].join("\n");
 }
 
-/** Says so if the trip's prices are not all that applies. @param {Trip} trip */
-export async function fareTableNotice({ route_id, currency }) {
+/** Says which prices apply. Null if the route has no fare table. @param {Trip} trip */
+export async function fareTableNotice({ route_id, currency, use_fare_table }) {
   if (!route_id) return null;
   const table = await read(`/operator/routes/${route_id}/fares`).catch(ignoring("NOT_FOUND"));
   if (!table?.fares.length || table.currency !== currency) return null;
   const link = h("a", { href: `#/console/routes/${route_id}/fares` }, "fare table");
-  return h("p", "notice info", "These prices apply only where the route’s ", link, " has no fare.");
+  const text = use_fare_table
+    ? ["These prices apply only where the route’s ", link, " has no fare."]
+    : ["These prices replace the route’s ", link, " on this trip."];
+  return h("p", "notice info", ...text);
 }

@@ -14,7 +14,7 @@ import {
 } from "../console/ui.js";
 import { h } from "../ui/dom.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
-import { count, dateAndTime } from "../ui/format.js";
+import { count, dateAndTime, dayText } from "../ui/format.js";
 import { polledView } from "../ui/polled-view.js";
 import { go, read, readAll, write } from "./api.js";
 import { PriceFields, busField, prerequisite, timetablePage, today } from "./fields.js";
@@ -110,7 +110,8 @@ function isRunning({ state }) {
 /** @param {Import} upload @param {Bus[]} buses @param {Org} org @param {() => Promise<void>} reload */
 function importView(upload, buses, org, reload) {
   const { feed, state, difference, error } = upload;
-  const intro = `${count(feed.trips, "trip pattern")} from ${feed.first_day} to ${feed.last_day} · ${feed.time_zones}`;
+  const days = [feed.first_day, feed.last_day].map(dayText).join(" to ");
+  const intro = `${count(feed.trips, "trip pattern")} from ${days} · ${feed.time_zones}`;
   const rows = `${count(feed.skipped_rows, "row")} skipped, ${feed.corrected_rows} corrected`;
   const warnings = feed.warnings.map((warning) => h("li", {}, warning));
   const progress =

@@ -6,6 +6,7 @@ import { capitalised } from "../orgs/roles.js";
 import { readDates } from "../ui/dates.js";
 import { h } from "../ui/dom.js";
 import { field, form, linkButton, parsedField, submitButton } from "../ui/form.js";
+import { dayText } from "../ui/format.js";
 import { askingToForce, go, read, readAll, write } from "./api.js";
 import { ClassFields } from "./class-fields.js";
 import {
@@ -45,7 +46,7 @@ export async function schedulesPage() {
       { label: "Route", cell: (it) => h("a", { href: `#/console/schedules/${it.id}` }, it.route) },
       { label: "Departs", cell: (it) => it.departure },
       { label: "Days", cell: days },
-      { label: "Until", cell: (it) => it.last_day ?? "No end" },
+      { label: "Until", cell: (it) => (it.last_day ? dayText(it.last_day) : "No end") },
       { label: "Status", cell: status },
       { label: "Trips on sale", cell: (it) => `${it.trips}`, numeric: true },
     ],

@@ -124,7 +124,11 @@ function openLayoutChange(trip, prices, source) {
     }
     reloadPage();
   };
-  const fields = [source.field, zones, outcome, prices.element, source.consent];
+  const hint =
+    trip.route_id &&
+    trip.use_fare_table &&
+    h("small", {}, "Changing a price takes this trip off its route’s fare table, if there is one.");
+  const fields = [source.field, zones, outcome, prices.element, hint, source.consent];
   openDialog(source.title, confirm, submit, fields);
 }
 

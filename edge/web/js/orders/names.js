@@ -5,6 +5,7 @@ import { openDialog } from "../console/ui.js";
 import { reloadPage } from "../router.js";
 import { h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
+import { seatTitle } from "../ui/seats.js";
 
 /** @import { Schema } from "#api" */
 
@@ -12,8 +13,8 @@ import { field, form, submitButton } from "../ui/form.js";
 const MAX_NAMES = 100;
 
 /** @param {Schema<"NamedTicket">} ticket */
-export function placeName({ id, seat }) {
-  return seat ? `Seat ${seat}` : `Ticket ${id.split(".")[1]}`;
+export function placeName(ticket) {
+  return seatTitle(ticket) || `Ticket ${ticket.id.split(".")[1]}`;
 }
 
 /** @param {Schema<"Booking">} booking */

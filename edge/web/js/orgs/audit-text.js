@@ -1,6 +1,6 @@
 // Audit entries in words.
 
-import { dateAndTime, joined, money } from "../ui/format.js";
+import { dateAndTime, dayText, joined, money } from "../ui/format.js";
 import { capitalised } from "./roles.js";
 
 /**
@@ -13,11 +13,13 @@ import { capitalised } from "./roles.js";
 /** @type {Record<string, string>} */
 const NOUNS = {
   api_key: "API key",
+  bus: "vehicle",
   org: "organisation",
   check_in: "check-in",
   queue: "waiting room",
 };
 const OPAQUE_ID = /^([\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}(\.\S+)?|[\da-f]{32,})$/;
+const DAY = /^\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])$/;
 const INSTANT = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
 const AMOUNTS = ["amount", "fee", "exchange_fee", "per_leg", "price"];
 const MAX_ITEMS = 12;
@@ -62,8 +64,10 @@ export function detailLines(details, context) {
   const currency = typeof fields.currency === "string" ? fields.currency : context.currency;
   return Object.entries(fields).flatMap(([name, value]) => {
     if (name === "currency" && "amount" in fields) return [];
+    if (name === "seats" && "seat_labels" in fields) return [];
     const text = valueText(name, value, { ...context, currency });
-    return text ? [`${words(name.replace(/(?<!tax)_(id|ms|s|minutes)$/, ""))}: ${text}`] : [];
+    const term = name === "seat_labels" ? "seats" : name.replace(/(?<!tax)_(id|ms|s|minutes)$/, "");
+    return text ? [`${term === "bus" ? NOUNS.bus : words(term)}: ${text}`] : [];
   });
 }
 
@@ -72,12 +76,13 @@ function valueText(name, value, context) {
   if (typeof value === "boolean") return value ? "yes" : "no";
   if (typeof value === "number") return numberText(name, value, context);
   if (typeof value === "string") {
+    if (DAY.test(value)) return dayText(value);
     return INSTANT.test(value) ? dateAndTime(value, context.timeZone) : labelOf(value, context);
   }
   if (Array.isArray(value)) {
     const items = value.map((item) => valueText(name, item, context)).filter(Boolean);
     const rest = items.splice(MAX_ITEMS).length;
-    return items.join(", ") + (rest ? ` and ${rest} more` : "");
+    return items.join(name === "seat_labels" ? "; " : ", ") + (rest ? ` and ${rest} more` : "");
   }
   const text = detailLines(value, context).join(", ");
   return text && `(${text})`;

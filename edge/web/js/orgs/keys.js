@@ -27,7 +27,7 @@ const SCOPES = [
 
 /** @param {ConsoleContext} context */
 export async function keysPage({ org }) {
-  const list = h("div", {}, await keyTable());
+  const list = h("div", {}, await keyTable(org.time_zone));
   /** @param {Record<string, string>} values */
   const create = async ({ name, scope }) => {
     const body = { name, scope: /** @type {Input<"Scope">} */ (scope) };
@@ -35,7 +35,7 @@ export async function keysPage({ org }) {
     const hint = "Copy it now. It is not shown again.";
     const secret = field("Secret", { name: "secret", value: key, readonly: true }, hint);
     openDialog("Key created", submitButton("Done"), () => Promise.resolve(), [secret]);
-    fill(list, await keyTable());
+    fill(list, await keyTable(org.time_zone));
   };
   const newKey = dialogButton(
     "New API key",
@@ -48,7 +48,8 @@ export async function keysPage({ org }) {
   return consolePage("API keys", { intro, actions: [newKey] }, list);
 }
 
-async function keyTable() {
+/** @param {string} timeZone */
+async function keyTable(timeZone) {
   /** @param {Schema<"ApiKey">} key */
   const revoke = ({ id, name }) =>
     confirmAction("Revoke", `Systems that use ${name} lose access at once.`, () =>
@@ -59,7 +60,7 @@ async function keyTable() {
     [
       { label: "Name", cell: ({ name }) => h("strong", {}, name) },
       { label: "Scope", cell: ({ scope }) => badge(capitalised(scope)) },
-      { label: "Created", cell: ({ created_at }) => dateAndTime(created_at) },
+      { label: "Created", cell: ({ created_at }) => dateAndTime(created_at, timeZone) },
       { label: "Actions", cell: revoke },
     ],
     (await staffRequest("GET", "/orgs/api-keys")).data,

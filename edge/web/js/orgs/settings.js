@@ -19,10 +19,8 @@ function orgFields({ name, time_zone, currency }) {
       .map((value) => ({ value, label: value.replaceAll("_", " ") }));
   return [
     field("Organisation name", { name: "name", required: true, maxlength: 100, value: name }),
-    fieldRow(
-      select("Time zone", { name: "time_zone", value: time_zone }, options("timeZone", time_zone)),
-      select("Currency", { name: "currency", value: currency }, options("currency", currency)),
-    ),
+    select("Time zone", { name: "time_zone", value: time_zone }, options("timeZone", time_zone)),
+    select("Currency", { name: "currency", value: currency }, options("currency", currency)),
   ];
 }
 

@@ -141,7 +141,7 @@ function invitationPanel(org, invitations) {
       [
         { label: "E-mail address", cell: ({ email }) => email },
         { label: "Role", cell: ({ role }) => badge(capitalised(role)) },
-        { label: "Expires", cell: ({ expires_at }) => dateAndTime(expires_at) },
+        { label: "Expires", cell: ({ expires_at }) => dateAndTime(expires_at, org.time_zone) },
         { label: "Actions", cell: withdraw },
       ],
       invitations,

@@ -5,6 +5,7 @@ import { placeOf, statusBadge } from "../checkout/ticket.js";
 import { h } from "../ui/dom.js";
 import { count, joined, money, timeOfDay } from "../ui/format.js";
 import { dateTile, emptyList, pager } from "../ui/layout.js";
+import { seatList } from "../ui/seats.js";
 import { waitlistsLink } from "../waitlist/links.js";
 
 /** @import { Booking } from "../api/types.js" */
@@ -32,7 +33,7 @@ function listing(booking) {
   const details = joined(
     timeOfDay(booking.departs_at, booking.time_zones[0]),
     count(booking.quantity, "ticket"),
-    booking.seats.join(", ") || booking.zone,
+    seatList(booking) || booking.zone,
     booking.exchange ? "exchange" : booking.journey_id && `part of ${order}`,
   );
   return h(

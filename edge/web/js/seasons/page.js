@@ -35,7 +35,7 @@ export async function seasonPage({ id, signal }) {
   const selection = new SeasonSelection(availability, id);
   const seated = availability.map.seats.length > 0;
   const dates = h("span", "badge neutral", count(season.shows.length, "date"));
-  const labels = { states: { taken: "Taken on at least one date" } };
+  const texts = { legend_taken: "Taken on at least one date", state_sold: "taken on a date" };
   const summary = selectionSummary(selection, place?.queue_token ?? null, signal, `/seasons/${id}`);
   return h(
     "div",
@@ -49,7 +49,7 @@ export async function seasonPage({ id, signal }) {
       h(
         "div",
         "stack",
-        seated ? seatPicker(selection, dates, signal, labels) : zoneList(selection),
+        seated ? seatPicker(selection, dates, { texts }) : zoneList(selection),
         dateList(season),
       ),
       h("div", "stack sidebar", seated && zoneList(selection), summary),
@@ -69,7 +69,7 @@ function dateList({ shows }) {
   const rows = shows.map(({ title, venue, starts_at, time_zones }) =>
     h(
       "li",
-      "spread",
+      "spread wrap",
       h("strong", {}, dateAndTime(starts_at, time_zones[0])),
       h("span", "muted", joined(title, venue)),
     ),

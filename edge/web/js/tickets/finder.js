@@ -20,9 +20,9 @@ export function passengerFinder(selectedShow, admit) {
       "Passengers found",
       [
         { label: "Name", cell: (it) => h("strong", {}, h("bdi", {}, it.name || "No name")) },
-        { label: "Place", cell: (it) => joined(it.seat, it.zone) },
+        { label: "Place", cell: (it) => joined(it.seat_label ?? it.seat, it.zone) },
         { label: "For", cell: (it) => joined(it.title, dateAndTime(it.departs_at, it.time_zone)) },
-        { label: "Order", cell: (it) => it.reference },
+        { label: "Order", cell: (it) => it.reference && h("span", "reference", it.reference) },
         {
           label: "Check-in",
           cell: (it) =>

@@ -86,7 +86,7 @@ function passengerTable(label, show, rows, onChange) {
       },
       ...(show.event_id ? [] : [{ label: "To", cell: destination }]),
       { label: "Fare", cell: (it) => it.passenger && PASSENGER_LABELS[it.passenger] },
-      { label: "Order", cell: (it) => it.reference },
+      { label: "Order", cell: (it) => it.reference && h("span", "reference", it.reference) },
       { label: "Check-in", cell: (it) => checkInCell(show, it, onChange) },
     ],
     rows,

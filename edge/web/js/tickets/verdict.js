@@ -77,7 +77,7 @@ export function verdict(tone, title, text, ...children) {
 }
 
 /** @param {Ticket} ticket @param {Partial<Admission>} ride */
-function facts(ticket, { title, venue, time_zone, seat_changes }) {
+function facts(ticket, { title, venue, time_zone, seat_changes = [] }) {
   const isShow = typeof venue === "string";
   const fare = ticket.passenger?.replace(/^./, (first) => first.toUpperCase());
   const rows = [

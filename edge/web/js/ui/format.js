@@ -1,30 +1,16 @@
 // Prices and times as text. Times are in the shop's time zone unless another is given.
 
+import { moneyFormat } from "../../picker/money.js";
 import { shop } from "../api/shop.js";
 
-const LOCALE = navigator.languages.find((tag) => /^en-[A-Z]{2}$/.test(tag)) ?? "en-GB";
+export { currencyDigits } from "../../picker/money.js";
+
+export const LOCALE = navigator.languages.find((tag) => /^en-[A-Z]{2}$/.test(tag)) ?? "en-GB";
 const DAY_MS = 86_400_000;
-
-/** ISO 4217 exponents other than 2. Intl's digits differ from these, for example for IDR. */
-const EXPONENTS = [
-  { digits: 0, codes: "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XOF XPF" },
-  { digits: 3, codes: "BHD IQD JOD KWD LYD OMR TND" },
-  { digits: 4, codes: "CLF UYW" },
-];
-
-/** The decimal places of an amount. @param {string} currency */
-export function currencyDigits(currency) {
-  return EXPONENTS.find(({ codes }) => codes.includes(currency))?.digits ?? 2;
-}
 
 /** @param {number} amount In minor units. @param {string} currency */
 export function money(amount, currency) {
-  const digits = currencyDigits(currency);
-  return (amount / 10 ** digits).toLocaleString(LOCALE, {
-    style: "currency",
-    currency,
-    minimumFractionDigits: digits,
-  });
+  return moneyFormat(LOCALE, currency)(amount);
 }
 
 /** @param {number} number @param {string} noun */
@@ -63,6 +49,11 @@ export function dateAndTime(time, timeZone = shop.time_zone) {
     timeZone,
   );
   return joined(date, timeOfDay(time, timeZone));
+}
+
+/** @param {string | null} day YYYY-MM-DD */
+export function dayText(day) {
+  return datePart(day, { dateStyle: "medium" }, "UTC");
 }
 
 /** @param {string | null} start @param {string | null} end */

@@ -7,6 +7,7 @@ import { confirmButton, linkButton } from "../ui/form.js";
 import { dateAndTime, joined, money } from "../ui/format.js";
 import { backLink, statusCard } from "../ui/layout.js";
 import { polledView } from "../ui/polled-view.js";
+import { seatList } from "../ui/seats.js";
 import { partyOf, placeOf, stageOf } from "./entry.js";
 
 /** @import { ViewContext } from "../ui/polled-view.js" */
@@ -113,7 +114,7 @@ function summary(entry) {
     [entry.event_id ? "Venue" : "Route", placeOf(entry)],
     [entry.event_id ? "Starts" : "Departs", dateAndTime(entry.departs_at, entry.time_zone)],
     ["Tickets", partyOf(entry)],
-    ["Seats", offer?.seats.join(", ")],
+    ["Seats", offer && seatList(offer)],
     ["Total", offer && money(offer.amount, offer.currency)],
   ];
   const rows = facts.map(
