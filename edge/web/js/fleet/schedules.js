@@ -124,15 +124,11 @@ export async function schedulePage({ id, org }) {
     confirmAction("Delete schedule", "Its upcoming trips are taken off sale.", remove),
   ];
   const intro = schedule && "Changes reach its upcoming trips, and their passengers are notified.";
+  const problem = `Not up to date: ${schedule?.problem}. Save the schedule to review the change.`;
   return consolePage(
     schedule ? `${schedule.route}, ${schedule.departure}` : "Add schedule",
     { back, actions, intro },
-    schedule?.problem &&
-      h(
-        "p",
-        "notice danger",
-        `Not up to date: ${schedule.problem}. Save the schedule to review the change.`,
-      ),
+    schedule?.problem && h("p", "notice danger", problem),
     h("div", "card", editor),
   );
 }

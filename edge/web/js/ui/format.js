@@ -51,7 +51,7 @@ export function dateAndTime(time, timeZone = shop.time_zone) {
   return joined(date, timeOfDay(time, timeZone));
 }
 
-/** @param {string | null} day YYYY-MM-DD */
+/** @param {string} day YYYY-MM-DD */
 export function dayText(day) {
   return datePart(day, { dateStyle: "medium" }, "UTC");
 }
