@@ -21,8 +21,8 @@ use crate::catalog::shows::{self, Show};
 use crate::orders::bookings;
 use crate::orders::ride::Ride;
 use crate::payments::records::PaymentMethod;
+use crate::pricing::season::SeasonDate;
 use crate::pricing::{Fares, Passenger, Places, Tariff};
-use crate::seasons::SeasonDate;
 
 /// A trip or show, with named seats or a quantity in a zone.
 #[derive(Clone, Default, Serialize, Deserialize, ToSchema)]

@@ -7,6 +7,7 @@ mod fares;
 mod preview;
 mod rule_routes;
 mod rule_set;
+pub(crate) mod season;
 mod split_offers;
 mod tariff;
 

@@ -32,6 +32,7 @@ export function changeButtons(agent, booking, reload) {
   const review = ({ id }) => (isStaff ? reload() : location.assign(`#/bookings/${id}`));
   return [
     booking.seats.length > 0 &&
+      booking.seat_changes.length === 0 &&
       (isStaff || !hasPassed(booking.departs_at)) &&
       changeButton(agent, booking, "Change seat", (it) => openSeatChange(it, reload)),
     (isStaff || policyAllows(booking, "exchangeable")) &&
