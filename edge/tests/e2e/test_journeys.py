@@ -1,6 +1,9 @@
 """Journeys: several trips reserved and paid as one order."""
 
+import shutil
 from functools import partial
+
+import pytest
 
 from harness.client import invalid, not_found, ok, refused
 from harness.journey import FARE, Journey, connecting_shows, trips
@@ -85,10 +88,33 @@ def test_trips_must_fit_together(sqlite_shop):
     assert shop.inventory(first).taken() == {}
 
 
-def test_a_trip_cannot_be_in_a_journey_twice(sqlite_shop):
-    show = sqlite_shop.show()
-    rides = [trips([show], seats=["1A"], from_stop=n, to_stop=n + 1)[0] for n in (0, 1)]
-    assert invalid(sqlite_shop.user().post("journeys", trips=rides))["field"] == "trips[1]"
+def test_a_trip_can_be_in_a_journey_twice(sqlite_shop):
+    shop, show, user = sqlite_shop, sqlite_shop.show(), sqlite_shop.user()
+    rides = [trips([show], seats=[f"{n + 1}A"], from_stop=n, to_stop=n + 1)[0] for n in (0, 1)]
+    taken = shop.inventory(show).hold("2A")
+    assert refused(user.post("journeys", trips=rides), 409, "SEAT_TAKEN")["trip"] == 1
+    assert shop.inventory(show).taken() == {"2A": "held"}
+    ok(shop.inventory(show).command(taken, "release"))
+    Journey(shop, [show, show], user, rides=rides).pay().assert_settled("confirmed", "confirmed")
+
+
+@pytest.fixture
+def cluster_of_version_3(run_cluster):
+    with run_cluster() as cluster:
+        cluster.stop()
+        shutil.rmtree(cluster.directory / "node-1")
+        cluster.restart_with("--max-cluster-version", 3)
+        yield cluster
+
+
+def test_journeys_work_before_cluster_version_4(cluster_of_version_3, run_shop):
+    with run_shop(cluster=cluster_of_version_3) as shop:
+        journey = Journey(shop)
+        assert [booking["hold_id"] for booking in journey.bookings()] == journey.booking_ids
+        journey.pay().assert_settled("confirmed", "confirmed")
+        rides = trips(journey.shows[:1], seats=["2A"]) + trips(journey.shows[1:])
+        assert refused(shop.user().post("journeys", trips=rides), 409, "SEAT_TAKEN")["trip"] == 1
+        assert shop.inventory(journey.shows[0]).taken() == {"1A": "sold"}
 
 
 def test_tickets_follow_a_change_of_one_part(shop):

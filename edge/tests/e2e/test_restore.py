@@ -1,13 +1,14 @@
 """Reconciliation after the cluster or the database was restored from a backup."""
 
 import shutil
+from uuid import uuid4
 
 import pytest
 
 from harness import stripe_types
 from harness.client import ok, refused
 from harness.counter import sold, totals
-from harness.journey import Journey
+from harness.journey import Journey, trips
 from harness.order import Order, await_idle
 from harness.payments import announce, await_issue, balance, issues, platform, resolve
 from harness.restore import await_followed, await_reconciled, copy_sqlite, restore_cluster
@@ -74,6 +75,47 @@ def test_journeys_survive_a_restore_whatever_is_left_of_their_bundles(shop, tmp_
     hold = lost.bookings()[1]
     ok(shop.inventory(lost.shows[1]).command(hold, "cancel"))
     lost.assert_settled("confirmed", "cancelled")
+
+
+def test_split_rides_are_kept_booked_again_or_refunded_after_a_restore(shop, tmp_path):
+    layout = {"name": "Taxi", "zones": [{"name": "Standard"}]}
+    layout["rows"] = [{"row": 1, "pattern": "AB", "zone": "Standard"}]
+    offer = {"currency": "EUR", "prices": [{"amount": 1500}]}
+
+    def reserve(show):
+        ride = trips([show], quantity=1, split_seats=True)
+        return Journey(shop, [show], rides=ride)
+
+    def assert_split(journey):
+        journey.assert_settled("confirmed")
+        [booking] = journey.bookings()
+        assert (booking["seats"], booking["seat_changes"][0]["seats"]) == (["1A"], ["1B"])
+
+    shows = []
+    for trip in (shop.trip(layout=layout) for _ in range(4)):
+        trip.book("1A", from_stop=1, to_stop=2)
+        trip.book("1B", from_stop=0, to_stop=1)
+        shows.append(ok(shop.admin.post("shows", trip_id=trip.id, **offer), 201))
+    kept, paid_later = reserve(shows[0]).pay(), reserve(shows[1])
+    shop.cluster.cli("backup", "create", tmp_path / "backup")
+    paid_later.pay()
+    lost, taken = reserve(shows[2]).pay(), reserve(shows[3]).pay()
+    await_followed(shop)
+    await_idle(shop)
+    shop.edge.kill()
+    restore_cluster(shop.cluster, tmp_path / "backup")
+    shop.cluster.cli("hold", shows[2]["trip_id"], "--best", 1, "--split")
+    sold = uuid4()
+    shop.cluster.cli("hold", shows[3]["trip_id"], "--best", 1, "--split", "--id", sold)
+    shop.cluster.cli("confirm", shows[3]["trip_id"], sold)
+
+    report = shop.cli("saga", "reconcile", "--after-restore")
+    assert (report["unresolved"], len(report["refunded"])) == ([], 1), report
+    shop.edge.start()
+    for journey in (kept, paid_later, lost):
+        assert_split(journey)
+    taken.assert_settled("cancelled")
+    assert shop.cli("saga", "reconcile", "--after-restore")["repaired"] == []
 
 
 def test_cash_sales_and_their_changes_survive_a_restore(run_cluster, run_shop, tmp_path):

@@ -15,7 +15,7 @@ class Ticket(Journey):
 
     def __init__(self, shop, season, user=None, **places):
         self.shop, self.shows, self.user = shop, season["shows"], user or shop.user()
-        self.reserve = partial(self.user.keyed().post, f"seasons/{season['id']}/reserve", **places)
+        self.reserve = partial(self.user.keyed().post, f"season-tickets/{season['id']}/reserve", **places)
         self.reserved = ok(self.reserve(), 201)
         self.id, self.path = self.reserved["id"], f"journeys/{self.reserved['id']}"
         self.booking_ids = [booking["id"] for booking in self.reserved["bookings"]]
@@ -30,11 +30,11 @@ def test_one_payment_buys_every_date_and_one_date_can_be_resold(shop):
     shows = weekly_shows(org, 8)
     season = new_season(org, shows[::-1])
     assert [show["id"] for show in season["shows"]] == [show["id"] for show in shows]
-    assert {"id": season["id"], "title": "Winter"} in ok(shop.public.get("seasons"))
+    assert {"id": season["id"], "title": "Winter"} in ok(shop.public.get("season-tickets"))
     shop.inventory(shows[5]).book("1A")
-    free = ok(shop.public.get(f"seasons/{season['id']}/availability"))
+    free = ok(shop.public.get(f"season-tickets/{season['id']}/availability"))
     assert ("1A" in free["free_seats"], len(free["free_seats"])) == (False, 33)
-    taken = shop.user().post(f"seasons/{season['id']}/reserve", seats=["1A"])
+    taken = shop.user().post(f"season-tickets/{season['id']}/reserve", seats=["1A"])
     assert refused(taken, 409, "SEAT_TAKEN")["trip"] == 5
     assert shop.inventory(shows[0]).taken() == {}
 
@@ -58,7 +58,7 @@ def test_the_price_is_divided_to_the_cent_among_the_remaining_dates(sqlite_shop)
     assert shares(Ticket(shop, season, seats=["9A", "1A"])) == [10_001, 10_000, 9_999]
     for cancelled, expected in ((0, [3333, 3333]), (1, [3333])):
         ok(shop.inventory(shows[cancelled]).post("cancel"))
-        read = partial(shop.public.get, f"seasons/{season['id']}")
+        read = partial(shop.public.get, f"season-tickets/{season['id']}")
         until(lambda read=read, left=2 - cancelled: len(ok(read())["shows"]) == left)
         assert ok(read())["prices"][0] == {"zone": "Standard", "amount": sum(expected)}
         assert shares(Ticket(shop, season, zone="Standard", quantity=1)) == expected
@@ -67,7 +67,7 @@ def test_the_price_is_divided_to_the_cent_among_the_remaining_dates(sqlite_shop)
 def test_a_season_ticket_passes_the_waiting_room_and_the_limits(sqlite_shop):
     shop, org, user = sqlite_shop, sqlite_shop.org(), sqlite_shop.user()
     shows = weekly_shows(org, waiting_room=True)
-    path = f"seasons/{new_season(org, shows)['id']}/reserve"
+    path = f"season-tickets/{new_season(org, shows)['id']}/reserve"
     ok(org.owner.put("operator/fraud", limits={"unpaid_tickets": 5}))
     assert refused(user.post(path, seats=["1A"]), 429, "QUEUE_REQUIRED")["show_id"] == shows[0]["id"]
     ok(user.post("queue/join", show_id=shows[0]["id"]))
@@ -95,7 +95,7 @@ def test_a_season_is_checked_audited_and_outlives_its_copy_in_the_cluster(sqlite
     shop.cluster.cli("season", "delete", f"{org.trip_prefix}season-{season['id']}")
     ticket = Ticket(shop, season, seats=["1A"])
     ok(org.owner.delete(f"catalog/seasons/{season['id']}"))
-    not_found(shop.public.get(f"seasons/{season['id']}"))
+    not_found(shop.public.get(f"season-tickets/{season['id']}"))
     ticket.pay().assert_settled("confirmed", "confirmed")
     select = "SELECT action FROM audit_entries WHERE subject = ? ORDER BY sequence"
     actions = [row["action"] for row in shop.db.query(select, season["id"])]

@@ -28,10 +28,11 @@ def trips(shows, **fields):
 class Journey:
     """Seat 1A on each of the shows."""
 
-    def __init__(self, shop, shows=None, user=None, key=None):
+    def __init__(self, shop, shows=None, user=None, key=None, rides=None):
         self.shop, self.shows = shop, shows or connecting_shows(shop)
         self.user = user or shop.user()
-        self.reserve = partial(self.user.keyed(key).post, "journeys", trips=trips(self.shows))
+        rides = rides or trips(self.shows)
+        self.reserve = partial(self.user.keyed(key).post, "journeys", trips=rides)
         self.reserved = ok(self.reserve(), 201)
         self.id, self.path = self.reserved["id"], f"journeys/{self.reserved['id']}"
         self.booking_ids = [booking["id"] for booking in self.reserved["bookings"]]

@@ -111,12 +111,13 @@ class Cluster(Server):
         self.spawn("dev", "--dir", self.directory, "--port", self.port, *size, *flags)
         self._await_ready()
 
-    def restart_with(self, **sections):
+    def restart_with(self, *flags, **sections):
         """Runs the node without `seatgrid dev`, which has no flags for most settings."""
         self.stop()
         config = self.directory / "changed.toml"
         config.write_text((self.directory / "cluster.toml").read_text() + tomli_w.dumps(sections))
-        self.spawn("node", "--config", config, "--id", 1, "--data-dir", self.directory / "node-1")
+        data = "--data-dir", self.directory / "node-1"
+        self.spawn("node", "--config", config, "--id", 1, *data, *flags)
         self._await_ready()
 
     def _await_ready(self):

@@ -21,10 +21,10 @@ class Resources(routes.Resources):
 
 
 RULES = [
-    Rule("GET seasons", PUBLIC),
-    Rule("GET seasons/{season}", PUBLIC),
-    Rule("GET seasons/{season}/availability", PUBLIC),
-    Rule("POST seasons/{season}/reserve", USERS, {"zone": "Floor", "quantity": 1}),
+    Rule("GET season-tickets", PUBLIC),
+    Rule("GET season-tickets/{season}", PUBLIC),
+    Rule("GET season-tickets/{season}/availability", PUBLIC),
+    Rule("POST season-tickets/{season}/reserve", USERS, {"zone": "Floor", "quantity": 1}),
     Rule("GET catalog/seasons", can("view")),
     Rule(
         "POST catalog/seasons",

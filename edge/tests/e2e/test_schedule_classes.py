@@ -1,0 +1,44 @@
+"""Fare classes that a schedule gives to each of its trips."""
+
+from harness.client import invalid, ok
+from harness.fleet import Fleet
+from harness.waiting import until_equal
+
+SAVER = {"name": "saver", "amount": 499, "limit": 2, "zone": "Standard"}
+
+
+def test_trips_take_what_has_changed_in_the_classes_of_their_schedule(shop):
+    owner = shop.org().owner
+    fleet = Fleet(owner)
+    body = fleet.schedule_body(classes=[SAVER])
+    schedule = fleet.schedule(body)
+    shows = fleet.trips()
+
+    def classes(show):
+        listed = ok(owner.get(f"operator/seat-maps/{show['id']}/classes"))
+        return [(it["amount"], it["limit"], it["zone"]) for it in listed if it["name"] != "regular"]
+
+    def min_price():
+        return ok(shop.public.get(f"shows/{shows[0]['id']}"))["min_price"]
+
+    assert [classes(show) for show in shows] == [[(499, 2, "Standard")]] * 3
+    until_equal(min_price, 499)
+    assert ok(shop.user().reserve(shows[0], "1A", "1B"), 201)["amount"] == 998
+    until_equal(min_price, shows[0]["min_price"])
+    assert ok(shop.user().reserve(shows[0], "2A"), 201)["amount"] > 499
+
+    path = f"operator/seat-maps/{shows[1]['id']}/classes/saver"
+    ok(owner.put(path, limit=5, zone="Standard"))
+    fleet.edit(schedule, body | {"classes": [SAVER | {"amount": 599}]})
+    assert [classes(show) for show in shows[:2]] == [[(599, 2, "Standard")], [(599, 5, "Standard")]]
+    del body["classes"]
+    assert fleet.edit(schedule, body)["classes"] == [SAVER | {"amount": 599}]
+    ok(owner.post(f"catalog/trips/{shows[1]['id']}/follow", aspects=["prices"]))
+    assert classes(shows[1]) == [(599, 2, "Standard")]
+
+    fleet.edit(schedule, body | {"classes": [SAVER | {"zone": None}]})
+    assert [classes(show) for show in shows] == [[(499, 2, None)]] * 3
+    for bad in ([SAVER, SAVER], [SAVER | {"zone": "Roof"}], [SAVER | {"name": "regular"}]):
+        assert invalid(owner.post("operator/schedules", **body, classes=bad))["field"] == "classes"
+    fleet.edit(schedule, body | {"classes": []})
+    assert [classes(show) for show in shows] == [[]] * 3
