@@ -10,11 +10,12 @@ import { chromium } from "playwright-core";
 import { Buyer, DESKTOP } from "./buyer.js";
 import { DEADLINE_MS, Shop } from "./shop.js";
 
-export function useShop(settings = {}) {
+export function useShop(settings = {}, { gatewayOnly = false } = {}) {
   const shop = new Shop();
   let browser;
   before(async () => {
     await shop.start(settings);
+    if (gatewayOnly) await shop.useGateway();
     const args = [
       "--disable-gpu",
       "--disable-quic",
@@ -24,16 +25,17 @@ export function useShop(settings = {}) {
   });
   after(() => Promise.all([browser?.close(), shop.stop()]));
 
-  /** Opens a route in a new profile. A script error or a CSP violation fails the test. */
-  async function visit(t, route, { session = null, viewport = DESKTOP, locale = "en-GB" } = {}) {
+  /** Opens a route or URL in a new profile. A script error or a CSP violation fails the test. */
+  async function visit(t, route, { session = null, ...profile } = {}) {
     const localStorage = [{ name: "seatgrid.session", value: JSON.stringify(session) }];
     const context = await browser.newContext({
       baseURL: shop.url,
-      viewport,
-      locale,
+      viewport: DESKTOP,
+      locale: "en-GB",
       // Differs from the shop's, so that a time shown in the browser's zone is noticed.
       timezoneId: "America/Los_Angeles",
       storageState: { origins: [{ origin: shop.url, localStorage }] },
+      ...profile,
     });
     context.setDefaultTimeout(DEADLINE_MS);
     const errors = [];
@@ -51,7 +53,7 @@ export function useShop(settings = {}) {
   return { shop, visit };
 }
 
-function findChromium() {
+export function findChromium() {
   const candidates = ["chromium", "chromium-browser", "google-chrome"].flatMap((name) =>
     process.env.PATH.split(delimiter).map((directory) => join(directory, name)),
   );

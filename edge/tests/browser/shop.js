@@ -48,7 +48,23 @@ export class Shop {
     this.admin = { email, password };
   }
 
+  /** Starts an edge without the shop on the same cluster and keys, and uses it from now on. */
+  async useGateway() {
+    const listen = `127.0.0.1:${await freeNodePort()}`;
+    const options = flags({ config: join(this.dir, "edge.toml"), listen });
+    const env = { ...process.env, SEATGRID_EDGE__RATE_LIMITS__SCALE: "100" };
+    const child = spawn(BINARY, ["edge", "--gateway-only", ...options], { env, stdio: "ignore" });
+    this.gateway = { child, exited: once(child, "exit") };
+    this.url = `http://${listen}`;
+    await eventually("the gateway to start", async () => {
+      assert.equal(child.exitCode, null);
+      return (await fetch(`${this.url}/readyz`).catch(() => null))?.ok;
+    });
+  }
+
   async stop() {
+    this.gateway?.child.kill();
+    await this.gateway?.exited;
     if (this.exited) this.process.kill();
     await this.exited;
     await rm(this.dir, { recursive: true });

@@ -65,7 +65,7 @@ export class SeatLayer {
     for (const row of new Set(seats.map((seat) => seat.row))) {
       this.#rowEnds ??= rowEnds(this.#plan, this.#model.vehicle);
       for (const { x, y } of this.#rowEnds.get(row) ?? [])
-        this.#labels.append(svg("text", { x, y }, row.label));
+        this.#labels.append(svg("text", { x, y }, drawnLabel(row)));
     }
   }
 
@@ -158,7 +158,8 @@ function rowEnds(plan, startOnly) {
       .every((other) => distance(other, point) > SEAT_SIZE * 0.75);
   plan.seats.forEach(occupy);
   /** @param {Row} row */
-  const ends = ({ label, seats }) => {
+  const ends = (row) => {
+    const [label, { seats }] = [drawnLabel(row), row];
     if (!label || label.length > 3 || seats.length < 2 || isRing(seats)) return [];
     const last = beyond(seats[seats.length - 1], seats[seats.length - 2]);
     const points = [beyond(seats[0], seats[1]), ...(startOnly ? [] : [last])].filter(isFree);
@@ -166,6 +167,11 @@ function rowEnds(plan, startOnly) {
     return points;
   };
   return new Map(plan.rows.map((row) => [row, ends(row)]));
+}
+
+/** Without the "(2)" that tells rows of the same name apart in texts. @param {Row} row */
+function drawnLabel({ label }) {
+  return label.replace(/ \(\d+\)$/, "");
 }
 
 /** Seats around a table have their label on the table. @param {Seat[]} seats */
