@@ -13,7 +13,7 @@ export const PHONE = { width: 375, height: 760 };
 export class Buyer {
   static async open(context, route) {
     const buyer = new Buyer(await context.newPage());
-    await buyer.page.goto(`/#${route}`);
+    await buyer.page.goto(URL.canParse(route) ? route : `/#${route}`);
     return buyer;
   }
 
@@ -21,8 +21,11 @@ export class Buyer {
     this.page = page;
   }
 
-  seat(name, state = {}) {
-    return this.page.getByRole("checkbox", { name: `Seat ${name},`, ...state });
+  /** By its name, which may be followed by ", " and a part of its description. */
+  seat(text, state = {}) {
+    const [name, ...description] = text.split(", ");
+    const named = this.page.locator(`[data-seat=${JSON.stringify(name)}]`);
+    return named.and(this.page.getByRole("checkbox", { name: description.join(", "), ...state }));
   }
 
   press(name) {

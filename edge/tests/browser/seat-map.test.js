@@ -14,25 +14,23 @@ const { shop, visit } = useShop();
 test("every seat of every sample layout is drawn once, in a place of its own", async (t) => {
   const buyer = await visit(t, "/");
   const { page } = buyer;
-  for (const title of readdirSync(join(ROOT, "samples/layouts"))) {
+  // Only a part of the arena is drawn at a time; picker.test.js covers it.
+  const files = readdirSync(join(ROOT, "samples/layouts"));
+  for (const title of files.filter((name) => name !== "arena-50000.json")) {
     const show = await shop.newShow({ title, layout: await sampleLayout(title) });
     await page.goto(`/#/shows/${show.id}`);
     await page.getByRole("heading", { name: title, level: 1 }).waitFor();
-    await page.locator(".deck-plan").waitFor();
-    const decks = await page.getByRole("radio").all();
-    const drawn = [];
-    for (const deck of decks.length > 0 ? decks : [null]) {
-      await deck?.check();
-      const seats = await page
-        .locator(".deck-plan")
-        .getByRole("checkbox")
-        .evaluateAll((all) =>
-          all.map((seat) => [seat.getAttribute("transform"), seat.ariaLabel.split(",")[0]]),
-        );
-      drawn.push(...new Map(seats).values());
-    }
+    const drawn = page.locator("[data-seat]");
+    await drawn.first().waitFor();
+    const places = await drawn.evaluateAll((all) =>
+      all.map((seat) => [seat.getAttribute("transform"), seat.dataset.seat]),
+    );
     const { seats } = await shop.api(`/shows/${show.id}/seats`);
-    assert.deepEqual(drawn.sort(), seats.map(({ name }) => `Seat ${name}`).sort(), title);
+    assert.deepEqual(
+      [...new Map(places).values()].sort(),
+      seats.map(({ name }) => name).sort(),
+      title,
+    );
   }
 });
 
@@ -45,7 +43,7 @@ test("a berth held for the first legs is on sale for the others", async (t) => {
   await buyer.seat("301-1L, Sleeper, €109.00, lower berth").click();
   await buyer.audit("sleeper");
   await buyer.page.getByLabel("From").selectOption({ value: "1" });
-  await buyer.assertSees("No longer available: 301-1L.");
+  await buyer.assertSees("No longer available: Coach 301, row 1, seat L.");
 });
 
 test("a hall sells standing tickets by quantity", async (t) => {
@@ -54,7 +52,7 @@ test("a hall sells standing tickets by quantity", async (t) => {
   await buyer.press("Zoom in");
   await buyer.seat("S-P40").click();
   await buyer.press("Zoom out");
-  await buyer.page.getByRole("radio", { name: "Balcony" }).check();
+  await buyer.page.getByRole("combobox", { name: "Section" }).selectOption({ index: 2 });
   await buyer.audit("hall");
   await buyer.press("Add a ticket: Standing");
   await buyer.assertSees("Your earlier selection was replaced");
@@ -84,9 +82,10 @@ test("a ticket can be bought with the keyboard alone", async (t) => {
   });
   const focusAfter = async (key) => {
     await buyer.page.keyboard.press(key);
-    return buyer.page.evaluate(
-      () => document.activeElement.ariaLabel ?? document.activeElement.textContent,
-    );
+    return buyer.page.evaluate(() => {
+      const element = document.activeElement.shadowRoot?.activeElement ?? document.activeElement;
+      return element.ariaLabel ?? element.textContent;
+    });
   };
   await buyer.seat("1A").waitFor();
   await buyer.page.getByLabel("A wheelchair place is needed").focus();

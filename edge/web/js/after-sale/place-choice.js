@@ -35,10 +35,9 @@ export async function placeChoice(
   const selection = new Selection(availability, [], "replacement");
   selection.clear();
   selection.subscribe(() => {
-    if (selection.size > Math.max(1, wanted())) selection.toggleSeat(selection.choice.seats[0]);
+    if (selection.size > Math.max(1, wanted()))
+      selection.chooseSeats(selection.choice.seats.slice(1));
   });
-  const left = new AbortController();
-  addEventListener("hashchange", () => left.abort(), { once: true });
   const queue = h("a", { href: `#/queue/${show_id}` }, "Join the waiting room");
   return {
     selection,
@@ -50,7 +49,8 @@ export async function placeChoice(
         !pass &&
         h("p", "notice warning", queue, " first, and come back here when it is your turn."),
       wheelchairOption(availability, (needed) => availability.setSource(generalSale(needed))),
-      availability.map.seats.length > 0 && seatPicker(selection, h("span"), left.signal, { title }),
+      availability.map.seats.length > 0 &&
+        seatPicker(selection, h("span"), { title, singleSeats: true }),
     ),
     /**
      * Shows the seats that were taken meanwhile, and throws the refusal.

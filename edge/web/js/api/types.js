@@ -1,10 +1,11 @@
 // Short names for the schemas that several pages use.
 
 /** @import { Schema } from "#api" */
+/** @import { Plan } from "../../picker/plan.js" */
 /** @typedef {Schema<"Show">} Show */
-/** @typedef {Schema<"Seat">} Seat */
+/** @typedef {{name: string, zone: string, attributes: string[], unit: number, state: string}} Seat */
 /** @typedef {Schema<"ZoneTotals">} Zone */
-/** @typedef {Schema<"Trip">} SeatMap */
+/** @typedef {Omit<Schema<"Trip">, "seats"> & {seats: Seat[], plan: Plan, plan_url: string}} SeatMap */
 /** @typedef {Schema<"Passenger">} Passenger */
 /** @typedef {Schema<"ZoneFares">} ZoneFares */
 /** @typedef {Schema<"Booking">} Booking */

@@ -36,7 +36,7 @@ export async function showPage({ id, query, signal }) {
     "stack",
     !show.event_id && show.stops.length > 2 && stopPicker(availability),
     buyerWheelchairOption(availability),
-    seated ? seatPicker(selection, connection, signal) : zoneList(selection),
+    seated ? seatPicker(selection, connection) : zoneList(selection),
   );
   return h(
     "div",

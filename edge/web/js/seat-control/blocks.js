@@ -25,7 +25,7 @@ export function blockButton(selection) {
       await availability.refresh(0);
     };
     openDialog("Block places", submitButton("Take off sale"), submit, [
-      placeFields(seats, standing),
+      placeFields(availability, seats, standing),
       !show.event_id && h("p", "muted", stretch(availability, legs)),
       field("Reason (optional)", { name: "reason", maxlength: 80 }, "Buyers do not see this."),
     ]);
@@ -74,7 +74,10 @@ function blockTable(availability, blocks, mayEdit) {
       {
         label: "Places",
         cell: (it) =>
-          joined(describePlaces(it, it.quantity), !event_id && stretch(availability, it)),
+          joined(
+            describePlaces(availability, it, it.quantity),
+            !event_id && stretch(availability, it),
+          ),
       },
       { label: "Reason", cell: (it) => it.reason },
       ...(mayEdit ? [{ label: "Action", cell: unblock }] : []),

@@ -51,7 +51,7 @@ export function channelButton(selection) {
         "muted",
         "Only the counter or an API client that names the channel can sell these places.",
       ),
-      placeFields(seats, availability.map.zones),
+      placeFields(availability, seats, availability.map.zones),
       field("Channel name", { name: "channel", required: true, maxlength: 64 }, hint),
       field(
         "On general sale from (optional)",
@@ -83,7 +83,7 @@ export function channelList(availability, mayEdit) {
       "Channels",
       [
         { label: "Name", cell: (it) => it.name },
-        { label: "Places", cell: (it) => describePlaces(it, it.quota) },
+        { label: "Places", cell: (it) => describePlaces(availability, it, it.quota) },
         { label: "Used", cell: (it) => `${it.used}`, numeric: true },
         { label: "On general sale", cell: (it) => dateAndTime(it.release_at, timeZone) || "Never" },
         ...(mayEdit ? [{ label: "Action", cell: remove }] : []),

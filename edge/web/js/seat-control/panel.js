@@ -21,7 +21,6 @@ import { ALL_SEATS } from "./source.js";
 /** @import { Show } from "../api/types.js" */
 
 const POLL_MS = 2000;
-const STATES = { sold: "Sold", held: "Reserved", taken: "Blocked", allocated: "Channel" };
 
 /** @param {Show} show @param {boolean} mayEdit @param {AbortSignal} signal */
 export async function seatControl(show, mayEdit, signal) {
@@ -39,7 +38,7 @@ export async function seatControl(show, mayEdit, signal) {
   poll(availability, connection, signal);
   const card =
     availability.map.seats.length > 0
-      ? seatPicker(selection, connection, signal, { title: "Seats", states: STATES })
+      ? seatPicker(selection, connection, { title: "Seats", staff: true, singleSeats: true })
       : h("section", "card stack", h("div", "spread", h("h2", {}, "Places"), connection));
   card.append(occupancy(availability), mayEdit ? controls(selection) : "");
   return h(

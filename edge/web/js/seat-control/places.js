@@ -5,11 +5,18 @@ import { h } from "../ui/dom.js";
 import { field } from "../ui/form.js";
 import { count } from "../ui/format.js";
 
+/** @import { Availability } from "../show/availability.js" */
+
 const MAX_NAMED_SEATS = 20;
 
-/** @param {string[]} seats @param {import("../api/types.js").Zone[]} zones */
-export function placeFields(seats, zones) {
-  if (seats.length > 0) return h("p", {}, `${count(seats.length, "seat")}: ${seatNames(seats)}`);
+/**
+ * @param {Availability} availability
+ * @param {string[]} seats
+ * @param {import("../api/types.js").Zone[]} zones
+ */
+export function placeFields(availability, seats, zones) {
+  if (seats.length > 0)
+    return h("p", {}, `${count(seats.length, "seat")}: ${seatNames(availability, seats)}`);
   const options = zones.map(({ name }) => ({ value: name, label: name }));
   return fieldRow(
     select("Zone", { name: "zone" }, options),
@@ -17,13 +24,19 @@ export function placeFields(seats, zones) {
   );
 }
 
-/** @param {{seats: string[], zone: string | null}} places @param {number} quantity */
-export function describePlaces({ seats, zone }, quantity) {
-  return seats.length > 0 ? seatNames(seats) : `${quantity} × ${zone}`;
+/**
+ * @param {Availability} availability
+ * @param {{seats: string[], zone: string | null}} places
+ * @param {number} quantity
+ */
+export function describePlaces(availability, { seats, zone }, quantity) {
+  return seats.length > 0 ? seatNames(availability, seats) : `${quantity} × ${zone}`;
 }
 
-/** @param {string[]} seats */
-function seatNames(seats) {
+/** @param {Availability} availability @param {string[]} seats */
+function seatNames(availability, seats) {
   const more = seats.length - MAX_NAMED_SEATS;
-  return seats.slice(0, MAX_NAMED_SEATS).join(", ") + (more > 0 ? ` and ${more} more` : "");
+  return (
+    availability.seatList(seats.slice(0, MAX_NAMED_SEATS)) + (more > 0 ? ` and ${more} more` : "")
+  );
 }

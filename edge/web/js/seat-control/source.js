@@ -2,7 +2,7 @@
 
 import { hasPassed } from "../api/clock.js";
 import { staffRequest } from "../console/api.js";
-import { generalSale, legsQuery, withLayout } from "../show/source.js";
+import { generalSale, legsQuery, withPlan } from "../show/source.js";
 
 /** @import { SeatMap, Show } from "../api/types.js" */
 /** @import { Legs } from "../show/availability.js" */
@@ -49,7 +49,7 @@ export async function readMap({ id }, legs, minVersion = 0) {
     "GET",
     `${path}?${legsQuery(legs)}&min_version=${minVersion}`,
   );
-  return withLayout(data, () => staffRequest("GET", `${path}/layouts/${data.layout_id}`));
+  return withPlan(data);
 }
 
 /** @param {SeatMap} map @param {string} name */

@@ -1,5 +1,6 @@
 // A show's seat map and prices between two stops.
 
+import { Texts } from "../../picker/texts.js";
 import { hasPassed } from "../api/clock.js";
 import { dateAndTime, money } from "../ui/format.js";
 import { Observable } from "./observable.js";
@@ -9,8 +10,7 @@ import { generalSale } from "./source.js";
 /** @import { Source } from "./source.js" */
 /** @typedef {{from_stop: number, to_stop: number}} Legs */
 
-/** The number of `.zone-N` rules in seat-map.css. */
-const ZONE_COLORS = 6;
+const TEXTS = new Texts();
 
 export class Availability extends Observable {
   #requested;
@@ -149,8 +149,26 @@ export class Availability extends Observable {
   }
 
   /** @param {string} zone */
-  colorClass(zone) {
-    return `zone-${this.map.zones.findIndex(({ name }) => name === zone) % ZONE_COLORS}`;
+  color(zone) {
+    return this.map.plan.zones.find(({ name }) => name === zone)?.color;
+  }
+
+  /** A seat with its label, if it has one, for the functions of ui/seats.js. @param {string} seat */
+  place(seat) {
+    const { plan } = this.map;
+    const found = plan.seat(seat);
+    return { seat, seat_label: found?.label ? TEXTS.seat(plan, found) : undefined };
+  }
+
+  /** @param {string} seat */
+  seatText(seat) {
+    return this.place(seat).seat_label ?? seat;
+  }
+
+  /** @param {string[]} seats */
+  seatList(seats) {
+    const texts = seats.map((seat) => this.seatText(seat));
+    return texts.join(texts.some((text) => text.includes(", ")) ? "; " : ", ");
   }
 
   /** Why tickets cannot be reserved now, or an empty string. */
@@ -169,9 +187,8 @@ export class Availability extends Observable {
 }
 
 /** What a page draws only once. @param {SeatMap} map */
-function definition({ stops, zones, seats }) {
-  const places = seats.map(({ name, zone, deck, row, place }) => [name, zone, deck, row, place]);
-  return JSON.stringify([stops, zones.map(({ name }) => name), places]);
+function definition({ stops, plan_url }) {
+  return JSON.stringify([stops, plan_url]);
 }
 
 /** @param {SeatMap} map */

@@ -14,7 +14,7 @@ export function passengerList(selection) {
   selection.subscribe(() => {
     const types = offeredTypes(availability.fares, selection.passengers);
     const rows = selection.tickets.map(({ seat, zone }, index) => ({
-      label: seat ? `Passenger in ${seat}` : `Passenger ${index + 1}`,
+      label: seat ? `Passenger in ${availability.seatText(seat)}` : `Passenger ${index + 1}`,
       prices: types.map((type) =>
         money(availability.price(zone, type), availability.show.currency),
       ),

@@ -1,123 +1,68 @@
-// The seat map with its deck switch, zoom and legend.
+// A card with the seat map. The selection belongs to the page; the picker shows it.
 
-import { fill, h, setText } from "../ui/dom.js";
-import { button } from "../ui/form.js";
-import { joined } from "../ui/format.js";
-import { DeckPlan, extent } from "./deck-plan.js";
-import { arrangeDecks } from "./decks.js";
+import "../../picker/index.js";
+import { h } from "../ui/dom.js";
+import { LOCALE } from "../ui/format.js";
 
-/** @import { Deck } from "./decks.js" */
+/** @import { Choice } from "../../picker/index.js" */
+/** @import { Availability } from "./availability.js" */
 /** @import { Selection } from "./selection.js" */
 
-/** Seats drawn smaller than this are hard to tap, so zooming is offered. */
-const COMFORTABLE_SCALE = 0.7;
-/** A plan that would be smaller than this starts zoomed in. */
-const MIN_SCALE = 0.33;
-const MIN_SIDEWAYS_WIDTH_PX = 520;
+const MAX_VEHICLE_ROW = 8;
 
 /**
  * @param {Selection} selection
  * @param {HTMLElement} connection
- * @param {AbortSignal} signal
- * @param {{title?: string, states?: Record<string, string>}} [labels] `states` has the legend's
- *   entries for seats that are not free, by class.
+ * @param {object} [options]
+ * @param {string} [options.title]
+ * @param {Record<string, string>} [options.texts]
+ * @param {boolean} [options.staff] Shows why a seat is not free.
+ * @param {boolean} [options.singleSeats] Offers neither standing places nor whole tables.
  */
-export function seatPicker(selection, connection, signal, labels = {}) {
-  const { title = "Choose your seats", states = { taken: "Taken" } } = labels;
-  const { map, show } = selection.availability;
-  const isVenue = show.event_id !== null;
-  const decks = arrangeDecks(map.seats, isVenue);
-  const preferred = selection.seats[0] ?? map.seats.find((seat) => seat.state === "free");
-  let deck = decks.find(({ seats }) => seats.includes(preferred?.name)) ?? decks[0];
-  const viewport = h("div", `map-viewport ${isVenue ? "venue" : "vehicle"}`);
-  const caption = h("small", { class: "map-caption", "aria-hidden": true });
-  const zoom = button("Zoom in", () => setZoom(!viewport.classList.contains("zoomed")));
-  /** @type {DeckPlan | undefined} */
-  let plan;
-  let width = 0;
-
-  /** @param {boolean} zoomed */
-  function setZoom(zoomed) {
-    viewport.classList.toggle("zoomed", zoomed);
-    viewport.scrollLeft = (viewport.scrollWidth - viewport.clientWidth) / 2;
-    setText(zoom, zoomed ? "Zoom out" : "Zoom in");
-  }
-
-  function draw() {
-    if (plan?.deck === deck && width === viewport.offsetWidth) return;
-    width = viewport.offsetWidth;
-    const needed = Math.max(MIN_SIDEWAYS_WIDTH_PX, extent(deck.rows.length) * COMFORTABLE_SCALE);
-    const sideways = !isVenue && deck.width <= deck.rows.length && width >= needed;
-    if (plan?.deck !== deck || plan.sideways !== sideways) {
-      plan = new DeckPlan(deck, sideways, selection, caption);
-      fill(viewport, plan.element).classList.toggle("sideways", sideways);
-    }
-    zoom.hidden = width / plan.width >= COMFORTABLE_SCALE;
-    setZoom(width / plan.width < MIN_SCALE);
-  }
-
-  const resizes = new ResizeObserver(() => requestAnimationFrame(draw));
-  resizes.observe(viewport);
-  signal.addEventListener("abort", () => resizes.disconnect());
-  selection.subscribe(() => plan?.update());
-  const options = decks.map((option) =>
-    deckOption(option, option === deck, selection, () => {
-      deck = option;
-      draw();
-    }),
-  );
-  return h(
-    "section",
-    "card stack",
-    h("div", "spread", h("h2", {}, title), connection),
-    decks.length > 1 &&
-      h("div", { class: "decks", role: "radiogroup", "aria-label": "Area" }, ...options),
-    h("div", "spread", legend(selection, states), zoom),
-    isVenue && h("p", "venue-front", "Front"),
-    viewport,
-    caption,
-  );
-}
-
-/**
- * @param {Deck} deck
- * @param {boolean} checked
- * @param {Selection} selection
- * @param {() => void} onchange
- */
-function deckOption({ name, zones, seats }, checked, selection, onchange) {
-  const stock = h("small");
-  selection.subscribe(() => {
-    const free = seats.filter((seat) => selection.availability.seats.get(seat)?.state === "free");
-    setText(stock, `${free.length} free`);
+export function seatPicker(selection, connection, options = {}) {
+  const { title = "Choose your seats", texts = {}, staff, singleSeats } = options;
+  const { availability } = selection;
+  const picker = h("seatgrid-picker", {
+    "map-only": true,
+    staff,
+    vehicle: isVehicle(availability),
+    currency: availability.show.currency,
+    locale: LOCALE,
   });
-  return h(
-    "label",
-    {},
-    h("input", { type: "radio", name: "deck", checked, onchange }),
-    h("strong", {}, name),
-    h("small", {}, joined(...zones)),
-    stock,
-  );
+  picker.texts = texts;
+  availability.subscribe(() => {
+    const { plan, seats, zones, rules } = availability.map;
+    picker.plan = plan.document;
+    picker.prices = Object.fromEntries(
+      availability.fares.map(({ zone }) => [zone, availability.price(zone)]),
+    );
+    picker.availability = {
+      states: seats.map(({ state }) => state[0]),
+      zones: zones.map(({ name, totals }) => ({ name, free: totals.free })),
+      rules: { whole_units: !singleSeats && Boolean(rules.whole_units) },
+    };
+  });
+  selection.subscribe(() => {
+    const { seats, zone, quantity } = selection.choice;
+    picker.selected = seats;
+    picker.quantities = quantity ? { [zone]: quantity } : {};
+  });
+  picker.addEventListener("seatgrid-select", (event) => {
+    event.preventDefault();
+    const zone = increasedZone(selection, event.detail);
+    if (zone === undefined) selection.chooseSeats(event.detail.seats);
+    else if (!singleSeats) selection.changeQuantity(zone, 1);
+  });
+  return h("section", "card stack", h("div", "spread", h("h2", {}, title), connection), picker);
 }
 
-/** @param {Selection} selection @param {Record<string, string>} states */
-function legend({ availability }, states) {
-  /** @param {string} look @param {string} label */
-  const entry = (look, label) => h("li", {}, h("span", `swatch ${look}`), label);
-  const { zones, seats } = availability.map;
-  const seated = zones.filter((zone) => !zone.general_admission);
-  const list = h("ul", { class: "legend", "aria-label": "Legend" });
-  availability.subscribe(() =>
-    fill(
-      list,
-      ...seated.map(({ name }) =>
-        entry(availability.colorClass(name), `${name} ${availability.priceText(name)}`),
-      ),
-      entry("selected", "Selected"),
-      ...Object.entries(states).map(([look, label]) => entry(look, label)),
-      seats.some((seat) => seat.attributes.includes("accessible")) && entry("dot", "Accessible"),
-    ),
-  );
-  return list;
+/** @param {Selection} selection @param {Choice} choice */
+function increasedZone(selection, { quantities }) {
+  return Object.keys(quantities).find((zone) => quantities[zone] > selection.quantityIn(zone));
+}
+
+/** A hall can also be published without an event. @param {Availability} availability */
+function isVehicle({ show, map: { plan } }) {
+  const isNarrow = plan.rows.every(({ seats }) => seats.length <= MAX_VEHICLE_ROW);
+  return !show.event_id && isNarrow && plan.shapes.every(({ kind }) => kind !== "stage");
 }

@@ -85,19 +85,9 @@ export class Selection extends Observable {
     return this.choice.zone === zone ? this.choice.quantity : 0;
   }
 
-  /** @param {string} name */
-  toggleSeat(name) {
-    const { seats, quantity } = this.choice;
-    if (seats.includes(name)) {
-      this.#choose({ ...EMPTY, seats: seats.filter((seat) => seat !== name) }, "");
-    } else if (this.#isFree(name)) {
-      this.#choose({ ...EMPTY, seats: [...seats, name] }, quantity ? REPLACED : "");
-    }
-  }
-
   /** @param {string[]} seats */
   chooseSeats(seats) {
-    this.#choose({ ...EMPTY, seats }, "");
+    this.#choose({ ...EMPTY, seats }, this.choice.quantity ? REPLACED : "");
   }
 
   /** @param {string} zone @param {number} change */
@@ -182,7 +172,10 @@ export class Selection extends Observable {
     const free = split ? this.availability.freeWithChanges(zone) : this.availability.free(zone);
     if (lost.length > 0) {
       const kept = seats.filter((name) => this.#isFree(name));
-      this.#choose({ ...EMPTY, seats: kept }, `No longer available: ${lost.join(", ")}.`);
+      this.#choose(
+        { ...EMPTY, seats: kept },
+        `No longer available: ${this.availability.seatList(lost)}.`,
+      );
     } else if (quantity > free) {
       this.#choose(
         { ...this.choice, quantity: free },

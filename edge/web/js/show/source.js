@@ -1,6 +1,7 @@
 // Where a seat map and its prices are read from.
 
-import { request } from "../api/http.js";
+import { Plan } from "../../picker/plan.js";
+import { API_ROOT, request } from "../api/http.js";
 
 /** @import { Schema } from "#api" */
 /** @import { SeatMap, Show, ZoneFares } from "../api/types.js" */
@@ -16,11 +17,8 @@ import { request } from "../api/http.js";
 /** @type {Record<string, string>} */
 const STATES = { f: "free", h: "held", p: "paying", s: "sold", b: "blocked" };
 
-/**
- * The layout that was read last.
- * @type {{id: string, seats: Schema<"LayoutSeat">[]} | undefined}
- */
-let layout;
+/** The plan that was read last. @type {{url: string, plan: Plan} | undefined} */
+let known;
 
 /** @param {boolean} wheelchair @returns {Source} */
 export function generalSale(wheelchair) {
@@ -31,8 +29,7 @@ export function generalSale(wheelchair) {
       const path = /** @type {const} */ (
         `/shows/${show.id}/availability?${query}&min_version=${version}`
       );
-      const { data } = await request("GET", path);
-      return withLayout(data, () => request("GET", `/shows/${show.id}/layouts/${data.layout_id}`));
+      return withPlan((await request("GET", path)).data);
     },
     async fares(show, legs, version = 0) {
       const query = `${legsQuery(legs)}&min_version=${version}`;
@@ -46,12 +43,19 @@ export function legsQuery({ from_stop, to_stop }) {
   return `from_stop=${from_stop}&to_stop=${to_stop}`;
 }
 
-/**
- * @param {Schema<"SeatAvailability">} availability
- * @param {() => Promise<{data: Schema<"LayoutSeat">[]}>} readLayout
- * @returns {Promise<SeatMap>}
- */
-export async function withLayout({ trip, layout_id: id, states }, readLayout) {
-  if (layout?.id !== id) layout = { id, seats: (await readLayout()).data };
-  return { ...trip, seats: layout.seats.map((seat, n) => ({ ...seat, state: STATES[states[n]] })) };
+/** @param {Schema<"SeatAvailability">} availability @returns {Promise<SeatMap>} */
+export async function withPlan({ trip, plan_url: url, states }) {
+  if (known?.url !== url) {
+    const path = /** @type {`/plans/${string}`} */ (url.slice(API_ROOT.length));
+    known = { url, plan: Plan.of((await request("GET", path)).data) };
+  }
+  const { plan } = known;
+  const seats = plan.seats.map(({ name, zone, attributes, unit, index }) => ({
+    name,
+    zone: zone.name,
+    attributes,
+    unit,
+    state: STATES[states[index]],
+  }));
+  return { ...trip, seats, plan, plan_url: url };
 }

@@ -8,6 +8,7 @@ import { signInLink } from "../router.js";
 import { fill, h, setText } from "../ui/dom.js";
 import { button, form, submitButton } from "../ui/form.js";
 import { count, joined, money } from "../ui/format.js";
+import { seatTitle } from "../ui/seats.js";
 
 /** @import { Selection } from "./selection.js" */
 
@@ -56,7 +57,7 @@ export function selectionSummary(selection, pass, signal, page) {
       selection.chooseSeats(seats);
       submit.focus();
     };
-    fill(alternative, button(`Choose ${seats.join(", ")} instead`, choose));
+    fill(alternative, button(`Choose ${availability.seatList(seats)} instead`, choose));
     alternative.hidden = seats.length === 0;
   }
 
@@ -95,6 +96,13 @@ export function lineItems({ availability, choice, tickets, total, splitNotice })
   const note = splitNotice ? [h("li", "notice info", splitNotice)] : [];
   if (quantity) return [item(`${quantity} × ${zone}`, total), ...note];
   return tickets.map(({ seat, zone, passenger, price }) =>
-    item(joined(`Seat ${seat}`, zone, passenger !== "adult" && PASSENGER_LABELS[passenger]), price),
+    item(
+      joined(
+        seatTitle(availability.place(seat ?? "")),
+        zone,
+        passenger !== "adult" && PASSENGER_LABELS[passenger],
+      ),
+      price,
+    ),
   );
 }

@@ -38,7 +38,7 @@ export function wheelchairOption(availability, apply) {
   });
   availability.subscribe(() => {
     const text = places().some((seat) => seat.state === "free")
-      ? "Choose a place with a dot on the map, and seats for any companions."
+      ? "Choose a place with a wheelchair symbol on the map, and seats for any companions."
       : "No wheelchair place is free.";
     fill(status, availability.source.wheelchair && text);
   });

@@ -1,5 +1,6 @@
 // Prices by zone, with a quantity for general admission or the best available seats.
 
+import { tint } from "../../picker/dom.js";
 import { assign, h, setText } from "../ui/dom.js";
 import { joined } from "../ui/format.js";
 import { iconButton } from "../ui/icons.js";
@@ -43,7 +44,7 @@ function zoneRow({ name, general_admission }, selection) {
   return h(
     "li",
     "zone",
-    h("span", `swatch ${availability.colorClass(name)}`),
+    tint(h("span", "swatch"), availability.color(name)),
     h("p", {}, title, offer, stock),
     h("div", "stepper", fewer, quantity, more),
   );
