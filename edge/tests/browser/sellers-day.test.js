@@ -125,6 +125,7 @@ async function board(driver, trip, oldCodes) {
   await driver.assertSees("2 of 2 passengers checked in");
   await inspect(driver, "passengers");
 
+  await driver.press("Menu");
   await driver.follow(/^Check-in$/);
   await page.getByLabel("Trip", { exact: true }).selectOption(trip.trip_id);
   for (const code of oldCodes) {

@@ -39,9 +39,6 @@ import { select } from "./ui.js";
  * @property {{path: RegExp, page: (context: ConsoleContext) => HTMLElement | Promise<HTMLElement>}[]} routes
  */
 
-/** On a phone, a longer navigation is collapsed. */
-const MAX_OPEN_SECTIONS = 4;
-
 const SECTIONS = [
   ...fleet,
   ...halls,
@@ -84,7 +81,7 @@ export async function consoleFrame(context) {
     "div",
     "console-side",
     org && switcher(org, choices),
-    allowed.length > MAX_OPEN_SECTIONS && menuButton(),
+    org && menuButton(),
     h(
       "nav",
       { "aria-label": "Console" },
@@ -104,6 +101,7 @@ export async function consoleFrame(context) {
   );
 }
 
+/** Opens the navigation, which is collapsed on a phone. */
 function menuButton() {
   const element = h(
     "button",
