@@ -108,11 +108,14 @@ export class Plan {
     );
     /** @type {Seat[]} */
     const seats = [];
-    let [x, y] = [0, 0];
+    // The columns are second differences.
+    let [x, y, dx, dy] = [0, 0, 0, 0];
     for (const [rowIndex, row] of this.rows.entries()) {
       while (row.seats.length < rows.count[rowIndex]) {
         const index = seats.length;
-        const point = this.#point((x += columns.x[index]), (y += columns.y[index]));
+        dx += columns.x[index];
+        dy += columns.y[index];
+        const point = this.#point((x += dx), (y += dy));
         const seat = {
           index,
           name: rows.prefix[rowIndex] + columns.name[index],

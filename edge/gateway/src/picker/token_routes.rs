@@ -106,17 +106,19 @@ async fn places_by_zone(app: &App, hold: &pb::GetHoldResponse) -> Result<BTreeMa
     if hold.seats.is_empty() {
         return Ok([(hold.zone.clone(), hold.quantity)].into());
     }
-    // Prices depend on this, so a read from before an update of the layout must not be used.
-    let (trip, current) = (hold.trip_id.parse()?, ReadQuery::default().with_min_version(u64::MAX));
-    let read = app.trips.get(&trip, current, Detail::Seats, Audience::Public).await?;
-    let (names, mut counts) = (HashSet::<&String>::from_iter(&hold.seats), BTreeMap::new());
-    for seat in read.trip.seats.iter().filter(|seat| names.contains(&seat.name)) {
-        *counts.entry(seat.zone.clone()).or_default() += 1;
+    let (trip, names) = (hold.trip_id.parse()?, HashSet::<&String>::from_iter(&hold.seats));
+    // A cached read lacks the seats if the layout has just changed.
+    for query in [ReadQuery::default(), ReadQuery::default().with_min_version(u64::MAX)] {
+        let read = app.trips.get(&trip, query, Detail::Seats, Audience::Public).await?;
+        let mut counts = BTreeMap::new();
+        for seat in read.trip.seats.iter().filter(|seat| names.contains(&seat.name)) {
+            *counts.entry(seat.zone.clone()).or_default() += 1;
+        }
+        if counts.values().sum::<u32>() == places(hold) {
+            return Ok(counts);
+        }
     }
-    if counts.values().sum::<u32>() != places(hold) {
-        return Err(Code::UNAVAILABLE.error("the trip's layout is being changed; retry shortly"));
-    }
-    Ok(counts)
+    Err(Code::UNAVAILABLE.error("the trip's layout is being changed; retry shortly"))
 }
 
 /// Read a picker token's holds

@@ -25,8 +25,8 @@ def plan_seats(plan: Json) -> list[Json]:
     prefixes = [prefix for prefix, count in counted for _ in range(count)]
     whole = {
         "name": [prefix + name for prefix, name in zip(prefixes, seats["name"], strict=True)],
-        "x": accumulate(seats["x"]),
-        "y": accumulate(seats["y"]),
+        "x": accumulate(accumulate(seats["x"])),
+        "y": accumulate(accumulate(seats["y"])),
     }
     columns = seats | whole
     return [dict(zip(columns, seat, strict=True)) for seat in zip(*columns.values(), strict=True)]

@@ -71,7 +71,7 @@ struct PlanSeats {
     attributes: Vec<u32>,
     /// Seats with the same number, unless it is 0, form a unit.
     unit: Vec<u32>,
-    /// The difference from the previous seat, or from 0 for the first.
+    /// Second differences: the running sum of the running sum gives the coordinates.
     x: Vec<i64>,
     /// Likewise.
     y: Vec<i64>,
@@ -112,7 +112,6 @@ impl PlanDocument {
 
 fn columns(plan: &Plan) -> (PlanRows, PlanSeats) {
     let (mut rows, mut seats) = (PlanRows::default(), PlanSeats::default());
-    let (mut x, mut y) = (0, 0);
     for row in &plan.rows {
         let members = &plan.seats[row.seats.clone()];
         let prefix = common_prefix(members);
@@ -127,12 +126,16 @@ fn columns(plan: &Plan) -> (PlanRows, PlanSeats) {
             seats.zone.push(seat.zone);
             seats.attributes.push(seat.attributes);
             seats.unit.push(seat.unit);
-            seats.x.push(i64::from(seat.x) - x);
-            seats.y.push(i64::from(seat.y) - y);
-            (x, y) = (seat.x.into(), seat.y.into());
         }
     }
+    seats.x = differences(differences(plan.seats.iter().map(|seat| seat.x.into()))).collect();
+    seats.y = differences(differences(plan.seats.iter().map(|seat| seat.y.into()))).collect();
     (rows, seats)
+}
+
+/// Taken twice, they are close to 0 also along a curved row, and compress to less than half.
+fn differences(values: impl Iterator<Item = i64>) -> impl Iterator<Item = i64> {
+    values.scan(0, |previous, value| Some(value - std::mem::replace(previous, value)))
 }
 
 fn common_prefix(seats: &[Seat]) -> &str {
