@@ -3,8 +3,8 @@
 pub(crate) mod bundle;
 mod definition;
 pub(crate) mod feed;
-pub(crate) mod holds;
 mod geometry;
+pub(crate) mod holds;
 mod incoming;
 mod layout;
 pub(crate) mod manage;
