@@ -12,7 +12,7 @@ pub struct PlanDocument {
     seat_size: u32,
     /// The smallest x and y, then the greatest.
     bounds: Vec<i32>,
-    zones: Vec<PlanZone>,
+    zones: Vec<DocumentZone>,
     sections: Vec<PlanSection>,
     shapes: Vec<PlanShape>,
     /// The meaning of each bit of a seat's attributes, from the lowest.
@@ -22,7 +22,7 @@ pub struct PlanDocument {
 }
 
 #[derive(Serialize, ToSchema)]
-struct PlanZone {
+struct DocumentZone {
     name: String,
     color: Option<String>,
     /// Set for general admission only.
@@ -79,7 +79,7 @@ struct PlanSeats {
 
 impl PlanDocument {
     pub fn new(plan: &Plan) -> Self {
-        let zones = plan.zones.iter().map(|zone| PlanZone {
+        let zones = plan.zones.iter().map(|zone| DocumentZone {
             name: zone.name.clone(),
             color: zone.color.clone(),
             capacity: zone.capacity,
