@@ -89,6 +89,11 @@ impl Failure {
         self.detail["code"] == meaning(code).name
     }
 
+    /// The trip that refused its part of a bundle.
+    pub(crate) fn trip(&self) -> Option<TripId> {
+        TripId::new(self.detail["trip"].as_str()?).ok()
+    }
+
     /// Whether a call to the cluster failed.
     pub(crate) fn is_from_cluster(&self) -> bool {
         self.detail["code"].is_string()
@@ -246,7 +251,8 @@ fn refusal_hint(refusal: &Refusal) -> Option<String> {
     if let Some(at) = refusal.retry_at {
         parts.push(format!("try again at {}", unix_ms_text(at.as_unix_ms())));
     }
-    if refusal.requested > 0 && refusal.available < refusal.requested {
+    // The count of a closed class is not that of the free places, and its message has it.
+    if refusal.available < refusal.requested && refusal.code != Code::ClassClosed {
         parts.push(format!("{} requested, {} available", refusal.requested, refusal.available));
     }
     (!parts.is_empty()).then(|| parts.join("; "))

@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use client_sdk::ids::{CommandId, HoldId, Legs, TripId};
-use client_sdk::pb::{self, HoldState, LatePolicy};
+use client_sdk::pb::{self, Code, HoldState, LatePolicy};
 use client_sdk::{
     BeginBundlePayment, CancelBundle, ConfirmBundle, ExtendBundle, HoldBundle, Operation,
-    ReleaseBundle, new_hold_id,
+    ReleaseBundle, TripView, new_hold_id,
 };
 use serde::Serialize;
 
 use super::booking::Late;
+use super::bundle_check;
 use super::hold::Wanted;
 use super::holds::HoldView;
 use super::outcome::{Key, send_checked};
@@ -58,6 +59,8 @@ pub(crate) enum BundleCommand {
     Cancel(Target),
     /// Show a bundle and its parts.
     Show(Target),
+    /// Find bundles that a restore has left confirmed in part. Exits with 1 if there are any.
+    Check(bundle_check::Args),
 }
 
 #[derive(Debug, clap::Args)]
@@ -142,11 +145,9 @@ struct BundleView {
 impl BundleView {
     fn new(bundle: pb::Bundle, replayed: bool) -> Self {
         let part = |part: pb::GetHoldResponse| {
-            let is_missing = part.state() == HoldState::Unspecified;
+            let state = part_state(&part);
             let mut view = HoldView::from(part);
-            if is_missing {
-                "missing".clone_into(&mut view.state);
-            }
+            view.state = state;
             view
         };
         Self {
@@ -160,6 +161,13 @@ impl BundleView {
             parts: bundle.parts.into_iter().map(part).collect(),
             replayed,
         }
+    }
+}
+
+pub(super) fn part_state(part: &pb::GetHoldResponse) -> String {
+    match part.state() {
+        HoldState::Unspecified => "missing".to_owned(),
+        state => value::state_text(state),
     }
 }
 
@@ -195,26 +203,70 @@ pub(crate) async fn run(context: &Context, command: BundleCommand) -> Result<(),
         BundleCommand::Extend { target, ttl, key } => {
             let mut request = ExtendBundle::new(&target.trip, target.bundle).id(key.or_new());
             request.ttl = ttl;
-            send(context, Some(request.id), request).await
+            target.send(context, Some(request.id), request).await
         }
         BundleCommand::Pay { target, window, key } => {
             let mut request = BeginBundlePayment::new(&target.trip, target.bundle).id(key.or_new());
             request.window = window;
-            send(context, Some(request.id), request).await
+            target.send(context, Some(request.id), request).await
         }
         BundleCommand::Confirm { target, late } => {
             let late = late.map_or(LatePolicy::Unspecified, LatePolicy::from);
-            send(context, None, ConfirmBundle::new(&target.trip, target.bundle).late(late)).await
+            let request = ConfirmBundle::new(&target.trip, target.bundle).late(late);
+            target.send(context, None, request).await
         }
-        BundleCommand::Release(Target { trip, bundle }) => {
-            send(context, None, ReleaseBundle::new(&trip, bundle)).await
+        BundleCommand::Release(target) => {
+            target.send(context, None, ReleaseBundle::new(&target.trip, target.bundle)).await
         }
-        BundleCommand::Cancel(Target { trip, bundle }) => {
-            send(context, None, CancelBundle::new(&trip, bundle)).await
+        BundleCommand::Cancel(target) => {
+            target.send(context, None, CancelBundle::new(&target.trip, target.bundle)).await
         }
-        BundleCommand::Show(Target { trip, bundle }) => {
-            let bundle = context.client().await?.get_bundle(&trip, bundle).await?;
-            context.print(&BundleView::new(bundle, false))
+        BundleCommand::Show(target) => {
+            match context.client().await?.get_bundle(&target.trip, target.bundle).await {
+                Ok(bundle) => context.print(&BundleView::new(bundle, false)),
+                Err(error) => Err(target.explain(context, error.into()).await),
+            }
+        }
+        BundleCommand::Check(args) => bundle_check::run(context, args).await,
+    }
+}
+
+impl Target {
+    async fn send(
+        &self,
+        context: &Context,
+        id: Option<CommandId>,
+        request: impl Operation<Output = pb::Bundle>,
+    ) -> Result<(), Failure> {
+        let Err(failure) = send(context, id, request).await else { return Ok(()) };
+        Err(self.explain(context, failure).await)
+    }
+
+    /// Replaces the hints that are meant for a single hold.
+    async fn explain(&self, context: &Context, failure: Failure) -> Failure {
+        let Self { trip, bundle } = self;
+        let refusing = failure.trip().filter(|refusing| refusing != trip);
+        if failure.has_code(Code::UnknownHold) && refusing.is_none() {
+            return failure
+                .hint("use the id that `seatgrid bundle hold` printed, and one of its trips");
+        }
+        let ended = [Code::HoldReleased, Code::HoldExpired, Code::HoldLost, Code::HoldCancelled];
+        if refusing.is_none() && !ended.into_iter().any(|code| failure.has_code(code)) {
+            return failure;
+        }
+        let show = format!("`seatgrid bundle show {trip} {bundle}` lists the parts");
+        let refusing = refusing.as_ref().unwrap_or(trip);
+        let is_cancelled = match context.client().await {
+            Ok(client) => {
+                client.trip(refusing, TripView::default()).await.is_ok_and(|it| it.cancelled)
+            }
+            Err(_) => false,
+        };
+        match is_cancelled {
+            true => failure.hint(format!(
+                "trip {refusing} was cancelled; hold a new bundle without it; {show}"
+            )),
+            false => failure.hint(show),
         }
     }
 }

@@ -6,6 +6,7 @@ pub(crate) mod bench;
 pub(crate) mod block;
 pub(crate) mod booking;
 pub(crate) mod bundle;
+mod bundle_check;
 #[cfg(feature = "bench")]
 pub(crate) mod capacity;
 pub(crate) mod certs;

@@ -1,6 +1,7 @@
 //! Backups, archives and restores between real nodes, through directories.
 
 mod archiver;
+mod bundles;
 mod completeness;
 
 use std::fs;

@@ -42,6 +42,7 @@ bundle extend t ID --ttl 20m
 bundle pay t ID
 bundle confirm t ID
 bundle show t ID
+bundle check --since 2020-01-01T00:00:00Z
 bundle cancel t ID
 season set s --trips t
 season list

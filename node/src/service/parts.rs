@@ -25,7 +25,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Reaches the leaders of trips, on this node or another. Also serves `seatgrid.v1.Parts`.
 ///
-/// With `[auth]`, it must be used outside the task of a client's call, so that it calls as the node.
+/// With `[auth]`, it must be used outside the task of a client's call, so that it calls as the
+/// node.
 pub(crate) struct Leaders {
     forwarder: Forwarder,
 }

@@ -120,7 +120,8 @@ pub async fn confirm(
 /// Releases every part, unless the bundle is confirmed.
 pub async fn release(trips: &impl Trips, trip: &TripId, id: HoldId) -> Result<pb::Bundle, Problem> {
     let bundle = Bundle::open(trips, trip, id).await?;
-    let Some((lead, mut results)) = bundle.abort(None, false).await? else {
+    let aborted = if bundle.is_lead_behind { None } else { bundle.abort(None, false).await? };
+    let Some((lead, mut results)) = aborted else {
         return Err(Problem::new(
             Code::HoldConfirmed,
             "the bundle is confirmed; cancel it instead",
@@ -186,6 +187,9 @@ struct Bundle<'a, T> {
     order: Vec<TripId>,
     /// Why the lead part cannot be read. `lead` is then the only known part, which never decides.
     lost_lead: Option<Problem>,
+    /// Whether another part is confirmed although the lead part has no commit. Only a restore from a
+    /// backup leads to this, and the confirmed part proves the decision.
+    is_lead_behind: bool,
 }
 
 impl<'a, T: Trips> Bundle<'a, T> {
@@ -196,7 +200,16 @@ impl<'a, T: Trips> Bundle<'a, T> {
         if order.is_empty() {
             order.push(trip.clone());
         }
-        Ok(Self { trips, id, lead_trip: trip, lead, mark, order, lost_lead: None })
+        Ok(Self {
+            trips,
+            id,
+            lead_trip: trip,
+            lead,
+            mark,
+            order,
+            lost_lead: None,
+            is_lead_behind: false,
+        })
     }
 
     async fn open(trips: &'a T, trip: &TripId, id: HoldId) -> Result<Self, Problem> {
@@ -220,7 +233,9 @@ impl<'a, T: Trips> Bundle<'a, T> {
         };
         let why = match trips.run(&lead_trip, id, None, false).await {
             Ok(lead) if mark_of(&lead).is_ok_and(is_lead) => {
-                return Self::new(trips, id, lead_trip, lead);
+                let bundle = Self::new(trips, id, lead_trip, lead)?;
+                let is_lead_behind = own.is_committed() && !bundle.is_committed();
+                return Ok(Self { is_lead_behind, ..bundle });
             }
             Ok(_) => Problem::new(Code::UnknownHold, "the bundle's lead part no longer exists"),
             Err(why) if is_refusal(&why) => why,
@@ -230,7 +245,8 @@ impl<'a, T: Trips> Bundle<'a, T> {
     }
 
     fn is_committed(&self) -> bool {
-        self.mark.stage() == BundleStage::Committed
+        self.is_lead_behind
+            || self.mark.stage() == BundleStage::Committed
             || matches!(state(&self.lead), HoldState::Confirmed | HoldState::Cancelled)
     }
 

@@ -1,0 +1,102 @@
+//! `seatgrid bundle check`: finds the bundles that a restore has left confirmed in part.
+
+use std::collections::BTreeMap;
+
+use client_sdk::ids::{HoldId, TripId};
+use client_sdk::pb::{self, HoldState};
+use client_sdk::{Client, Error};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use proto::limits::MAX_PAGE_SIZE;
+use serde::Serialize;
+
+use super::bundle::part_state;
+use crate::context::Context;
+use crate::failure::{Exit, Failure};
+use crate::output::{Show, table, table_text};
+use crate::value;
+
+/// Bundles that are read at once.
+const CONCURRENT_READS: usize = 8;
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Only bundles held since this time, such as a day before the backup. Older ones can lack
+    /// parts because those were cancelled or archived.
+    #[arg(long, value_name = "TIME")]
+    since: jiff::Timestamp,
+    /// Only bundles with a confirmed part on a trip whose id starts with this prefix.
+    #[arg(long)]
+    prefix: Option<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct Report {
+    checked: usize,
+    partial: Vec<Partial>,
+}
+
+#[derive(Debug, Serialize)]
+struct Partial {
+    bundle: String,
+    /// A trip on which it is confirmed.
+    trip: String,
+    /// The state of each part that is not confirmed or cancelled, by trip.
+    unconfirmed: BTreeMap<String, String>,
+}
+
+impl Show for Report {
+    fn text(&self) -> String {
+        let (checked, count) = (self.checked, self.partial.len());
+        let summary = format!("checked {checked} confirmed bundle(s); {count} confirmed in part");
+        if self.partial.is_empty() {
+            return summary;
+        }
+        let mut table = table(["TRIP", "BUNDLE", "UNCONFIRMED PARTS"]);
+        for Partial { bundle, trip, unconfirmed } in &self.partial {
+            let parts = unconfirmed.iter().map(|(trip, state)| format!("{trip} {state}"));
+            table.add_row([trip, bundle, &Vec::from_iter(parts).join(", ")]);
+        }
+        let next = "`seatgrid bundle confirm TRIP BUNDLE` completes the parts whose places are \
+                    still free; hold the others again, or cancel the bundle";
+        format!("{}\n\n{summary}\n{next}", table_text(&table))
+    }
+}
+
+pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
+    let client = context.client().await?;
+    let request = pb::ListHoldsRequest {
+        trip_prefix: args.prefix.unwrap_or_default(),
+        states: vec![HoldState::Confirmed.into()],
+        page_size: MAX_PAGE_SIZE,
+        ..Default::default()
+    };
+    let mut bookings = std::pin::pin!(client.list_holds(request));
+    let mut bundles = BTreeMap::new();
+    while let Some(part) = bookings.try_next().await? {
+        if !part.bundle_trip_id.is_empty() && part.granted_at_ms >= value::unix_ms(args.since) {
+            let id = HoldId::from_slice(&part.hold_id).map_err(Error::from)?;
+            bundles.entry((part.bundle_trip_id, id)).or_insert(part.trip_id);
+        }
+    }
+    let checked = bundles.len();
+    let reads = stream::iter(bundles).map(|((_, id), trip)| partial(&client, trip, id));
+    let found: Vec<_> = reads.buffered(CONCURRENT_READS).try_collect().await?;
+    let report = Report { checked, partial: found.into_iter().flatten().collect() };
+    context.print(&report)?;
+    if report.partial.is_empty() { Ok(()) } else { Err(Failure::silent(Exit::Failed)) }
+}
+
+/// `None` if every part is confirmed or cancelled.
+async fn partial(client: &Client, trip: String, id: HoldId) -> Result<Option<Partial>, Error> {
+    let pb::Bundle { lead_trip_id, parts, .. } =
+        client.get_bundle(&TripId::new(&trip)?, id).await?;
+    // Without its lead part, a bundle lists only the part that was asked for.
+    let lost_lead = parts.iter().all(|part| part.trip_id != lead_trip_id);
+    let lost_lead =
+        lost_lead.then(|| pb::GetHoldResponse { trip_id: lead_trip_id, ..Default::default() });
+    let unconfirmed: BTreeMap<_, _> = (parts.iter().chain(&lost_lead))
+        .filter(|part| !matches!(part.state(), HoldState::Confirmed | HoldState::Cancelled))
+        .map(|part| (part.trip_id.clone(), part_state(part)))
+        .collect();
+    Ok((!unconfirmed.is_empty()).then(|| Partial { bundle: id.to_string(), trip, unconfirmed }))
+}

@@ -1,0 +1,126 @@
+//! Fare classes, seasons and bundles across a backup and restore.
+
+use actors::ids::{HoldId, TripId};
+use actors::seat_map::codec::{Layouts, encode_command};
+use actors::seat_map::{BundleAction, BundleStep, Command, Manage};
+use proto::pb::RunPartRequest;
+use proto::pb::parts_client::PartsClient;
+use serde_json::{Value, json};
+use tonic::transport::Channel;
+
+use super::{Site, wait_until};
+
+/// The trips of every bundle. The last one leads.
+const TRIPS: [&str; 3] = ["load-1", "load-2", "load-3"];
+
+const CHECK: &str = "bundle check --since 2020-01-01T00:00:00Z";
+
+fn id(number: u128) -> HoldId {
+    HoldId::from_u128(number).unwrap()
+}
+
+fn partial(row: u128, trip: &str, unconfirmed: Value) -> Value {
+    json!({ "bundle": id(row).to_string(), "trip": trip, "unconfirmed": unconfirmed })
+}
+
+impl Site {
+    /// Holds seat A of the row on all trips, under the row's number.
+    fn hold_bundle(&self, row: u128, ttl: &str) {
+        let (trips, id) = (TRIPS.join(","), id(row));
+        self.run(&format!("bundle hold --trips {trips} {row}A --id {id} --ttl {ttl}"));
+    }
+
+    /// Runs steps of a confirm, each on the trip with that index.
+    fn run_steps(&self, steps: &[(u128, usize, BundleAction)]) {
+        let run = async {
+            let address = format!("http://127.0.0.1:{}", self.scratch.ports.first);
+            let mut client =
+                PartsClient::new(Channel::from_shared(address).unwrap().connect_lazy());
+            for (row, trip, action) in steps.iter().cloned() {
+                let step = BundleStep::new(id(row), TripId::new(TRIPS[2]).unwrap(), action);
+                let command = Command { id: id(row).into(), body: Manage::Bundle(step).into() };
+                let request = RunPartRequest {
+                    trip_id: TRIPS[trip].into(),
+                    bundle_id: id(row).as_bytes().to_vec().into(),
+                    command: encode_command(&command, Layouts::ByDigest).into(),
+                };
+                client.run_part(request).await.unwrap();
+            }
+        };
+        tokio::runtime::Runtime::new().unwrap().block_on(run);
+    }
+
+    fn part_states(&self, row: u128) -> Vec<Value> {
+        let bundle = self.run(&format!("bundle show {} {}", TRIPS[2], id(row)));
+        bundle["parts"].as_array().unwrap().iter().map(|part| part["state"].clone()).collect()
+    }
+
+    fn classes_and_seasons(&self) -> [Value; 2] {
+        ["class list a", "season list"].map(|line| self.run(line))
+    }
+}
+
+/// Shards are copied at different moments, so each part can be from another step of a confirm. The
+/// test runs single steps to put the source into such states.
+#[test]
+fn classes_seasons_and_bundles_survive_and_partial_bundles_are_settled_or_reported() {
+    use BundleAction::{Commit, Confirm, Pin};
+    let (old, old_nodes) = Site::source(&[1]);
+    old.run("class set a saver --limit 2");
+    old.run("class set a flex --limit 5 --nested");
+    old.book("a", "1A --class saver");
+    old.run(&format!("season set s --trips {}", TRIPS.join(",")));
+    old.run(&format!("season hold s 1A --id {}", id(1)));
+    old.run(&format!("bundle confirm load-1 {}", id(1)));
+    old.run("cluster snapshot");
+    old.run("hold a 2A --cheapest");
+    (2..=8).for_each(|row| old.hold_bundle(row, if row == 7 { "1s" } else { "10m" }));
+    wait_until("bundle 7 expires", || old.part_states(7) == ["expired"; 3]);
+    old.run_steps(&[(6, 2, Confirm), (7, 0, Confirm), (8, 2, Confirm)]);
+    for (trip, row) in [("load-1", 5), ("load-2", 8)] {
+        old.run(&format!("release {trip} {}", id(row)));
+    }
+    let (expected, copy) = (old.classes_and_seasons(), old.location("copy"));
+    old.run_steps(&[
+        (2, 0, Pin(None)),
+        (3, 2, Pin(None)),
+        (3, 2, Commit),
+        (4, 2, Confirm),
+        (4, 1, Pin(None)),
+        (5, 1, Pin(None)),
+    ]);
+    old.run(&format!("backup create {copy} --max-rate 0"));
+    drop(old_nodes);
+
+    let new = Site::new("new", &[7]);
+    new.restore(7, &copy);
+    let _node = new.start(7);
+    assert_eq!(new.classes_and_seasons(), expected);
+    assert_eq!(new.run("hold a 3A --cheapest")["fare_class"], "flex");
+    new.refuse("season hold s 1A", 4, "1A");
+    // A bundle with a pinned part settles by itself.
+    for row in 1..=5 {
+        let state = if row < 5 { "confirmed" } else { "released" };
+        wait_until(&format!("bundle {row}"), || new.part_states(row) == [state; 3]);
+    }
+
+    let found = [
+        partial(6, "load-3", json!({ "load-1": "held", "load-2": "held" })),
+        partial(7, "load-1", json!({ "load-2": "expired", "load-3": "expired" })),
+        partial(8, "load-3", json!({ "load-1": "held", "load-2": "released" })),
+    ];
+    assert_eq!(new.scratch.json(CHECK, 1), json!({ "checked": 7, "partial": found }));
+    new.refuse(&format!("bundle release load-1 {}", id(7)), 4, "cancel it instead");
+    for (trip, row) in [("load-3", 6), ("load-1", 7)] {
+        new.run(&format!("bundle confirm {trip} {} --late refuse", id(row)));
+        assert_eq!(new.part_states(row), ["confirmed"; 3]);
+    }
+    new.run(&format!("bundle cancel load-3 {}", id(8)));
+    assert_eq!(new.run(CHECK), json!({ "checked": 6, "partial": [] }));
+
+    // The lead trip's copy can be older than the hold.
+    new.run("trip delete load-3 --force");
+    let lost = &new.scratch.json(CHECK, 1)["partial"][0];
+    assert_eq!(lost["unconfirmed"], json!({ "load-3": "missing" }));
+    assert_eq!(new.run("bundle check --since 2999-01-01T00:00:00Z")["checked"], 0);
+}
