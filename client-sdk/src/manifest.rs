@@ -14,7 +14,7 @@ use crate::request::wire_legs;
 
 /// Excel needs the byte order mark to read UTF-8.
 const CSV_HEADER: &str =
-    "\u{feff}seats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id\n";
+    "\u{feff}seats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id,class\n";
 
 /// The confirmed bookings of a trip.
 #[derive(Clone, Debug, PartialEq)]
@@ -104,6 +104,7 @@ impl Manifest {
                 text_cell(&booking.reference),
                 text_cell(&booking.channel),
                 HoldId::from_slice(&booking.hold_id).map(|id| id.to_string()).unwrap_or_default(),
+                text_cell(&booking.fare_class),
             ];
             writer.write_record(row).expect("rows of equal length are written to memory");
         }

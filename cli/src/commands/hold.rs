@@ -5,7 +5,8 @@ use std::time::Duration;
 use clap::ArgGroup;
 use clap::builder::NonEmptyStringValueParser;
 use client_sdk::ids::{BuyerId, HoldId, Legs, TripId};
-use client_sdk::{Held, Hold, HoldBest, HoldQuantity, HoldWith, new_hold_id};
+use client_sdk::pb::Code;
+use client_sdk::{Client, Held, Hold, HoldBest, HoldQuantity, HoldWith, TripView, new_hold_id};
 use serde::Serialize;
 
 use super::class::Fare;
@@ -154,11 +155,36 @@ impl Show for HeldView {
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let client = context.client().await?;
     let id = args.id.unwrap_or_else(new_hold_id);
+    let could_split = args.wanted.best.is_some() && !args.split;
     let request = args.wanted.into_hold(&args.trip, args.legs).id(id).split_seats(args.split);
     let request =
         request.between(args.ride.from.unwrap_or_default(), args.ride.to.unwrap_or_default());
-    let outcome = send_checked(&client, Some(id.into()), request).await?;
+    let outcome = match send_checked(&client, Some(id.into()), request).await {
+        Err(failure) if could_split => {
+            return Err(suggest_split(&client, &args.trip, args.legs, failure).await);
+        }
+        outcome => outcome?,
+    };
     let changes = named_changes(&client, &args.trip, outcome.segments()).await;
     let status = Status::of(&outcome);
     context.print(&HeldView { changes, ..HeldView::new(outcome.value, status) })
+}
+
+/// Adds a hint if no seats are free for the whole of a ride that can have several legs.
+async fn suggest_split(
+    client: &Client,
+    trip: &TripId,
+    legs: Option<Legs>,
+    failure: Failure,
+) -> Failure {
+    let lacks_seats =
+        failure.has_code(Code::InsufficientStock) || failure.has_code(Code::NotAdjacent);
+    if lacks_seats
+        && legs.is_none_or(|legs| legs.count() > 1)
+        && client.trip(trip, TripView::default()).await.is_ok_and(|trip| trip.stops.len() > 2)
+    {
+        return failure
+            .prepend_hint("if each leg has free seats, --split allows seat changes".into());
+    }
+    failure
 }

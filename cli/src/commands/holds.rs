@@ -166,6 +166,19 @@ impl HoldView {
         value::places_text(&self.seats, &self.zone, self.quantity)
     }
 
+    /// Whether it is a later segment of a split booking.
+    pub(super) fn is_segment(&self) -> bool {
+        !self.links.split_of.is_empty()
+    }
+
+    /// The id, and for a later segment the booking.
+    pub(super) fn name(&self) -> String {
+        match self.is_segment() {
+            true => format!("{} ({})", self.hold, self.links.text()),
+            false => self.hold.clone(),
+        }
+    }
+
     pub(super) fn legs(&self) -> String {
         optional(self.legs.as_ref())
     }

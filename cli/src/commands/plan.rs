@@ -138,7 +138,11 @@ impl Plan {
         let lists = tables.iter().filter(|table| !table.is_empty()).map(table_text);
         let dropped = non_zero(self.waitlist_dropped.into())
             .map(|count| format!("dropped from the waitlist: {count}"));
-        Vec::from_iter([head].into_iter().chain(lists).chain(dropped)).join("\n\n")
+        let moved = self.moves.iter().map(|one| &one.hold);
+        let mut holds = moved.chain(self.retimings.iter().map(|one| &one.hold));
+        let segments = (holds.any(HoldView::is_segment))
+            .then(|| "each segment of a split booking is counted".to_owned());
+        Vec::from_iter([head].into_iter().chain(lists).chain(segments).chain(dropped)).join("\n\n")
     }
 
     fn move_table(&self) -> Table {
@@ -152,7 +156,7 @@ impl Plan {
                 (None, seats) if lost_attributes.is_empty() => seats,
                 (None, seats) => format!("{seats} (no longer {})", lost_attributes.join(", ")),
             };
-            table.add_row([&hold.hold, &hold.state, &hold.buyer, &hold.places(), &after]);
+            table.add_row([&hold.name(), &hold.state, &hold.buyer, &hold.places(), &after]);
         }
         table
     }
@@ -187,7 +191,13 @@ impl Plan {
         for one in &self.retimings {
             let departure = change(one.departure_ms, one.new_departure_ms);
             let arrival = change(one.arrival_ms, one.new_arrival_ms);
-            table.add_row([&one.hold.hold, &one.hold.state, &one.hold.buyer, &departure, &arrival]);
+            table.add_row([
+                &one.hold.name(),
+                &one.hold.state,
+                &one.hold.buyer,
+                &departure,
+                &arrival,
+            ]);
         }
         table
     }

@@ -2,7 +2,8 @@
 
 use clap::Subcommand;
 use client_sdk::ids::{HoldId, TripId};
-use client_sdk::{HoldSeason, new_hold_id, pb};
+use client_sdk::pb::{self, Code};
+use client_sdk::{HoldSeason, new_hold_id};
 use serde::Serialize;
 use serde_json::json;
 
@@ -152,13 +153,26 @@ pub(crate) async fn run(context: &Context, command: SeasonCommand) -> Result<(),
             let HoldArgs { name, wanted, trips, id } = *args;
             let id = id.unwrap_or_else(new_hold_id);
             let request = HoldSeason::new(wanted.into_hold(&name, None)).id(id).trips(trips);
-            bundle::send(context, Some(id.into()), request).await
+            let held = bundle::send(context, Some(id.into()), request).await;
+            held.map_err(|failure| suggest_trips(failure, &name))
         }
         SeasonCommand::Delete { name } => {
             context.client().await?.delete_season(name.as_str()).await?;
             let result = json!({ "done": "season deleted", "season": name.as_str() });
             context.output.done(&format!("season {name} deleted"), &result)
         }
+    }
+}
+
+/// Adds a hint if one date, which may have passed or changed, prevents the whole season.
+fn suggest_trips(failure: Failure, season: &TripId) -> Failure {
+    let codes = [Code::SaleClosed, Code::TripNotFound, Code::NotSupported];
+    match failure.trip().filter(|_| codes.into_iter().any(|code| failure.has_code(code))) {
+        Some(trip) => failure.hint(format!(
+            "name the other dates with --trips to leave out {trip}; \
+             `seatgrid season list --prefix {season}` shows them"
+        )),
+        None => failure,
     }
 }
 
@@ -169,7 +183,8 @@ async fn show(context: &Context, args: ShowArgs) -> Result<(), Failure> {
         seats: args.seats,
         channel: args.channel.unwrap_or_default(),
     };
-    let found = context.client().await?.get_season(request).await?;
+    let found = context.client().await?.get_season(request).await;
+    let found = found.map_err(|error| suggest_trips(error.into(), &args.name))?;
     let zone = |pb::SeasonZone { zone, general_admission, capacity, free }| Zone {
         zone,
         general_admission,

@@ -28,7 +28,7 @@ async fn bundles_and_season_tickets_get_all_their_trips_or_none() {
         bundle release a #1 | 4 | cancel it instead
         bundle cancel a #1 | 0 | state cancelled
         bundle confirm a #1 | 4 | has been cancelled
-        bundle show a #9 | 3
+        bundle show a #9 | 3 | `seatgrid bundle hold` printed
         season set s --trips a,b
         season list | 0 | s a,b
         season show s --seats | 0 | Standard 50 49 | free seats 1B 1C
@@ -40,6 +40,12 @@ async fn bundles_and_season_tickets_get_all_their_trips_or_none() {
         bundle show b #2 | 0 | state confirmed | a cancelled | b confirmed
         season show s | 0 | Standard 50 47
         season show s --trips a | 0 | counted a | Standard 50 49
+        trip open c --layout coach-50.json
+        season set s --trips b,c
+        season hold s 8A --id #3
+        trip cancel c
+        bundle confirm b #3 | 4 | trip c was cancelled | seatgrid bundle show b
+        season hold s 8B | 4 | --trips to leave out c
         season delete s
         season show s | 3 | season list",
     );

@@ -12,6 +12,7 @@ async fn classes_limit_holds_and_waitlist_offers() {
     operator.script(
         "trip open t --layout compartment-coach.json --stops A,B,C
         class set t Saver --limit 2
+        hold t --best 3 --cheapest | 4 | class Saver has only 2 left | !available
         class set t Flex
         hold t 5A 5B --cheapest --id #1 | 0 | class Saver
         hold t 5A 5B --cheapest --id #1 | 0 | class Saver | replayed
@@ -76,14 +77,16 @@ async fn selection_rules_outlast_updates_and_a_split_booking_is_one_passenger() 
         hold s 1A 1B 2A 2B 3A 3B
         hold s 4A --legs 1..2
         hold s 4B --legs 0..1
-        hold s --best 1 --zone Compartment | 4
-        hold s --best 1 --zone Compartment --split --id #1 | 0 | seats 4A | change to 4B at Bonn
+        hold s --best 1 --zone Compartment | 4 | --split allows
+        class set s Saver
+        hold s --best 1 --zone Compartment --split --cheapest --id #1 | 0 | seats 4A | change to 4B at Bonn
         confirm s #1 | 0 | 4A on 0..1, 4B on 1..2
         lookup s #1 | 0 | change to 4B at Bonn
         holds s | 0 | segment of
         trip manifest s | 0 | bookings 1 | places 1 | 4A Ulm Kiel | change to 4B at Bonn
         trip manifest s --legs 1..2 | 0 | bookings 1 | 4A Ulm Kiel | change to 4B at Bonn
-        trip manifest s --csv | 0 | 4A; change to 4B at Bonn
+        trip manifest s --csv | 0 | 4A; change to 4B at Bonn | hold_id,class | ,\"Saver\"
+        trip swap-vehicle s --layout coach-50.json --dry-run | 0 | (segment of | each segment
         swap s #1 --give 4A --take 5A | 4
         cancel s #1
         trip manifest s | 0 | bookings 0",

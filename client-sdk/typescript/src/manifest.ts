@@ -11,7 +11,7 @@ import { getHold, getTrip, listHolds, READ_ATTEMPTS } from "./queries.js";
 
 /** Excel needs the byte order mark to read UTF-8. */
 const CSV_HEADER =
-  "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id\n";
+  "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id,class\n";
 
 /** The words that a spreadsheet accepts in a date, time or boolean. */
 const VALUE_WORDS = new Set(
@@ -104,6 +104,7 @@ export function manifestCsv({ bookings }: Manifest): string {
       Math.max(seats.length, quantity),
       ...[origin, destination, buyerId, reference, channel].map(textCell),
       `"${booking.holdId}"`,
+      textCell(booking.fareClass ?? ""),
     ];
     return `${cells.join(",")}\n`;
   });

@@ -9,7 +9,7 @@ from seatgrid._definition import Stop
 from seatgrid._views import HoldInfo, Trip
 
 # Excel needs the byte order mark to read UTF-8.
-_HEADER = "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id\n"
+_HEADER = "\ufeffseats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id,class\n"
 _FORMULA_STARTS = tuple("=+-@'\uff1d\uff0b\uff0d\uff20")
 _VALUE_WORD = re.compile(
     "am|pm|true|false|jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?"
@@ -47,7 +47,8 @@ class Manifest:
             places = map(_text_cell, (seats, it.zone))
             texts = origin.name, destination.name, it.buyer, it.reference, it.channel
             count = len(it.seats) or it.quantity
-            writer.writerow([*places, count, *map(_text_cell, texts), str(it.id)])
+            fare_class = _text_cell(it.fare_class)
+            writer.writerow([*places, count, *map(_text_cell, texts), str(it.id), fare_class])
         return _HEADER + output.getvalue()
 
 
