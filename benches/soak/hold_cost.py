@@ -92,8 +92,8 @@ def hold(trip: str, seat: int) -> dict[str, Any]:
 class Pipeline:
     """A stream with one message of commands in flight."""
 
-    def __init__(self) -> None:
-        inventory = Inventory(f"127.0.0.1:{CLIENT + 1}")
+    def __init__(self, node: int = 1) -> None:
+        inventory = Inventory(f"127.0.0.1:{CLIENT + node}")
         method = inventory.service.FindMethodByName("Pipeline")
         self.request = message_factory.GetMessageClass(method.input_type)
         self.messages: queue.SimpleQueue[bytes] = queue.SimpleQueue()

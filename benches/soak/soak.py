@@ -12,6 +12,7 @@ from typing import Any
 from reflect import Inventory
 
 from backup import backup
+from class_cost import class_cost
 from feed import check_deliveries
 from growth import growth
 from hold_cost import hold_cost
@@ -172,7 +173,7 @@ def archiving(binary: Path) -> None:
 
 
 if __name__ == "__main__":
-    imported = (hold_cost, growth, move_cost, backup, tls_cost, noisy_tenant)
+    imported = (hold_cost, class_cost, growth, move_cost, backup, tls_cost, noisy_tenant)
     runs: dict[str, Callable[[Path], None]] = {
         run.__name__.replace("_", "-"): run
         for run in (rush, consumer, feed_cost, listing, archiving, *imported)
