@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use csv::StringRecord;
+use unicode_normalization::UnicodeNormalization as _;
 
 use super::attribute::Attributes;
 use super::builder::{Builder, canonical, check_count, check_name};
@@ -83,7 +84,7 @@ impl<'a> Header<'a> {
             let source = &self.table.as_bytes()[lines.offset..reader.position().byte() as usize];
             check_quotes(&record, source, line)?;
             let cell = |column: Option<usize>| {
-                column.and_then(|column| record.get(column)).unwrap_or_default().trim()
+                value(column.and_then(|column| record.get(column)).unwrap_or_default())
             };
             let cells = [self.section, Some(self.row), Some(self.seat), self.zone].map(cell);
             let header = header.get_or_insert_with(|| cells.map(str::to_owned));
@@ -136,6 +137,12 @@ fn cells(line: &str, delimiter: u8) -> StringRecord {
     reader(line, delimiter).into_records().next().and_then(Result::ok).unwrap_or_default()
 }
 
+/// A cell without surrounding space. The whole number `12.0` is `12`.
+fn value(cell: &str) -> &str {
+    let cell = cell.trim();
+    cell.strip_suffix(".0").filter(|digits| number(digits).is_some()).unwrap_or(cell)
+}
+
 fn heading(cell: &str) -> String {
     cell.chars().filter(|it| it.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
@@ -155,6 +162,19 @@ struct SeatList {
     sections: Groups<Groups<Vec<Listed>>>,
     /// The line of each seat name, by canonical form.
     lines: HashMap<String, u32>,
+    section_spellings: Spellings,
+    zone_spellings: Spellings,
+}
+
+/// The first spelling of each name, ignoring case and compatibility forms such as full width.
+#[derive(Default)]
+struct Spellings(HashMap<String, String>);
+
+impl Spellings {
+    fn first(&mut self, name: &str) -> &str {
+        let folded = name.nfkc().collect::<String>().to_lowercase();
+        self.0.entry(folded).or_insert_with(|| name.to_owned())
+    }
 }
 
 struct Listed {
@@ -197,7 +217,8 @@ impl SeatList {
         check_name("row", row, MAX_DISPLAY_LABEL_BYTES, at)?;
         check_name("seat", label, MAX_SEAT_NAME_BYTES, at)?;
         let zone = if zone.is_empty() { DEFAULT_ZONE } else { zone };
-        let zone = self.builder.numbered_or_new(zone, at)?;
+        let zone = self.builder.numbered_or_new(self.zone_spellings.first(zone), at)?;
+        let section = self.section_spellings.first(section);
         let (index, rows) = self.sections.entry(section);
         let name = match format!("{section}-{row}-{label}") {
             _ if section.is_empty() => format!("{row}-{label}"),

@@ -1,6 +1,6 @@
 //! Builds a plan from seats and their geometry, which may be absent or incomplete.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use proto::pb;
 
@@ -33,6 +33,7 @@ pub(super) fn plan<'a>(
         Plan { seat_size, bounds: [0; 4], zones, sections, rows, seats: Vec::new(), shapes };
     let sections = add_seats(&mut plan, seats, geometry);
     plan.shapes.extend(geometry.shapes.iter().filter_map(|it| shape(it, &plan.zones, &sections)));
+    make_labels_unique(&mut plan);
     if geometry.x.is_empty() {
         arrange::place_seats(&mut plan);
     } else {
@@ -83,6 +84,27 @@ fn add_seats(
         plan.rows.push(Row { section, label, seats: start..plan.seats.len() });
     }
     sections
+}
+
+/// Ensures that no two seats are shown by the same labels. A second row `A` with a seat `1` in one
+/// section becomes `A (2)`, and a seat whose labels still repeat is shown by its name.
+fn make_labels_unique(plan: &mut Plan) {
+    let mut rows = HashMap::<(&str, String), (HashSet<String>, usize)>::new();
+    for row in &mut plan.rows {
+        let section = plan.sections[row.section].label.as_str();
+        let seats = &mut plan.seats[row.seats.clone()];
+        let (taken, repeats) = rows.entry((section, row.label.clone())).or_default();
+        if !row.label.is_empty() && seats.iter().any(|seat| taken.contains(&seat.label)) {
+            *repeats += 1;
+            row.label = format!("{} ({})", row.label, *repeats + 1);
+        }
+        let (taken, _) = rows.entry((section, row.label.clone())).or_default();
+        for seat in seats.iter_mut().filter(|seat| !seat.label.is_empty()) {
+            if !taken.insert(seat.label.clone()) {
+                seat.label.clear();
+            }
+        }
+    }
 }
 
 fn add_outlines(plan: &mut Plan) {

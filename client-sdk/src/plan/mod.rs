@@ -74,7 +74,8 @@ pub struct Section {
 pub struct Row {
     /// Index into [`Plan::sections`].
     pub section: usize,
-    /// May be empty.
+    /// May be empty. It ends in a number, as in `A (2)`, if its seats would otherwise have the
+    /// labels of an earlier row's.
     pub label: String,
     /// Indexes into [`Plan::seats`].
     pub seats: Range<usize>,

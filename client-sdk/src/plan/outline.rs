@@ -86,8 +86,8 @@ fn arc(from: Point, to: Point, centres: &[Point], size: f64) -> Option<Vec<Point
         (from[0] + to[0]) / 2.0 + (to[1] - from[1]) * offset,
         (from[1] + to[1]) / 2.0 - (to[0] - from[0]) * offset,
     ];
-    let on_arc = centres.iter().filter(|seat| distance(**seat, centre) < radius + size / 2.0);
-    let seats = on_arc.count();
+    let reach = radius + TOLERANCE * size;
+    let seats = centres.iter().filter(|seat| distance(**seat, centre) < reach).count();
     let dense = 2.0 * half_angle * radius <= seats as f64 * MAX_ARC_PITCH * size;
     if seats < MIN_ARC_SEATS || !dense || radius < 2.0 * size {
         return None;

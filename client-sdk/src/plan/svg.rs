@@ -51,7 +51,8 @@ impl Display for Svg<'_> {
             self.polygon(f, &section.outline, r##"fill="#f1f5f9" stroke="#cbd5e1""##)?;
         }
         plan.shapes.iter().try_for_each(|shape| self.shape(f, shape, font))?;
-        plan.rows.iter().try_for_each(|row| self.row(f, row))?;
+        let draw_row = if self.is_overview() { Self::dots } else { Self::row };
+        plan.rows.iter().try_for_each(|row| draw_row(self, f, row))?;
         if plan.sections.len() > 1 {
             plan.sections.iter().try_for_each(|section| self.section_label(f, section, font))?;
         }
@@ -120,6 +121,22 @@ impl Svg<'_> {
         text(f, centre(bounds), font, if tinted { INK } else { ink_on(fill) }, &shape.label)
     }
 
+    /// Draws a row as zero-length lines with round ends, which render much faster than circles.
+    fn dots(&self, f: &mut Formatter<'_>, row: &Row) -> fmt::Result {
+        for seats in self.plan.seats[row.seats.clone()].chunk_by(|a, b| a.zone == b.zone) {
+            let (color, size) = (Escaped(self.color(seats[0].zone)), Units(self.size));
+            write!(
+                f,
+                r#"<path stroke="{color}" stroke-width="{size}" stroke-linecap="round" d=""#
+            )?;
+            for seat in seats {
+                write!(f, "M{} {}h0", Units(seat.x.into()), Units(seat.y.into()))?;
+            }
+            writeln!(f, r#""/>"#)?;
+        }
+        Ok(())
+    }
+
     fn row(&self, f: &mut Formatter<'_>, row: &Row) -> fmt::Result {
         let at = |seat: usize| to_float([self.plan.seats[seat].x, self.plan.seats[seat].y]);
         for index in row.seats.clone() {
@@ -128,11 +145,11 @@ impl Svg<'_> {
             circle(f, at(index), self.size / 2.0, color, &self.plan.seat_text(index))?;
             let label = if seat.label.is_empty() { &seat.name } else { &seat.label };
             let font = fitted(label, 0.85 * self.size, 0.5 * self.size);
-            if !self.is_overview() && font >= self.size / 5.0 {
+            if font >= self.size / 5.0 {
                 text(f, at(index), font, ink_on(color), label)?;
             }
         }
-        if self.is_overview() || row.seats.len() < 2 || has_noun(&row.label) {
+        if row.seats.len() < 2 || has_noun(&row.label) {
             return Ok(());
         }
         // The label continues the row beyond its first seat.
@@ -147,7 +164,9 @@ impl Svg<'_> {
         let ([x, y], [width, height]) = (centre(bounds), bounds.size());
         if !self.is_overview() {
             let font = font.min(1.2 * self.size);
-            let top = top_at(&section.outline, x).unwrap_or(bounds.min[1]);
+            let half = characters(&section.label) * CHARACTER_WIDTH * font / 2.0;
+            let tops = [x - half, x, x + half].map(|x| top_at(&section.outline, x));
+            let top = tops.into_iter().flatten().reduce(f64::min).unwrap_or(bounds.min[1]);
             return text(f, [x, top - 0.8 * font], font, INK, &section.label);
         }
         // `Section 101` is shown as `101`.

@@ -34,12 +34,13 @@ fn every_way_of_saving_it_gives_the_same_layout() {
             format!("\u{feff}{}", LIST.replace(',', "\t")).encode_utf16().flat_map(bytes),
         )
     };
-    let variants: [Vec<u8>; 9] = [
+    let variants: [Vec<u8>; 10] = [
         format!("\u{feff}{}", LIST.replace('\n', "\r\n")).into(),
         LIST.replace('\n', "\r").into(),
         format!("sep=;\n{}", LIST.replace(',', ";")).into(),
         format!("\n,,,\n{},,,\n{}", LIST.replace('\n', "\n\n"), "Section,Row,Seat,Zone").into(),
         LIST.replace(',', " , ").into(),
+        LIST.replace("Bühne,A,2,Café", "BU\u{308}HNE,A,2.0,ｃafé").into(),
         utf16(u16::to_le_bytes),
         utf16(u16::to_be_bytes),
         LIST.chars().map(|it| if it == '€' { 0x80 } else { it as u8 }).collect(),

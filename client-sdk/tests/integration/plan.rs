@@ -1,6 +1,6 @@
 //! Plans: automatic arrangement, outlines and SVG.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::path::Path;
 
 use seatgrid_client_sdk::layout::LayoutDocument;
@@ -28,8 +28,10 @@ fn contains(polygon: &[Point], [x, y]: Point) -> bool {
     polygon.iter().zip(polygon.iter().cycle().skip(1)).filter(crosses).count() % 2 == 1
 }
 
-/// No two seats coincide, and each lies within the bounds and the outline of its section.
+/// No two seats share a position or text, and each lies within the bounds and its section.
 fn assert_drawable(plan: &Plan) {
+    let texts: HashSet<String> = (0..plan.seats.len()).map(|seat| plan.seat_text(seat)).collect();
+    assert_eq!(texts.len(), plan.seats.len());
     let ([left, top, right, bottom], mut cells) = (plan.bounds, HashSet::new());
     for seat in &plan.seats {
         let (x, y, name) = (seat.x, seat.y, &seat.name);
@@ -133,6 +135,17 @@ fn a_floor_that_covers_another_moves_aside_with_its_areas() {
 }
 
 #[test]
+fn seats_with_the_same_labels_are_told_apart() {
+    let plan = plan(
+        r#"{"name": "A", "zones": [{"name": "Z"}], "seat_size": 20, "seat_name": "{place}.{number}",
+        "rows": [{"row": "A", "pattern": "1"}, {"row": "A", "pattern": "2"},
+                 {"row": "A", "pattern": "1 1"}]}"#,
+    );
+    let texts = [0, 1, 2, 3].map(|seat| plan.seat_text(seat));
+    assert_eq!(texts, ["Row A, seat 1", "Row A, seat 2", "Row A (2), seat 1", "1.4"]);
+}
+
+#[test]
 fn labels_stay_text_in_svg() {
     let markup = r#"</text><script>\"&\uffff"#;
     let svg = plan(&format!(
@@ -153,26 +166,25 @@ fn real_feed_of_a_stadium_plan_keeps_its_positions() {
     let text = std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path:?}: {error}"));
     let file: Value = serde_json::from_str(&text).expect("the plan is JSON");
     let items = |object: &Value, key: &str| object[key].as_array().cloned().unwrap_or_default();
-    let mut expected = HashMap::new();
+    // Its ids repeat, so seats are compared by their position in hundredths and their number.
+    let mut expected = Vec::new();
     for zone in items(&file, "zones") {
         for row in items(&zone, "rows") {
             for seat in items(&row, "seats") {
-                let sum = |axis: &str| -> f64 {
-                    [&zone, &row, &seat].iter().filter_map(|it| it["position"][axis].as_f64()).sum()
-                };
-                let id = seat["seat_guid"].as_str().unwrap_or_default().to_owned();
-                expected.insert(id, ([sum("x"), sum("y")], seat["seat_number"].clone()));
+                let [x, y] = ["x", "y"].map(|axis| {
+                    let offsets = [&zone, &row, &seat].map(|it| it["position"][axis].as_f64());
+                    (offsets.into_iter().flatten().sum::<f64>() * 100.0).round() as i32
+                });
+                expected.push((x, y, seat["seat_number"].as_str().unwrap_or_default().to_owned()));
             }
         }
     }
     let document = LayoutDocument::parse("plan.json", &text).expect("the plan is valid");
-    let geometry = document.geometry.as_ref().expect("the plan has a geometry");
-    assert_eq!(geometry.x.len(), expected.len());
-    for (index, seat) in document.layout.seats().enumerate() {
-        let ([x, y], number) = &expected[&seat.name];
-        assert!((f64::from(geometry.x[index]) / 100.0 - x).abs() < 0.01, "{}", seat.name);
-        assert!((f64::from(geometry.y[index]) / 100.0 - y).abs() < 0.01, "{}", seat.name);
-        assert_eq!(*number, geometry.seat_labels[index]);
-    }
     assert_drawable(&document.plan());
+    let pb::Geometry { x, y, seat_labels, .. } = *document.geometry.expect("a geometry");
+    let seats = x.into_iter().zip(y).zip(seat_labels);
+    let mut found = Vec::from_iter(seats.map(|((x, y), label)| (x, y, label)));
+    found.sort();
+    expected.sort();
+    assert_eq!(found, expected);
 }
