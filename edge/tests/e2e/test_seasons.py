@@ -15,7 +15,9 @@ class Ticket(Journey):
 
     def __init__(self, shop, season, user=None, **places):
         self.shop, self.shows, self.user = shop, season["shows"], user or shop.user()
-        self.reserve = partial(self.user.keyed().post, f"season-tickets/{season['id']}/reserve", **places)
+        self.reserve = partial(
+            self.user.keyed().post, f"season-tickets/{season['id']}/reserve", **places
+        )
         self.reserved = ok(self.reserve(), 201)
         self.id, self.path = self.reserved["id"], f"journeys/{self.reserved['id']}"
         self.booking_ids = [booking["id"] for booking in self.reserved["bookings"]]
@@ -69,7 +71,9 @@ def test_a_season_ticket_passes_the_waiting_room_and_the_limits(sqlite_shop):
     shows = weekly_shows(org, waiting_room=True)
     path = f"season-tickets/{new_season(org, shows)['id']}/reserve"
     ok(org.owner.put("operator/fraud", limits={"unpaid_tickets": 5}))
-    assert refused(user.post(path, seats=["1A"]), 429, "QUEUE_REQUIRED")["show_id"] == shows[0]["id"]
+    assert (
+        refused(user.post(path, seats=["1A"]), 429, "QUEUE_REQUIRED")["show_id"] == shows[0]["id"]
+    )
     ok(user.post("queue/join", show_id=shows[0]["id"]))
     status = partial(user.get, "queue/status", show_id=shows[0]["id"])
     user = user.header("Queue-Token", until(lambda: ok(status())["queue_token"]))
@@ -87,7 +91,9 @@ def test_a_season_is_checked_audited_and_outlives_its_copy_in_the_cluster(sqlite
     assert invalid(create(**season_request(shows, prices=PRICES[1:])))["field"] == "prices"
     not_found(create(**season_request([shows[0], shop.show()])))
     other = shop.trip(trip_id=f"{org.trip_prefix}other", layout=REPLACEMENT).id
-    other = ok(shop.admin.post("shows", trip_id=other, currency="EUR", prices=[{"amount": 900}]), 201)
+    other = ok(
+        shop.admin.post("shows", trip_id=other, currency="EUR", prices=[{"amount": 900}]), 201
+    )
     assert create(**season_request([shows[0], other])).json()["error"]["code"] == "NOT_SUPPORTED"
     assert ok(org.owner.get("catalog/seasons")) == []
 

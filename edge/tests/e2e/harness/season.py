@@ -17,7 +17,11 @@ def weekly_shows(org, count=3, **trip):
 
 
 def season_request(shows, **fields):
-    return {"title": "Winter", "show_ids": [show["id"] for show in shows], "prices": PRICES} | fields
+    return {
+        "title": "Winter",
+        "show_ids": [show["id"] for show in shows],
+        "prices": PRICES,
+    } | fields
 
 
 def new_season(org, shows):

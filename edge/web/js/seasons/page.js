@@ -99,7 +99,15 @@ function seasonSource({ id, prices }) {
       return { ...map, seats, zones, totals: { ...map.totals, free } };
     },
     fares: async () =>
-      prices.map(({ zone, amount }) => ({ zone, available: 0, prices: { adult: amount } })),
+      prices.map(({ zone, amount }) => ({
+        zone,
+        available: 0,
+        available_with_changes: null,
+        classes: null,
+        estimated: null,
+        prices: { adult: amount },
+        regular_prices: null,
+      })),
   };
 }
 
