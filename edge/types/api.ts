@@ -8,11 +8,14 @@ type Schemas = components["schemas"];
 
 /** The optional fields that the shop's routes omit when empty. They send all others, as null. */
 type Omitted =
+  | "available_with_changes"
+  | "classes"
   | "estimated"
   | "id"
   | "matches"
   | "other_returns"
   | "platform"
+  | "regular_prices"
   | "source_key"
   | "station"
   | "total_capped"

@@ -16,6 +16,7 @@ import { count, dateAndTime, joined } from "../ui/format.js";
 import { backLink, statusCard } from "../ui/layout.js";
 
 /** @typedef {import("#api").Schema<"Season">} Season */
+/** @typedef {import("../api/types.js").ZoneFares["prices"]} Prices */
 
 /** @param {import("../router.js").PageContext} context */
 export async function seasonPage({ id, signal }) {
@@ -102,11 +103,7 @@ function seasonSource({ id, prices }) {
       prices.map(({ zone, amount }) => ({
         zone,
         available: 0,
-        available_with_changes: null,
-        classes: null,
-        estimated: null,
-        prices: { adult: amount },
-        regular_prices: null,
+        prices: /** @type {Prices} */ (/** @type {Record<string, number>} */ ({ adult: amount })),
       })),
   };
 }
