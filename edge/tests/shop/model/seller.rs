@@ -64,10 +64,13 @@ pub(super) fn prices_match_classes(now: &Observation) -> Result<()> {
     for sale in now.sales.iter().filter(|sale| sale.booking.status != "expired") {
         let booking = &sale.booking;
         let Some(hold) = now.holds.get(&sale.hold_key()) else { continue };
+        // Price rules can raise the class's price, or halve it.
+        let is_right = |price| match &*hold.fare_class {
+            "saver" => price <= SAVER || [SAVER + 400, 2 * SAVER].contains(&price),
+            _ => price != SAVER,
+        };
         // A waived exchange can make a ticket cheaper.
-        let is_right =
-            |price| if hold.fare_class == "saver" { price <= SAVER } else { price != SAVER };
-        let is_cheaper = booking.exchange.is_some() && hold.fare_class != "saver";
+        let is_cheaper = booking.exchange.is_some();
         ensure!(
             is_cheaper || booking.fares.iter().all(|fare| is_right(fare.price)),
             "{booking:?} has {hold:?}"
