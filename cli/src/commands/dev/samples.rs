@@ -112,7 +112,11 @@ pub(super) async fn publish(
         let prices =
             sample.prices.iter().map(|&(zone, base, leg)| Price::new(Some(zone), base, leg));
         let offer = Offer::new("EUR", prices.collect(), sample.waiting_room)?;
-        operator.publish(trip, &offer, sample.venue.map(|_| sample.id)).await?;
+        match operator.publish(trip, &offer, sample.venue.map(|_| sample.id)).await {
+            // The directory was restored, and only a running edge reconciles it.
+            Err(error) if error.code.name == "RECONCILING" => break,
+            published => published?,
+        };
     }
     Ok(())
 }
