@@ -42,3 +42,13 @@ def test_trips_take_what_has_changed_in_the_classes_of_their_schedule(shop):
         assert invalid(owner.post("operator/schedules", **body, classes=bad))["field"] == "classes"
     fleet.edit(schedule, body | {"classes": []})
     assert [classes(show) for show in shows] == [[]] * 3
+
+
+def test_a_ride_uses_no_class_that_gives_it_no_discount(shop):
+    owner = shop.org().owner
+    show = Fleet(owner).trip(prices=[{"amount": 0, "per_leg": 600}])
+    ok(owner.put(f"operator/seat-maps/{show['id']}/classes/saver", amount=999, limit=1))
+    short = {"from_stop": 0, "to_stop": 1}
+    assert "classes" not in ok(shop.public.get(f"shows/{show['id']}/fares", **short))[0]
+    assert ok(shop.user().reserve(show, "1A", **short), 201)["amount"] == 600
+    assert ok(shop.user().reserve(show, "1B"), 201)["amount"] == 999

@@ -8,6 +8,7 @@ use base::time::Time;
 use client_sdk::ids::{HoldId, Legs};
 use client_sdk::pb;
 use client_sdk::pb::pipeline_command::Command;
+use gateway::inventory::cache::{Audience, Detail, ReadQuery};
 use gateway::inventory::holds::{self, HoldRequest};
 use gateway::inventory::views::Entitlement;
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,7 @@ use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
 use crate::app::App;
-use crate::catalog::classes::REGULAR;
+use crate::catalog::classes::{REGULAR, is_discount};
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::{self, Show};
 use crate::orders::bookings;
@@ -86,6 +87,8 @@ pub struct Quote {
     pub fares: Fares,
     /// The class that the cluster has granted.
     pub(super) fare_class: Option<String>,
+    /// The highest ordinary fare of the places, if the hold is to ask for a class below it.
+    class_below: Option<i64>,
 }
 
 impl Item {
@@ -181,13 +184,39 @@ impl Item {
         Ok(Quote { fare_class: (!class.is_empty()).then(|| class.to_owned()), ..quote })
     }
 
+    /// Asks for no class if only those without a discount have room, as the cluster would take one.
+    pub(super) async fn skip_full_fare_classes(&self, app: &App, quote: &mut Quote) {
+        let (trip, prices) = (&self.show.trip_id, &self.show.class_prices);
+        let Some(fare) = quote.class_below.filter(|&fare| !prices.are_all_below(fare)) else {
+            return;
+        };
+        let query = ReadQuery::of_legs(self.legs);
+        let read = Box::pin(app.trips.get(trip, query, Detail::Totals, Audience::Public)).await;
+        let Ok(read) = read else { return };
+        let has_room = |class: &pb::FareClass| {
+            let in_zone = class.zone.is_empty() || quote.zone.as_ref() == Some(&class.zone);
+            in_zone && class.available >= self.tickets && is_discount(prices.of(&class.name), fare)
+        };
+        // The read does not tell what a class has for a party in several zones or with changes.
+        let is_known = quote.zone.is_some() && !self.request.split_seats;
+        if is_known && !read.trip.classes.iter().any(has_room) {
+            quote.class_below = None;
+        }
+    }
+
     async fn priced(&self, app: &App, is_held: bool, class_price: Option<u32>) -> Result<Quote> {
         let places = self.places(app).await?;
         let held = if is_held { places.as_slice() } else { &[] };
+        let mut class_below = None;
         let mut fares = match &self.season {
             Some(date) => date.fares(&app.config, &places)?,
             None => {
-                Tariff::load(app, &self.show, self.legs, held).await?.fares(&places, class_price)?
+                let tariff = Tariff::load(app, &self.show, self.legs, held).await?;
+                let fare = tariff.highest_fare(&places);
+                if self.takes_class() && self.show.class_prices.below(fare).next().is_some() {
+                    class_below = Some(fare);
+                }
+                tariff.fares(&places, class_price)?
             }
         };
         if self.method == PaymentMethod::Complimentary {
@@ -200,6 +229,7 @@ impl Item {
             general_admission: zone.is_some_and(|zone| zone.general_admission),
             fares,
             fare_class: None,
+            class_below,
         })
     }
 
@@ -247,7 +277,7 @@ impl Item {
             channel: self.channel.clone(),
             after_departure: self.by_staff,
             split_seats: self.request.split_seats,
-            cheapest_class: self.takes_class(),
+            cheapest_class: quote.class_below.is_some(),
             override_rules: self.by_staff && terms.has_selection_rules,
             ..HoldRequest::default()
         };

@@ -167,8 +167,9 @@ async fn hold(
     user: &str,
     id: HoldId,
     item: &Item,
-    quote: Quote,
+    mut quote: Quote,
 ) -> Result<(Booking, bool)> {
+    item.skip_full_fare_classes(app, &mut quote).await;
     let (trip, command) = (&item.show.trip_id, item.command(app, user, id, &quote)?);
     let reply = match app.cluster.call(trip, |it| it.execute_outcome(trip, &command)).await {
         Err(error) if error.code == Code::IDEMPOTENCY_MISMATCH => {
@@ -186,7 +187,7 @@ async fn hold(
     Ok((grant.into_booking(&app.config, user, item, quote), held.replayed))
 }
 
-/// Repeats a request that was first sent before the show got its first class or lost its last.
+/// Repeats a request that was first sent before a class with a discount opened or closed.
 async fn earlier_grant(app: &App, item: &Item, mut command: Command) -> Result<Reply> {
     match &mut command {
         Command::Hold(hold) => hold.cheapest_class ^= true,

@@ -30,6 +30,19 @@ impl ClassPrices {
     pub(crate) fn of(&self, class: &str) -> Option<u32> {
         self.0.get(class).copied()
     }
+
+    /// The classes that cost less than the ordinary `fare`. No other class is worth a place.
+    pub(crate) fn below(&self, fare: i64) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str).filter(move |class| is_discount(self.of(class), fare))
+    }
+
+    pub(crate) fn are_all_below(&self, fare: i64) -> bool {
+        self.below(fare).count() == self.0.len()
+    }
+}
+
+pub(crate) fn is_discount(class_price: Option<u32>, fare: i64) -> bool {
+    class_price.is_some_and(|price| i64::from(price) < fare)
 }
 
 /// Of the classes that have a place for the whole trip. `None` also if the cluster does not answer.

@@ -20,7 +20,7 @@ use crate::app::Service;
 use crate::rules::RuleSets;
 
 pub use self::split_offers::free_with_changes;
-pub use self::tariff::{Places, Tariff, minutes_until, totals_by_zone};
+pub use self::tariff::{Places, Tariff, has_discount, minutes_until, totals_by_zone};
 
 pub const SERVICE: Service = Service {
     routes: || rule_routes::routes().merge(class_routes::routes()),

@@ -15,7 +15,7 @@ use super::facts::{NO_DEPARTURE_MINUTES, Ticket};
 use super::fares::{Fare, Fares, Passenger};
 use super::rule_set::Compiled;
 use crate::app::App;
-use crate::catalog::classes::REGULAR;
+use crate::catalog::classes::{REGULAR, is_discount};
 use crate::catalog::fare_tables::BaseFares;
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::Show;
@@ -138,7 +138,14 @@ impl<'a> Tariff<'a> {
     }
 
     pub(super) fn classes_in(&self, zone: &PricedZone) -> impl Iterator<Item = &OpenClass> {
-        self.classes.iter().filter(move |class| class.zone.is_empty() || class.zone == zone.name)
+        let fare = self.base.of(zone);
+        let in_zone = move |class: &&OpenClass| class.zone.is_empty() || class.zone == zone.name;
+        self.classes.iter().filter(in_zone).filter(move |class| is_discount(class.amount, fare))
+    }
+
+    /// Before price rules.
+    pub(crate) fn highest_fare(&self, places: &[Places<'_>]) -> i64 {
+        places.iter().map(|it| self.base.of(it.zone)).max().unwrap_or(0)
     }
 
     /// A class never costs more than the ordinary fare, which a short ride can have below it.
@@ -200,6 +207,16 @@ impl<'a> Tariff<'a> {
         });
         fares.collect::<Result<_>>().map(Fares)
     }
+}
+
+/// Whether a fare class lowers the fare of this ride, in the named zone or else in any.
+pub async fn has_discount(app: &App, show: &Show, legs: Legs, zone: Option<&str>) -> Result<bool> {
+    if !show.terms.sells_by_class {
+        return Ok(false);
+    }
+    let fares = BaseFares::load(app, show, legs).await?;
+    let mut zones = show.terms.zones.iter().filter(|it| zone.is_none_or(|name| name == it.name));
+    Ok(zones.any(|it| show.class_prices.below(fares.of(it)).next().is_some()))
 }
 
 fn open_classes(show: &Show, trip: &pb::GetTripResponse) -> Vec<OpenClass> {

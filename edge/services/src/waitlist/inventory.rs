@@ -8,6 +8,7 @@ use base::ids;
 use client_sdk::ids::{HoldId, Legs};
 use client_sdk::{Extend, HoldBest, JoinWaitlist, LeaveWaitlist, WaitlistStatus, pb};
 use sales::catalog::shows::Show;
+use sales::pricing::has_discount;
 
 use super::entries::Entry;
 use crate::app::App;
@@ -27,7 +28,8 @@ pub(super) async fn join(app: &App, show: &Show, entry: &Entry, legs: Legs) -> R
         ttl: Some(Duration::from_millis(offer_ttl_ms(app, show))),
         ..HoldBest::new(&show.trip_id, entry.quantity)
     };
-    let request = JoinWaitlist::new(hold).cheapest_class(show.terms.sells_by_class);
+    let takes_class = Box::pin(has_discount(app, show, legs, entry.party.zone.as_deref())).await?;
+    let request = JoinWaitlist::new(hold).cheapest_class(takes_class);
     app.cluster.call(&show.trip_id, |client| client.send(request)).await.map(drop)
 }
 

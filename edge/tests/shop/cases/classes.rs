@@ -78,7 +78,9 @@ fn limits_of_another_system_apply_and_survive_a_new_price() -> Result<()> {
         assert_eq!(buyer.reserve(family).await?.amount, 1400 + 700);
         let one_leg = json!({"show_id": show.id, "seats": ["3A"], "from_stop": 0, "to_stop": 1});
         assert_eq!(buyer.reserve(one_leg).await?.amount, 1250);
-        assert_eq!(buyer.reserve(show.seats(&["3B"])).await?.amount, FARE);
+        assert_eq!(buyer.reserve(show.seats(&["3B"])).await?.amount, 1400);
+        let standing = json!({"show_id": show.id, "zone": "Floor", "quantity": 1});
+        assert_eq!(app.buyer().await?.reserve(standing).await?.amount, FARE);
 
         for (name, body, field) in [
             ("regular", json!({"amount": 500, "limit": 1}), "class"),
