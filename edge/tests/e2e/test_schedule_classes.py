@@ -52,3 +52,23 @@ def test_a_ride_uses_no_class_that_gives_it_no_discount(shop):
     assert "classes" not in ok(shop.public.get(f"shows/{show['id']}/fares", **short))[0]
     assert ok(shop.user().reserve(show, "1A", **short), 201)["amount"] == 600
     assert ok(shop.user().reserve(show, "1B"), 201)["amount"] == 999
+
+
+def test_a_ride_with_a_seat_change_is_quoted_in_the_class_that_it_gets(shop):
+    owner = shop.org().owner
+    fleet = Fleet(owner)
+    layout = {"name": "Taxi", "zones": [{"name": "Standard"}]}
+    layout["rows"] = [{"row": 1, "pattern": "AB", "zone": "Standard"}]
+    show = fleet.trip(bus_id=fleet.bus(layout)["id"], prices=[{"amount": 0, "per_leg": 750}])
+    ok(shop.user().reserve(show, "1A", from_stop=1, to_stop=2), 201)
+    ok(shop.user().reserve(show, "1B", from_stop=0, to_stop=1), 201)
+    ok(owner.put(f"operator/seat-maps/{show['id']}/classes/saver", amount=999, limit=2))
+
+    def quote():
+        [fares] = ok(shop.public.get(f"shows/{show['id']}/fares"))
+        lowest = ok(shop.public.get(f"shows/{show['id']}"))["min_price"]
+        return fares["available"], fares["prices"]["adult"], lowest
+
+    until_equal(quote, (0, 999, 999))
+    request = {"show_id": show["id"], "quantity": 1, "split_seats": True}
+    assert ok(shop.user().post("bookings/reserve", **request), 201)["amount"] == 999

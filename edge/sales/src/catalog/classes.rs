@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::shows::Show;
 use crate::app::App;
+use crate::pricing::free_with_changes;
 
 /// A list shows the ordinary fare rather than wait longer for a shard that is down.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
@@ -53,11 +54,18 @@ pub(super) async fn lowest_open_price(app: &App, show: &Show) -> Option<u32> {
     }
     let read = app.trips.get(&show.trip_id, ReadQuery::default(), Detail::Totals, Audience::Public);
     let read = tokio::time::timeout(READ_TIMEOUT, read).await.ok()?.ok()?;
+    let offers = free_with_changes(app, show, show.terms.legs(None).ok()?, &read.trip);
+    let offers = tokio::time::timeout(READ_TIMEOUT, offers).await;
+    let offers = offers.ok().and_then(Result::ok).unwrap_or_default();
+    let with_changes = offers.classes.iter().filter(|class| {
+        class.available > 0 && (class.zone.is_empty() || offers.free.contains_key(&class.zone))
+    });
     let is_open = |class: &&pb::FareClass| {
         let mut zones = read.trip.zones.iter().filter(|it| it.totals.is_some_and(|it| it.free > 0));
         class.available > 0 && zones.any(|it| class.zone.is_empty() || class.zone == it.zone)
     };
-    read.trip.classes.iter().filter(is_open).filter_map(|it| show.class_prices.of(&it.name)).min()
+    let open = read.trip.classes.iter().filter(is_open).chain(with_changes);
+    open.filter_map(|it| show.class_prices.of(&it.name)).min()
 }
 
 /// Sets or removes one price.

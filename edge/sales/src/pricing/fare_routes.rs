@@ -97,12 +97,13 @@ async fn list_fares(
     let show = app.shows.published(&id).await?;
     let legs = show.terms.legs(query.legs()?)?;
     let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await?;
-    let mut tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
-    let with_changes = free_with_changes(&app, &show, legs, &read.trip).await?;
+    let offers = free_with_changes(&app, &show, legs, &read.trip).await?;
+    let tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
+    let mut tariff = tariff.with_changes(&show, &offers);
     let (totals, mut fares) = (totals_by_zone(&read.trip), Vec::new());
     for zone in &show.terms.zones {
         let available = totals.get(zone.name.as_str()).map_or(0, |totals| totals.free);
-        let available_with_changes = with_changes.get(&zone.name).copied();
+        let available_with_changes = offers.free.get(&zone.name).copied();
         let own = ZoneFares::new(&mut tariff, zone, available);
         fares.push(ZoneFares { available_with_changes, ..own });
         // A venue can have hundreds of zones.
@@ -136,6 +137,10 @@ async fn list_zones(
     let legs = show.terms.legs(query.legs()?)?;
     let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await?;
     let mut tariff = Tariff::with_read(&app, &show, legs, &read.trip).await?;
+    if show.terms.sells_by_class {
+        let offers = free_with_changes(&app, &show, legs, &read.trip).await?;
+        tariff = tariff.with_changes(&show, &offers);
+    }
     let totals = totals_by_zone(&read.trip);
     let zones = show.terms.zones.iter().filter_map(|zone| {
         let (totals, price) =

@@ -19,7 +19,7 @@ use self::rule_set::PriceRules;
 use crate::app::Service;
 use crate::rules::RuleSets;
 
-pub use self::split_offers::free_with_changes;
+pub use self::split_offers::{SplitOffers, free_with_changes};
 pub use self::tariff::{Places, Tariff, has_discount, minutes_until, totals_by_zone};
 
 pub const SERVICE: Service = Service {

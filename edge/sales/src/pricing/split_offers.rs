@@ -16,7 +16,15 @@ use crate::catalog::versions;
 const MAX_LEGS: u16 = 64;
 const ENOUGH_SEATS: u32 = 10;
 
-/// The free seats of the fullest leg, for the zones where that is more than the `whole` ride has.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct SplitOffers {
+    /// The free seats of the fullest leg, for the zones where that is more than the whole ride has.
+    pub free: HashMap<String, u32>,
+    /// For those zones: the fare classes, each `available` as on its fullest leg.
+    pub(crate) classes: Vec<pb::FareClass>,
+}
+
 /// A hold can still be refused, if it would need too many changes or one at a restricted stop.
 #[base::boxed]
 pub async fn free_with_changes(
@@ -24,14 +32,14 @@ pub async fn free_with_changes(
     show: &Show,
     legs: Legs,
     whole: &pb::GetTripResponse,
-) -> Result<HashMap<String, u32>> {
+) -> Result<SplitOffers> {
     let is_short = |zone: &&pb::ZoneTotals| {
         let totals = zone.totals.unwrap_or_default();
         !zone.general_admission && totals.free < totals.capacity.min(ENOUGH_SEATS)
     };
     let short = Vec::from_iter(whole.zones.iter().filter(is_short));
     if short.is_empty() || !(2..=MAX_LEGS).contains(&legs.count()) {
-        return Ok(HashMap::new());
+        return Ok(SplitOffers::default());
     }
     let (trip, mut reads) = (&show.trip_id, Vec::new());
     for leg in legs.from()..legs.to() {
@@ -46,8 +54,17 @@ pub async fn free_with_changes(
         let free = free.min().filter(|&free| free > zone.totals.unwrap_or_default().free);
         more.extend(free.map(|free| (zone.zone.clone(), free)));
     }
-    if !more.is_empty() && !versions::has_version_4(app, trip).await.unwrap_or(false) {
-        more.clear();
+    if more.is_empty() || !versions::has_version_4(app, trip).await.unwrap_or(false) {
+        return Ok(SplitOffers::default());
     }
-    Ok(more)
+    let mut classes = whole.classes.clone();
+    for class in &mut classes {
+        let on_legs = reads.iter().map(|read| {
+            let mut all = read.trip.classes.iter();
+            all.find(|it| it.name == class.name && it.zone == class.zone)
+                .map_or(0, |it| it.available)
+        });
+        class.available = on_legs.min().unwrap_or(0);
+    }
+    Ok(SplitOffers { free: more, classes })
 }

@@ -14,6 +14,7 @@ use metrics::counter;
 use super::facts::{NO_DEPARTURE_MINUTES, Ticket};
 use super::fares::{Fare, Fares, Passenger};
 use super::rule_set::Compiled;
+use super::split_offers::SplitOffers;
 use crate::app::App;
 use crate::catalog::classes::{REGULAR, is_discount};
 use crate::catalog::fare_tables::BaseFares;
@@ -63,6 +64,9 @@ pub struct Tariff<'a> {
     steps_left: usize,
     /// Cheapest first.
     classes: Vec<OpenClass>,
+    /// Replace `classes` in `split_zones`, which have more seats for a party that changes them.
+    split_classes: Vec<OpenClass>,
+    split_zones: Vec<String>,
     /// The places that a class must have for its price to be shown.
     party: u32,
 }
@@ -98,7 +102,7 @@ impl<'a> Tariff<'a> {
     ) -> Result<Self> {
         let mut tariff = Self::new(app, show, legs).await?;
         tariff.set_occupancy(trip, &[]);
-        tariff.classes = open_classes(show, trip);
+        tariff.classes = open_classes(show, &trip.classes);
         Ok(tariff)
     }
 
@@ -106,11 +110,23 @@ impl<'a> Tariff<'a> {
         let rules = app.pricing.rules.get(&show.tenant_id).await?;
         let shared =
             if rules.is_empty() { Ticket::default() } else { timetable_facts(app, show, legs) };
-        let (seats_left, prices, classes) = Default::default();
+        let (seats_left, prices, classes, split_classes, split_zones) = Default::default();
         let base = BaseFares::load(app, show, legs).await?;
         let chargeable = Chargeable::or_any(&app.config, &show.terms.currency);
         let (steps_left, party) = (MAX_STEPS, 1);
-        Ok(Self { rules, base, chargeable, shared, seats_left, prices, steps_left, classes, party })
+        Ok(Self {
+            rules,
+            base,
+            chargeable,
+            shared,
+            seats_left,
+            prices,
+            steps_left,
+            classes,
+            split_classes,
+            split_zones,
+            party,
+        })
     }
 
     fn set_occupancy(&mut self, trip: &pb::GetTripResponse, held: &[Places<'_>]) {
@@ -137,10 +153,19 @@ impl<'a> Tariff<'a> {
         Self { party, ..self }
     }
 
+    /// Also shows the classes that a party gets if it changes seats.
+    #[must_use]
+    pub fn with_changes(self, show: &Show, offers: &SplitOffers) -> Self {
+        let split_zones = offers.free.keys().cloned().collect();
+        Self { split_classes: open_classes(show, &offers.classes), split_zones, ..self }
+    }
+
     pub(super) fn classes_in(&self, zone: &PricedZone) -> impl Iterator<Item = &OpenClass> {
         let fare = self.base.of(zone);
         let in_zone = move |class: &&OpenClass| class.zone.is_empty() || class.zone == zone.name;
-        self.classes.iter().filter(in_zone).filter(move |class| is_discount(class.amount, fare))
+        let is_split = self.split_zones.contains(&zone.name);
+        let classes = if is_split { &self.split_classes } else { &self.classes };
+        classes.iter().filter(in_zone).filter(move |class| is_discount(class.amount, fare))
     }
 
     /// Before price rules.
@@ -219,11 +244,11 @@ pub async fn has_discount(app: &App, show: &Show, legs: Legs, zone: Option<&str>
     Ok(zones.any(|it| show.class_prices.below(fares.of(it)).next().is_some()))
 }
 
-fn open_classes(show: &Show, trip: &pb::GetTripResponse) -> Vec<OpenClass> {
+fn open_classes(show: &Show, classes: &[pb::FareClass]) -> Vec<OpenClass> {
     if !show.terms.sells_by_class {
         return Vec::new();
     }
-    let mut open = Vec::from_iter(trip.classes.iter().filter(|class| class.available > 0));
+    let mut open = Vec::from_iter(classes.iter().filter(|class| class.available > 0));
     open.sort_by(|a, b| (a.rank, &a.name).cmp(&(b.rank, &b.name)));
     let cheaper = open.into_iter().take_while(|class| class.name != REGULAR);
     Vec::from_iter(cheaper.map(|class| OpenClass {

@@ -15,7 +15,7 @@ use sales::catalog::fare_tables::BaseFares;
 use sales::catalog::pricing::PricedZone;
 use sales::catalog::shows::Show;
 use sales::catalog::time_zones;
-use sales::pricing::{Passenger, Tariff, free_with_changes, totals_by_zone};
+use sales::pricing::{Passenger, SplitOffers, Tariff, free_with_changes, totals_by_zone};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -171,10 +171,15 @@ async fn part(app: &App, ride: &Ride, party: &Party<'_>, trips: usize) -> Result
         Some(trip) => Some(Tariff::with_read(app, &show, legs, trip).await?.one_of(trips)),
         None => None,
     };
-    let tariff = tariff.map(|tariff| tariff.for_party(party.passengers));
     let wanted = wanted_zones(&show, trip, party);
+    let is_full = !wanted.iter().any(|&(_, free)| party.fits(free));
+    let split = split_offers(app, &show, legs, trip.filter(|_| is_full)).await;
+    let fits_with_changes = |zone: &str| party.fits(split.free.get(zone).copied());
+    let tariff = tariff.map(|it| it.for_party(party.passengers).with_changes(&show, &split));
     let zones = price_zones(&wanted, &BaseFares::load(app, &show, legs).await?, tariff, party);
-    let rank = |zone: &&Zone| (!party.fits(zone.free), zone.estimated, zone.price);
+    let rank = |zone: &&Zone| {
+        (!party.fits(zone.free), !fits_with_changes(&zone.name), zone.estimated, zone.price)
+    };
     let Some(cheapest) = zones.iter().min_by_key(rank) else {
         return Ok(None);
     };
@@ -184,15 +189,8 @@ async fn part(app: &App, ride: &Ride, party: &Party<'_>, trips: usize) -> Result
         Some(_) if party.fits(cheapest.free) => Availability::Available,
         Some(_) => Availability::SoldOut,
     };
-    let with_seat_changes = match trip.filter(|_| availability == Availability::SoldOut) {
-        Some(trip) => {
-            let read =
-                tokio::time::timeout(READ_TIMEOUT, free_with_changes(app, &show, legs, trip));
-            let free = read.await.ok().and_then(Result::ok).unwrap_or_default();
-            wanted.iter().any(|(zone, _)| party.fits(free.get(&zone.name).copied()))
-        }
-        None => false,
-    };
+    let with_seat_changes = availability == Availability::SoldOut
+        && wanted.iter().any(|(zone, _)| fits_with_changes(&zone.name));
     let operator_id = Some(show.tenant_id.clone()).filter(|id| id != tenant::PLATFORM);
     Ok(Some(Part {
         show_id: show.id.clone(),
@@ -210,6 +208,18 @@ async fn part(app: &App, ride: &Ride, party: &Party<'_>, trips: usize) -> Result
         waiting_room: show.terms.waiting_room,
         zones,
     }))
+}
+
+/// Empty without a `trip`, or if the cluster does not answer in time.
+async fn split_offers(
+    app: &App,
+    show: &Show,
+    legs: Legs,
+    trip: Option<&pb::GetTripResponse>,
+) -> SplitOffers {
+    let Some(trip) = trip else { return SplitOffers::default() };
+    let read = tokio::time::timeout(READ_TIMEOUT, free_with_changes(app, show, legs, trip));
+    read.await.ok().and_then(Result::ok).unwrap_or_default()
 }
 
 /// `None` if the show no longer has the ride's stop at that time. The cache of shows and the
