@@ -47,11 +47,16 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
     let wheelchair = needs_wheelchair(app, booking).await.ok();
     let conditions = agent.conditions(app, booking, false)?;
     let refusal = |checked: Result<()>| checked.err().map(|error| error.message);
+    let live = order.live_tickets(booking);
+    let returnable = live.iter().filter(|it| conditions.check_return(it, now).is_ok()).count();
+    let exchangeable = live.iter().filter(|it| conditions.check_exchange(it, now).is_ok()).count();
     let options = |ticket: Ticket| TicketOptions {
         holder: holders.get(ticket.id).to_owned(),
         return_fee: conditions.return_fee(&ticket),
-        return_refusal: refusal(conditions.check_return(&ticket, now)),
-        exchange_refusal: refusal(conditions.check_exchange(&ticket, now)),
+        return_refusal: refusal(conditions.check_return(&ticket, now))
+            .or_else(|| refusal(booking.check_separable(returnable, "returned"))),
+        exchange_refusal: refusal(conditions.check_exchange(&ticket, now))
+            .or_else(|| refusal(booking.check_separable(exchangeable, "exchanged"))),
         seat_change_refusal: refusal(seat_changes::check(app, agent, booking, &ticket).map(drop)),
         ticket: order.ticket_view(&ticket),
     };
@@ -60,7 +65,7 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
         may_override: agent.ensure_may_override().is_ok(),
         refundable_amount: order.refundable(&booking.tenant_id),
         wheelchair,
-        tickets: order.live_tickets(booking).into_iter().map(options).collect(),
+        tickets: live.into_iter().map(options).collect(),
     })
 }
 

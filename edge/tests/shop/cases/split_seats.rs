@@ -57,6 +57,12 @@ fn a_split_ride_is_offered_and_has_one_ticket_per_passenger() -> Result<()> {
         assert_eq!(org.staff.get(&show.console("")).await?.ok()?["tickets"], 2);
         let admitted = org.scan(&show, &sold.tickets[0].code).await?.ok()?;
         assert_eq!(admitted["seat_changes"], change_to("2A"));
+        let options =
+            sold.buyer.http.get(&format!("bookings/{}/options", booking.id)).await?.ok()?;
+        for (field, done) in [("return_refusal", "returned"), ("exchange_refusal", "exchanged")] {
+            let refusal = format!("tickets with seat changes can only be {done} all together");
+            assert_eq!(options["tickets"][1][field], refusal);
+        }
 
         // The booking of another seller is listed in the same way.
         app.gateway.post(&show.hold(&booking.id, "transfer"), json!({"buyer_id": "ann"})).await?;
