@@ -174,7 +174,10 @@ impl Change {
             || !old.ride.has_times_of(&new.ride)
             || old.ride.venue != new.ride.venue;
         if matters && !(old.ride.is_over(self.now) && new.ride.is_over(self.now)) {
-            let notice = Notice::Changed { former: old.ride.into(), former_texts, swapped };
+            let later_seats = new.seat_changes.iter().map(|it| &it.seats);
+            let changes_moved = later_seats.ne(old.seat_changes.iter().map(|it| &it.seats));
+            let former = old.ride.into();
+            let notice = Notice::Changed { former, former_texts, swapped, changes_moved };
             self.effects.push(Effect::Announce(old.id, notice));
         }
         self.replace(new);

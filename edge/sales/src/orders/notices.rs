@@ -5,7 +5,7 @@ use identity::message::Message;
 use serde_json::json;
 
 use super::Order;
-use super::bookings::Booking;
+use super::bookings::{Booking, BookingStatus};
 use super::refunds::Refund;
 use super::ride::{Call, Ride};
 use super::tickets::{self, Ticket, TicketState};
@@ -13,7 +13,7 @@ use crate::payments::records::PaymentMethod;
 
 pub(super) enum Notice {
     Confirmed,
-    Changed { former: Box<Ride>, former_texts: Vec<String>, swapped: bool },
+    Changed { former: Box<Ride>, former_texts: Vec<String>, swapped: bool, changes_moved: bool },
     Cancelled { whole_trip: bool, explanation: Option<String> },
     Voided { seats: Vec<String>, quantity: u32, reason: &'static str },
     Returned { tickets: Vec<Ticket>, fee: i64 },
@@ -58,18 +58,22 @@ impl Notice {
         };
         match self {
             Self::Confirmed => message("booking_confirmed"),
-            Self::Changed { former, former_texts, swapped } => message("trip_changed")
-                .value("departure", call(&ride.origin, &former.origin))
-                .value("arrival", call(&ride.destination, &former.destination))
-                .value("seats", ride.seat_labels.texts(&booking.seats))
-                .value("former_seats", former_texts)
-                .value("retimed", !former.has_times_of(ride))
-                .value("relocated", former.venue != ride.venue)
-                .value("former_venue", former.venue)
-                .value("returnable", is_fully_refundable(order, booking))
-                .value("swapped", swapped),
+            Self::Changed { former, former_texts, swapped, changes_moved } => {
+                message("trip_changed")
+                    .value("departure", call(&ride.origin, &former.origin))
+                    .value("arrival", call(&ride.destination, &former.destination))
+                    .value("seats", ride.seat_labels.texts(&booking.seats))
+                    .value("former_seats", former_texts)
+                    .value("retimed", !former.has_times_of(ride))
+                    .value("relocated", former.venue != ride.venue)
+                    .value("former_venue", former.venue)
+                    .value("returnable", is_fully_refundable(order, booking))
+                    .value("later_seats_moved", changes_moved)
+                    .value("swapped", swapped)
+            }
             Self::Cancelled { whole_trip, explanation } => with_refund("trip_cancelled")
                 .value("whole_trip", whole_trip)
+                .value("has_other_bookings", has_other_bookings(order, booking))
                 .value("explanation", explanation)
                 .value("departure", ride.origin.time)
                 .value("time_zone", &ride.origin.time_zone),
@@ -91,6 +95,11 @@ impl Notice {
                 .value("reason", reason),
         }
     }
+}
+
+fn has_other_bookings(order: &Order, booking: &Booking) -> bool {
+    let mut others = order.bookings.iter().filter(|it| it.show_id != booking.show_id);
+    others.any(|it| it.status == BookingStatus::Confirmed && !it.ride.has_started(Time::now()))
 }
 
 fn is_fully_refundable(order: &Order, booking: &Booking) -> bool {
