@@ -5,7 +5,7 @@ import { amountField, readAmount } from "../ui/amount.js";
 import { h } from "../ui/dom.js";
 import { button, field } from "../ui/form.js";
 
-/** @typedef {import("#api").Schema<"ScheduleClass">} FareClass */
+/** @typedef {import("#api").Input<"ScheduleClass">} FareClass */
 
 const HINT =
   "A class sells the first places of every trip at a lower price, counted on each leg. " +
