@@ -174,6 +174,48 @@ test("the buyer and the page are told when a hold has ended", async (t) => {
   assert.deepEqual(types, ["hold", "expire", "hold"]);
 });
 
+test("the buyer is told of a new price, new seats and a deleted trip", async (t) => {
+  const layout = { name: "Van", zones: [{ name: "Van" }], rows: [{ row: 1, pattern: "ABCD" }] };
+  const trip = await newTrip(layout);
+  const path = `/trips/${encodeURIComponent(trip.trip_id)}`;
+  await shop.request("PUT", `${path}/classes/saver`, { limit: 2, rank: 1 });
+  await shop.request("PUT", `${path}/classes/flex`, { rank: 2 });
+  const prices = [{ class: "saver", amount: 1000 }, { amount: 3000 }];
+  const grant = { trips: [{ trip_id: trip.trip_id, prices }], cheapest_class: true };
+  const { buyer, page, holds, held } = await open(t, trip, { grant });
+  const notice = (hasText) => page.getByRole("status").filter({ hasText }).waitFor();
+  const events = () => page.evaluate(() => window.events.splice(0));
+  await buyer.seat("1A").click();
+  await reserve(buyer);
+  assert.equal(await page.getByRole("status", { includeHidden: true }).textContent(), "");
+  for (const name of ["1B", "1C"]) await buyer.seat(name).click();
+  await reserve(buyer);
+  await notice("Your reservation costs €90.00 instead of €30.00.");
+
+  await events();
+  await shop.api(`${path}/update`, { layout: { ...layout, rows: [{ row: 7, pattern: "ABC" }] } });
+  await notice(/You now have: .*7.*A; .*7.*B; .*7.*C\.$/);
+  const [{ type, holds: reseated }] = await events();
+  assert.deepEqual([type, reseated[0].seats], ["hold", await held()]);
+
+  await shop.request("DELETE", `${path}?force=true`);
+  await notice("These tickets are no longer available.");
+  await page.getByRole("timer").waitFor({ state: "hidden" });
+  await newTrip(layout, trip);
+  await notice("Your reservation has ended.");
+  assert.deepEqual(
+    (await events()).map(({ type }) => type),
+    ["error", "expire", "hold"],
+  );
+  await buyer.seat("1A").click();
+  await reserve(buyer);
+  await page.getByRole("timer").waitFor();
+  await shop.api(`${path}/holds/${(await holds())[0].hold_id}/confirm`, {});
+  await page.locator("seatgrid-picker").evaluate((picker) => picker.refresh());
+  await page.getByRole("timer").waitFor({ state: "hidden" });
+  await buyer.seat("1A, Van, reserved for you").waitFor();
+});
+
 test("the countdown ends with the hold", async (t) => {
   const rules = { min_hold_ttl_ms: 1000, default_hold_ttl_ms: 2000 };
   const { buyer, page } = await open(t, await newTrip("coach-50.json", { rules }));
@@ -214,7 +256,7 @@ test("an arena is used by keyboard and by touch, with few seats in the DOM", asy
   await reserve(buyer);
   assert.deepEqual(await held(), ["101-10-13", "102-19-25"]);
   await buyer.press("Show the whole plan");
-  await section.waitFor();
+  await page.getByRole("button", { name: "Section 101, 499 free" }).waitFor();
   await buyer.audit("picker-arena");
 });
 

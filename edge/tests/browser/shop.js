@@ -84,9 +84,13 @@ export class Shop {
   }
 
   /** A POST if there is a body, else a GET. */
-  async api(path, body, token = this.apiKey) {
+  api(path, body, token) {
+    return this.request(body ? "POST" : "GET", path, body, token);
+  }
+
+  async request(method, path, body, token = this.apiKey) {
     const response = await fetch(`${this.url}/api/v1${path}`, {
-      method: body ? "POST" : "GET",
+      method,
       headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
       body: JSON.stringify(body),
     });

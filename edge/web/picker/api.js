@@ -20,6 +20,8 @@ export class ApiError extends Error {
     /** The same request may succeed later. */
     this.temporary =
       !response || this.status >= 500 || this.status === 429 || code === "IDEMPOTENCY_IN_FLIGHT";
+    /** The trip does not exist, but its id can be opened again. */
+    this.tripMissing = code === "TRIP_NOT_FOUND";
   }
 
   /** @param {unknown} error */

@@ -2,6 +2,7 @@
 
 import { ApiError, sleep } from "./api.js";
 import { Feed } from "./feed.js";
+import { heldLines, selectedLines, totalOf } from "./lines.js";
 import { Plan } from "./plan.js";
 
 /** @import { Api } from "./api.js" */
@@ -40,6 +41,10 @@ export class Connection {
   #refreshing = false;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #expiry;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #retry;
+  /** The price of the holds when they were last read or changed. @type {number | undefined} */
+  #total;
 
   /**
    * @param {Api} api
@@ -76,6 +81,7 @@ export class Connection {
     this.#stopped = true;
     this.#feed?.stop();
     clearTimeout(this.#expiry);
+    clearTimeout(this.#retry);
   }
 
   /** @param {Legs} [legs] */
@@ -112,20 +118,19 @@ export class Connection {
     await this.#change(undefined, async () => this.session?.release());
   }
 
-  /** Reads the holds again, which the integrator's server may have confirmed or released. */
+  /** Reads the holds again, which may have been confirmed, released or reseated. */
   async refresh() {
     const { session } = this;
-    if (!session || this.#refreshing) return;
+    if (!session || this.#stopped) return;
+    // The reply to a running request may predate the change that this call is for.
+    if (this.#refreshing || this.busy) return this.#refreshLater();
     this.#refreshing = true;
-    const before = session.holds.length;
     const error = await session.read().then(() => null, ApiError.from);
     this.#refreshing = false;
     if (this.#stopped) return;
     if (error && !error.temporary) return this.#onConnection(error);
-    if (session.holds.length < before && !this.busy) {
-      this.#host.propose({ notice: this.#model.texts.get("expired") });
-      this.#host.emit("expire", { holds: session.holds });
-    }
+    if (error || this.busy) return this.#refreshLater();
+    this.#announce(this.#model.holds, session.holds);
     this.#sync();
   }
 
@@ -134,9 +139,47 @@ export class Connection {
     return this.session?.price(zone, fare_class, to_stop - from_stop) ?? this.#model.price(zone);
   }
 
+  #refreshLater() {
+    this.#retry ??= setTimeout(() => {
+      this.#retry = undefined;
+      this.refresh();
+    }, RECHECK_MS);
+  }
+
+  /** Reports changes that the user did not make. @param {Hold[]} before @param {Hold[]} holds */
+  #announce(before, holds) {
+    const model = this.#model;
+    const ended = holds.length < before.length;
+    const reseated = holds.some(({ hold_id, seats }) =>
+      before.some((old) => old.hold_id === hold_id && `${old.seats}` !== `${seats}`),
+    );
+    const seats = holds.flatMap((hold) => hold.seats.map((it) => model.seatText(it))).join("; ");
+    const notices = [
+      ended && model.texts.get("expired"),
+      reseated && model.texts.get("reseated", { seats }),
+      this.#updateTotal(ended || before.length === 0 ? undefined : this.#total),
+    ].filter(Boolean);
+    if (notices.length > 0) this.#host.propose({ notice: notices.join(" ") });
+    if (ended) this.#host.emit("expire", { holds });
+  }
+
+  /**
+   * Records the price of the holds, and returns a notice if it differs from the one shown.
+   * @param {number} [shown]
+   */
+  #updateTotal(shown) {
+    const model = this.#model;
+    this.#total = totalOf(heldLines(model, this));
+    const [total, previous] = [model.money(this.#total), model.money(shown)];
+    const differs = total && previous && total !== previous;
+    return differs ? model.texts.get("repriced", { total, previous }) : "";
+  }
+
   /** @param {Choice | undefined} choice @param {() => Promise<void>} send */
   async #change(choice, send) {
     if (this.busy) return;
+    const model = this.#model;
+    const shown = choice && totalOf([...heldLines(model, this), ...selectedLines(model)]);
     this.busy = true;
     this.#host.render();
     const error = await send().then(() => null, ApiError.from);
@@ -144,12 +187,12 @@ export class Connection {
     if (error?.temporary) await this.session?.read().catch(() => {});
     this.busy = false;
     if (this.#stopped) return;
-    const { texts } = this.#model;
+    const notice = this.#updateTotal(shown);
     const cleared = choice && { seats: [], quantities: {} };
-    if (!error) this.#host.propose({ choice: cleared, notice: "" });
+    if (!error) this.#host.propose({ choice: cleared, notice });
     this.#sync();
     if (!error) return;
-    this.#host.propose({ notice: texts.error(error.code) });
+    this.#host.propose({ notice: model.texts.error(error.code) });
     this.#host.emit("error", { code: error.code, message: error.message });
     // Only a rule's alternative is a whole choice.
     if (choice && error.code === "SELECTION_RULE" && error.alternatives.length > 0)
@@ -160,22 +203,29 @@ export class Connection {
   /** @param {Seating} seating */
   #onSeating(seating) {
     const model = this.#model;
+    const before = this.seating;
     this.seating = seating;
     model.plan = Plan.of(seating.plan);
     model.availability = seating;
     this.#sync();
+    if (!before) this.#updateTotal();
+    const replaced =
+      before &&
+      (before.plan_url !== seating.plan_url || before.incarnation !== seating.incarnation);
     const own = model.holds
       .flatMap(({ seats }) => seats)
       .flatMap((it) => model.plan?.seat(it) ?? []);
-    if (!this.busy && own.some((seat) => model.isFree(seat))) this.refresh();
+    if (replaced || (!this.busy && own.some((seat) => model.isFree(seat)))) this.refresh();
   }
 
   /** @param {ApiError | null} error */
   #onConnection(error) {
     if (this.#stopped) return;
+    const repeated = error?.code === this.failure?.code;
     this.failure = error;
-    if (error && !error.temporary) {
-      this.#feed?.stop();
+    if (error && !error.temporary && !repeated) {
+      if (error.tripMissing) this.refresh();
+      else this.#feed?.stop();
       if (error.status === 401) this.session?.forget();
       this.#host.emit("error", { code: error.code, message: error.message });
     }

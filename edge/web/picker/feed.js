@@ -8,6 +8,7 @@ import { ApiError, sleep } from "./api.js";
 /** @typedef {{name: string, free: number, class?: string | null}} ZoneStock */
 /**
  * @typedef {object} Snapshot
+ * @property {number} incarnation Changes when the trip is deleted and opened again.
  * @property {string} plan_url
  * @property {Stop[]} stops
  * @property {number} from
@@ -61,7 +62,7 @@ export class Feed {
       }
       if (signal.aborted) return;
       if (error) this.#listener.onConnection(error);
-      if (error && !error.temporary) return;
+      if (error && !error.temporary && !error.tripMissing) return;
       const backoff = Math.min(MAX_BACKOFF_MS, 500 * 2 ** this.#failures++);
       await sleep(Math.max(error?.retryAfterMs ?? 0, backoff) * (0.75 + Math.random() / 2));
       while (document.hidden && !signal.aborted) await visibilityChange(signal);

@@ -2,13 +2,14 @@
 
 import { assign, button, fill, h, iconButton, setText } from "./dom.js";
 import { swatch } from "./legend.js";
+import { heldLines, selectedLines, totalOf } from "./lines.js";
 import { placesIn } from "./model.js";
 
 /** @import { Connection } from "./connection.js" */
+/** @import { Line } from "./lines.js" */
 /** @import { Model, Proposal } from "./model.js" */
 /** @import { Plan } from "./plan.js" */
 /** @typedef {{element: HTMLElement, update: () => void}} Panel */
-/** @typedef {{text: string, price: number | undefined}} Line */
 
 /** @param {Model} model @param {Connection} connection @returns {Panel} */
 export function stopsPanel({ texts }, connection) {
@@ -117,8 +118,7 @@ export function selectionPanel(model, connection) {
   const action = h("div", { class: "action" }, hold);
   const element = h("div", { class: "contents" }, panel, connection?.session && action);
   const update = () => {
-    const { seats, quantities } = model.choice;
-    const lines = linesOf(model, seats, Object.entries(quantities), (zone) => model.price(zone));
+    const lines = selectedLines(model);
     fill(list, ...lineItems(model, lines));
     [list.hidden, empty.hidden] = [lines.length === 0, lines.length > 0];
     action.classList.toggle("sticky", lines.length > 0);
@@ -155,37 +155,13 @@ export function holdsPanel(model, connection, signal) {
   const ticker = setInterval(tick, 1000);
   signal.addEventListener("abort", () => clearInterval(ticker));
   const update = () => {
-    const lines = model.holds.flatMap((hold) =>
-      linesOf(model, hold.seats, hold.zone === null ? [] : [[hold.zone, hold.quantity]], (zone) =>
-        connection.priceIn(hold, zone),
-      ),
-    );
+    const lines = heldLines(model, connection);
     element.hidden = lines.length === 0;
     fill(list, ...lineItems(model, lines));
     assign(release, { "aria-disabled": connection.busy });
     tick();
   };
   return { element, update };
-}
-
-/**
- * @param {Model} model
- * @param {string[]} seats
- * @param {[string, number][]} quantities
- * @param {(zone: string) => number | undefined} priceIn
- * @returns {Line[]}
- */
-function linesOf(model, seats, quantities, priceIn) {
-  return [
-    ...seats.map((name) => ({
-      text: model.seatText(name),
-      price: priceIn(model.plan?.seat(name)?.zone.name ?? ""),
-    })),
-    ...quantities.map(([zone, count]) => {
-      const price = priceIn(zone);
-      return { text: model.texts.get("quantity", { count, zone }), price: price && price * count };
-    }),
-  ];
 }
 
 /**
@@ -197,8 +173,8 @@ function lineItems(model, lines) {
   /** @param {Line} line @param {string} [kind] */
   const item = ({ text, price }, kind = "") =>
     h("li", { class: `spread ${kind}` }, h("span", {}, text), h("span", {}, model.money(price)));
-  const price = lines.reduce((sum, line) => sum + (line.price ?? NaN), 0);
-  const hasTotal = lines.length > 1 && model.formatMoney && !Number.isNaN(price);
+  const price = totalOf(lines);
+  const hasTotal = lines.length > 1 && model.formatMoney && price !== undefined;
   return [
     ...lines.map((line) => item(line)),
     hasTotal && item({ text: model.texts.get("total"), price }, "total"),

@@ -60,6 +60,8 @@ export const DEFAULT_TEXTS = {
   lost: "No longer available: {seats}.",
   fewer_left: "{zone} has only {count} left.",
   expired: "Your reservation has ended.",
+  reseated: "Your seats have changed. You now have: {seats}.",
+  repriced: "The price has changed. Your reservation costs {total} instead of {previous}.",
   error: "The request failed. Please try again.",
   error_NETWORK: "There is no connection. Please try again.",
   error_SEAT_TAKEN: "A seat was just taken. Please choose another.",
@@ -70,6 +72,7 @@ export const DEFAULT_TEXTS = {
   error_SALE_NOT_OPEN: "The sale has not started.",
   error_SALE_CLOSED: "The sale has ended.",
   error_UNAUTHORIZED: "Your session has ended. Please reload the page.",
+  error_TRIP_NOT_FOUND: "These tickets are no longer available.",
   error_FORBIDDEN: "These tickets are not available here.",
 };
 
