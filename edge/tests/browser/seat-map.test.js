@@ -71,7 +71,9 @@ test("best available assigns seats in the zone, up to the ticket limit", async (
   await buyer.assertSees("You can book up to 2 tickets");
   await buyer.audit("double-deck");
   await buyer.press("Reserve");
-  await buyer.assertSees(/^U1[A-D], U1[A-D]$/);
+  await buyer.assertSees("Review your order");
+  const order = await buyer.page.locator("main").innerText();
+  assert.equal(new Set(order.match(/Upper deck, row 1, seat [A-D]/g)).size, 2, order);
 });
 
 test("a ticket can be bought with the keyboard alone", async (t) => {

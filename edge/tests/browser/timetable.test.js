@@ -69,8 +69,8 @@ test("a buyer registers, reserves while another watches, pays and gets the e-mai
   await watcher.seat("21-12, Second, sold").waitFor();
 
   const mail = await shop.mail("buyer@example.com", /Booking confirmed/);
-  const seats = "Coach 21, row 1, seat 11; Coach 21, row 1, seat 12";
-  for (const text of [seats, "55.80", show.stops[2].name]) {
+  const seats = ["Coach 21, row 1, seat 11", "Coach 21, row 1, seat 12"];
+  for (const text of [...seats, "55.80", show.stops[2].name]) {
     assert.ok(mail.text.includes(text), mail.text);
     await buyer.assertSees(text);
   }

@@ -99,7 +99,8 @@ export class SeatMap {
     const first = viewport.scale === 0;
     viewport.resize();
     this.element.classList.toggle("fits", viewport.minScale * SEAT_SIZE >= SEAT_PX.touch);
-    if (!first || !this.#model.vehicle || this.#model.readonly || this.#isHittable) return;
+    if (!first || !this.#model.vehicle || this.#model.readonly) return;
+    if (this.#seatPixels >= SEAT_PX.element) return;
     // The outline of a train says little, so it opens at a coach.
     const chosen = this.plan.seat(this.#model.choice.seats[0]);
     const seat = chosen ?? this.plan.seats.find((it) => this.#model.isFree(it));

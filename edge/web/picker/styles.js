@@ -137,7 +137,7 @@ const AREAS = `
 .front text { font-size: 11px; letter-spacing: 1px; text-transform: uppercase; }
 .section { outline: none; }
 .section[role] { cursor: pointer; }
-.large .section[data-look="taken"] { --color: var(--taken); }
+.section[data-look="taken"] .outline { --color: var(--taken); }
 [data-level="overview"] .outline {
   fill: var(--color); fill-opacity: calc(.14 + .36 * var(--share));
   stroke: var(--color); stroke-width: 1;
