@@ -47,13 +47,15 @@ def test_a_shop_with_real_payments_is_left_alone(sqlite_shop):
 def test_layout_and_availability_add_up_to_the_seat_map(sqlite_shop):
     show, public = sqlite_shop.show(), sqlite_shop.public
     trip, path = sqlite_shop.inventory(show), f"shows/{show['id']}"
-    layout_id = ok(public.get(f"{path}/availability"))["layout_id"]
+    first = ok(public.get(f"{path}/availability"))
+    layout_id = first["layout_id"]
     trip.hold("1A")
     trip.book("1B")
     whole = ok(public.get(f"{path}/seats", min_version=1000))
     assert ok(public.get(f"{path}/availability", min_version=1000)) == {
         "trip": whole | {"seats": []},
         "layout_id": layout_id,
+        "plan_url": first["plan_url"],
         "states": "".join(seat.pop("state")[0] for seat in whole["seats"]),
     }
     layout = public.get(f"{path}/layouts/{layout_id}")
