@@ -11,8 +11,8 @@ use gateway::inventory::cache::{Audience, Detail, ReadQuery};
 use serde::{Deserialize, Serialize};
 
 use super::shows::Show;
+use super::split_offers::free_with_changes;
 use crate::app::App;
-use crate::pricing::free_with_changes;
 
 /// A list shows the ordinary fare rather than wait longer for a shard that is down.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);

@@ -26,6 +26,7 @@ pub mod seat_labels;
 mod show_routes;
 pub mod shows;
 pub mod spelling;
+pub(crate) mod split_offers;
 mod staff_event_routes;
 mod suspension_routes;
 pub mod sync;

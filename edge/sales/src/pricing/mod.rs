@@ -8,7 +8,6 @@ mod preview;
 mod rule_routes;
 mod rule_set;
 pub(crate) mod season;
-mod split_offers;
 mod tariff;
 
 pub use self::fares::{Fare, Fares, Passenger};
@@ -19,8 +18,8 @@ use self::rule_set::PriceRules;
 use crate::app::Service;
 use crate::rules::RuleSets;
 
-pub use self::split_offers::{SplitOffers, free_with_changes};
-pub use self::tariff::{Places, Tariff, has_discount, minutes_until, totals_by_zone};
+pub use self::tariff::{Places, Tariff, has_discount, minutes_until};
+pub use crate::catalog::split_offers::{SplitOffers, free_with_changes, totals_by_zone};
 
 pub const SERVICE: Service = Service {
     routes: || rule_routes::routes().merge(class_routes::routes()),

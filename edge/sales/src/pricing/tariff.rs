@@ -14,12 +14,12 @@ use metrics::counter;
 use super::facts::{NO_DEPARTURE_MINUTES, Ticket};
 use super::fares::{Fare, Fares, Passenger};
 use super::rule_set::Compiled;
-use super::split_offers::SplitOffers;
 use crate::app::App;
 use crate::catalog::classes::{REGULAR, is_discount};
 use crate::catalog::fare_tables::BaseFares;
 use crate::catalog::pricing::PricedZone;
 use crate::catalog::shows::Show;
+use crate::catalog::split_offers::SplitOffers;
 use crate::payments::amounts::Chargeable;
 
 /// The evaluation steps that one list, search or quote may take.
@@ -257,10 +257,6 @@ fn open_classes(show: &Show, classes: &[pb::FareClass]) -> Vec<OpenClass> {
         available: class.available,
         amount: show.class_prices.of(&class.name),
     }))
-}
-
-pub fn totals_by_zone(trip: &pb::GetTripResponse) -> HashMap<&str, pb::Totals> {
-    trip.zones.iter().map(|it| (it.zone.as_str(), it.totals.unwrap_or_default())).collect()
 }
 
 fn timetable_facts(app: &App, show: &Show, legs: Legs) -> Ticket {

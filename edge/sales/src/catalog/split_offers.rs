@@ -8,9 +8,9 @@ use client_sdk::pb;
 use futures::future::try_join_all;
 use gateway::inventory::cache::{Audience, Detail, ReadQuery};
 
+use super::shows::Show;
+use super::versions;
 use crate::app::App;
-use crate::catalog::shows::Show;
-use crate::catalog::versions;
 
 /// Each leg is a read. A longer ride gets no offer, nor does a zone with this many free seats.
 const MAX_LEGS: u16 = 64;
@@ -47,7 +47,7 @@ pub async fn free_with_changes(
         reads.push(app.trips.get(trip, query, Detail::Totals, Audience::Public));
     }
     let reads = try_join_all(reads).await?;
-    let by_leg = Vec::from_iter(reads.iter().map(|read| super::totals_by_zone(&read.trip)));
+    let by_leg = Vec::from_iter(reads.iter().map(|read| totals_by_zone(&read.trip)));
     let mut more = HashMap::new();
     for zone in short {
         let free = by_leg.iter().map(|leg| leg.get(zone.zone.as_str()).map_or(0, |it| it.free));
@@ -67,4 +67,8 @@ pub async fn free_with_changes(
         class.available = on_legs.min().unwrap_or(0);
     }
     Ok(SplitOffers { free: more, classes })
+}
+
+pub fn totals_by_zone(trip: &pb::GetTripResponse) -> HashMap<&str, pb::Totals> {
+    trip.zones.iter().map(|it| (it.zone.as_str(), it.totals.unwrap_or_default())).collect()
 }
