@@ -2,6 +2,7 @@
 
 CREATE TABLE picker_tokens (
     id TEXT PRIMARY KEY,
+    tenant_id TEXT NOT NULL,
     api_key_id TEXT NOT NULL,
     -- Sealed JSON: the buyer, trips, limit and prices.
     terms TEXT NOT NULL,

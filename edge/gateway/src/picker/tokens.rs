@@ -71,8 +71,9 @@ pub(super) fn invalid_token() -> Error {
 impl Token {
     /// Returns false if the id exists.
     pub(super) async fn insert(app: &App, id: &str, key: &ApiKey, terms: &Terms) -> Result<bool> {
-        let insert = "INSERT INTO picker_tokens (id, api_key_id, terms, expires_at)
-            VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
+        let insert = "INSERT INTO picker_tokens (id, tenant_id, api_key_id, terms, expires_at)
+            VALUES ($1, (SELECT tenant_id FROM api_keys WHERE id = $2), $2, $3, $4)
+            ON CONFLICT DO NOTHING";
         let sealed = app.store.vault.seal(&to_json(terms));
         let expires_at = Time::now().plus_ms(terms.ttl_ms.into());
         Ok(sql!(insert, id, key.id, sealed, expires_at).execute(&app.store.writer).await? == 1)
