@@ -150,6 +150,8 @@ fn the_log_is_kept_across_a_leader_change_and_an_unsafe_recovery_ends_the_archiv
 
     // The first node lags behind the archive, and is the only survivor.
     let archiver = Running::archiver(&site, "fast", FAST);
+    // The entries after the first backup may be purged by now, since the other archive has them.
+    site.run("backup create later");
     drop(nodes.remove(0));
     site.run(&format!(
         "backup archive fast --endpoints http://127.0.0.1:{}",
@@ -159,7 +161,7 @@ fn the_log_is_kept_across_a_leader_change_and_an_unsafe_recovery_ends_the_archiv
     site.run("cluster unsafe-recover --data-dir 1 --lost 2,3 --confirm old");
     let _survivor = site.start(1);
     archiver.expect_exit(4, "archive to a new destination");
-    site.run("backup verify copy --archive fast");
+    site.run("backup verify later --archive fast");
 }
 
 #[test]
