@@ -26,12 +26,12 @@ export function useShop(settings = {}, { gatewayOnly = false } = {}) {
   after(() => Promise.all([browser?.close(), shop.stop()]));
 
   /** Opens a route or URL in a new profile. A script error or a CSP violation fails the test. */
-  async function visit(t, route, { session = null, ...profile } = {}) {
+  async function visit(t, route, { session = null, locale = "en-GB", ...profile } = {}) {
     const localStorage = [{ name: "seatgrid.session", value: JSON.stringify(session) }];
     const context = await browser.newContext({
       baseURL: shop.url,
       viewport: DESKTOP,
-      locale: "en-GB",
+      locale,
       // Differs from the shop's, so that a time shown in the browser's zone is noticed.
       timezoneId: "America/Los_Angeles",
       storageState: { origins: [{ origin: shop.url, localStorage }] },
