@@ -1,53 +1,122 @@
 // Entry point: the route table, and the header and footer around every page.
 
-import { currentUser, onUserChange } from "./api/session.js";
+import { currentUser, onUserChange, selectedOrgId } from "./api/session.js";
 import { loadShop, shop } from "./api/shop.js";
-import { selectedOrgId } from "./console/api.js";
-import * as journeys from "./journeys/shop.js";
-import { invitationPage } from "./orgs/invitation.js";
-import { forgotPage, registerPage, resetPage, signInPage } from "./pages/auth.js";
-import { bookingPage } from "./pages/booking.js";
-import { bookingsPage } from "./pages/bookings.js";
-import { catalogPage } from "./pages/catalog.js";
 import { errorPage } from "./pages/error.js";
-import { guestLinkPage, guestPage } from "./pages/guest.js";
-import { profilePage } from "./pages/profile.js";
-import { queuePage } from "./pages/queue.js";
-import { receiptsPage } from "./pages/receipts.js";
-import { showPage } from "./pages/show.js";
-import { changeEmailPage, verifyPage } from "./pages/verification.js";
 import { display, renderRoute, signInLink } from "./router.js";
-import * as search from "./search/shop.js";
-import * as seasons from "./seasons/shop.js";
 import { byId, fill, h } from "./ui/dom.js";
-import * as waitlist from "./waitlist/shop.js";
+import { STYLESHEETS } from "./ui/styles.js";
 
 /** @type {import("./router.js").Route[]} */
 const ROUTES = [
-  ...search.routes,
-  ...journeys.routes,
-  ...seasons.routes,
-  ...waitlist.routes,
-  { path: /^\/?$/, page: catalogPage },
-  { path: /^\/shows\/([\w-]+)$/, page: showPage },
-  { path: /^\/queue\/([\w-]+)$/, page: queuePage, access: "user" },
-  { path: /^\/bookings$/, page: bookingsPage, access: "user" },
-  { path: /^\/bookings\/([\w-]+)$/, page: bookingPage, access: "user" },
-  { path: /^\/receipts\/([\w-]+)$/, page: receiptsPage, access: "user" },
-  { path: /^\/profile$/, page: profilePage, access: "user" },
-  { path: /^\/profile\/email$/, page: changeEmailPage, access: "user" },
-  { path: /^\/verify$/, page: verifyPage, access: "user" },
-  { path: /^\/sign-in$/, page: signInPage, access: "guest" },
-  { path: /^\/register$/, page: registerPage, access: "guest" },
-  { path: /^\/guest$/, page: guestPage, access: "guest" },
-  { path: /^\/guest\/([\w-]+\/\w+)$/, page: guestLinkPage },
-  { path: /^\/forgot$/, page: forgotPage },
-  { path: /^\/reset$/, page: resetPage },
-  { path: /^\/invite$/, page: invitationPage },
+  {
+    path: /^\/?$/,
+    load: async () => (await import("./pages/catalog.js")).catalogPage,
+    styles: ["catalog", "search"],
+  },
+  {
+    path: /^\/search$/,
+    load: async () => (await import("./search/results.js")).resultsPage,
+    styles: ["catalog", "search"],
+  },
+  {
+    path: /^\/journey$/,
+    load: async () => (await import("./journeys/page.js")).journeyPage,
+    styles: ["show", "journeys"],
+  },
+  {
+    path: /^\/seasons\/([\w-]+)$/,
+    load: async () => (await import("./seasons/page.js")).seasonPage,
+    styles: ["show"],
+  },
+  {
+    path: /^\/shows\/([\w-]+)$/,
+    load: async () => (await import("./pages/show.js")).showPage,
+    styles: ["show"],
+  },
+  {
+    path: /^\/shows\/([\w-]+)\/waitlist$/,
+    load: async () => (await import("./waitlist/join-page.js")).joinPage,
+    styles: ["show", "waitlist"],
+    access: "user",
+  },
+  {
+    path: /^\/waitlist$/,
+    load: async () => (await import("./waitlist/list-page.js")).listPage,
+    styles: ["catalog"],
+    access: "user",
+  },
+  {
+    path: /^\/waitlist\/([\w-]+)$/,
+    load: async () => (await import("./waitlist/entry-page.js")).entryPage,
+    styles: ["checkout", "waitlist"],
+    access: "user",
+  },
+  {
+    path: /^\/queue\/([\w-]+)$/,
+    load: async () => (await import("./pages/queue.js")).queuePage,
+    styles: ["checkout"],
+    access: "user",
+  },
+  {
+    path: /^\/bookings$/,
+    load: async () => (await import("./pages/bookings.js")).bookingsPage,
+    styles: ["catalog"],
+    access: "user",
+  },
+  {
+    path: /^\/bookings\/([\w-]+)$/,
+    load: async () => (await import("./pages/booking.js")).bookingPage,
+    styles: ["show", "checkout", "console", "after-sale"],
+    access: "user",
+  },
+  {
+    path: /^\/receipts\/([\w-]+)$/,
+    load: async () => (await import("./pages/receipts.js")).receiptsPage,
+    styles: ["checkout"],
+    access: "user",
+  },
+  {
+    path: /^\/profile$/,
+    load: async () => (await import("./pages/profile.js")).profilePage,
+    access: "user",
+  },
+  {
+    path: /^\/profile\/email$/,
+    load: async () => (await import("./pages/verification.js")).changeEmailPage,
+    access: "user",
+  },
+  {
+    path: /^\/verify$/,
+    load: async () => (await import("./pages/verification.js")).verifyPage,
+    access: "user",
+  },
+  {
+    path: /^\/sign-in$/,
+    load: async () => (await import("./pages/auth.js")).signInPage,
+    access: "guest",
+  },
+  {
+    path: /^\/register$/,
+    load: async () => (await import("./pages/auth.js")).registerPage,
+    access: "guest",
+  },
+  {
+    path: /^\/guest$/,
+    load: async () => (await import("./pages/guest.js")).guestPage,
+    access: "guest",
+  },
+  {
+    path: /^\/guest\/([\w-]+\/\w+)$/,
+    load: async () => (await import("./pages/guest.js")).guestLinkPage,
+  },
+  { path: /^\/forgot$/, load: async () => (await import("./pages/auth.js")).forgotPage },
+  { path: /^\/reset$/, load: async () => (await import("./pages/auth.js")).resetPage },
+  { path: /^\/invite$/, load: async () => (await import("./orgs/invitation.js")).invitationPage },
   {
     path: /^\/console(\/.*)?$/,
-    // Buyers do not load the console.
-    page: async (context) => (await import("./console/frame.js")).consoleFrame(context),
+    load: async () => (await import("./console/frame.js")).consoleFrame,
+    styles: STYLESHEETS,
     access: "user",
   },
 ];

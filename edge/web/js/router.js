@@ -1,15 +1,19 @@
 // Hash routing. A page's signal is aborted when the page is replaced.
 
+import { ApiError } from "./api/http.js";
 import { currentUser } from "./api/session.js";
 import { shop } from "./api/shop.js";
 import { errorPage, notFoundPage } from "./pages/error.js";
 import { byId, fill, focusHeading } from "./ui/dom.js";
+import { loadStylesheet } from "./ui/styles.js";
 
 /** @typedef {{id: string, query: URLSearchParams, signal: AbortSignal}} PageContext */
+/** @typedef {(context: PageContext) => HTMLElement | Promise<HTMLElement>} Page */
 /**
  * @typedef {object} Route
  * @property {RegExp} path Its first group is the page's `id`.
- * @property {(context: PageContext) => HTMLElement | Promise<HTMLElement>} page
+ * @property {() => Promise<Page>} load Imports the page when it is first opened.
+ * @property {readonly import("./ui/styles.js").Stylesheet[]} [styles]
  * @property {"user" | "guest"} [access]
  */
 
@@ -34,11 +38,25 @@ export async function renderRoute(routes) {
   byId("page").setAttribute("aria-busy", "true");
   let content;
   try {
-    content = await route.page({ id: route.path.exec(path)?.[1] ?? "", query, signal });
+    const page = await loadPage(route);
+    if (signal.aborted) return;
+    content = await page({ id: route.path.exec(path)?.[1] ?? "", query, signal });
   } catch (error) {
     content = errorPage(error);
   }
   if (!signal.aborted) display(content);
+}
+
+/** @param {Route} route */
+async function loadPage({ load, styles = [] }) {
+  try {
+    const [page] = await Promise.all([load(), ...styles.map(loadStylesheet)]);
+    return page;
+  } catch (error) {
+    // Browsers remember a failed import, so the error page's button reloads the document.
+    console.error(error);
+    throw new ApiError({ code: "NETWORK" });
+  }
 }
 
 /**

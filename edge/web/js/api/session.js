@@ -8,6 +8,7 @@ import { acquireLease, releaseLease } from "./refresh-lease.js";
 /** @import { Session } from "./types.js" */
 
 const STORAGE_KEY = "seatgrid.session";
+const ORGANISATION_KEY = "seatgrid.organisation";
 const LEASE_POLL_MS = 200;
 
 /** @returns {Session | null} */
@@ -83,4 +84,14 @@ async function refresh({ access_token, refresh_token }) {
     await releaseLease();
     throw error;
   }
+}
+
+/** Each tab keeps its own organisation. A new tab starts with the most recent one. */
+export function selectedOrgId() {
+  return sessionStorage.getItem(ORGANISATION_KEY) ?? localStorage.getItem(ORGANISATION_KEY) ?? "";
+}
+
+/** @param {string} id */
+export function selectOrg(id) {
+  for (const storage of [sessionStorage, localStorage]) storage.setItem(ORGANISATION_KEY, id);
 }

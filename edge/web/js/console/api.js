@@ -1,23 +1,11 @@
 // Requests in the name of the selected organisation.
 
 import { newIdempotencyKey } from "../api/http.js";
-import { userRequest } from "../api/session.js";
+import { selectOrg, selectedOrgId, userRequest } from "../api/session.js";
 import { reloadPage } from "../router.js";
 import { saveFile } from "../ui/download.js";
 
 /** @import { Command, Path, Requester } from "#api" */
-
-const STORAGE_KEY = "seatgrid.organisation";
-
-/** Each tab keeps its own selection. A new tab starts with the most recent one. */
-export function selectedOrgId() {
-  return sessionStorage.getItem(STORAGE_KEY) ?? localStorage.getItem(STORAGE_KEY) ?? "";
-}
-
-/** @param {string} id */
-export function selectOrg(id) {
-  for (const storage of [sessionStorage, localStorage]) storage.setItem(STORAGE_KEY, id);
-}
 
 /**
  * Selects an organisation and shows its first page.

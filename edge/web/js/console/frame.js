@@ -1,7 +1,7 @@
 // The operator console: its navigation, and the routes below #/console.
 
 import { hasCode, ignoring } from "../api/http.js";
-import { currentUser, userRequest } from "../api/session.js";
+import { currentUser, selectOrg, selectedOrgId, userRequest } from "../api/session.js";
 import { sections as counter } from "../counter/console.js";
 import { sections as fleet } from "../fleet/console.js";
 import { sections as fraud } from "../fraud/console.js";
@@ -21,7 +21,7 @@ import { sections as tickets } from "../tickets/console.js";
 import { h } from "../ui/dom.js";
 import { statusCard } from "../ui/layout.js";
 import { sections as waitlist } from "../waitlist/console.js";
-import { openOrg, selectOrg, selectedOrgId, staffRequest } from "./api.js";
+import { openOrg, staffRequest } from "./api.js";
 import { select } from "./ui.js";
 
 /** @import { Schema } from "#api" */
