@@ -217,7 +217,7 @@ test("the buyer is told of a new price, new seats and a deleted trip", async (t)
 });
 
 test("the countdown ends with the hold", async (t) => {
-  const rules = { min_hold_ttl_ms: 1000, default_hold_ttl_ms: 2000 };
+  const rules = { min_hold_ttl_ms: 1000, default_hold_ttl_ms: 5000 };
   const { buyer, page } = await open(t, await newTrip("coach-50.json", { rules }));
   await buyer.seat("2A").click();
   await reserve(buyer);

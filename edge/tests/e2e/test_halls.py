@@ -103,7 +103,9 @@ def test_shows_keep_their_plan_until_the_new_one_is_applied(shop):
     assert ok(staff.post(change, hall_id=hall["id"], plan_id=preview["plan_id"]))["capacity"] == 4
     until_equal(lambda: ok(order.user.get(order.path))["seats"], move["new_seats"])
     assert outdated(staff, hall) == {first["id"]: False, second["id"]: True}
-    assert plan_of(shop, first) == ok(staff.post("catalog/layouts/plan", layout=smaller))
+    # The public seating is cached for a moment.
+    redrawn = ok(staff.post("catalog/layouts/plan", layout=smaller))
+    until_equal(lambda: plan_of(shop, first), redrawn)
 
     ok(staff.delete(path))
     assert plan_of(shop, second) == drawn

@@ -1,6 +1,7 @@
 """Seats of a pretix plan have UUIDs as names, and people read their labels."""
 
 import csv
+import json
 import re
 import uuid
 from collections.abc import Callable, Iterator
@@ -162,6 +163,11 @@ def test_a_trip_without_geometry_gets_that_of_its_vehicle(shop: Shop) -> None:
     ok(shop.inventory(trip).post("update", layout=coach()))
     purchase = Purchase(shop, trip, "1A")
     until_equal(lambda: labels(purchase), None)
+    # The edge looks for shows without geometry when it starts, and then only once an hour.
+    until(
+        lambda: shop.db.query("SELECT terms FROM shows WHERE id = ?", trip["id"]),
+        lambda rows: not json.loads(rows[0]["terms"]).get("geometry_id"),
+    )
     shop.edge.restart()
     until_equal(lambda: labels(purchase), ["Row C, seat A"])
     await_saga(shop)
