@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use actors::ids::HoldId;
 use actors::seat_map::CommandBody;
 use futures::future::join_all;
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
@@ -17,8 +18,9 @@ use crate::bundle::coordinator::{self, NewBundle, Trips as _};
 use crate::bundle::season_store::SeasonStore;
 use crate::security::{Priority, scope};
 use crate::state::NodeState;
+use crate::wire::bundle::bundle_id;
 use crate::wire::query::page_size;
-use crate::wire::{at_trip, season};
+use crate::wire::{at_trip, season, trip_id};
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -73,14 +75,36 @@ impl SeasonsService {
         // A tenant's rate also covers calls that fail before their trips are known.
         let priority = command_priority(resent);
         scope::admit_trips(&[&request.name], priority)?;
-        let trips = season::select(&self.store.get(&request.name).await?, &request.trip_ids)?;
-        scope::admit_trips(&trips, priority)?;
+        let trips = self.trips_of_ticket(&request, priority).await?;
         let mut ticket = season::new_ticket(request, &trips, resent)?;
         let hold = |leaders: Arc<Leaders>| async move {
             exclude_unavailable(&leaders, &trips, &mut ticket).await?;
             coordinator::hold(&*leaders, ticket).await
         };
         self.coordinators.run(priority, hold).await
+    }
+
+    /// A retry keeps the trips of its first attempt, even if the season has changed since.
+    async fn trips_of_ticket(
+        &self,
+        request: &pb::HoldSeasonRequest,
+        priority: Priority,
+    ) -> Result<Vec<String>, Problem> {
+        let found = self.store.get(&request.name).await;
+        let defined = found.and_then(|found| season::select(&found, &request.trip_ids));
+        let candidates = match &defined {
+            Ok(trips) => trips.clone(),
+            Err(_) if season::check_trips(&request.trip_ids).is_ok() => request.trip_ids.clone(),
+            Err(_) => return defined,
+        };
+        scope::admit_trips(&candidates, priority)?;
+        let id = bundle_id(&request.bundle_id)?;
+        let find = move |leaders: Arc<Leaders>| async move {
+            earlier_trips(&leaders, &candidates, id).await
+        };
+        let Some(trips) = self.coordinators.run(priority, find).await? else { return defined };
+        trips.iter().try_for_each(|trip| scope::check_trip(trip))?;
+        Ok(trips)
     }
 }
 
@@ -145,6 +169,27 @@ async fn count(
     }
     let (zones, free_seats) = season::free_places(season::intersect(counted)?);
     Ok(pb::GetSeasonResponse { season: None, counted_trip_ids, zones, free_seats })
+}
+
+/// The trips of the bundle `id`, if it has a part on one of the `candidates`.
+async fn earlier_trips(
+    leaders: &Leaders,
+    candidates: &[String],
+    id: HoldId,
+) -> Result<Option<Vec<String>>, Problem> {
+    let trips = candidates.iter().map(|trip| trip_id(trip)).collect::<Result<Vec<_>, _>>()?;
+    let mut reads = Vec::new();
+    for trip in &trips {
+        reads.push(leaders.run(trip, id, None, false));
+    }
+    let parts = join_all(reads).await;
+    let Some(index) =
+        parts.iter().position(|part| part.as_ref().is_ok_and(|it| !it.mark.is_empty()))
+    else {
+        return Ok(None);
+    };
+    let bundle = coordinator::get(leaders, &trips[index], id).await?;
+    Ok(Some(bundle.parts.into_iter().map(|part| part.trip_id).collect()))
 }
 
 /// Makes a request for the best seats choose among those that are free on all trips.

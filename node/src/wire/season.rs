@@ -77,7 +77,8 @@ pub(crate) fn new_ticket(
     };
     let parts = trips.iter().map(part).collect::<Result<_, _>>()?;
     let places = Some(pb::BundlePart { hold: Some(hold) });
-    let canonical = pb::HoldSeasonRequest { places, trip_ids: trips.to_vec(), ..request };
+    let mut canonical = pb::HoldSeasonRequest { places, ..request };
+    canonical.trip_ids.sort_unstable();
     let request_hash = xxh3_64_with_seed(&canonical.encode_to_vec(), REQUEST_SEED);
     Ok(NewBundle { id, parts, request_hash, same_seats: true, resent })
 }

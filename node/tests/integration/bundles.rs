@@ -88,6 +88,8 @@ async fn a_bundle_is_all_or_nothing() {
     for (trips, first_id) in [(&trips[..3], 10), (&trips[..], 20)] {
         a_refusal_releases_the_rest(&cluster, trips, first_id).await;
     }
+    a_refusal_by_a_later_lead_trip_is_final(&cluster, &trips[..3]).await;
+    a_refused_payment_changes_no_hold(&cluster, &trips[..3]).await;
     one_of_two_in_opposite_order_wins(&cluster, &trips[..3]).await;
     bad_requests_hold_nothing(&cluster, &trips[3..]).await;
     cluster.audit().await;
@@ -160,6 +162,47 @@ async fn a_refusal_releases_the_rest(cluster: &Cluster, trips: &[String], first_
     let confirm = on_bundle!(ConfirmBundleRequest, trips[1], released);
     let late = rpc!(cluster, Bundles.confirm_bundle, confirm).unwrap_err();
     assert_eq!(late.code(), Code::HoldReleased);
+}
+
+async fn a_refusal_by_a_later_lead_trip_is_final(cluster: &Cluster, trips: &[String]) {
+    let lead = &trips[2];
+    cluster.hold(lead, 30, "3A").await.unwrap();
+    let request = bundle_of(31, trips, "3A");
+    let refusal = cluster.hold_bundle(&request).await.unwrap_err();
+    assert_eq!((refusal.code(), &refusal.trip_id), (Code::SeatTaken, lead));
+    let (trip_id, hold_id) = (lead.clone(), id(30));
+    rpc!(cluster, Inventory.release, pb::ReleaseRequest { trip_id, hold_id, ..Default::default() })
+        .unwrap();
+    let again = cluster.hold_bundle(&request).await.unwrap_err();
+    assert_eq!((again.code(), again.replayed, &again.trip_id), (Code::SeatTaken, true, lead));
+    assert_eq!(cluster.taken(trips).await, [0; 3]);
+}
+
+async fn a_refused_payment_changes_no_hold(cluster: &Cluster, trips: &[String]) {
+    let release = |trip: &String, hold| {
+        let (trip_id, hold_id) = (trip.clone(), id(hold));
+        pb::ReleaseRequest { trip_id, hold_id, ..Default::default() }
+    };
+    cluster.hold_bundle(&bundle_of(40, trips, "4A")).await.unwrap();
+    rpc!(cluster, Inventory.release, release(&trips[1], 40)).unwrap();
+    let pay = on_bundle!(BeginBundlePaymentRequest, trips[0], 40);
+    let refusal = rpc!(cluster, Bundles.begin_bundle_payment, pay).unwrap_err();
+    assert_eq!((refusal.code(), &refusal.trip_id), (Code::HoldReleased, &trips[1]));
+    let expected = [HoldState::Held, HoldState::Released, HoldState::Held];
+    assert_eq!(states(&cluster.bundle(&trips[0], 40).await), expected);
+    rpc!(cluster, Bundles.release_bundle, on_bundle!(ReleaseBundleRequest, trips[0], 40)).unwrap();
+
+    // The refused bundle lists a trip on which another hold has its id.
+    cluster.hold(&trips[0], 41, "4A").await.unwrap();
+    let reused = cluster.hold_bundle(&bundle_of(41, trips, "4B")).await.unwrap_err();
+    assert_eq!(reused.code(), Code::IdReused);
+    let pay = on_bundle!(BeginBundlePaymentRequest, trips[2], 41);
+    let refusal = rpc!(cluster, Bundles.begin_bundle_payment, pay).unwrap_err();
+    assert_eq!(refusal.code(), Code::HoldReleased);
+    let (trip_id, hold_id) = (trips[0].clone(), id(41));
+    let get = pb::GetHoldRequest { trip_id, hold_id, ..Default::default() };
+    assert_eq!(rpc!(cluster, Inventory.get_hold, get).unwrap().state(), HoldState::Held);
+    rpc!(cluster, Inventory.release, release(&trips[0], 41)).unwrap();
 }
 
 async fn one_of_two_in_opposite_order_wins(cluster: &Cluster, trips: &[String]) {

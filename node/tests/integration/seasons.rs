@@ -47,6 +47,7 @@ impl Cluster {
 async fn a_season_ticket_has_the_same_seats_on_every_date() {
     let (mut cluster, trips) = Cluster::with_trips(20).await;
     every_node_sees_a_change_at_once(&cluster, &trips).await;
+    a_retry_outlives_changes_of_the_season(&cluster, &trips).await;
     // Each date but the last loses two other seats, which leaves 10C and 10D.
     let seats =
         Vec::from_iter((0..38).map(|n| format!("{}{}", n / 4 + 1, ["A", "B", "C", "D"][n % 4])));
@@ -127,6 +128,31 @@ async fn every_node_sees_a_change_at_once(cluster: &Cluster, trips: &[String]) {
     }
     let outside = pb::HoldSeasonRequest { trip_ids: names(&["small"]), ..best_ticket(NAME, 9, 1) };
     assert_eq!(cluster.hold_season(&outside).await.unwrap_err().field, "trip_ids");
+}
+
+async fn a_retry_outlives_changes_of_the_season(cluster: &Cluster, trips: &[String]) {
+    rpc!(cluster, Seasons.set_season, set("cup", &trips[..2])).unwrap();
+    let whole = best_ticket("cup", 60, 1);
+    let named =
+        pb::HoldSeasonRequest { trip_ids: trips[..2].to_vec(), ..best_ticket("cup", 61, 1) };
+    let first = [cluster.hold_season(&whole).await, cluster.hold_season(&named).await];
+    let [of_whole, of_named] = first.map(|held| held.unwrap().bundle);
+    for changed in [&trips[..3], &trips[..1], &trips[1..4]] {
+        rpc!(cluster, Seasons.set_season, set("cup", changed)).unwrap();
+        for (request, first) in [(&whole, &of_whole), (&named, &of_named)] {
+            let again = cluster.hold_season(request).await.unwrap();
+            assert_eq!((again.replayed, &again.bundle), (true, first));
+        }
+    }
+    let other = pb::HoldSeasonRequest { trip_ids: trips[1..2].to_vec(), ..named.clone() };
+    assert_eq!(cluster.hold_season(&other).await.unwrap_err().code(), Code::IdReused);
+    rpc!(cluster, Seasons.delete_season, pb::DeleteSeasonRequest { name: "cup".into() }).unwrap();
+    assert_eq!(cluster.hold_season(&named).await.unwrap().bundle, of_named);
+    for bundle in [60, 61] {
+        let release = on_bundle!(ReleaseBundleRequest, trips[0], bundle);
+        rpc!(cluster, Bundles.release_bundle, release).unwrap();
+    }
+    assert_eq!(cluster.taken(&trips[..4]).await, [0; 4]);
 }
 
 async fn dates_close_and_change(cluster: &Cluster, trips: &[String]) {

@@ -18,7 +18,7 @@ use super::{BundleRequest, Caller, Coordinator, DATES, MAX_PAUSE_MS, best, trip}
 use crate::invariant::Observation;
 
 /// More calls than any request makes.
-const MAX_CALLS: u64 = 2 * DATES + 4;
+const MAX_CALLS: u64 = 3 * DATES + 2;
 
 /// Longer than recovery waits for a pinned part.
 const MAX_DELAY_MS: u64 = 3_000;

@@ -110,9 +110,12 @@ fn classes_seasons_and_bundles_survive_and_partial_bundles_are_settled_or_report
         partial(8, "load-3", json!({ "load-1": "held", "load-2": "released" })),
     ];
     assert_eq!(new.scratch.json(CHECK, 1), json!({ "checked": 7, "partial": found }));
-    new.refuse(&format!("bundle release load-1 {}", id(7)), 4, "cancel it instead");
-    for (trip, row) in [("load-3", 6), ("load-1", 7)] {
-        new.run(&format!("bundle confirm {trip} {} --late refuse", id(row)));
+    for trip in TRIPS {
+        new.refuse(&format!("bundle release {trip} {}", id(7)), 4, "cancel it instead");
+    }
+    // The lead part of bundle 7 has expired, and only another part shows the decision.
+    for row in [6, 7] {
+        new.run(&format!("bundle confirm load-3 {} --late refuse", id(row)));
         assert_eq!(new.part_states(row), ["confirmed"; 3]);
     }
     new.run(&format!("bundle cancel load-3 {}", id(8)));

@@ -44,7 +44,9 @@ pub trait Trips: Sync {
 
 /// Holds every part, or releases those it got.
 ///
-/// The other parts record their refusals, so that concurrent copies of a request agree.
+/// The other parts record their refusals, so that concurrent copies of a request agree. So does a
+/// lead part that is not the first of the request: a refusal by a later trip is then final,
+/// whichever trip leads. A sold-out season still refuses without a log write.
 pub async fn hold(trips: &impl Trips, new: NewBundle) -> Result<pb::HoldBundleResponse, Problem> {
     let NewBundle { id, mut parts, request_hash, same_seats, resent } = new;
     let order: Vec<_> = parts.iter().map(|part| part.trip.clone()).collect();
@@ -59,7 +61,8 @@ pub async fn hold(trips: &impl Trips, new: NewBundle) -> Result<pb::HoldBundleRe
     let (lead_trip, command) = parts.remove(0).command(id, lead_mark)?;
     parts.iter().try_for_each(|part| part.clone().command(id, mark.clone()).map(drop))?;
 
-    let lead = trips.run(&lead_trip, id, Some(command), resent).await;
+    let is_later_trip = !same_seats && lead_trip != order[0];
+    let lead = trips.run(&lead_trip, id, Some(command), resent || is_later_trip).await;
     let bundle =
         Bundle::new(trips, id, lead_trip.clone(), lead.map_err(|why| at(&lead_trip, why))?)?;
     if let Some(failure) = stored_failure(&bundle.mark, false) {
@@ -100,10 +103,19 @@ pub async fn change(
     resent: bool,
 ) -> Result<pb::Bundle, Problem> {
     let bundle = Bundle::open(trips, trip, id).await?;
-    let commands = bundle.order.iter().map(|trip| (trip.clone(), command.clone())).collect();
-    let results = bundle.run_all(commands, resent).await;
-    first_error(&results, is_refusal).map_or(Ok(()), Err)?;
-    first_error(&results, |_| true).map_or(Ok(()), |why| Err(unknown(why)))?;
+    let mut parts = bundle.read_others().await;
+    parts.insert(0, (bundle.lead_trip.clone(), Ok(bundle.lead.clone())));
+    let (mut ended, mut live) = (Vec::new(), Vec::new());
+    for (trip, part) in &parts {
+        if let Ok(part) = part {
+            let commands = if is_live(part) { &mut live } else { &mut ended };
+            commands.push((trip.clone(), command.clone()));
+        }
+    }
+    // A part that has ended refuses, or repeats its first answer, before any other is changed.
+    let mut results = all_succeeded(bundle.run_all(ended, resent).await)?;
+    first_error(&parts, |_| true).map_or(Ok(()), Err)?;
+    results.extend(all_succeeded(bundle.run_all(live, resent).await)?);
     bundle.describe(results).await
 }
 
@@ -120,7 +132,10 @@ pub async fn confirm(
 /// Releases every part, unless the bundle is confirmed.
 pub async fn release(trips: &impl Trips, trip: &TripId, id: HoldId) -> Result<pb::Bundle, Problem> {
     let bundle = Bundle::open(trips, trip, id).await?;
-    let aborted = if bundle.is_lead_behind { None } else { bundle.abort(None, false).await? };
+    let aborted = match bundle.is_lead_behind || bundle.has_confirmed_part().await {
+        true => None,
+        false => bundle.abort(None, false).await?,
+    };
     let Some((lead, mut results)) = aborted else {
         return Err(Problem::new(
             Code::HoldConfirmed,
@@ -228,11 +243,8 @@ impl<'a, T: Trips> Bundle<'a, T> {
         if lead_trip == *trip {
             return Ok(own);
         }
-        let is_lead = |mark: BundleMark| {
-            mark.lead_trip == own.mark.lead_trip && mark.request_hash == own.mark.request_hash
-        };
         let why = match trips.run(&lead_trip, id, None, false).await {
-            Ok(lead) if mark_of(&lead).is_ok_and(is_lead) => {
+            Ok(lead) if own.has_part(&lead) => {
                 let bundle = Self::new(trips, id, lead_trip, lead)?;
                 let is_lead_behind = own.is_committed() && !bundle.is_committed();
                 return Ok(Self { is_lead_behind, ..bundle });
@@ -244,10 +256,37 @@ impl<'a, T: Trips> Bundle<'a, T> {
         Ok(Self { lost_lead: Some(at(&lead_trip, why)), ..own })
     }
 
+    /// False for another hold with the same id.
+    fn has_part(&self, part: &RunPartResponse) -> bool {
+        mark_of(part).is_ok_and(|mark| {
+            mark.lead_trip == self.mark.lead_trip && mark.request_hash == self.mark.request_hash
+        })
+    }
+
     fn is_committed(&self) -> bool {
         self.is_lead_behind
             || self.mark.stage() == BundleStage::Committed
-            || matches!(state(&self.lead), HoldState::Confirmed | HoldState::Cancelled)
+            || was_confirmed(&self.lead)
+    }
+
+    /// Asked before an abort, because a restore can leave the lead part behind the others.
+    async fn has_confirmed_part(&self) -> bool {
+        self.read_others().await.iter().any(|(_, part)| part.as_ref().is_ok_and(was_confirmed))
+    }
+
+    async fn read_others(&self) -> Results {
+        let mut reads = Vec::new();
+        for trip in self.order.iter().filter(|trip| **trip != self.lead_trip) {
+            reads.push(self.run(trip.clone(), None, false));
+        }
+        let mut parts = join_all(reads).await;
+        for (trip, part) in &mut parts {
+            if part.as_ref().is_ok_and(|part| !self.has_part(part)) {
+                let message = "the hold with this id is not a part of the bundle";
+                *part = Err(at(trip, Problem::new(Code::UnknownHold, message)));
+            }
+        }
+        parts
     }
 
     async fn confirm(&self, late: Option<LatePolicy>) -> Result<pb::Bundle, Problem> {
@@ -258,6 +297,7 @@ impl<'a, T: Trips> Bundle<'a, T> {
             None => self.decide(late).await?,
         };
         if let Some(cause) = cause
+            && !self.has_confirmed_part().await
             && let Some((lead, _)) = self.abort(Some(&cause), true).await?
         {
             let failure = stored_failure(&mark_of(&lead)?, true).unwrap_or(cause);
@@ -412,6 +452,10 @@ fn is_live(part: &RunPartResponse) -> bool {
     matches!(state(part), HoldState::Held | HoldState::Paying)
 }
 
+fn was_confirmed(part: &RunPartResponse) -> bool {
+    matches!(state(part), HoldState::Confirmed | HoldState::Cancelled)
+}
+
 fn is_pinned(part: &RunPartResponse) -> bool {
     is_live(part) && mark_of(part).is_ok_and(|mark| mark.stage() != BundleStage::Open)
 }
@@ -448,6 +492,12 @@ fn is_refusal(problem: &Problem) -> bool {
 fn first_error(results: &Results, is_wanted: impl Fn(&Problem) -> bool) -> Option<Problem> {
     let mut errors = results.iter().filter_map(|(_, result)| result.as_ref().err());
     errors.find(|why| is_wanted(why)).cloned()
+}
+
+/// A refusal takes precedence over an unknown outcome.
+fn all_succeeded(results: Results) -> Result<Results, Problem> {
+    first_error(&results, is_refusal).map_or(Ok(()), Err)?;
+    first_error(&results, |_| true).map_or(Ok(results), |why| Err(unknown(why)))
 }
 
 fn at(trip: &TripId, problem: Problem) -> Problem {
