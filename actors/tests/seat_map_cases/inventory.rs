@@ -85,6 +85,23 @@ fn entries_and_leg_limits_are_bounded() {
 }
 
 #[test]
+fn new_stops_cannot_multiply_the_leg_limits_past_their_bound() {
+    let mut trip = Trip::new(rows(["A"])).v4();
+    let with_stops = |between: usize| {
+        let inner: String = ('C'..).filter(|c| c.is_alphabetic()).take(between).collect();
+        update(|update| update.stops = Some(stops(&format!("A{inner}B"))))
+    };
+    trip.ok(with_stops(0));
+    for number in 0..MAX_CLASSES {
+        let command = trip.command(class(&format!("c{number}"), 1, |new| new.to_stop = 1));
+        trip.apply(&command).unwrap();
+    }
+    let most_legs = MAX_LEG_LIMITS / MAX_CLASSES;
+    trip.refuses(with_stops(most_legs), "INVALID_TRIP");
+    trip.ok(with_stops(most_legs - 1));
+}
+
+#[test]
 fn a_closed_class_says_what_is_left_and_when_it_opens() {
     let mut trip = Trip::coach().v4();
     trip.ok(class("saver", 1, |_| ()));

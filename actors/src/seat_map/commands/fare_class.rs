@@ -87,49 +87,62 @@ fn changed(map: &SeatMap, mut spec: FareClass, update: &ClassUpdate) -> Result<F
     if spec.closes_at_ms != 0 && spec.closes_at_ms <= spec.opens_at_ms {
         return Err(RejectionCode::InvalidArgument.because("the class would close before it opens"));
     }
-    let added = spec.leg_limits.len().saturating_sub(leg_limits_before);
     let total: usize = map.classes.iter().map(|class| class.spec.leg_limits.len()).sum();
-    if added > 0 && total + added > MAX_LEG_LIMITS {
-        let cause = format!("a trip has at most {MAX_LEG_LIMITS} class limits for single legs");
-        return Err(RejectionCode::InvalidTrip.because(cause));
-    }
-    Ok(spec)
+    check_leg_limits(total - leg_limits_before + spec.leg_limits.len()).map(|()| spec)
 }
 
 /// The entries under a new definition. They follow their zones, end with them, and add their limits
-/// up where zones merge.
-pub(super) fn carry_over(map: &SeatMap, old: &Replaced, new: &Open) -> Vec<FareClass> {
+/// up where zones merge. Refuses new stops that would multiply the limits for single legs.
+pub(super) fn carry_over(
+    map: &SeatMap,
+    old: &Replaced,
+    new: &Open,
+) -> Result<Vec<FareClass>, Refusal> {
     let (layouts, mut carried) = (old.layouts(new), Vec::<FareClass>::new());
     for mut spec in map.class_specs() {
         if let Some(zone) = layouts.old.zone_named(&spec.zone) {
             let Some(zone) = layouts.zone(zone) else { continue };
             spec.zone = layouts.new.zones()[zone.index()].name.to_string();
         }
-        spec.leg_limits = leg_limits_after(&spec, &old.stops);
+        spec.leg_limits = leg_limits_after(&spec, &old.stops, new.leg_count());
         match carried.iter_mut().find(|other| overlap(other, &spec)) {
             Some(other) => merge(other, &spec, new.leg_count()),
             None if InventoryMutant::UpdateDropsClasses.is_planted() => {}
             None => carried.push(spec),
         }
     }
-    carried
+    check_leg_limits(carried.iter().map(|spec| spec.leg_limits.len()).sum()).map(|()| carried)
+}
+
+fn check_leg_limits(count: usize) -> Result<(), Refusal> {
+    if count <= MAX_LEG_LIMITS {
+        return Ok(());
+    }
+    let cause = format!(
+        "a trip has at most {MAX_LEG_LIMITS} class limits for single legs, and would have {count}"
+    );
+    Err(RejectionCode::InvalidTrip.because(cause))
 }
 
 /// Between two stops that remain, each new leg gets the lowest limit of the old legs.
-fn leg_limits_after(spec: &FareClass, stops: &[Option<u16>]) -> BTreeMap<u32, u32> {
-    let kept = (0..).zip(stops).filter_map(|(old, new): (u16, _)| Some((old, (*new)?)));
-    let mut limits = BTreeMap::new();
-    for ((old_from, from), (old_to, to)) in kept.clone().zip(kept.skip(1)) {
-        let Some(lowest) = (old_from..old_to).filter_map(|leg| spec.limit_on(leg)).min() else {
-            continue;
-        };
-        for leg in from..to {
-            let limit = limits.entry(leg.into()).or_insert(lowest);
-            *limit = lowest.min(*limit);
-        }
+fn leg_limits_after(spec: &FareClass, stops: &[Option<u16>], legs: u16) -> BTreeMap<u32, u32> {
+    if spec.leg_limits.is_empty() {
+        return BTreeMap::new();
     }
-    limits.retain(|_, limit| Some(*limit) != spec.limit);
-    limits
+    let kept = (0..).zip(stops).filter_map(|(old, new): (u16, _)| Some((old, (*new)?)));
+    let mut spans = Vec::new();
+    for ((old_from, from), (old_to, to)) in kept.clone().zip(kept.skip(1)) {
+        let lowest = (old_from..old_to).filter_map(|leg| spec.limit_on(leg)).min();
+        spans.extend(lowest.filter(|_| from < to).map(|limit| (limit, from, to)));
+    }
+    // Spans overlap if stops change their order. The lowest limit is written last.
+    spans.sort_unstable();
+    let mut limits = vec![None; legs.into()];
+    for (limit, from, to) in spans.into_iter().rev() {
+        limits[from.into()..to.into()].fill(Some(limit));
+    }
+    let own = (0..).zip(limits).filter(|(_, limit)| *limit != spec.limit);
+    own.filter_map(|(leg, limit)| Some((leg, limit?))).collect()
 }
 
 fn merge(into: &mut FareClass, other: &FareClass, leg_count: u16) {

@@ -7,14 +7,14 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::preview::{AllocationChange, Retiming};
 use super::reseat::{self, Placed, Placement};
-use super::{match_stops, match_zones, reallocate, segments};
+use super::{fare_class, match_stops, match_zones, reallocate, segments};
 use crate::seat_map::codec::values::open::{self, Layouts};
 use crate::seat_map::codec::values::wire::{put_message, put_moment, put_places, put_text};
 use crate::seat_map::model::bounds::{check_update_details, unknown_zone};
 use crate::seat_map::model::limits::MAX_REVISIONS;
 use crate::seat_map::model::{
-    Channel, HoldState, Layout, Open, Refusal, RejectionCode, Replaced, Route, Stop, StopDetails,
-    TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping,
+    Channel, FareClass, HoldState, Layout, Open, Refusal, RejectionCode, Replaced, Route, Stop,
+    StopDetails, TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -34,6 +34,8 @@ pub(super) struct Plan {
     pub(super) placements: Vec<Placed>,
     /// The channels that change, each as it is and as it will be.
     pub(super) channels: Vec<(Channel, Channel)>,
+    /// All fare classes as they will be, unless `keeps_all`.
+    pub(super) classes: Vec<FareClass>,
 }
 
 impl Plan {
@@ -73,6 +75,8 @@ impl Plan {
         let ends_all = map.is_v4()
             && archives_early(map, Route { stops: &open.stops, details: &details }, policy);
         let keeps_all = !ends_all && !is_revision && keeps_records(map, &open);
+        let classes =
+            if keeps_all { Vec::new() } else { fare_class::carry_over(map, &replaced, &open)? };
         let mut placements = if ends_all {
             map.live_slots().into_iter().map(|slot| (slot, Err(ARCHIVED))).collect()
         } else if keeps_all {
@@ -90,7 +94,17 @@ impl Plan {
             true => reallocate::channels(map, layouts, open.leg_count(), &placements),
             false => Vec::new(),
         };
-        Ok(Self { open, policy, details, replaced, is_revision, keeps_all, placements, channels })
+        Ok(Self {
+            open,
+            policy,
+            details,
+            replaced,
+            is_revision,
+            keeps_all,
+            placements,
+            channels,
+            classes,
+        })
     }
 
     /// The records that move or do not fit.

@@ -6,7 +6,7 @@ use proto::ids::Timestamp;
 
 use super::dedup::definition_fingerprint;
 use super::plan::Plan;
-use super::{bundle, channel, fare_class, lifecycle, waitlist};
+use super::{bundle, channel, lifecycle, waitlist};
 use crate::seat_map::model::{
     ChangeKind, Channel, Open, Receipt, Refusal, RejectionCode, Replaced, Update,
 };
@@ -19,8 +19,17 @@ pub(super) fn apply(
     ctx: ApplyContext,
     update: &Update,
 ) -> Result<Receipt, Refusal> {
-    let Plan { open, policy, mut details, replaced, is_revision, keeps_all, placements, channels } =
-        check(map, update)?;
+    let Plan {
+        open,
+        policy,
+        mut details,
+        replaced,
+        is_revision,
+        keeps_all,
+        placements,
+        channels,
+        classes,
+    } = check(map, update)?;
     waitlist::redefine(map, ctx, &open, &replaced);
     let (mut moved, mut ended) = (Vec::new(), 0);
     let revision = map.revision() + u32::from(is_revision);
@@ -59,7 +68,7 @@ pub(super) fn apply(
     (map.policy, map.trip_details) = (policy, details);
     map.redefine(open);
     if !keeps_all {
-        map.rebuild_indexes(fare_class::carry_over(map, &replaced, &map.open));
+        map.rebuild_indexes(classes);
     }
     map.record_update(ctx, Some(replaced), channels);
     let receipt = Receipt { moved: moved.len() as u32, ended, ..Receipt::default() };
