@@ -218,7 +218,8 @@ impl StoredChange {
         let Change { version, pos, at, kind, hold, buyer, legs, places } = change;
         let has_definition =
             matches!(kind, ChangeKind::Opened | ChangeKind::Updated) && map.is_v4();
-        let rare = (has_definition || detail.options.is_some() || detail.replaced.is_some())
+        let options = detail.options.as_deref().map(prost::Message::encode_to_vec);
+        let rare = (has_definition || detail.replaced.is_some())
             .then(|| Self::rare_fields(detail, has_definition.then_some(map)));
         fields::append(page, |out| {
             let message = out.begin_delimited();
@@ -250,6 +251,9 @@ impl StoredChange {
                 StoredOwner::write(out, owner, change);
                 out.end(nested);
             }
+            if let Some(options) = &options {
+                out.element(delimited(14), options);
+            }
             if let Some(rare) = &rare {
                 out.encoded(rare);
             }
@@ -260,7 +264,7 @@ impl StoredChange {
     fn rare_fields(detail: &ChangeDetail, defined: Option<&SeatMap>) -> Vec<u8> {
         let definition =
             defined.map(|map| Box::new(StoredDefinition::of(map, detail.channels.to_vec())));
-        let mut rare = Self { options: detail.options.clone(), definition, ..Self::default() };
+        let mut rare = Self { definition, ..Self::default() };
         if let Some(replaced) = &detail.replaced {
             codec::put_replaced(&mut rare.replaced, replaced);
         }

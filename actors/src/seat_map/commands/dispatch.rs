@@ -74,9 +74,15 @@ impl SeatMap {
         {
             return Check::Known(position, outcome);
         }
-        let checked = self
-            .to_canonical(command)
-            .and_then(|command| self.refuse(at, command.id, &command.body));
+        let checked = match command.body.seat_hold() {
+            Some((hold, options)) => self.canonical_hold(hold).and_then(|hold| {
+                hold::check(self, at, hold.seats.numbers(), &hold::request(&hold, options))
+                    .map(drop)
+            }),
+            None => self
+                .to_canonical(command)
+                .and_then(|command| self.refuse(at, command.id, &command.body)),
+        };
         let Err(refusal) = checked else { return Check::Propose };
         let counts = refusal.rests_on_counts();
         let lost_money = matches!(command.body, CommandBody::Confirm(_))
@@ -122,10 +128,6 @@ impl SeatMap {
         &self,
         command: &'a Command,
     ) -> Result<Cow<'a, Command>, Refusal> {
-        if let CommandBody::Hold(hold) = &command.body {
-            let body = CommandBody::Hold(self.canonical_hold(hold)?);
-            return Ok(Cow::Owned(Command { id: command.id, body }));
-        }
         let mut command = Cow::Borrowed(command);
         if !canonical::is_canonical(&command.body) {
             self.canonical(command.to_mut())?;
@@ -206,6 +208,16 @@ impl SeatMap {
     ) -> Outcome {
         if let Some(known) = self.known(at, command) {
             return self.again(known);
+        }
+        // This avoids the copy of the seat names and options that the general path makes.
+        if let Some((hold, options)) = command.body.seat_hold()
+            && let Ok(hold) = self.canonical_hold(hold)
+        {
+            let fingerprint = fingerprint::of_seat_hold(&hold, options);
+            let ctx = ApplyContext { at, pos, fingerprint };
+            let outcome = hold::apply(self, ctx, command.id.into(), &hold, options);
+            self.remember(ctx, command, &outcome);
+            return outcome;
         }
         let canonical = self.to_canonical(command);
         // Earlier stop ids are not kept, so a retry could not be resolved like the original.

@@ -147,6 +147,15 @@ impl CommandBody {
         if let Self::WithOptions(with) = self { &with.options } else { HoldOptions::NONE }
     }
 
+    /// The parts of a hold of named seats without conditions, which is the most frequent command.
+    #[inline]
+    pub(crate) fn seat_hold(&self) -> Option<(&Hold, &HoldOptions)> {
+        match self.base() {
+            Self::Hold(hold) if self.conditions().is_empty() => Some((hold, self.options())),
+            _ => None,
+        }
+    }
+
     /// The management command, if this is one.
     pub fn manage(&self) -> Option<&Manage> {
         if let Self::Manage(manage) = self { Some(manage) } else { None }

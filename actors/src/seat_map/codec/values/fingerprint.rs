@@ -14,13 +14,13 @@ use super::wire::to_bytes;
 use super::{manage, open};
 use crate::seat_map::model::{
     Adjacent, BeginPayment, Block, Cancel, Command, CommandBody, Conditions, Confirm, ExpireNow,
-    Extend, Hold, HoldBest, HoldQuantity, LatePolicy, Part, Release, Seats, Span, Stock, Swap,
-    Unblock, WithOptions, ZoneRef,
+    Extend, Hold, HoldBest, HoldOptions, HoldQuantity, LatePolicy, Part, Release, Seats, Span,
+    Stock, Swap, Unblock, WithOptions, ZoneRef,
 };
 
 /// The fingerprint of a body, best taken over its canonical form.
 pub(crate) fn of(body: &CommandBody) -> u64 {
-    let mut hasher = Fingerprinter(0x5ea7);
+    let mut hasher = Fingerprinter::NEW;
     match body {
         CommandBody::Open(open) => {
             hasher.word(1);
@@ -28,13 +28,7 @@ pub(crate) fn of(body: &CommandBody) -> u64 {
             open::put(&mut bytes, open, Layouts::ByDigest);
             hasher.word(xxh3_64(&bytes));
         }
-        CommandBody::Hold(Hold { buyer, seats, legs, ttl_ms }) => {
-            hasher.word(2);
-            hasher.text(buyer.as_str());
-            hasher.seats(seats);
-            hasher.span(*legs);
-            hasher.word(*ttl_ms);
-        }
+        CommandBody::Hold(hold) => hasher.hold(hold),
         CommandBody::HoldBest(best) => hasher.best(best),
         CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms }) => {
             hasher.word(4);
@@ -82,7 +76,7 @@ pub(crate) fn of(body: &CommandBody) -> u64 {
         }
         CommandBody::WithOptions(with) => {
             let WithOptions { base, options, conditions } = &**with;
-            hasher.about(21, of(base).into(), xxh3_64(&options.encode_to_vec()));
+            hasher.options(of(base), options);
             let conditions = Conditions {
                 from_stop: conditions.from_stop.clone(),
                 to_stop: conditions.to_stop.clone(),
@@ -103,6 +97,18 @@ pub(crate) fn of(body: &CommandBody) -> u64 {
     hasher.0
 }
 
+/// Like [`of`], for the parts of [`CommandBody::seat_hold`].
+#[inline]
+pub(crate) fn of_seat_hold(hold: &Hold, options: &HoldOptions) -> u64 {
+    let mut hasher = Fingerprinter::NEW;
+    hasher.hold(hold);
+    if !options.is_empty() {
+        let base = std::mem::replace(&mut hasher, Fingerprinter::NEW);
+        hasher.options(base.0, options);
+    }
+    hasher.0
+}
+
 fn late_tag(late: Option<LatePolicy>) -> u64 {
     match late {
         None => 0,
@@ -115,11 +121,26 @@ fn late_tag(late: Option<LatePolicy>) -> u64 {
 struct Fingerprinter(u64);
 
 impl Fingerprinter {
+    const NEW: Self = Self(0x5ea7);
+
     #[inline]
     fn word(&mut self, word: u64) {
         let product = u128::from(self.0 ^ word ^ 0xa076_1d64_78bd_642f)
             * u128::from(self.0.rotate_left(32) ^ 0xe703_7ed1_a0b4_28db);
         self.0 = (product >> 64) as u64 ^ product as u64 ^ word.rotate_left(17);
+    }
+
+    #[inline]
+    fn hold(&mut self, Hold { buyer, seats, legs, ttl_ms }: &Hold) {
+        self.word(2);
+        self.text(buyer.as_str());
+        self.seats(seats);
+        self.span(*legs);
+        self.word(*ttl_ms);
+    }
+
+    fn options(&mut self, base: u64, options: &HoldOptions) {
+        self.about(21, base.into(), xxh3_64(&options.encode_to_vec()));
     }
 
     fn about(&mut self, what: u64, id: u128, more: u64) {
