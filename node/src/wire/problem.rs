@@ -160,6 +160,13 @@ fn sentence(refusal: &Refusal, layout: Option<&Layout>) -> String {
         (Refusal::NotInHold { seat: Some(seat) }, Some(_)) => {
             format!("seat {} is not part of the hold", seat_name(layout, *seat))
         }
+        (Refusal::WrongZone { zone, general_admission }, Some(layout))
+            if zone.index() < layout.zones().len() =>
+        {
+            let how =
+                if *general_admission { "quantity, not by seat" } else { "seat, not by quantity" };
+            format!("zone {} is sold by {how}", layout.zones()[zone.index()].name)
+        }
         _ => refusal.to_string(),
     }
 }
