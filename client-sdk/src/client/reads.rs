@@ -74,9 +74,12 @@ impl Client {
         as_of_ms: u64,
         geometry: bool,
     ) -> Result<pb::GetTripResponse, Error> {
-        // Going back in time reads the feed from disk.
-        let options = self.options();
-        let timeout = if as_of_ms == 0 { options.attempt_timeout } else { options.deadline };
+        // Going back in time reads the feed from disk, and a plan can have megabytes.
+        let timeout = match (as_of_ms, geometry) {
+            (0, false) => self.options().attempt_timeout,
+            (0, true) => self.long_attempt_timeout(),
+            _ => self.options().deadline,
+        };
         let request = pb::GetTripRequest {
             trip_id: trip.as_str().to_owned(),
             mode: read_mode(view.stale).into(),
