@@ -66,7 +66,8 @@ impl Tagged {
     }
 
     fn compresses_for(&self, request: &HeaderMap) -> bool {
-        self.body.len() >= MIN_COMPRESSED_BYTES
+        let has_smaller = self.compressed.get().is_some_and(|it| it.len() < self.body.len());
+        (has_smaller || self.body.len() >= MIN_COMPRESSED_BYTES)
             && header(request, ACCEPT_ENCODING).is_some_and(accepts_gzip)
     }
 }
