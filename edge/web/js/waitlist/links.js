@@ -7,6 +7,8 @@ import { linkButton } from "../ui/form.js";
 /** @import { Availability } from "../show/availability.js" */
 /** @import { Selection } from "../show/selection.js" */
 
+const ONLY_SPLIT = "The remaining tickets have a seat change.";
+
 /**
  * A notice for the show page, present while the party or a zone has run out of places.
  * @param {Selection} selection
@@ -14,7 +16,8 @@ import { linkButton } from "../ui/form.js";
 export function waitlistNotice(selection) {
   const { availability } = selection;
   const [reason, link] = [h("strong"), linkButton("Join the waitlist", "#/")];
-  const text = h("p", {}, reason, " We can reserve returned tickets for you.");
+  const advice = h("span");
+  const text = h("p", {}, reason, advice);
   const notice = h("div", "notice info waitlist-notice", text, link);
   availability.subscribe(() => {
     const { show, legs } = availability;
@@ -22,6 +25,14 @@ export function waitlistNotice(selection) {
     if (selection.passengers.length) query.set("passengers", selection.passengers.join());
     link.href = `#/shows/${show.id}/waitlist?${query}`;
     setText(reason, shortage(availability, selection.passengers.length));
+    const isSplit = reason.textContent === ONLY_SPLIT;
+    setText(
+      advice,
+      isSplit
+        ? " Add them under Prices, or wait for returned tickets."
+        : " We can reserve returned tickets for you.",
+    );
+    link.className = `button ${isSplit ? "secondary" : "primary"}`;
     notice.hidden = !reason.textContent;
   });
   return notice;
@@ -36,8 +47,7 @@ function shortage({ show, legs, map, offersSeatChanges }, party) {
   const ends = [map.rules.sale_closes_at, show.stops[legs.from_stop].departure];
   const opens = map.rules.sale_opens_at;
   if (map.closed || map.frozen || ends.some(hasPassed) || (opens && !hasPassed(opens))) return "";
-  if (offersSeatChanges && map.totals.free < Math.max(party, 1))
-    return "The remaining tickets have a seat change.";
+  if (offersSeatChanges && map.totals.free < Math.max(party, 1)) return ONLY_SPLIT;
   if (map.totals.free === 0) return "Sold out.";
   if (map.totals.free < party) return "Not enough tickets are left for your party.";
   const zones = map.zones.filter(({ totals }) => totals.free === 0).map(({ name }) => name);
