@@ -41,7 +41,9 @@ RARE_PLAN = json.dumps({"zones": [{"name": "ö" * 40, "rows": [{"seats": TABLE},
 TEXTS = {f"{path.parent.parent.name}-{path.name}": path.read_bytes().decode() for path in SAMPLES}
 TEXTS |= {"json": RARE_JSON, "drawing": RARE_DRAWING, "plan": RARE_PLAN}
 TEXTS["far-plan"] = RARE_PLAN.replace("0.3", "1e7")
-SMALL_TEXTS = [text for name, text in TEXTS.items() if "arena" not in name]
+# The arena is mutated with four seats per section, because opening all its seats takes seconds.
+SMALL_ARENA = re.sub(r'("to": |1\.\.)\d+', r"\g<1>2", TEXTS["samples-arena-50000.json"])
+SMALL_TEXTS = [SMALL_ARENA if "arena" in name else text for name, text in TEXTS.items()]
 ODD_VALUES = ["null", "true", "[]", "{}", "-1", "0", "2.5", "1e308", "1e999", "9" * 30, '""']
 ODD_VALUES += ['" 2"', '"\\ud800"', '"\\u001b"', '"{place"', '"1..99999"', '"_"', '"ß"', ""]
 
@@ -77,7 +79,7 @@ def read_both(client, cli):
 
     def read(path):
         ours, theirs = str(new_id()), str(new_id())
-        is_rejected = cli("trip", "open", theirs, "--layout", path, "--timeout", "60s").returncode
+        is_rejected = cli("trip", "open", theirs, "--layout", path).returncode
         expected = None if is_rejected else take(theirs)
         try:
             client.open_trip(ours, Layout.read(path))
@@ -195,6 +197,13 @@ BAD_FILES = {
     ":4: seat 'A-1' is already listed on line 2": b"row,seat\nA,1\n\nA,1",
     ":2: found an opening quote": b'row,seat,note\nA,1,"x\nA,2,\n',
     ":3: found seats with and without a section": b"section,row,seat\nS,A,1\n,A,2",
+    ":2: seats in the range: found 999999999": b"row,seat\nA,1-999999999",
+    ":2: seat '1, 2' looks like a list": b"row;seat\nA;1, 2",
+    ":2: seat '12-Jan' looks like a list or a date": b"row,seat\nA,12-Jan",
+    ":2: row 'A-F' looks like several rows": b"row,seat\nA-F,1",
+    ":3: cell 'Total' marks a total": b"row,seat\nA,1\nTotal,1",
+    "found a spreadsheet": b"PK\x03\x04\xff\nrow,seat\nA,1",
+    "save the sheet as CSV": b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1",
     "rows: found 2 places on a circle of radius 1": b"""{"name": "X", "zones": [{"name": "Z"}],
         "rows": {"pattern": "AB", "curve": 1}}""",
     "seats and gaps: found 404000": b"name: X\nzone: Z\n" + (b"_" * 4000 + b"\n") * 200,

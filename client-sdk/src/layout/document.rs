@@ -17,6 +17,9 @@ use super::wire::wire_layout;
 use super::{encoding, json, native, pretix, text};
 use crate::plan::Plan;
 
+/// The first bytes of a ZIP archive and of an OLE compound file.
+const SPREADSHEET_SIGNATURES: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"];
+
 /// Everything in a layout file: what is sold, and how it is drawn and labelled.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
@@ -57,7 +60,7 @@ impl LayoutDocument {
     /// # Errors
     /// Fails if the content is not a valid layout.
     pub fn from_bytes(file: &str, bytes: &[u8]) -> Result<Self, LayoutError> {
-        check_size(file, bytes)?;
+        check_file(file, bytes)?;
         let offset = match std::str::from_utf8(bytes) {
             Ok(text) => return Self::parse(file, text),
             Err(error) => error.valid_up_to(),
@@ -80,7 +83,7 @@ impl LayoutDocument {
     /// # Errors
     /// Too many seats give [`Problem::OutOfRange`] for `"seats"`.
     pub fn parse_limited(file: &str, text: &str, max_seats: usize) -> Result<Self, LayoutError> {
-        check_size(file, text.as_bytes())?;
+        check_file(file, text.as_bytes())?;
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         if text.trim().is_empty() {
             return Err(refused(file, Location::default(), Problem::EmptyFile));
@@ -104,10 +107,15 @@ impl LayoutDocument {
     }
 }
 
-fn check_size(file: &str, bytes: &[u8]) -> Result<(), LayoutError> {
+fn check_file(file: &str, bytes: &[u8]) -> Result<(), LayoutError> {
     let found_bytes = bytes.len() as u64;
     if found_bytes > MAX_FILE_BYTES {
         return Err(refused(file, Location::default(), Problem::FileTooLarge { found_bytes }));
+    }
+    if SPREADSHEET_SIGNATURES.iter().any(|signature| bytes.starts_with(signature)) {
+        let found = "a spreadsheet (.xlsx, .ods, .xls) or another archive".into();
+        let problem = Problem::WrongType { found, allowed: "text; save the sheet as CSV" };
+        return Err(refused(file, Location::default(), problem));
     }
     Ok(())
 }

@@ -49,6 +49,7 @@ mod render;
 mod row_geometry;
 mod rows;
 mod scope;
+mod seat_cells;
 mod seat_list;
 mod text;
 pub(crate) mod wire;

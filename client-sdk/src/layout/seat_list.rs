@@ -15,6 +15,7 @@ use super::limits::{
     MAX_DISPLAY_LABEL_BYTES, MAX_LAYOUT_NAME_BYTES, MAX_SEAT_NAME_BYTES, MAX_STRING_BYTES,
 };
 use super::model::{Row, Seat};
+use super::seat_cells;
 
 /// The header must be within this many lines that are not blank.
 const HEADER_LINES: usize = 20;
@@ -89,8 +90,12 @@ impl<'a> Header<'a> {
             let cells = [self.section, Some(self.row), Some(self.seat), self.zone].map(cell);
             let header = header.get_or_insert_with(|| cells.map(str::to_owned));
             // The header may be repeated on each page.
-            if *header != cells && cells != [""; 4] {
-                list.add(cells, line)?;
+            if *header == cells || cells == [""; 4] {
+                continue;
+            }
+            match cells.into_iter().chain([cell(Some(0))]).find(|it| seat_cells::is_total(it)) {
+                Some(total) => check_total(total, cells, line)?,
+                None => list.add_line(cells, line)?,
             }
         }
         list.finish(self.title.as_deref().unwrap_or("Seat list"))
@@ -126,6 +131,16 @@ fn check_quotes(record: &StringRecord, source: &[u8], line: u32) -> Result<(), P
         return Err(ParseError::new(Place::Line(line), Problem::WrongType { found, allowed }));
     }
     Ok(())
+}
+
+/// A total is skipped only if its line cannot be a seat.
+fn check_total(total: &str, [_, row, seat, _]: [&str; 4], line: u32) -> Result<(), ParseError> {
+    if row.is_empty() || seat.is_empty() {
+        return Ok(());
+    }
+    let why =
+        "marks a total, but the line has a row and a seat; delete the line or change the cell";
+    Err(seat_cells::bad_cell("cell", total, why, &Place::Line(line)))
 }
 
 fn reader(text: &str, delimiter: u8) -> csv::Reader<&[u8]> {
@@ -201,6 +216,19 @@ impl<T: Default> Groups<T> {
 }
 
 impl SeatList {
+    fn add_line(
+        &mut self,
+        [section, row, seats, zone]: [&str; 4],
+        line: u32,
+    ) -> Result<(), ParseError> {
+        let at = &Place::Line(line);
+        check_name("row", row, MAX_DISPLAY_LABEL_BYTES, at)?;
+        check_name("seat", seats, MAX_SEAT_NAME_BYTES, at)?;
+        seat_cells::check_row(row, at)?;
+        let labels = seat_cells::seats(seats, at)?;
+        labels.iter().try_for_each(|label| self.add([section, row, label.as_str(), zone], line))
+    }
+
     fn add(&mut self, [section, row, label, zone]: [&str; 4], line: u32) -> Result<(), ParseError> {
         let at = &Place::Line(line);
         check_count("seats", self.lines.len() + 1, self.builder.max_seats(), at)?;
@@ -214,8 +242,6 @@ impl SeatList {
         if !section.is_empty() {
             check_name("section", section, MAX_DISPLAY_LABEL_BYTES, at)?;
         }
-        check_name("row", row, MAX_DISPLAY_LABEL_BYTES, at)?;
-        check_name("seat", label, MAX_SEAT_NAME_BYTES, at)?;
         let zone = if zone.is_empty() { DEFAULT_ZONE } else { zone };
         let zone = self.builder.numbered_or_new(self.zone_spellings.first(zone), at)?;
         let section = self.section_spellings.first(section);

@@ -94,3 +94,65 @@ fn errors_name_the_line() {
     let error = LayoutDocument::parse_limited("x", LIST, 2).expect_err("three seats");
     assert!(matches!(*error.problem, Problem::OutOfRange { what: "seats", found: 3, .. }));
 }
+
+fn refusal(bytes: impl AsRef<[u8]>) -> String {
+    LayoutDocument::from_bytes("x", bytes.as_ref()).expect_err("the file is invalid").to_string()
+}
+
+#[test]
+fn a_range_of_seats_is_expanded() {
+    let row = |seats: &str| rows(&format!("row,seat\nA,{seats}\n"))[0].replace("A-", "");
+    for range in ["1-3", "1 - 3", "1–3", "1..3", "1 to 3"] {
+        assert_eq!(row(range), "1 2 3");
+    }
+    assert_eq!(row("10-08"), "10 09 08");
+    assert_eq!(row("B-D"), "B C D");
+    assert_eq!(row("1-2\nA,5-6"), "1 2 _ 5 6");
+    for label in ["B-1", "Box 1", "101-B-12", "1.5", "12a"] {
+        assert_eq!(row(label), label);
+    }
+    assert_eq!(refusal("row,seat\nA,1-3\nA,2"), "x:3: seat \"A-2\" is already listed on line 2");
+    let too_long = "x:2: seats in the range: found 999999999, expected 0 to 4096";
+    assert_eq!(refusal("row,seat\nA,1-999999999"), too_long);
+    let many = String::from_iter((0..10_000).map(|row| format!("{row},1-4000\n")));
+    let error = LayoutDocument::parse_limited("x", &format!("row,seat\n{many}"), 5000);
+    let message = error.expect_err("40 million seats").to_string();
+    assert_eq!(message, "x:3: seats: found 5001, expected 0 to 5000");
+}
+
+#[test]
+fn other_cells_with_several_seats_or_rows_are_refused() {
+    let lists = ["1,2", "1 2", "1-4, 7-9", "A1-A12", "A/B", "A-f", "1 thru 12", "1-12 odd"];
+    for cell in lists.into_iter().chain(["12-Jan", "1/12/2030", "01.12.2030", "01. Dez"]) {
+        let (seat, row) = (format!("row;seat\nA;{cell}"), format!("row;seat\n{cell};1"));
+        assert!(refusal(seat).starts_with(&format!("x:2: seat {cell:?} looks like a list")));
+        assert!(refusal(row).starts_with(&format!("x:2: row {cell:?} looks like several rows")));
+    }
+    assert!(refusal("row,seat\nA-F,1-12").contains("expected one row per line"));
+}
+
+#[test]
+fn a_total_is_skipped_only_if_it_cannot_be_a_seat() {
+    for total in ["Total,,3,", "Bühne Total,,,2", ",Sub-total:,,", "Total seats,2,,", "SUMME"] {
+        assert_eq!(read(format!("{LIST}{total}")), read(LIST), "{total}");
+    }
+    for total in ["Total,2,3,", "Bühne,Total,2,", "Bühne,A,Total: 2,", "Bühne,A,9,Grand total"] {
+        let message = refusal(format!("{LIST}{total}"));
+        assert!(
+            message.starts_with("x:5: cell ") && message.contains("marks a total"),
+            "{message}"
+        );
+    }
+    assert!(refusal("note,row,seat\n,A,1\nTotal,1,1").contains("marks a total"));
+    assert_eq!(rows("section,row,seat\nTotal Stand,A,1"), ["Total Stand-A-1"]);
+}
+
+#[test]
+fn a_spreadsheet_is_named_as_such() {
+    let message = "x: found a spreadsheet (.xlsx, .ods, .xls) or another archive, expected text; \
+        save the sheet as CSV";
+    assert_eq!(refusal(b"PK\x03\x04\x14\0\xff\nrow,seat\nA,1"), message);
+    assert_eq!(refusal(b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\0\0"), message);
+    let as_text = LayoutDocument::parse("x", "PK\u{3}\u{4}\u{fffd}");
+    assert_eq!(as_text.expect_err("an archive").to_string(), message);
+}

@@ -71,7 +71,7 @@ async function assertSameAsRust(content, layout) {
   const [ours, theirs, file] = [newId(), newId(), join(dir, "layout")];
   writeFileSync(file, content);
   if (layout === undefined) return assert.rejects(cli("layout", "lint", file), Error, `${content}`);
-  const open = ["trip", "open", theirs, "--layout", file, "--timeout", "60s"];
+  const open = ["trip", "open", theirs, "--layout", file];
   await cli("--endpoints", endpoint, ...open).catch((error) =>
     assert.fail(`${error.stderr}${content}`),
   );
@@ -155,8 +155,12 @@ test("a real stadium plan opens the same trip as in Rust", { skip }, async () =>
 
 test("mutated files are read or refused as in Rust, and never crash the parser", async () => {
   const { below, pick } = seeded();
-  const small = SAMPLES.filter((file) => !file.includes("arena"));
-  const texts = [...RARE_FORMS, ...small.map((file) => readFileSync(file, "utf8"))];
+  // The arena gets four seats per section, because opening all its seats takes seconds.
+  const small = SAMPLES.map((file) => {
+    const text = readFileSync(file, "utf8");
+    return file.includes("arena") ? text.replace(/(?<="to": |1\.\.)\d+/g, "2") : text;
+  });
+  const texts = [...RARE_FORMS, ...small];
   const corpus = texts.map((text) => text.match(/"[^"\n]*"|\w+|\s+|./gsu));
   const odd = [
     ...'"\\#{}[],:|_\n\0\u0085\u00a0',
@@ -211,6 +215,13 @@ test("unreadable and oversized input is refused with its cause", async () => {
     ["row,seat\nA,1\n\nA,1", /^layout:4: seat "A-1" is already listed on line 2/],
     ['row,seat,note\nA,1,"x\nA,2,\n', /^layout:2: found an opening quote/],
     ["section,row,seat\nS,A,1\n,A,2", /^layout:3: found seats with and without a section/],
+    ["row,seat\nA,1-999999999", /^layout:2: seats in the range: found 999999999/],
+    ["row;seat\nA;1, 2", /^layout:2: seat "1, 2" looks like a list/],
+    ["row,seat\nA,12-Jan", /^layout:2: seat "12-Jan" looks like a list or a date/],
+    ["row,seat\nA-F,1", /^layout:2: row "A-F" looks like several rows/],
+    ["row,seat\nA,1\nTotal,1", /^layout:3: cell "Total" marks a total/],
+    ["PK\x03\x04\nrow,seat\nA,1", /found a spreadsheet/],
+    [Buffer.from("d0cf11e0a1b11ae1", "hex"), /save the sheet as CSV/],
     [rows({ pattern: "AB", curve: 1 }), /rows: found 2 places on a circle of radius 1/],
   ];
   for (const [content, message] of cases) assert.throws(() => parseLayout(content), { message });

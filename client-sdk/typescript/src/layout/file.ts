@@ -18,6 +18,8 @@ import { isPlan, readPlan } from "./pretix.js";
 import { readSeatList } from "./seat-list.js";
 import { trim } from "./strings.js";
 
+/** The first bytes of a ZIP archive or of an OLE compound file, in hexadecimal. */
+const SPREADSHEET_SIGNATURE = /^(?:504b0304|d0cf11e0a1b11ae1)/;
 const UTF16_BY_MARK: Record<string, string> = { fffe: "utf-16le", feff: "utf-16be" };
 /** The bytes 0x80 to 0x9f, which the `TextDecoder` of some Node.js versions reads as Latin-1. */
 const WINDOWS_1252 = "€?‚ƒ„…†‡ˆ‰Š‹Œ?Ž??‘’“”•–—˜™š›œ?žŸ";
@@ -42,6 +44,10 @@ export function parseLayout(content: string | Uint8Array, file = "layout"): Layo
   if (Buffer.byteLength(given) > MAX_FILE_BYTES)
     throw at.error(`the file exceeds the limit of ${MAX_FILE_BYTES} bytes`);
   const bytes = typeof given === "string" ? Buffer.from(given) : given;
+  if (SPREADSHEET_SIGNATURE.test(Buffer.from(bytes.subarray(0, 8)).toString("hex"))) {
+    const found = "a spreadsheet (.xlsx, .ods, .xls) or another archive";
+    throw at.error(`found ${found}, expected text; save the sheet as CSV`);
+  }
   if (!isUtf8(bytes)) {
     const list = readSeatList(file, withLineFeeds(decodeLegacy(bytes)));
     if (list === undefined) throw at.error("is not UTF-8 text", "save the file as UTF-8");

@@ -7,6 +7,7 @@ import { checkRange, source } from "./error.js";
 import { ORIGIN } from "./frame.js";
 import { defaultLabel } from "./geometry.js";
 import * as limits from "./limits.js";
+import { checkRow, isTotal, seatsOf } from "./seat-cells.js";
 import { lines, oneLine, trim, truncate, unsigned } from "./strings.js";
 
 /** The header must be within this many lines that are not blank. */
@@ -55,7 +56,18 @@ export function readSeatList(file: string, text: string): Layout | undefined {
     const cells = header.columns.map((column) => valueOf(record.cells[column] ?? ""));
     // The header may be repeated on each page.
     const isHeader = (headings ??= cells).every((heading, index) => heading === cells[index]);
-    if (!isHeader && cells.some(Boolean)) list.add(cells, line);
+    if (isHeader || !cells.some(Boolean)) continue;
+    const total = [...cells, trim(record.cells[0]!)].find(isTotal);
+    if (total === undefined) list.addLine(cells, line);
+    // A total is skipped only if its line cannot be a seat.
+    else if (cells[1] && cells[2]) {
+      const why = "marks a total, but the line has a row and a seat";
+      const [cell, fix] = [
+        JSON.stringify(total.slice(0, 80)),
+        "delete the line or change the cell",
+      ];
+      throw source(file, { line }).error(`cell ${cell} ${why}; ${fix}`);
+    }
   }
   return list.finish(header.title);
 }
@@ -115,7 +127,15 @@ class SeatList {
     this.#builder.geometry.source = "import";
   }
 
-  add([deck = "", row = "", label = "", zoneName]: string[], line: number): void {
+  addLine([deck = "", row = "", seats = "", zone = ""]: string[], line: number): void {
+    const at = source(this.file, { line });
+    checkName(at, "row", row, limits.MAX_DISPLAY_LABEL_BYTES);
+    checkName(at, "seat", seats, limits.MAX_SEAT_NAME_BYTES);
+    checkRow(at, row);
+    for (const label of seatsOf(at, seats)) this.#add([deck, row, label, zone], line);
+  }
+
+  #add([deck = "", row = "", label = "", zoneName]: string[], line: number): void {
     const at = source(this.file, { line });
     checkRange(at, "seats", this.#lines.size + 1, limits.MAX_SEATS);
     if (this.#sections.size > 0 && this.#sections.has("") !== (deck === "")) {
@@ -123,8 +143,6 @@ class SeatList {
       throw at.error(`found seats with and without a section, expected ${expected}`);
     }
     if (deck !== "") checkName(at, "section", deck, limits.MAX_DISPLAY_LABEL_BYTES);
-    checkName(at, "row", row, limits.MAX_DISPLAY_LABEL_BYTES);
-    checkName(at, "seat", label, limits.MAX_SEAT_NAME_BYTES);
     zoneName ||= "Standard";
     const zone = this.#builder.numberedOrNewZone(
       at,

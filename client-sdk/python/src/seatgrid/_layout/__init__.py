@@ -12,6 +12,12 @@ from seatgrid._layout.cursor import Cursor
 from seatgrid._layout.problem import ParseError
 
 _TOO_LARGE = f"the file exceeds the limit of {limits.FILE_BYTES} bytes"
+_SPREADSHEET = (
+    "found a spreadsheet (.xlsx, .ods, .xls) or another archive, expected text; "
+    "save the sheet as CSV"
+)
+# The first bytes of a ZIP archive and of an OLE compound file.
+_SPREADSHEET_SIGNATURES = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1")
 
 
 @checked
@@ -19,9 +25,8 @@ def read(path: str | PathLike[str]) -> Layout:
     try:
         with Path(path).open("rb") as file:
             content = file.read(limits.FILE_BYTES + 1)
-        if len(content) <= limits.FILE_BYTES:
-            return parse(content.decode(), str(path))
-        reason = _TOO_LARGE
+        _check_file(content, str(path))
+        return parse(content.decode(), str(path))
     except OSError as error:
         reason = f"cannot be read: {error.strerror}"
     except UnicodeDecodeError as error:
@@ -33,8 +38,7 @@ def read(path: str | PathLike[str]) -> Layout:
 
 @checked
 def parse(text: str, file: str) -> Layout:
-    if len(text.encode()) > limits.FILE_BYTES:
-        raise ParseError(_TOO_LARGE).in_file(file)
+    _check_file(text.encode(), file)
     text = source = _with_line_feeds(text.removeprefix("\ufeff"))
     try:
         if not text.strip():
@@ -51,6 +55,13 @@ def parse(text: str, file: str) -> Layout:
         if isinstance(error.at, tuple):
             raise error.in_file(file, *document.locate(text, error.at)) from None
         raise error.in_file(file, error.at, error.column) from None
+
+
+def _check_file(content: bytes, file: str) -> None:
+    if len(content) > limits.FILE_BYTES:
+        raise ParseError(_TOO_LARGE).in_file(file)
+    if content.startswith(_SPREADSHEET_SIGNATURES):
+        raise ParseError(_SPREADSHEET).in_file(file)
 
 
 def _read_seat_list(text: str, file: str) -> Layout | None:

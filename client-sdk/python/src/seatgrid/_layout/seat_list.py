@@ -10,7 +10,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from seatgrid._definition import Layout, Place
-from seatgrid._layout import limits
+from seatgrid._layout import limits, seat_cells
 from seatgrid._layout.builder import Builder, NamedRow, canonical
 from seatgrid._layout.frame import ORIGIN
 from seatgrid._layout.geometry import PlacedDeck, default_label
@@ -50,8 +50,15 @@ def read(text: str) -> Layout | None:
         cells = list(map(_value, cells))
         headings = headings or cells
         # The header may be repeated on each page.
-        if cells != headings and any(cells):
-            seats.add(cells, line)
+        if cells == headings or not any(cells):
+            continue
+        if not (total := next(filter(seat_cells.is_total, [*cells, record[0].strip()]), "")):
+            seats.add_line(cells, line)
+        # A total is skipped only if its line cannot be a seat.
+        elif all(cells[1:3]):
+            reason = "marks a total, but the line has a row and a seat"
+            fix = "delete the line or change the cell"
+            raise ParseError(f"cell {total[:80]!r} {reason}; {fix}", line)
     return seats.finish(header.title)
 
 
@@ -135,7 +142,15 @@ class _SeatList:
         #: The line of each seat, by canonical name.
         self._lines: dict[str, int] = {}
 
-    def add(self, cells: list[str], line: int) -> None:
+    def add_line(self, cells: list[str], line: int) -> None:
+        deck, row, seats, zone = cells
+        check_name("row", row, limits.DISPLAY_LABEL_BYTES, line)
+        check_name("seat", seats, limits.SEAT_NAME_BYTES, line)
+        seat_cells.check_row(row, line)
+        for label in seat_cells.seats(seats, line):
+            self._add([deck, row, label, zone], line)
+
+    def _add(self, cells: list[str], line: int) -> None:
         deck, row, label, zone = cells
         check_count("seats", len(self._lines) + 1, limits.SEATS, line)
         if self._sections and ("" in self._sections) != (not deck):
@@ -143,8 +158,6 @@ class _SeatList:
             raise ParseError(f"found seats with and without a section, expected {allowed}", line)
         if deck:
             check_name("section", deck, limits.DISPLAY_LABEL_BYTES, line)
-        check_name("row", row, limits.DISPLAY_LABEL_BYTES, line)
-        check_name("seat", label, limits.SEAT_NAME_BYTES, line)
         zone = self._zones.setdefault(_folded(zone or "Standard"), zone or "Standard")
         self._builder.numbered(zone, line, declare=True)
         new = _Section(deck, len(self._sections) + 1)

@@ -1,0 +1,109 @@
+//! Cells of a seat list that do not name one seat: ranges, lists, dates and totals.
+
+use super::builder::check_count;
+use super::cursor::{ParseError, Place};
+use super::error::Problem;
+use super::limits::MAX_PLACES_PER_ROW;
+
+const RANGE_SEPARATORS: [&str; 5] = ["..", "-", "–", "—", " to "];
+const LIST_SEPARATORS: [char; 10] = ['-', '–', '—', '/', '&', '+', ',', ';', ' ', '\u{a0}'];
+const CONJUNCTIONS: &str = "to thru through and bis und";
+/// A spreadsheet turns `1-12` into a date such as `12-Jan`.
+const MONTHS: &str = "jan feb mar apr may jun jul aug sep oct nov dec mrz mai okt dez";
+const TOTALS: &str =
+    "total totals subtotal sum summe zwischensumme gesamt gesamtsumme totale totaal";
+/// The longest number at an end of a range.
+const MAX_DIGITS: usize = 9;
+
+/// Whether the last word of a cell, apart from `seats`, announces a total.
+pub(super) fn is_total(cell: &str) -> bool {
+    let mut words = cell.rsplit(|it: char| !it.is_ascii_alphabetic());
+    let last = words.find(|word| !word.is_empty() && !is_among("seats", word));
+    last.is_some_and(|word| is_among(TOTALS, word))
+}
+
+/// Refuses a cell that names several rows.
+pub(super) fn check_row(cell: &str, at: &Place) -> Result<(), ParseError> {
+    if names_several(cell) {
+        let why = "looks like several rows or a date; expected one row per line";
+        return Err(bad_cell("row", cell, why, at));
+    }
+    Ok(())
+}
+
+/// The labels of the seats that a cell names.
+pub(super) fn seats(cell: &str, at: &Place) -> Result<Vec<String>, ParseError> {
+    if let Some(range) = Range::parse(cell) {
+        let count = range.first.abs_diff(range.last) as usize + 1;
+        check_count("seats in the range", count, MAX_PLACES_PER_ROW, at)?;
+        return Ok(range.labels());
+    }
+    if names_several(cell) {
+        let why = "looks like a list or a date; expected one seat, or a range such as 1-12 or A-F";
+        return Err(bad_cell("seat", cell, why, at));
+    }
+    Ok(vec![cell.to_owned()])
+}
+
+pub(super) fn bad_cell(what: &'static str, cell: &str, why: &str, at: &Place) -> ParseError {
+    let (found, why) = (cell.chars().take(80).collect(), why.to_owned());
+    ParseError::new(at.clone(), Problem::BadName { what, found, why })
+}
+
+/// Two numbers, or two letters of the same case, in either order.
+struct Range {
+    first: u32,
+    last: u32,
+    /// The digits to which numbers are padded. `None` for letters.
+    width: Option<usize>,
+}
+
+impl Range {
+    fn parse(cell: &str) -> Option<Self> {
+        let (from, to) = RANGE_SEPARATORS.iter().find_map(|it| cell.split_once(*it))?;
+        let (from, to) = (from.trim_end_matches(' '), to.trim_start_matches(' '));
+        if let (Some(first), Some(last)) = (number(from), number(to)) {
+            let lowest = if first <= last { from } else { to };
+            return Some(Self { first, last, width: Some(lowest.len()) });
+        }
+        let (&[first], &[last]) = (from.as_bytes(), to.as_bytes()) else { return None };
+        let ends = [first, last];
+        let are_letters =
+            ends.iter().all(u8::is_ascii_uppercase) || ends.iter().all(u8::is_ascii_lowercase);
+        are_letters.then_some(Self { first: first.into(), last: last.into(), width: None })
+    }
+
+    fn labels(&self) -> Vec<String> {
+        let label = |value: u32| match self.width {
+            Some(width) => format!("{value:0width$}"),
+            None => char::from(value as u8).to_string(),
+        };
+        if self.first <= self.last {
+            (self.first..=self.last).map(label).collect()
+        } else {
+            (self.last..=self.first).rev().map(label).collect()
+        }
+    }
+}
+
+fn number(text: &str) -> Option<u32> {
+    let is_plain = text.len() <= MAX_DIGITS && text.bytes().all(|it| it.is_ascii_digit());
+    text.parse().ok().filter(|_| is_plain)
+}
+
+/// Whether two neighbouring parts are numbers or a date, or all parts are single letters.
+fn names_several(cell: &str) -> bool {
+    // One dot may be a decimal point.
+    let has_dots = cell.matches('.').count() > 1;
+    let parts = cell.split(|it: char| LIST_SEPARATORS.contains(&it) || has_dots && it == '.');
+    let parts = Vec::from_iter(parts.filter(|it| !it.is_empty() && !is_among(CONJUNCTIONS, it)));
+    let is_numeric =
+        |part: &&str| part.bytes().any(|it| it.is_ascii_digit()) || is_among(MONTHS, part);
+    let is_letter = |part: &&str| matches!(part.as_bytes(), [it] if it.is_ascii_alphabetic());
+    parts.windows(2).any(|pair| pair.iter().all(is_numeric))
+        || parts.len() > 1 && parts.iter().all(is_letter)
+}
+
+fn is_among(words: &str, word: &str) -> bool {
+    words.split(' ').any(|it| it.eq_ignore_ascii_case(word))
+}
