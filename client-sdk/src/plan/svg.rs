@@ -79,7 +79,7 @@ impl Svg<'_> {
 
     /// The position of each zone's dot in lines of about `width`, and the size of the legend.
     fn legend(&self, width: f64, font: f64) -> (Vec<Point>, Point) {
-        let (mut dots, [mut x, mut y], mut widest) = (Vec::new(), [2.0 * font, 0.5 * font], 0.0);
+        let (mut dots, [mut x, mut y], mut widest) = (Vec::new(), [2.0 * font, 2.0 * font], 0.0);
         for zone in &self.plan.zones {
             let length = (3.0 + characters(&zone.name) * CHARACTER_WIDTH) * font;
             if x + length > width && !dots.is_empty() {

@@ -188,3 +188,17 @@ fn real_feed_of_a_stadium_plan_keeps_its_positions() {
     expected.sort();
     assert_eq!(found, expected);
 }
+
+#[test]
+fn the_legend_keeps_a_line_of_space_below_the_plan() {
+    for name in ["arena-50000.json", "coach-50.json"] {
+        let plan = sample(name).plan();
+        let svg = plan.to_svg();
+        let title = format!("<title>{}</title>", plan.zones[0].name);
+        let dot = svg.lines().find(|line| line.contains(&title)).expect("the zone has a dot");
+        let numbers = Vec::from_iter(dot.split('"').filter_map(|it| it.parse::<f64>().ok()));
+        let (y, radius) = (numbers[1], numbers[2]);
+        let space = y - radius - f64::from(plan.bounds[3]) / 100.0;
+        assert!(space >= 2.0 * radius, "{name}: {dot}");
+    }
+}
