@@ -8,7 +8,7 @@ import pytest
 from harness.client import cause, not_found, ok, refused, unauthorized
 from harness.counter import Json
 from harness.crashes import crash_at
-from harness.seating import PickerToken, follow, free_names, picker_path, select, terms
+from harness.seating import PickerToken, follow, free_names, picker_path, select, terms, version
 from harness.shop import ACCESSIBLE, LAYOUT, Shop, Trip
 from harness.tenancy import OrgKey, suspend, suspended
 from harness.waiting import concurrently, until, until_equal
@@ -192,9 +192,67 @@ def test_a_token_takes_the_cheapest_class(sqlite_shop: Shop) -> None:
         assert stream.state["zones"][0]["class"] == "flex"
 
 
+def test_the_seating_tells_which_class_a_selection_gets(sqlite_shop: Shop) -> None:
+    trip = sqlite_shop.trip()
+    for name, settings in {
+        "flex": {"rank": 2, "limit": 5000},
+        "saver": {"rank": 1, "limit": 3, "zone": "Standard"},
+        "early": {"rank": 1, "limit": 1},
+        "closed": {"rank": 0, "limit": 0},
+    }.items():
+        ok(trip.gateway.put(f"{trip.path}/classes/{name}", **settings))
+    ok(trip.post("update", rules={"max_seats_per_hold": 6}))
+    trip.hold("3A", fare_class="saver", from_stop=0, to_stop=1)
+    token, path = PickerToken(trip, cheapest_class=True), picker_path(trip, "seating")
+
+    def places(seating: Json) -> list[tuple[str, str | None, int]]:
+        return [(it["name"], it["zone"], it["places"]) for it in seating["classes"]]
+
+    assert (token.session()["fare_class"], token.session()["cheapest_class"]) == (None, True)
+    early, flex = ("early", None, 1), ("flex", None, 6)
+    later = ok(token.browser.get(path, from_stop=1, to_stop=2))
+    assert places(later) == [early, ("saver", "Standard", 3), flex]
+    with follow(token.browser, path) as stream:
+        assert places(stream.state) == [early, ("saver", "Standard", 2), flex]
+        for seats, fare_class, left in [
+            (["1A", "1B", "1C"], "flex", [early, ("saver", "Standard", 2), flex]),
+            (["1A", "1B"], "saver", [early, flex]),
+            (["1A"], "early", [("saver", "Standard", 2), flex]),
+        ]:
+            [hold] = ok(select(token.browser, trip, *seats))["holds"]
+            assert (hold["fare_class"], places(stream.reach(version(trip)))) == (fare_class, left)
+        assert set(stream.kinds[1:]) == {"delta"}
+
+
+def test_errors_name_the_trip_and_the_zone(sqlite_shop: Shop) -> None:
+    first, trip = sqlite_shop.shared_trip, sqlite_shop.trip()
+    for name in ("saver", "flex"):
+        ok(trip.gateway.put(f"{trip.path}/classes/{name}"))
+
+    def error(**listed: object) -> Json:
+        trips = [{"trip_id": first.id}, {"trip_id": trip.id} | listed]
+        response = trip.gateway.post("picker-tokens", **terms(trips=trips, currency="EUR"))
+        return response.json()["error"]
+
+    misspelt = error(prices=[{"class": "saver", "amount": 1}, {"class": "flx", "amount": 2}])
+    assert misspelt["message"] == f'prices: {trip.id} has no class "flx"; it has "flex", "saver"'
+    twice = error(prices=[{"class": "saver", "amount": 1}] * 2)
+    assert 'two have the zone null and the class "saver"' in twice["message"]
+    for found in (misspelt, twice, error(from_stop=0, to_stop=99), error(from_stop=1)):
+        assert trip.id in found["message"]
+        assert found["details"]["trip_id"] == trip.id
+    assert error(trip_id="nowhere")["message"] == "nowhere: the trip is not on sale"
+    assert error(trip_id="a b")["message"].startswith("trips[1]: ")
+
+    browser = PickerToken(trip).browser
+    assert first.id in select(browser, first).json()["error"]["message"]
+    standing = select(browser, trip, standing=[{"zone": "Standard", "quantity": 1}])
+    assert standing.json()["error"]["message"] == "zone Standard is sold by seat, not by quantity"
+
+
 def test_holds_and_streams_end_with_the_token(sqlite_shop: Shop) -> None:
     trip = sqlite_shop.trip()
-    token = PickerToken(trip, ttl_ms=3000)
+    token = PickerToken(trip, ttl_ms=8000)
     ok(select(token.browser, trip, "1A"))
     with follow(token.browser, picker_path(trip, "seating")) as stream:
         stream.drain()

@@ -34,6 +34,9 @@ struct PickerSession {
     /// The places of all `holds`.
     places: u32,
     currency: Option<String>,
+    /// Every hold gets this class, or with `cheapest_class` the cheapest that has its places.
+    fare_class: Option<String>,
+    cheapest_class: bool,
     trips: Vec<PickerTrip>,
     holds: Vec<PickerHold>,
 }
@@ -67,6 +70,8 @@ impl PickerSession {
             max_places: token.terms.max_places,
             places: holds.iter().map(places).sum(),
             currency: token.terms.currency.map(|code| code.to_ascii_uppercase()),
+            fare_class: token.terms.fare_class,
+            cheapest_class: token.terms.cheapest_class,
             trips: token.terms.trips,
             holds: holds.into_iter().map(view).collect(),
         })

@@ -1,6 +1,9 @@
 //! What a token permits.
 
+use std::collections::{BTreeSet, HashSet};
+
 use base::error::{Code, Error, Result};
+use base::store::columns::to_json;
 use base::{money, validate};
 use client_sdk::ids::TripId;
 use identity::auth::api_keys::ApiKey;
@@ -10,11 +13,13 @@ use utoipa::ToSchema;
 use crate::app::App;
 use crate::inventory::cache::{Audience, Detail, ReadQuery, Viewer};
 use crate::inventory::general_sale::Access;
+use crate::inventory::seating::MAX_SELECTED_PLACES;
 use crate::inventory::views::Entitlement;
 
 const MAX_TRIPS: usize = 16;
-const MAX_PLACES: u32 = 100;
 const MAX_PRICES: usize = 256;
+/// The most names that an error lists.
+const MAX_LISTED: usize = 20;
 
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -73,7 +78,7 @@ struct PickerPrice {
 impl Terms {
     /// Checks everything that needs no read.
     pub(super) fn validate(&self, key: &ApiKey) -> Result<()> {
-        validate::number("max_places", self.max_places, 1..=MAX_PLACES)?;
+        validate::number("max_places", self.max_places, 1..=MAX_SELECTED_PLACES)?;
         validate::number("ttl_ms", self.ttl_ms, 1000..=3_600_000)?;
         text("buyer_id", Some(&self.buyer_id), 64)?;
         text("reference", self.reference.as_ref(), 128)?;
@@ -88,14 +93,12 @@ impl Terms {
             return Err(Error::invalid("trips", format!("must have 1 to {MAX_TRIPS} entries")));
         }
         for (index, trip) in self.trips.iter().enumerate() {
-            key.require_trip(&trip.trip_id)?;
+            let id = TripId::new(&trip.trip_id).map_err(Error::from);
+            let id = id.map_err(|error| prefixed(&format!("trips[{index}]"), error))?;
+            trip.validate(key).map_err(|error| about(&id, error))?;
             if self.trips[..index].iter().any(|earlier| earlier.trip_id == trip.trip_id) {
                 return Err(Error::invalid("trips", format!("{:?} is listed twice", trip.trip_id)));
             }
-            if trip.prices.len() > MAX_PRICES {
-                return Err(Error::invalid("prices", format!("at most {MAX_PRICES} for a trip")));
-            }
-            trip.prices.iter().try_for_each(|price| text("class", price.class.as_ref(), 32))?;
         }
         Ok(())
     }
@@ -105,18 +108,17 @@ impl Terms {
         for trip in &self.trips {
             let id: TripId = trip.trip_id.parse()?;
             let query = ReadQuery::of_stops(trip.from_stop, trip.to_stop);
-            let read = app.trips.get(&id, query, Detail::Totals, Audience::Gateway).await?;
-            let (read, zones) = (&read.trip, trip.prices.iter().flat_map(|price| &price.zone));
-            let unknown = |field: &str, noun: &str, name: Option<&String>| match name {
-                Some(name) => Err(Error::invalid(field, format!("{id} has no {noun} {name:?}"))),
-                None => Ok(()),
-            };
-            let mut zones = zones.filter(|name| read.zones.iter().all(|it| it.zone != **name));
-            unknown("prices", "zone", zones.next())?;
-            let is_new = |name: &&String| read.channels.iter().all(|it| it.name != **name);
-            unknown("channel", "channel", self.channel.as_ref().filter(is_new))?;
-            let is_new = |name: &&String| read.classes.iter().all(|it| it.name != **name);
-            unknown("fare_class", "class", self.fare_class.as_ref().filter(is_new))?;
+            let read = app.trips.get(&id, query, Detail::Totals, Audience::Gateway).await;
+            let read = read.map_err(|error| about(&id, error))?;
+            let zones = Names::new(&id, "zone", read.trip.zones.iter().map(|it| &it.zone));
+            let classes = Names::new(&id, "class", read.trip.classes.iter().map(|it| &it.name));
+            let channels = Names::new(&id, "channel", read.trip.channels.iter().map(|it| &it.name));
+            for price in &trip.prices {
+                zones.check("prices", price.zone.as_deref())?;
+                classes.check("prices", price.class.as_deref())?;
+            }
+            channels.check("channel", self.channel.as_deref())?;
+            classes.check("fare_class", self.fare_class.as_deref())?;
         }
         Ok(())
     }
@@ -128,11 +130,15 @@ impl Terms {
     /// The id of a permitted trip, and the query with the token's stops if it has any.
     pub(super) fn permit(&self, trip_id: &str, query: ReadQuery) -> Result<(TripId, ReadQuery)> {
         let trip = self.trips.iter().find(|trip| trip.trip_id == trip_id);
-        let trip = trip.ok_or_else(|| Code::FORBIDDEN.error("the token is not for this trip"))?;
+        let other =
+            || Code::FORBIDDEN.error(format!("the token is not for the trip {trip_id:.128}"));
+        let trip = trip.ok_or_else(other)?;
         let own = ReadQuery::of_stops(trip.from_stop, trip.to_stop);
         let query = match (own.legs()?, query.legs()?) {
             (Some(own), Some(asked)) if own != asked => {
-                return Err(Code::FORBIDDEN.error("the token is not for these stops"));
+                let (from, to) = (own.from(), own.to());
+                let message = format!("on {trip_id}, the token is only for stops {from} to {to}");
+                return Err(Code::FORBIDDEN.error(message));
             }
             (Some(own), _) => query.with_legs(own),
             (None, _) => query,
@@ -146,6 +152,62 @@ impl Terms {
             entitlements: Entitlement::to_wire(&self.entitlements),
         })
     }
+}
+
+impl PickerTrip {
+    fn validate(&self, key: &ApiKey) -> Result<()> {
+        key.require_trip(&self.trip_id)?;
+        if self.prices.len() > MAX_PRICES {
+            return Err(Error::invalid("prices", format!("at most {MAX_PRICES} for a trip")));
+        }
+        let mut priced = HashSet::new();
+        for PickerPrice { zone, class, .. } in &self.prices {
+            text("zone", zone.as_ref(), 64)?;
+            text("class", class.as_ref(), 32)?;
+            if !priced.insert((zone, class)) {
+                let [zone, class] = [zone, class].map(to_json);
+                let reason = format!("two have the zone {zone} and the class {class}");
+                return Err(Error::invalid("prices", reason));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The names of a trip's zones, channels or classes.
+struct Names<'a> {
+    trip: &'a TripId,
+    noun: &'static str,
+    known: BTreeSet<&'a str>,
+}
+
+impl<'a> Names<'a> {
+    fn new(trip: &'a TripId, noun: &'static str, known: impl Iterator<Item = &'a String>) -> Self {
+        Self { trip, noun, known: known.map(String::as_str).collect() }
+    }
+
+    fn check(&self, field: &str, name: Option<&str>) -> Result<()> {
+        let Some(name) = name.filter(|name| !self.known.contains(*name)) else { return Ok(()) };
+        let listed = self.known.iter().take(MAX_LISTED).map(|name| format!("{name:?}"));
+        let listed = Vec::from_iter(listed).join(", ");
+        let known = match self.known.len() {
+            0 => "none".to_owned(),
+            1..=MAX_LISTED => listed,
+            count => format!("{listed} and {} more", count - MAX_LISTED),
+        };
+        let reason = format!("{} has no {} {name:?}; it has {known}", self.trip, self.noun);
+        Err(Error::invalid(field, reason).detail("trip_id", self.trip.as_str()))
+    }
+}
+
+/// Says which of a token's trips an error is about.
+fn about(trip: &TripId, error: Error) -> Error {
+    prefixed(trip.as_str(), error).detail("trip_id", trip.as_str())
+}
+
+fn prefixed(prefix: &str, mut error: Error) -> Error {
+    error.message = format!("{prefix}: {}", error.message);
+    error
 }
 
 /// The cluster limits these by their bytes.

@@ -20,6 +20,7 @@ use super::tokens::{Token, places};
 use crate::app::{App, Routes};
 use crate::inventory::access::Booker;
 use crate::inventory::cache::{Audience, Detail, ReadQuery};
+use crate::inventory::seating::layout_changing;
 use crate::inventory::views::Hold;
 
 const TOKEN_ENDED: Code = Code::new("TOKEN_ENDED", 410);
@@ -118,7 +119,7 @@ async fn places_by_zone(app: &App, hold: &pb::GetHoldResponse) -> Result<BTreeMa
             return Ok(counts);
         }
     }
-    Err(Code::UNAVAILABLE.error("the trip's layout is being changed; retry shortly"))
+    Err(layout_changing(&trip))
 }
 
 /// Read a picker token's holds

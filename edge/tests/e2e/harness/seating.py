@@ -71,12 +71,15 @@ class Follower:
         if kind == "snapshot":
             self.state = decoded(data)
             return
-        assert data.keys() - {"states"} == {"version", "taken", "freed", "zones"}
+        assert data.keys() - {"states", "classes"} == {"version", "taken", "freed", "zones"}
         free, taken, freed = self.state["free"], set(data["taken"]), set(data["freed"])
         assert taken <= free
         assert not freed & free
         self.state |= {"version": data["version"], "zones": data["zones"]}
         self.state["free"] = free - taken | freed
+        if "classes" in data:
+            assert data["classes"] != self.state["classes"]
+            self.state["classes"] = data["classes"]
         if "states" in self.state:
             changed = {seat: letter for letter, seats in data["states"].items() for seat in seats}
             letters = enumerate(self.state["states"])

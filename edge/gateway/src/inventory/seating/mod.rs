@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use axum::http::HeaderMap;
 use axum::response::Response;
-use base::error::{Code, Result};
+use base::error::{Code, Error, Result};
 use client_sdk::ids::TripId;
 use client_sdk::pb;
 
@@ -18,7 +18,7 @@ use crate::inventory::cache::{CachedTrip, Detail, ReadQuery, Viewer};
 
 pub use self::document::PlanDocument;
 pub use self::snapshot::Seating;
-pub(crate) use self::snapshot::Snapshot;
+pub(crate) use self::snapshot::{MAX_SELECTED_PLACES, Snapshot};
 
 pub const SERVICE: Service =
     Service { direct_routes: plans::routes, browse: &["/plans/"], ..Service::NONE };
@@ -46,7 +46,7 @@ impl SeatMap {
             }
             wanted = query.with_min_version(u64::MAX);
         }
-        Err(Code::UNAVAILABLE.error("the trip's layout is being changed; retry shortly"))
+        Err(layout_changing(id))
     }
 
     pub fn trip(&self) -> &pb::GetTripResponse {
@@ -70,4 +70,8 @@ impl SeatMap {
     fn plan_url(&self) -> String {
         plans::url(&self.plan_hash, &self.id)
     }
+}
+
+pub(crate) fn layout_changing(trip: &TripId) -> Error {
+    Code::UNAVAILABLE.error(format!("the layout of {trip} is being changed; retry shortly"))
 }

@@ -16,7 +16,10 @@ use utoipa::ToSchema;
 use super::SeatMap;
 use crate::inventory::cache::Viewer;
 use crate::inventory::seat_map::state_letters;
-use crate::inventory::views::Stop;
+use crate::inventory::views::{Stop, non_empty};
+
+/// The most places of a class that are shown, and the most that a picker token can hold.
+pub(crate) const MAX_SELECTED_PLACES: u32 = 100;
 
 /// What can be bought on some legs of a trip. Seats are in the order of the plan.
 #[derive(PartialEq, Serialize, ToSchema)]
@@ -26,6 +29,8 @@ pub struct Seating {
     version: u64,
     /// In the order of the plan.
     zones: Vec<SeatingZone>,
+    /// The fare classes that have places, cheapest first.
+    classes: Vec<SeatingClass>,
     /// A bitmap in Base64. Bit `i % 8` of byte `i / 8` is set if seat `i` can be bought.
     #[serde(serialize_with = "as_base64")]
     #[schema(value_type = String)]
@@ -50,7 +55,10 @@ struct SeatingSale {
     to: usize,
     /// False while the sale is paused, closed or not yet open.
     on_sale: bool,
+    closed: bool,
+    frozen: bool,
     sale_opens_at: Option<Time>,
+    sale_closes_at: Option<Time>,
     rules: SeatingRules,
 }
 
@@ -59,6 +67,8 @@ struct SeatingRules {
     whole_units: bool,
     no_single_gaps: bool,
     max_seats_per_hold: u32,
+    /// 0 for no limit.
+    max_seats_per_buyer: u32,
 }
 
 #[derive(PartialEq, Serialize, ToSchema)]
@@ -69,12 +79,24 @@ struct SeatingZone {
     class: Option<String>,
 }
 
+#[derive(PartialEq, Serialize, ToSchema)]
+struct SeatingClass {
+    name: String,
+    /// Null if all zones share the places.
+    zone: Option<String>,
+    /// What the class has left, counted up to 100 and to `max_seats_per_hold`.
+    places: u32,
+}
+
 #[derive(Serialize)]
 struct Delta<'a> {
     version: u64,
     taken: Vec<usize>,
     freed: Vec<usize>,
     zones: &'a [SeatingZone],
+    /// Absent if they have not changed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    classes: Option<&'a [SeatingClass]>,
     /// The seats whose state has changed, by its new letter.
     #[serde(skip_serializing_if = "Option::is_none")]
     states: Option<BTreeMap<char, Vec<usize>>>,
@@ -90,16 +112,18 @@ pub(crate) struct Snapshot {
 impl Snapshot {
     pub(super) fn new(map: &SeatMap) -> Self {
         let trip = map.trip();
+        let classes = open_classes(trip);
         let zones = Vec::from_iter(trip.zones.iter().map(|zone| SeatingZone {
             name: zone.zone.clone(),
             free: zone.totals.map_or(0, |totals| totals.free),
-            class: open_class(trip, &zone.zone),
+            class: cheapest_class(&classes, &zone.zone),
         }));
         let seating = Seating {
             sale: SeatingSale::new(map),
             version: trip.version,
             free: free_seats(trip, &zones),
             zones,
+            classes,
             states: matches!(map.viewer, Viewer::Seller).then(|| state_letters(trip)),
         };
         Self { seating, body: OnceLock::new(), event: OnceLock::new() }
@@ -151,6 +175,7 @@ impl Seating {
             taken: set_only_in(&old.free, &self.free),
             freed: set_only_in(&self.free, &old.free),
             zones: &self.zones,
+            classes: (self.classes != old.classes).then_some(self.classes.as_slice()),
             states,
         })
     }
@@ -171,11 +196,15 @@ impl SeatingSale {
             from,
             to,
             on_sale: is_on_sale(trip, from),
+            closed: trip.closed,
+            frozen: trip.frozen,
             sale_opens_at: Time::from_wire(rules.sale_opens_at_ms),
+            sale_closes_at: Time::from_wire(rules.sale_closes_at_ms),
             rules: SeatingRules {
                 whole_units: rules.whole_units,
                 no_single_gaps: rules.no_single_gaps,
                 max_seats_per_hold: rules.max_seats_per_hold,
+                max_seats_per_buyer: rules.max_seats_per_buyer,
             },
         }
     }
@@ -198,10 +227,23 @@ fn is_on_sale(trip: &pb::GetTripResponse, from: usize) -> bool {
             || has_passed(departure))
 }
 
-fn open_class(trip: &pb::GetTripResponse, zone: &str) -> Option<String> {
-    let applies = |class: &&pb::FareClass| class.zone.is_empty() || class.zone == zone;
-    let open = trip.classes.iter().filter(applies).filter(|class| class.available > 0);
-    open.map(|class| (class.rank, &class.name)).min().map(|(_, name)| name.clone())
+/// In the order in which the cluster tries them. The cap hides the seller's limits, and keeps the
+/// list constant until a class is nearly sold out.
+fn open_classes(trip: &pb::GetTripResponse) -> Vec<SeatingClass> {
+    let cap = trip.rules.unwrap_or_default().max_seats_per_hold.min(MAX_SELECTED_PLACES);
+    let mut open = Vec::from_iter(trip.classes.iter().filter(|class| class.available > 0));
+    open.sort_by(|a, b| (a.rank, &a.name).cmp(&(b.rank, &b.name)));
+    let shown = open.into_iter().map(|class| SeatingClass {
+        name: class.name.clone(),
+        zone: non_empty(&class.zone),
+        places: class.available.min(cap),
+    });
+    shown.collect()
+}
+
+fn cheapest_class(classes: &[SeatingClass], zone: &str) -> Option<String> {
+    let found = classes.iter().find(|class| class.zone.as_deref().is_none_or(|own| own == zone));
+    found.map(|class| class.name.clone())
 }
 
 /// A zone can have free seats and nothing to sell, if a channel's quota needs them all.
