@@ -49,6 +49,15 @@ impl Output {
         if self == Self::Json { line(&escape::json(&json.to_string())) } else { Ok(()) }
     }
 
+    /// Writes a problem that does not fail the command to standard error.
+    pub(crate) fn warn(self, message: &str) {
+        let json = serde_json::json!({ "warning": message });
+        match self {
+            Self::Json => eprintln!("{}", escape::json(&json.to_string())),
+            Self::Table => eprintln!("warning: {}", escape::inline(message)),
+        }
+    }
+
     /// Writes a status message to standard error, except in JSON mode.
     pub(crate) fn status(self, message: &str) {
         if self == Self::Table {

@@ -13,7 +13,7 @@ use indicatif::ProgressBar;
 use prost::Message as _;
 
 use super::cluster::Cluster;
-use super::errors::{BackupError, warn};
+use super::errors::BackupError;
 use super::location::StoreArg;
 use super::summary::Summary;
 use super::{KeyArg, size_text};
@@ -87,7 +87,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let backup = Backup { objects, manifest };
     if let Err(error) = cluster.record(completion(&backup)).await {
         let what = "the backup is complete, but the cluster has not recorded its time";
-        warn(context.output, &format!("{what}: {error}"));
+        context.output.warn(&format!("{what}: {error}"));
     }
     context.print(&Summary::of(&backup))
 }

@@ -2,11 +2,9 @@
 
 use backup::Error;
 use client_sdk::pb::Code;
-use serde_json::json;
 
 use crate::escape;
 use crate::failure::{Exit, Failure};
-use crate::output::Output;
 
 const S3_HINT: &str = "check AWS_ENDPOINT_URL, AWS_REGION, the credentials, and that the bucket \
                        exists";
@@ -60,14 +58,6 @@ impl From<BackupError> for Failure {
             _ => return error.into(),
         };
         Self::from(error).hint(hint)
-    }
-}
-
-/// Writes a problem that does not fail the command to standard error.
-pub(super) fn warn(output: Output, message: &str) {
-    match output {
-        Output::Json => eprintln!("{}", escape::json(&json!({ "warning": message }).to_string())),
-        Output::Table => eprintln!("warning: {}", escape::inline(message)),
     }
 }
 

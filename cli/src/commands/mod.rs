@@ -21,6 +21,7 @@ mod definition;
 pub(crate) mod dev;
 pub(crate) mod fault;
 pub(crate) mod feed;
+mod geometry;
 pub(crate) mod hold;
 pub(crate) mod holds;
 pub(crate) mod import;

@@ -8,6 +8,7 @@ use client_sdk::layout::LayoutDocument;
 use client_sdk::pb::Code;
 use serde::Serialize;
 
+use super::geometry;
 use super::outcome::{Status, send};
 use super::rules::Rules;
 use super::stops::Stops;
@@ -72,6 +73,9 @@ pub(crate) async fn open(context: &Context, args: OpenArgs) -> Result<(), Failur
         .stops(stops)
         .rules(args.rules.into());
     let (opened, status) = send(&client, None, request).await.map_err(not_opened)?;
+    if layout.geometry.is_some() {
+        geometry::warn_if_dropped(context.output, &client, &args.trip, &args.layout).await;
+    }
     context.print(&OpenedView {
         trip: args.trip.to_string(),
         places: opened.places,

@@ -8,6 +8,7 @@ use client_sdk::pb::{self, Code};
 use client_sdk::{Client, TripView, UpdateTrip};
 use serde::Serialize;
 
+use super::geometry;
 use super::outcome::{Key, Outcome, send};
 use super::plan::{self, Plan};
 use super::rules::Rules;
@@ -115,11 +116,18 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
 }
 
 pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<(), Failure> {
-    let layout = Some(LayoutDocument::read(&args.layout)?.to_wire());
+    let document = LayoutDocument::read(&args.layout)?;
+    let sends_geometry = document.geometry.is_some() && !args.target.dry_run;
+    let (layout, trip) = (Some(document.to_wire()), args.target.trip.clone());
     let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
     let zone_mapping = args.map_zone.into_iter().map(mapping).collect();
     let update = pb::TripUpdate { layout, zone_mapping, ..Default::default() };
-    apply(context, &context.client().await?, args.target, update).await
+    let client = context.client().await?;
+    apply(context, &client, args.target, update).await?;
+    if sends_geometry {
+        geometry::warn_if_dropped(context.output, &client, &trip, &args.layout).await;
+    }
+    Ok(())
 }
 
 async fn apply(

@@ -1,5 +1,6 @@
 """Fixtures. `shop` is shared within a file; `new_shop` starts a private one."""
 
+import shutil
 from contextlib import ExitStack, closing, contextmanager
 from zlib import crc32
 
@@ -50,6 +51,15 @@ def run_cluster(tmp_path_factory):
             cluster.stop()
 
     return run
+
+
+@pytest.fixture
+def cluster_of_version_3(run_cluster):
+    with run_cluster() as cluster:
+        cluster.stop()
+        shutil.rmtree(cluster.directory / "node-1")
+        cluster.restart_with("--max-cluster-version", 3)
+        yield cluster
 
 
 @pytest.fixture(scope="session")

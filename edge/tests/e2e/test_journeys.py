@@ -1,9 +1,6 @@
 """Journeys: several trips reserved and paid as one order."""
 
-import shutil
 from functools import partial
-
-import pytest
 
 from harness.client import invalid, not_found, ok, refused
 from harness.journey import FARE, Journey, connecting_shows, trips
@@ -96,15 +93,6 @@ def test_a_trip_can_be_in_a_journey_twice(sqlite_shop):
     assert shop.inventory(show).taken() == {"2A": "held"}
     ok(shop.inventory(show).command(taken, "release"))
     Journey(shop, [show, show], user, rides=rides).pay().assert_settled("confirmed", "confirmed")
-
-
-@pytest.fixture
-def cluster_of_version_3(run_cluster):
-    with run_cluster() as cluster:
-        cluster.stop()
-        shutil.rmtree(cluster.directory / "node-1")
-        cluster.restart_with("--max-cluster-version", 3)
-        yield cluster
 
 
 def test_journeys_work_before_cluster_version_4(cluster_of_version_3, run_shop):

@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep};
 use self::progress::Reporter;
 use self::shard::{ShardArchiver, Work};
 use super::cluster::Cluster;
-use super::errors::{BackupError, warn};
+use super::errors::BackupError;
 use super::location::StoreArg;
 use super::{KeyArg, size_text, time_text};
 use crate::context::Context;
@@ -79,7 +79,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         }
         cluster = reconnect(context, &args).await?;
         let next = "its archive needs a new backup";
-        warn(context.output, &format!("the cluster is now in history {}; {next}", cluster.history));
+        context.output.warn(&format!("the cluster is now in history {}; {next}", cluster.history));
     }
 }
 

@@ -9,7 +9,6 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use crate::backup::cluster::Cluster;
-use crate::backup::errors::warn;
 use crate::output::Output;
 
 /// Each report is a write to the metadata group.
@@ -44,7 +43,7 @@ impl<'a> Reporter<'a> {
             && !was_failing
         {
             let what = "the cluster has not recorded the archive's progress, and may purge its log";
-            warn(self.output, &format!("{what}: {error}"));
+            self.output.warn(&format!("{what}: {error}"));
         }
     }
 

@@ -6,14 +6,16 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Subcommand;
+use client_sdk::ids::TripId;
 use client_sdk::layout::LayoutDocument;
 use client_sdk::{Client, Options, source_tag};
 use gtfs::Feed;
-use gtfs::sync::{Import, Mode, Plan};
+use gtfs::sync::{Import, Mode, Plan, Status};
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
 use self::summary::{Summary, example_rows};
+use super::geometry;
 use super::rules::Rules;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
@@ -116,6 +118,7 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
         return Err(Failure::usage("--days must be at least 1"));
     }
     let layout = LayoutDocument::read(&args.layout)?.to_wire();
+    let has_geometry = layout.geometry.is_some();
     context.output.status("reading the feed");
     let prefix = args.id_prefix.clone().unwrap_or_default();
     let options = gtfs::Options::new(args.time_zone.clone(), prefix);
@@ -147,7 +150,7 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     let mut plan = None;
     if let Some(id) = &args.plan {
         import.mode = Mode::Preview;
-        let (mut preview, present) = execute(&import, &client).await?;
+        let (mut preview, present, _) = execute(&import, &client).await?;
         if present.id() != *id {
             preview.refuse_plan(id);
             context.print(&preview)?;
@@ -156,7 +159,10 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
         (import.mode, plan) = (Mode::Sync, Some(present));
     }
     import.plan = plan.as_ref();
-    let (summary, _) = execute(&import, &client).await?;
+    let (summary, _, opened) = execute(&import, &client).await?;
+    if let Some(trip) = opened.filter(|_| has_geometry) {
+        geometry::warn_if_dropped(context.output, &client, &trip, &args.layout).await;
+    }
     let only_opens = args.mode() == Mode::Open;
     if found == 0 && summary.vanished == 0 && (only_opens || !summary.has_unreadable_trips()) {
         return Err(no_trips(&feed));
@@ -169,11 +175,19 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     }
 }
 
-async fn execute(import: &Import<'_>, client: &Client) -> Result<(Summary, Plan), Failure> {
-    let (mut summary, mut plan) = (Summary::new(import), Plan::default());
+/// Also returns the first trip that was opened.
+async fn execute(
+    import: &Import<'_>,
+    client: &Client,
+) -> Result<(Summary, Plan, Option<TripId>), Failure> {
+    let (mut summary, mut plan, mut opened) =
+        (Summary::new(import), Plan::default(), None::<TripId>);
     let (started, found) = (Instant::now(), summary.found);
     let bar = progress(found, "{pos}/{len} trips  {per_sec}  {wide_bar} {eta}");
-    let record = |outcome| {
+    let record = |outcome: gtfs::sync::Outcome| {
+        if opened.is_none() && outcome.applied && matches!(outcome.status, Status::New) {
+            opened = TripId::new(&outcome.trip).ok();
+        }
         plan.record(&outcome);
         summary.record(outcome);
         bar.set_position(found.min(bar.position() + 1));
@@ -181,7 +195,7 @@ async fn execute(import: &Import<'_>, client: &Client) -> Result<(Summary, Plan)
     import.run(client, record).await?;
     bar.finish_and_clear();
     summary.finish(started.elapsed(), &plan);
-    Ok((summary, plan))
+    Ok((summary, plan, opened))
 }
 
 /// Finds the cluster within `--timeout`, then connects with the longer timeouts of an import.

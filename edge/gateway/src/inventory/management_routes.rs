@@ -85,7 +85,7 @@ impl Management {
             (details["moved"], details["ended"]) = (moved.into(), ended.into());
             record(&self.app, &self.api_key, action, &self.trip, details).await;
         }
-        Ok(Outcome::new(replayed, TripReceipt { replayed, version, moved, ended }))
+        Ok(Outcome::new(replayed, TripReceipt { replayed, version, moved, ended, warning: None }))
     }
 }
 
@@ -113,6 +113,9 @@ pub(super) struct TripReceipt {
     moved: u32,
     /// Holds, bookings and blocks that were ended or archived.
     ended: u32,
+    /// Present if the positions and labels of the layout were not stored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) warning: Option<String>,
 }
 
 #[derive(Deserialize, ToSchema)]

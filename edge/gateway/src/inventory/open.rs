@@ -4,8 +4,9 @@ use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Data, IdempotencyKey, Json};
 use base::validate;
+use client_sdk::ids::TripId;
 use client_sdk::layout::{LayoutDocument, Problem};
-use client_sdk::{OpenTrip, new_command_id};
+use client_sdk::{OpenTrip, TripView, new_command_id};
 use identity::orgs::Org;
 use identity::orgs::plans::{self, Resource};
 use serde::{Deserialize, Serialize};
@@ -70,6 +71,23 @@ pub async fn parse_layout(
     })
 }
 
+/// The warning for a trip that has not kept the geometry of its new layout. The layout has been
+/// accepted, so a failed read is ignored.
+#[base::boxed]
+pub async fn geometry_warning(app: &App, trip: &TripId, had_geometry: bool) -> Option<String> {
+    if !had_geometry {
+        return None;
+    }
+    let read =
+        app.cluster.call(trip, |client| client.trip(trip, TripView::default())).await.ok()?;
+    (read.geometry_id == 0).then(|| {
+        format!(
+            "the positions and labels of the layout were not stored for {trip}; apply the layout \
+            again once the cluster has version 4, which moves no booking"
+        )
+    })
+}
+
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct OpenTripRequest {
@@ -94,6 +112,9 @@ struct OpenedTrip {
     places: u32,
     legs: u32,
     replayed: bool,
+    /// Present if the positions and labels of the layout were not stored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    warning: Option<String>,
 }
 
 /// Open a trip for sale
@@ -121,6 +142,7 @@ async fn open_trip(
         None => open.await?,
     };
     let (places, legs, replayed) = (opened.value.places, opened.value.legs, opened.replayed);
-    Ok(Outcome::new(replayed, OpenedTrip { trip_id: body.trip_id, places, legs, replayed })
-        .created())
+    let warning = geometry_warning(&app, &trip, document.geometry.is_some()).await;
+    let opened = OpenedTrip { trip_id: body.trip_id, places, legs, replayed, warning };
+    Ok(Outcome::new(replayed, opened).created())
 }

@@ -18,7 +18,7 @@ use super::views::{Places, SeatSegment, id_text, non_empty, state_word};
 pub(super) struct Outcome<T> {
     status: StatusCode,
     replayed: bool,
-    data: T,
+    pub(super) data: T,
 }
 
 impl<T> Outcome<T> {

@@ -14,7 +14,7 @@ use utoipa_axum::routes;
 
 use super::access;
 use super::management_routes::{Management, TripReceipt};
-use super::open::LayoutFile;
+use super::open::{LayoutFile, geometry_warning};
 use super::plan::{self, UpdatePlan};
 use super::receipt::Outcome;
 use super::views::{Rules, Stop};
@@ -122,9 +122,13 @@ async fn update_trip(
 ) -> Result<Outcome<TripReceipt>> {
     let (force, version) = (body.force, body.if_version.unwrap_or(0));
     let plan = body.if_plan.as_deref().map_or(Ok(0), plan::parse_id)?;
-    let update = UpdateTrip::new(&call.trip, body.into_wire(&call).await?).id(call.id);
+    let change = body.into_wire(&call).await?;
+    let has_geometry = change.layout.as_ref().is_some_and(|layout| layout.geometry.is_some());
+    let update = UpdateTrip::new(&call.trip, change).id(call.id);
     let update = update.force(force).if_version(version).if_plan(plan);
-    call.run("trip.update", |client| client.update_trip(update)).await
+    let mut outcome = call.run("trip.update", |client| client.update_trip(update)).await?;
+    outcome.data.warning = geometry_warning(&call.app, &call.trip, has_geometry).await;
+    Ok(outcome)
 }
 
 #[derive(Deserialize, IntoParams)]

@@ -7,7 +7,7 @@ use base::store::sql;
 use base::time::Time;
 use client_sdk::ids::{CommandId, HoldId};
 use client_sdk::{OpenTrip, UpdateTrip, pb};
-use gateway::inventory::open::LayoutFile;
+use gateway::inventory::open::{LayoutFile, geometry_warning};
 use identity::audit::{self, Actor};
 use identity::orgs::{Org, plans};
 use serde::Deserialize;
@@ -83,7 +83,9 @@ pub(super) async fn create(
     if let Some(hall) = hall {
         hall.assign(app, &id).await?;
     }
-    ShowView::load(app, &shows::get(&app.store, &id).await?).await
+    let mut view = ShowView::load(app, &shows::get(&app.store, &id).await?).await?;
+    view.warning = geometry_warning(app, &trip, document.geometry.is_some()).await;
+    Ok(view)
 }
 
 fn stops(event: &Event, start: Time, end: Option<Time>) -> Result<Vec<pb::Stop>> {

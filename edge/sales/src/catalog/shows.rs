@@ -20,6 +20,7 @@ use super::events::Status;
 use super::fare_tables::BaseFares;
 use super::pricing::{Price, PricedZone};
 use super::refund_policy::RefundPolicy;
+use super::seating::SeatingHash;
 use super::spelling;
 use super::time_zones::{self, TimeZones};
 use crate::app::App;
@@ -88,6 +89,9 @@ pub struct Terms {
     /// As published, for the zones of a later layout. Absent in older rows, as is `incarnation`.
     prices: Option<Vec<Price>>,
     pub incarnation: Option<u64>,
+    /// The `incarnation` that was published. It stays if a restore opens the trip again, and so
+    /// tells the trip from another one with its id. Absent in older rows.
+    pub(crate) published_incarnation: Option<u64>,
     /// The places of all zones.
     #[serde(default)]
     pub capacity: u32,
@@ -95,6 +99,8 @@ pub struct Terms {
     time_zones: TimeZones,
     /// See [`layout_hash`].
     layout: Option<u64>,
+    /// Absent in older rows, until they are written again.
+    pub(crate) seating: Option<SeatingHash>,
     /// 0 if the layout has no geometry.
     #[serde(default)]
     pub geometry_id: u64,
@@ -129,7 +135,9 @@ impl Terms {
             max_payment_window_ms: rules.max_payment_window_ms,
             prices: Some(offer.prices.clone()),
             incarnation: Some(trip.incarnation),
+            published_incarnation: Some(trip.incarnation),
             layout: Some(layout_hash(trip)),
+            seating: Some(SeatingHash::of_trip(trip)),
             geometry_id: trip.geometry_id,
             ignores_fare_table: offer.ignores_fare_table,
             sells_by_class: trip.classes.iter().any(|class| class.name == REGULAR),
@@ -283,6 +291,9 @@ pub struct ShowView {
     waiting_room_active: bool,
     /// Null is a full refund and a free exchange until the start.
     refund_policy: Option<RefundPolicy>,
+    /// After the show got a layout: present if its positions and labels were not stored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }
 
 impl ShowView {
@@ -320,6 +331,7 @@ impl ShowView {
             waiting_room: terms.waiting_room,
             waiting_room_active: show.needs_pass(),
             refund_policy: show.refund_policy,
+            warning: None,
         }
     }
 }

@@ -9,6 +9,7 @@ use sales::catalog::edit::overrides::Aspect;
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::pricing::{self, Price, PricedZone};
 use sales::catalog::shows::{Offer, Show};
+use sales::pricing::paused_seasons;
 
 use crate::app::App;
 
@@ -52,8 +53,16 @@ impl Swap {
         Ok(Self { change, offer, plan: preview.into(), aspects })
     }
 
+    pub(super) fn has_geometry(&self) -> bool {
+        self.change.layout.as_ref().is_some_and(|layout| layout.geometry.is_some())
+    }
+
     pub(super) async fn preview(self, app: &App, show: &Show) -> Result<ChangePlan> {
-        self.plan.labelled(app, show, self.change.layout).await
+        let mut plan = self.plan;
+        if let Some(layout) = &self.change.layout {
+            plan.paused_seasons = paused_seasons(app, show, layout).await?;
+        }
+        plan.labelled(app, show, self.change.layout).await
     }
 
     pub(super) async fn apply(

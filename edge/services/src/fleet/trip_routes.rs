@@ -52,7 +52,7 @@ enum CatalogState {
 #[derive(Serialize, ToSchema)]
 pub(super) struct CatalogTrip {
     #[serde(flatten)]
-    show: ShowView,
+    pub(super) show: ShowView,
     state: CatalogState,
     cancel_reason: Option<String>,
     prices: Vec<Price>,
