@@ -1,16 +1,18 @@
 """Reconciliation after the cluster or the database was restored from a backup."""
 
 import shutil
+from functools import partial
 from uuid import uuid4
 
 import pytest
 
 from harness import stripe_types
-from harness.client import ok, refused
+from harness.client import Client, ok, refused
 from harness.counter import sold, totals
 from harness.journey import Journey, trips
 from harness.order import Order, await_idle
 from harness.payments import announce, await_issue, balance, issues, platform, resolve
+from harness.processes import free_port
 from harness.restore import await_followed, await_reconciled, copy_sqlite, restore_cluster
 from harness.shop import stops
 from harness.tickets import org_show
@@ -314,3 +316,23 @@ def test_a_restored_database_does_not_repeat_a_manual_payment(new_shop, tmp_path
     assert [shop.stripe.returned(order.payment) for order in (known, lost)] == [0, 0]
     for request in shop.stripe.requests:
         stripe_types.check_request(*request)
+
+
+def test_dev_sells_again_from_a_restored_directory(run_cluster, tmp_path):
+    port = free_port()
+    public, flags = Client(f"http://127.0.0.1:{port}"), ("--http-port", port)
+    with run_cluster(flags=flags) as dev:
+        until(lambda: public.url in dev.log.read_text())
+        lines = (dev.directory / "credentials.env").read_text().splitlines()
+        gateway = public.bearer(dict(line.split("=", 1) for line in lines)["SEATGRID_API_KEY"])
+        hold = partial(gateway.post, "trips/coach-101/holds")
+        shows = ok(public.get("shows"))
+        ok(hold(seats=["1A"]), 201)
+        dev.cli("backup", "create", tmp_path / "backup", "--max-rate", 0)
+        ok(hold(seats=["1B"]), 201)
+
+        restore_cluster(dev, tmp_path / "backup", flags=flags)
+        until(lambda: dev.log.read_text().count(f"{public.url}/swagger") == 2)
+        ok(until(lambda: hold(seats=["1B"]), lambda it: it.status_code != 503), 201)
+        refused(hold(seats=["1A"]), 409, "SEAT_TAKEN")
+        assert ok(public.get("shows")) == shows

@@ -213,5 +213,4 @@ def test_malformed_bodies_change_nothing(shop, markers, callers, rule):
         for name in [*fields, "unknown_field"]:
             assert send_body(json.dumps(fields | {name: -1.5})).status_code == 400, name
         refused(send_body(valid, "text/plain"), 415, "UNSUPPORTED_MEDIA_TYPE")
-        if not rule.large_body:
-            refused(send_body(valid + " " * 10_000), 413, "TOO_LARGE")
+        refused(send_body(valid + " " * (rule.max_body_bytes or 10_000)), 413, "TOO_LARGE")

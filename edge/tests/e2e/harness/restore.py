@@ -12,7 +12,7 @@ from harness.shop import Shop, Trip
 from harness.waiting import DEADLINE_S, until, until_equal
 
 
-def restore_cluster(cluster: Cluster, backup: Path) -> None:
+def restore_cluster(cluster: Cluster, backup: Path, **options: object) -> None:
     """Keeps the replaced data in `lost`, beside the backup."""
     cluster.stop()
     data, lost = cluster.directory / "node-1", backup.with_name("lost")
@@ -20,7 +20,7 @@ def restore_cluster(cluster: Cluster, backup: Path) -> None:
     shutil.move(data, lost)
     config = cluster.directory / "cluster.toml"
     seatgrid("backup", "restore", backup, "--config", config, "--id", 1, "--data-dir", data)
-    cluster.start(secure=bool(cluster.credentials))
+    cluster.start(secure=bool(cluster.credentials), **options)
 
 
 def copy_sqlite(source: Path, target: Path) -> None:

@@ -165,8 +165,8 @@ class Rule:
     refusals: tuple = ()
     # Makes the body of an upload from the resources. `fields` then go into the query.
     upload: object = None
-    # The JSON body may exceed `max_body_bytes`.
-    large_body: bool = False
+    # The route's own limit on a JSON body, if it is not `max_body_bytes`.
+    max_body_bytes: int | None = None
     # Each request gets a new account, because it signs the caller out or changes its memberships.
     changes_caller: bool = False
     # The error code for another user's or organisation's object.

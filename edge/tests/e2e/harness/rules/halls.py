@@ -18,13 +18,19 @@ class Resources(fleet.Resources):
 
 CATALOG = can("catalog")
 NEW = {"name": "{new_name}", "layout": LAYOUT}
+MAX_FILE = 8 << 20
 RULES = [
     Rule("GET catalog/halls", can("view")),
-    Rule("POST catalog/halls", CATALOG, NEW, large_body=True),
+    Rule("POST catalog/halls", CATALOG, NEW, max_body_bytes=MAX_FILE),
     Rule("GET catalog/halls/{hall}", can("view") - RIVAL),
-    Rule("PUT catalog/halls/{hall}", CATALOG - RIVAL, NEW | {"if_version": 1}, large_body=True),
+    Rule(
+        "PUT catalog/halls/{hall}",
+        CATALOG - RIVAL,
+        NEW | {"if_version": 1},
+        max_body_bytes=MAX_FILE,
+    ),
     Rule("DELETE catalog/halls/{hall}", CATALOG - RIVAL),
-    Rule("POST catalog/layouts/plan", CATALOG, {"layout": LAYOUT}, large_body=True),
+    Rule("POST catalog/layouts/plan", CATALOG, {"layout": LAYOUT}, max_body_bytes=MAX_FILE),
     Rule("POST catalog/trips/{own_show}/hall", CATALOG - RIVAL, {"hall_id": "{hall}"}),
     Rule("POST catalog/trips/{own_show}/hall/preview", CATALOG - RIVAL, {"hall_id": "{hall}"}),
 ]
