@@ -24,7 +24,7 @@ function newTrip(day) {
 test("a buyer gets a class price, a season ticket and a split ride", async (t) => {
   const [owner, session] = [await shop.register(), await shop.register()];
   await shop.api("/orgs", { id: "coach", name: "Coach" }, owner.access_token);
-  const [first, , full] = [await newTrip(1), await newTrip(2), await newTrip(3)];
+  const [first, second, full] = [await newTrip(1), await newTrip(2), await newTrip(3)];
 
   const staff = await visit(t, `/console/trips/${first.id}`, { session: owner });
   await staff.press("Add a fare class");
@@ -42,7 +42,9 @@ test("a buyer gets a class price, a season ticket and a split ride", async (t) =
 
   const buyer = await visit(t, `/shows/${first.id}`, { session });
   await buyer.assertSees("1 left at this price, then €20.00");
-  await buyer.press("Add a ticket: Standard");
+  for (let press = 0; press < 2; press++) await buyer.press("Add a ticket: Standard");
+  await buyer.assertSees("€40.00");
+  await buyer.press("Remove a ticket: Standard");
   await buyer.audit("class-offer");
   await buyer.press("Reserve");
   await buyer.pay();
@@ -56,7 +58,21 @@ test("a buyer gets a class price, a season ticket and a split ride", async (t) =
   await buyer.press("Continue to payment");
   await buyer.press("Pay €30.00");
   await buyer.assertSees(/(Booking|Journey) confirmed/);
+  await buyer.assertSees(/^Commuter$/);
   await buyer.audit("season-confirmed");
+
+  const bus = { plate: "B-SG 48", capacity: 48 };
+  await shop.api("/operator/buses", bus, owner.access_token);
+  await staff.page.goto(`/#/console/trips/${second.id}`);
+  await staff.press("Swap vehicle");
+  await staff.assertSees("the season Commuter cannot be sold");
+  await staff.press("Swap and notify");
+  await staff.page.getByRole("dialog").waitFor({ state: "detached" });
+  await staff.page.goto("/#/console/seasons");
+  await staff.assertSees("Not sold because its dates have different seats or zones");
+  await staff.audit("season-paused");
+  await staff.follow("Commuter");
+  await staff.assertSees("Season tickets are not on sale at present");
 
   await shop.hold(full, { seats: ["1A", "2A", "2B"], from_stop: 1, to_stop: 2 });
   await shop.hold(full, { seats: ["1B", "2A", "2B"], from_stop: 0, to_stop: 1 });

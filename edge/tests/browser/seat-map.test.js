@@ -106,7 +106,7 @@ test("a ticket can be bought with the keyboard alone", async (t) => {
   await shop.hold(show, { seats: ["2B"] });
   await buyer.seat("2B", { disabled: true }).waitFor();
   await focusAfter("ArrowLeft");
-  assert.match(await focusAfter("Space"), /^Seat 2B, Standard, reserved/);
+  assert.match(await focusAfter("Space"), /^Seat 2B, Standard, taken/);
   assert.doesNotMatch(await focusAfter("Tab"), /^Seat/);
   for (const label of ["Reserve", "Continue to payment", "Pay €20.00 (sandbox)"]) {
     await eventually(`the focus on ${label}`, async () => (await focusAfter("Tab")) === label);
@@ -117,10 +117,52 @@ test("a ticket can be bought with the keyboard alone", async (t) => {
   await buyer.assertSees(/^2C$/);
 });
 
+test("the map follows other buyers and the sale's state from one stream", async (t) => {
+  const show = await shop.newShow();
+  const buyer = await visit(t, "/sign-in");
+  const reads = [];
+  buyer.page.on("request", (request) =>
+    reads.push(
+      ...(request.url().match(/(?<=\/api\/.*)(?:seating[\w/]*|availability|changes|plans)/) ?? []),
+    ),
+  );
+  await buyer.page.goto(`/#/shows/${show.id}`);
+  await buyer.seat("2A").click();
+  await buyer.assertSees("50 left");
+  const hold = await shop.hold(show, { seats: ["2A", "2B"] });
+  await buyer.seat("2B", { disabled: true }).waitFor();
+  await buyer.assertSees("No longer available: 2A.");
+  await buyer.assertSees("48 left");
+  await shop.api(`${hold}/release`, {});
+  await buyer.seat("2B", { disabled: false }).click();
+  await shop.api(`/trips/${show.trip_id}/sale`, { action: "freeze" });
+  await buyer.assertSees("Sales are paused.");
+  assert.deepEqual(reads, ["seating/stream", "plans"]);
+});
+
+test("a picker with `src` follows a show and only selects", async (t) => {
+  const show = await shop.newShow();
+  const buyer = await visit(t, "/sign-in");
+  await buyer.page.getByRole("heading", { level: 1 }).waitFor();
+  await buyer.page.evaluate(async (src) => {
+    await import("/picker.js");
+    const picker = document.createElement("seatgrid-picker");
+    picker.setAttribute("src", src);
+    document.querySelector("main").replaceChildren(picker);
+  }, `/api/v1/shows/${show.id}/seating`);
+  for (const name of ["2A", "2B"]) await buyer.seat(name).click();
+  await shop.hold(show, { seats: ["2A"] });
+  await buyer.assertSees("No longer available: Seat 2A.");
+  assert.deepEqual(await buyer.page.locator("seatgrid-picker").evaluate((it) => it.selected), [
+    "2B",
+  ]);
+  assert.equal(await buyer.page.getByRole("button", { name: "Reserve" }).count(), 0);
+});
+
 test("the map catches up after its stream could not connect", async (t) => {
   const show = await shop.newShow();
   const buyer = await visit(t, "/");
-  await buyer.page.route("**/changes", (route) => route.abort());
+  await buyer.page.route("**/seating/stream*", (route) => route.abort());
   await buyer.page.goto(`/#/shows/${show.id}`);
   await buyer.assertSees("Reconnecting");
   await shop.hold(show, { seats: ["1A"] });

@@ -61,12 +61,12 @@ test("a buyer registers, reserves while another watches, pays and gets the e-mai
   });
   await buyer.seat("21-12", { checked: true }).waitFor();
   await buyer.press("Reserve");
-  await watcher.seat("21-11, Second, reserved", { disabled: true }).waitFor();
+  await watcher.seat("21-11, Second, taken", { disabled: true }).waitFor();
   await buyer.assertSees("Review your order");
   await buyer.audit("review");
   await buyer.pay();
   await buyer.audit("confirmed");
-  await watcher.seat("21-12, Second, sold").waitFor();
+  await watcher.seat("21-12, Second, taken", { disabled: true }).waitFor();
 
   const mail = await shop.mail("buyer@example.com", /Booking confirmed/);
   const seats = ["Coach 21, row 1, seat 11", "Coach 21, row 1, seat 12"];

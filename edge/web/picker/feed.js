@@ -3,22 +3,38 @@
 import { ApiError, sleep } from "./api.js";
 
 /** @import { Api } from "./api.js" */
-/** @import { Availability, PlanDocument } from "./index.js" */
+/** @import { ClassStock } from "./classes.js" */
+/** @import { PlanDocument } from "./index.js" */
 /** @typedef {{name: string, no_boarding?: boolean, no_alighting?: boolean}} Stop */
 /** @typedef {{name: string, free: number, class?: string | null}} ZoneStock */
 /**
  * @typedef {object} Snapshot
  * @property {number} incarnation Changes when the trip is deleted and opened again.
+ * @property {number} version
  * @property {string} plan_url
  * @property {Stop[]} stops
  * @property {number} from
  * @property {number} to
  * @property {boolean} on_sale
- * @property {Availability["rules"]} rules
+ * @property {boolean} closed
+ * @property {boolean} frozen
+ * @property {string | null} sale_opens_at
+ * @property {string | null} sale_closes_at
+ * @property {{whole_units: boolean, max_seats_per_hold: number, max_seats_per_buyer: number}} rules
+ * @property {ClassStock[]} classes The open ones, cheapest first.
  * @property {ZoneStock[]} zones
  * @property {string} free A bitmap in base64.
  */
 /** @typedef {Omit<Snapshot, "free"> & {plan: PlanDocument, states: string[]}} Seating */
+/**
+ * @typedef {object} Delta
+ * @property {number} version
+ * @property {number[]} taken
+ * @property {number[]} freed
+ * @property {ZoneStock[]} zones
+ * @property {ClassStock[]} [classes] Only if they have changed.
+ */
+/** @typedef {Pick<Seating, "plan_url" | "plan">} KnownPlan */
 /**
  * @typedef {object} Listener
  * @property {(seating: Seating) => void} onSeating
@@ -37,13 +53,14 @@ export class Feed {
   #failures = 0;
   /** @type {Seating | undefined} */
   #seating;
+  #known;
 
-  /** @param {Api} api @param {URL} url @param {Listener} listener @param {Seating} [known] */
+  /** @param {Api} api @param {URL} url @param {Listener} listener @param {KnownPlan} [known] */
   constructor(api, url, listener, known) {
     this.#api = api;
     this.#url = url;
     this.#listener = listener;
-    this.#seating = known;
+    this.#known = known;
     this.#run();
   }
 
@@ -89,6 +106,7 @@ export class Feed {
         await this.#reset(JSON.parse(data));
         this.#failures = 0;
         if (!signal.aborted) this.#listener.onConnection(null);
+        if (document.hidden) return;
       }
     } catch (error) {
       if (!(document.hidden && ended.signal.aborted)) throw error;
@@ -99,15 +117,11 @@ export class Feed {
   }
 
   /** @param {Snapshot} snapshot */
-  async #reset({ free, ...snapshot }) {
-    const known = this.#seating?.plan_url === snapshot.plan_url ? this.#seating?.plan : undefined;
-    /** @type {PlanDocument} */
-    const plan = known ?? (await this.#readPlan(snapshot.plan_url));
-    const bytes = atob(free);
-    const states = plan.seats.name.map((_, n) =>
-      (bytes.charCodeAt(n >> 3) >> (n & 7)) & 1 ? "f" : "t",
-    );
-    this.#report({ ...snapshot, plan, states });
+  async #reset(snapshot) {
+    const { plan_url } = snapshot;
+    if (this.#known?.plan_url !== plan_url)
+      this.#known = { plan_url, plan: await this.#readPlan(plan_url) };
+    this.#report(withStates(snapshot, this.#known.plan));
   }
 
   /** @param {string} path */
@@ -118,12 +132,12 @@ export class Feed {
     });
   }
 
-  /** @param {{taken: number[], freed: number[], zones: ZoneStock[]}} delta */
-  #apply({ taken, freed, zones }) {
+  /** @param {Delta} delta */
+  #apply({ taken, freed, version, zones, classes }) {
     if (!this.#seating) return;
     for (const index of taken) this.#seating.states[index] = "t";
     for (const index of freed) this.#seating.states[index] = "f";
-    this.#report({ ...this.#seating, zones });
+    this.#report({ ...this.#seating, version, zones, classes: classes ?? this.#seating.classes });
   }
 
   /** @param {Seating} seating */
@@ -131,6 +145,15 @@ export class Feed {
     this.#seating = seating;
     if (!this.#stopped.signal.aborted) this.#listener.onSeating(seating);
   }
+}
+
+/** @param {Snapshot} snapshot @param {PlanDocument} plan @returns {Seating} */
+export function withStates({ free, ...snapshot }, plan) {
+  const bytes = atob(free);
+  const states = plan.seats.name.map((_, n) =>
+    (bytes.charCodeAt(n >> 3) >> (n & 7)) & 1 ? "f" : "t",
+  );
+  return { ...snapshot, plan, states };
 }
 
 /** @param {AbortSignal} signal */

@@ -1,21 +1,26 @@
 // The `<seatgrid-picker>` element. Its public interface is described in index.d.ts.
 
-import { Api } from "./api.js";
-import { Connection } from "./connection.js";
 import { button, fill, h, setText } from "./dom.js";
 import { fitScale, grown } from "./geometry.js";
 import { legend } from "./legend.js";
 import { MARGIN, SeatMap } from "./map.js";
 import { Model } from "./model.js";
-import { holdsPanel, selectionPanel, stopsPanel, zonesPanel } from "./panels.js";
 import { Plan } from "./plan.js";
-import { Session } from "./session.js";
 import { styleSheet } from "./styles.js";
 import { Texts } from "./texts.js";
 import { MAX_FIT_SCALE } from "./viewport.js";
 
+/** @import { Connection } from "./connection.js" */
 /** @import { Availability, PlanDocument, SeatgridPicker as Interface } from "./index.js" */
 /** @import { Proposal } from "./model.js" */
+/**
+ * The code for requests and side panels. The shop draws only the map, and does not download it.
+ * @typedef {object} Controls
+ * @property {typeof import("./api.js").Api} Api
+ * @property {typeof Connection} Connection
+ * @property {typeof import("./session.js").Session} Session
+ * @property {typeof import("./panels.js")} panels
+ */
 
 const SOURCE_ATTRIBUTES = ["token", "trip", "api", "src", "from", "to"];
 const VIEW_ATTRIBUTES = ["readonly", "vehicle", "staff", "map-only", "max", "currency", "locale"];
@@ -25,6 +30,16 @@ const MIN_SIDEWAYS_WIDTH_PX = 520;
 /** A server that imports this module has no DOM. */
 const Base =
   globalThis.HTMLElement ?? /** @type {typeof HTMLElement} */ (/** @type {unknown} */ (Object));
+
+/** @type {Controls | undefined} */
+let controls;
+
+/** @param {Controls} [loaded] Without them, pickers must be `map-only` or `readonly`. */
+export function definePicker(loaded) {
+  controls ??= loaded;
+  if (globalThis.customElements && !customElements.get("seatgrid-picker"))
+    customElements.define("seatgrid-picker", SeatgridPicker);
+}
 
 /** @implements {Interface} */
 export class SeatgridPicker extends Base {
@@ -191,6 +206,8 @@ export class SeatgridPicker extends Base {
   }
 
   #connect() {
+    if (!controls) return;
+    const { Api, Connection, Session } = controls;
     const [token, trip, origin, src, from, to] = SOURCE_ATTRIBUTES.map((it) =>
       this.getAttribute(it),
     );
@@ -225,8 +242,9 @@ export class SeatgridPicker extends Base {
     const hasMap = plan.seats.length > 0 || plan.shapes.length > 0;
     if (hasMap) this.#map = this.#newMap(plan);
     const key = hasMap ? [legend(plan, model, () => this.#schedule("render"))] : [];
-    const stops = hasPanels && connection ? [stopsPanel(model, connection)] : [];
-    const panels = hasPanels ? this.#panels(plan) : [];
+    const stops =
+      hasPanels && controls && connection ? [controls.panels.stopsPanel(model, connection)] : [];
+    const panels = hasPanels && controls ? this.#panels(plan, controls) : [];
     this.#views = [...key, ...stops, ...panels];
     /** @param {{element: Element}[]} views */
     const elements = (views) => views.map(({ element }) => element);
@@ -238,8 +256,8 @@ export class SeatgridPicker extends Base {
     ).classList.toggle("columns", hasPanels && hasMap);
   }
 
-  /** @param {Plan} plan */
-  #panels(plan) {
+  /** @param {Plan} plan @param {Controls} controls */
+  #panels(plan, { panels: { holdsPanel, selectionPanel, zonesPanel } }) {
     const [model, connection] = [this.#model, this.#connection];
     return [
       zonesPanel(plan, model, (proposal) => this.#apply(proposal, true)),

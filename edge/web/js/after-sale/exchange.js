@@ -47,14 +47,16 @@ export async function openExchange(subject, done) {
     if (!places) throw new Error("Choose what to exchange the tickets to.");
     const {
       choice: { seats },
-      availability: { show, source },
+      availability: { show, source, map },
     } = places.selection;
     if (seats.length > 0 && seats.length !== tickets.tickets.length) {
       throw new Error(
         `Choose ${count(tickets.tickets.length, "seat")}, or none for the best available.`,
       );
     }
-    const wanted = seats.length > 0 ? { seats } : { zone };
+    // Seats for the whole ride come first, and the review shows any seat changes.
+    const split_seats = map.zones.some((it) => it.name === zone && !it.general_admission);
+    const wanted = seats.length > 0 ? { seats } : { zone, split_seats };
     const body = {
       ...tickets,
       ...wanted,
@@ -128,9 +130,13 @@ async function rideFields({ agent, booking }, onChoose, problem) {
 
 /** @param {PlaceChoice} places @param {Booking} booking */
 function zoneField({ selection: { availability } }, booking) {
-  const zones = availability.map.zones.map(({ name }) => ({
-    value: name,
-    label: joined(name, availability.priceText(name), `${availability.free(name)} left`),
-  }));
+  const zones = availability.map.zones.map(({ name }) => {
+    const [free, most] = [availability.free(name), availability.freeWithChanges(name)];
+    const split = most > free && `${most} with a seat change`;
+    return {
+      value: name,
+      label: joined(name, availability.priceText(name), `${free} left`, split),
+    };
+  });
   return select("Best available in", { name: "zone", value: booking.zone }, zones);
 }

@@ -89,6 +89,7 @@ export function ticket(booking, payment, part, ...actions) {
   const facts = [
     [event_id ? "Starts" : "Departs", dateAndTime(departs_at, time_zones[0])],
     ["Arrives", !event_id && dateAndTime(arrives_at, time_zones[1])],
+    ["Season ticket", booking.season_title],
     ["Tickets", ...fareLines(booking)],
     ["Seats", ...seatLines(booking)],
     ["Change seats", ...booking.seat_changes.map(changeLine)],

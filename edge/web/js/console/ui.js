@@ -1,10 +1,21 @@
 // Building blocks of the console's pages.
 
+import { reloadPage } from "../router.js";
 import { fill, h } from "../ui/dom.js";
+import { sentence } from "../ui/errors.js";
 import { button, form, labelled, submitButton } from "../ui/form.js";
 import { backLink } from "../ui/layout.js";
 
 /** @import { AttributeValue, Child } from "../ui/dom.js" */
+
+/** Shown once, on the next page. @type {string | null | undefined} */
+let pendingWarning;
+
+/** @param {string | null | undefined} warning What the reply to a successful change warned of. */
+export function reloadWithWarning(warning) {
+  pendingWarning = warning;
+  reloadPage();
+}
 
 /**
  * @param {string} title
@@ -13,11 +24,14 @@ import { backLink } from "../ui/layout.js";
  */
 export function consolePage(title, { intro, actions = [], back }, ...children) {
   const heading = h("div", {}, h("h1", {}, title), intro && h("p", "muted", intro));
+  const warning = pendingWarning && h("p", "notice warning", sentence(pendingWarning));
+  pendingWarning = null;
   return h(
     "div",
     "stack",
     back && backLink(back.label, back.href),
     h("div", "spread console-heading", heading, h("div", "toolbar", ...actions)),
+    warning,
     ...children,
   );
 }

@@ -6,8 +6,7 @@ import { staffRequest } from "../console/api.js";
 import { consolePage, panel, select } from "../console/ui.js";
 import { announcePage, reloadPage } from "../router.js";
 import { activeChannels, counterSource, readMap } from "../seat-control/source.js";
-import { Availability } from "../show/availability.js";
-import { followChanges } from "../show/changes.js";
+import { LiveMap } from "../show/live.js";
 import { passengerList } from "../show/passenger-list.js";
 import { seatPicker } from "../show/seat-picker.js";
 import { Selection } from "../show/selection.js";
@@ -21,6 +20,7 @@ import { count, joined, money } from "../ui/format.js";
 import { statusCard } from "../ui/layout.js";
 import { seatList } from "../ui/seats.js";
 
+/** @import { Availability } from "../show/availability.js" */
 /** @typedef {import("#api").Schema<"CounterSale">} Sale */
 
 /** @param {import("../console/frame.js").ConsoleContext} context */
@@ -28,11 +28,11 @@ export async function salePage({ id, org, signal }) {
   const show = (await request("GET", `/shows/${id}`)).data;
   const legs = validLegs(show, nearestStop(show), -1, true);
   const channels = activeChannels(await readMap(show, legs)).map(({ name }) => name);
-  const availability = await Availability.load(show, legs);
-  const selection = new Selection(availability, [], "counter");
   // A change of the trip must not reload the page once it shows the result.
   const sold = new AbortController();
-  const connection = followChanges(availability, AbortSignal.any([signal, sold.signal]));
+  const live = new LiveMap(AbortSignal.any([signal, sold.signal]));
+  const availability = await live.load(show, legs, counterSource(undefined, false));
+  const selection = new Selection(availability, [], "counter");
   /** @param {Sale} sale */
   const onSold = (sale) => {
     sold.abort();
@@ -53,7 +53,7 @@ export async function salePage({ id, org, signal }) {
     scheduleLine(availability),
     !show.event_id && show.stops.length > 2 && stopPicker(availability, true),
     channels.length > 0 && channelChooser(availability, channels),
-    availability.map.seats.length > 0 && seatPicker(selection, connection, { title: "Seats" }),
+    availability.map.seats.length > 0 && seatPicker(selection, live.badge, { title: "Seats" }),
     h("div", "counter", options, saleForm(selection, org.permissions.includes("pricing"), onSold)),
   );
   return page;
@@ -97,7 +97,7 @@ function saleForm(selection, mayGive, onSold) {
     setText(notice, selection.notice || (map.frozen ? "The sale is paused." : late));
     setText(size, count(selection.size, "ticket"));
     setText(total, money(selection.total, show.currency));
-    fill(items, ...lineItems(selection));
+    fill(items, ...lineItems(selection, "The passengers"));
     cash.disabled = give.disabled = selection.size === 0;
   });
   const content = form(

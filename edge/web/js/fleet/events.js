@@ -11,11 +11,11 @@ import {
   fieldRow,
   fileField,
   panel,
+  reloadWithWarning,
   select,
   table,
   textArea,
 } from "../console/ui.js";
-import { reloadPage } from "../router.js";
 import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { readText } from "../ui/file-text.js";
@@ -179,7 +179,7 @@ function addShowButton({ slug }, { time_zone, currency }, halls) {
   const layout = layoutChooser(halls, prices);
   /** @param {Record<string, string>} values */
   const submit = async (values) => {
-    await write("POST", `/catalog/events/${slug}/shows`, {
+    const { warning } = await write("POST", `/catalog/events/${slug}/shows`, {
       starts_at: fromLocal(values.starts_at, time_zone),
       ends_at: values.ends_at ? fromLocal(values.ends_at, time_zone) : null,
       ...layout.chosen(),
@@ -187,7 +187,7 @@ function addShowButton({ slug }, { time_zone, currency }, halls) {
       prices: prices.read(values),
       waiting_room: Boolean(values.queue),
     });
-    reloadPage();
+    reloadWithWarning(warning);
   };
   return dialogButton(
     "Add show",

@@ -1,10 +1,12 @@
 // A vehicle's zones and a drawing of its seats.
 
-import "../../picker/index.js";
+import { definePicker } from "../../picker/picker.js";
 import { h } from "../ui/dom.js";
 import { count, joined } from "../ui/format.js";
 
 /** @typedef {import("#api").Schema<"SeatingPlan">} Plan */
+
+definePicker();
 
 /** @param {Plan} plan */
 export function seatingPlan({ name, capacity, zones, document }) {

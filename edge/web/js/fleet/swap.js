@@ -2,8 +2,7 @@
 
 import { hasCode } from "../api/http.js";
 import { staffRequest } from "../console/api.js";
-import { checkbox, openDialog, select } from "../console/ui.js";
-import { reloadPage } from "../router.js";
+import { checkbox, openDialog, reloadWithWarning, select } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { button, submitButton } from "../ui/form.js";
@@ -26,7 +25,7 @@ import { OverlapConsent } from "./overlap.js";
  * @property {HTMLElement} field Selects one of the choices, and shows the prices of its zones.
  * @property {HTMLElement} [consent]
  * @property {(id: string, body: Change) => Promise<{data: SwapPlan}>} preview
- * @property {(id: string, body: Change) => Promise<unknown>} apply
+ * @property {(id: string, body: Change) => Promise<{warning?: string | null}>} apply
  */
 
 /** @param {Trip} trip @param {Bus[]} buses */
@@ -114,7 +113,8 @@ function openLayoutChange(trip, prices, source) {
   const submit = async (values) => {
     const consent = { force: Boolean(values.force), plan_id: shown?.plan_id };
     try {
-      await source.apply(choice.value, { ...request(), ...consent, prices: prices.read(values) });
+      const change = { ...request(), ...consent, prices: prices.read(values) };
+      reloadWithWarning((await source.apply(choice.value, change)).warning);
     } catch (error) {
       if (!hasCode(error, "VERSION_MISMATCH") && !hasCode(error, "BOOKINGS_AFFECTED")) throw error;
       await preview();
@@ -122,7 +122,6 @@ function openLayoutChange(trip, prices, source) {
         `The bookings have changed. Check the new plan, then ${source.verb.toLowerCase()} again.`,
       );
     }
-    reloadPage();
   };
   const hint =
     trip.route_id &&
@@ -144,7 +143,8 @@ function zoneFields(trip, zones) {
 }
 
 /** @param {SwapPlan} plan */
-function planView({ kept, moved, unfit, shrunk, moves, allocations, zone_mapping }) {
+function planView(plan) {
+  const { kept, moved, unfit, shrunk, moves, allocations, zone_mapping, paused_seasons } = plan;
   const losses = moves.flatMap((move) => {
     const { new_seats, new_seat_labels, unfit_reason, lost_attributes } = move;
     const to = seatList({ seats: new_seats, seat_labels: new_seat_labels });
@@ -169,6 +169,9 @@ function planView({ kept, moved, unfit, shrunk, moves, allocations, zone_mapping
   return [
     h("p", `notice ${losses.length + shrunk > 0 ? "warning" : "info"}`, text),
     lines.length > 0 && h("ul", {}, ...lines.map((line) => h("li", {}, line))),
+    ...paused_seasons.map(({ title, reason }) =>
+      h("p", "notice warning", `After this change, the season ${title} cannot be sold: ${reason}.`),
+    ),
     consent.length > 0 &&
       checkbox(`Yes, ${consent.join(" and ")}`, { name: "force", required: "" }),
   ];

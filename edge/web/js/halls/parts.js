@@ -1,10 +1,12 @@
 // What several pages about halls share.
 
-import "../../picker/index.js";
+import { definePicker } from "../../picker/picker.js";
 import { fill, h } from "../ui/dom.js";
 import { saveFile } from "../ui/download.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { previewPlan } from "./geometry.js";
+
+definePicker();
 
 export const SHOWS_KEEP_PLAN = "Shows on sale keep their plan until you apply the new one to them.";
 

@@ -89,9 +89,11 @@ function bookingPanel(order, booking) {
     { href: `#/console/trips/${booking.show_id}` },
     joined(placeOf(booking), departs),
   );
+  const season =
+    booking.season_title && h("span", "muted", `Season ticket: ${booking.season_title}`);
   return panel(
     booking.title,
-    h("p", "toolbar", statusBadge(booking), trip, endReason(booking)),
+    h("p", "toolbar", statusBadge(booking), trip, season, endReason(booking)),
     table(
       joined(`Tickets of booking ${order.bookings.indexOf(booking) + 1}`, booking.title),
       [

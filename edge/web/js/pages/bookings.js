@@ -34,7 +34,9 @@ function listing(booking) {
     timeOfDay(booking.departs_at, booking.time_zones[0]),
     count(booking.quantity, "ticket"),
     seatList(booking) || booking.zone,
-    booking.exchange ? "exchange" : booking.journey_id && `part of ${order}`,
+    booking.exchange
+      ? "exchange"
+      : (booking.season_title ?? (booking.journey_id && `part of ${order}`)),
   );
   return h(
     "li",

@@ -5,8 +5,7 @@ import { request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
 import { currentUser, userRequest } from "../api/session.js";
 import { passengersOf } from "../checkout/passengers.js";
-import { Availability } from "../show/availability.js";
-import { followChanges } from "../show/changes.js";
+import { LiveMap } from "../show/live.js";
 import { passengerList } from "../show/passenger-list.js";
 import { seatPicker } from "../show/seat-picker.js";
 import { Selection } from "../show/selection.js";
@@ -22,21 +21,21 @@ import { waitlistNotice } from "../waitlist/links.js";
 /** @param {import("../router.js").PageContext} context */
 export async function showPage({ id, query, signal }) {
   const show = (await request("GET", `/shows/${id}`)).data;
+  const live = new LiveMap(signal);
   const [availability, place, pending] = await Promise.all([
-    Availability.load(show, initialLegs(show, query), buyerSource(show)),
+    live.load(show, initialLegs(show, query), buyerSource(show)),
     show.waiting_room_active && currentUser() ? queuePlace(id) : null,
     currentUser() && pendingNotice(id),
   ]);
   const selection = new Selection(availability, passengersOf(query));
   const pass = place?.queue_token ?? null;
-  const connection = followChanges(availability, signal);
   const seated = availability.map.seats.length > 0;
   const main = h(
     "div",
     "stack",
     !show.event_id && show.stops.length > 2 && stopPicker(availability),
     buyerWheelchairOption(availability),
-    seated ? seatPicker(selection, connection) : zoneList(selection),
+    seated ? seatPicker(selection, live.badge) : zoneList(selection),
   );
   return h(
     "div",

@@ -1,6 +1,6 @@
 // The console's pages for seasons.
 
-import { checkbox, confirmAction, consolePage, fieldRow, table } from "../console/ui.js";
+import { checkbox, confirmAction, consolePage, fieldRow, table, withNote } from "../console/ui.js";
 import { go, read, write } from "../fleet/api.js";
 import { amountField, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
@@ -27,6 +27,7 @@ async function seasonsPage() {
     "Seasons",
     [
       { label: "Title", cell: (it) => h("a", { href: `#/seasons/${it.id}` }, it.title) },
+      { label: "Status", cell: status },
       { label: "Dates on sale", cell: (it) => `${it.shows.length} of ${it.dates}` },
       { label: "Prices", cell: priceText },
       { label: "Actions", cell: deleteButton },
@@ -37,6 +38,19 @@ async function seasonsPage() {
   const intro = "A season ticket has the same place on several dates, for one price.";
   const actions = [linkButton("Add season", "#/console/seasons/new")];
   return consolePage("Seasons", { intro, actions }, list);
+}
+
+/** @param {Season} season */
+function status({ shows, pause }) {
+  if (shows.length === 0) return h("span", "badge neutral", "Not on sale");
+  if (!pause) return h("span", "badge success", "On sale");
+  const links = shows
+    .filter(({ id }) => pause.show_ids.includes(id))
+    .map(({ id, starts_at, time_zones }) =>
+      h("a", { href: `#/console/trips/${id}` }, dateAndTime(starts_at, time_zones[0])),
+    );
+  const cause = `Not sold because ${pause.reason}. Check the layout of:`;
+  return withNote(h("span", "badge warning", "Paused"), cause, ...links);
 }
 
 /** @param {Season} season */

@@ -1,7 +1,7 @@
 // A season: its remaining dates, and the places that are free on all of them.
 
 import { policyNotes } from "../after-sale/policy.js";
-import { request } from "../api/http.js";
+import { ignoring, request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
 import { currentUser, userRequest } from "../api/session.js";
 import { Availability } from "../show/availability.js";
@@ -18,21 +18,24 @@ import { backLink, statusCard } from "../ui/layout.js";
 /** @typedef {import("#api").Schema<"Season">} Season */
 /** @typedef {import("../api/types.js").ZoneFares["prices"]} Prices */
 
+const PAUSED =
+  "Season tickets are not on sale at present, because the seating of a date has changed. " +
+  "You can still buy tickets for single dates.";
+
 /** @param {import("../router.js").PageContext} context */
 export async function seasonPage({ id, signal }) {
   const season = (await request("GET", `/season-tickets/${id}`)).data;
   // The waiting room of this date admits to the whole season.
   const show = season.shows.find((it) => it.waiting_room_active) ?? season.shows.at(0);
-  if (!show) {
-    const back = linkButton("All trips and events", "#/");
-    const card = statusCard("ticket", season.title, "This season is no longer on sale.", back);
-    return h("div", "container page narrow", card);
-  }
+  if (!show) return offSale(season, "This season is no longer on sale.");
+  if (season.pause) return offSale(season, PAUSED);
   const legs = { from_stop: 0, to_stop: show.stops.length - 1 };
   const [availability, place] = await Promise.all([
-    Availability.load(show, legs, seasonSource(season)),
+    // The cluster knows of a new layout before the shop does.
+    Availability.load(show, legs, seasonSource(season)).catch(ignoring("NOT_SUPPORTED")),
     show.waiting_room_active && currentUser() ? queuePlace(show.id) : null,
   ]);
+  if (!availability) return offSale(season, PAUSED);
   const selection = new SeasonSelection(availability, id);
   const seated = availability.map.seats.length > 0;
   const dates = h("span", "badge neutral", count(season.shows.length, "date"));
@@ -56,6 +59,12 @@ export async function seasonPage({ id, signal }) {
       h("div", "stack sidebar", seated && zoneList(selection), summary),
     ),
   );
+}
+
+/** @param {Season} season @param {string} text */
+function offSale({ title }, text) {
+  const back = linkButton("All trips and events", "#/");
+  return h("div", "container page narrow", statusCard("ticket", title, text, back));
 }
 
 /** @param {Season} season */

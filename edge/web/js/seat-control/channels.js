@@ -7,7 +7,7 @@ import { fill, h } from "../ui/dom.js";
 import { button, field, form, submitButton } from "../ui/form.js";
 import { dateAndTime } from "../ui/format.js";
 import { describePlaces, placeFields } from "./places.js";
-import { activeChannels } from "./source.js";
+import { activeChannels, staffMap } from "./source.js";
 
 /** @import { Availability } from "../show/availability.js" */
 
@@ -26,7 +26,9 @@ export function channelButton(selection) {
     const { seats } = selection.choice;
     /** @param {Record<string, string>} values */
     const submit = async ({ channel, zone, quantity, release_at }) => {
-      const known = activeChannels(availability.map).find(({ name }) => name === channel.trim());
+      const known = activeChannels(staffMap(availability)).find(
+        ({ name }) => name === channel.trim(),
+      );
       if (known && Boolean(known.zone) !== Boolean(zone)) {
         throw new Error(
           "A channel has either seats or a quota. Remove it first, or use another name.",
@@ -75,7 +77,7 @@ export function channelList(availability, mayEdit) {
     );
   let drawn = "";
   availability.subscribe(() => {
-    const { channels } = availability.map;
+    const { channels } = staffMap(availability);
     if (drawn === JSON.stringify(channels)) return;
     drawn = JSON.stringify(channels);
     card.hidden = channels.length === 0;

@@ -16,7 +16,7 @@ import { count, joined } from "../ui/format.js";
 import { blockButton, blockList } from "./blocks.js";
 import { channelButton, channelList } from "./channels.js";
 import { classPanel } from "./classes.js";
-import { ALL_SEATS } from "./source.js";
+import { ALL_SEATS, staffMap } from "./source.js";
 
 /** @import { Show } from "../api/types.js" */
 
@@ -53,7 +53,7 @@ export async function seatControl(show, mayEdit, signal) {
 }
 
 /**
- * The shop's change stream covers only the trips that are on sale.
+ * The seating stream has neither the channels nor the counts by state that this page shows.
  * @param {Availability} availability
  * @param {HTMLElement} connection
  * @param {AbortSignal} signal
@@ -76,7 +76,7 @@ async function poll(availability, connection, signal) {
 function occupancy(availability) {
   const [notice, list] = [h("p", { class: "notice warning", role: "status" }), h("ul", "muted")];
   availability.subscribe(() => {
-    const { frozen, closed, zones } = availability.map;
+    const { frozen, closed, zones } = staffMap(availability);
     setText(notice, closed ? "The sale is closed." : frozen ? "The sale is paused." : "");
     const lines = zones.map(({ name, totals: { free, held, paying, sold, blocked } }) => {
       const others = [
@@ -103,7 +103,7 @@ function controls(selection) {
   const keep = toggle(
     availability,
     ["Keep wheelchair places", "Release wheelchair places"],
-    () => availability.map.rules.entitlements.includes("accessible"),
+    () => staffMap(availability).rules.entitlements.includes("accessible"),
     (kept) => write("PUT", `${path}/wheelchair-places`, { kept }),
   );
   const units = toggle(
@@ -115,7 +115,7 @@ function controls(selection) {
   const gaps = toggle(
     availability,
     ["Prevent single empty seats", "Allow single empty seats"],
-    () => Boolean(availability.map.rules.no_single_gaps),
+    () => Boolean(staffMap(availability).rules.no_single_gaps),
     (no_single_gaps) => write("PUT", `${path}/selection-rules`, { no_single_gaps }),
   );
   const { seats, closed } = availability.map;

@@ -1,11 +1,12 @@
 // A trip's seat map as its staff see it.
 
+import { Plan } from "../../picker/plan.js";
 import { hasPassed } from "../api/clock.js";
 import { staffRequest } from "../console/api.js";
-import { generalSale, legsQuery, withPlan } from "../show/source.js";
+import { generalSale, legsQuery, readPlan, seatsOf } from "../show/source.js";
 
-/** @import { SeatMap, Show } from "../api/types.js" */
-/** @import { Legs } from "../show/availability.js" */
+/** @import { Show, StaffMap } from "../api/types.js" */
+/** @import { Availability, Legs } from "../show/availability.js" */
 /** @import { Source } from "../show/source.js" */
 
 /** Every seat in its actual state, without prices or a buyer's limits. @type {Source} */
@@ -37,22 +38,28 @@ export function counterSource(channel, wheelchair) {
   };
 }
 
-/** @param {SeatMap} map */
+/** @param {Availability} availability Its source is `ALL_SEATS`. */
+export function staffMap({ map }) {
+  return /** @type {StaffMap} */ (map);
+}
+
+/** @param {StaffMap} map */
 export function activeChannels({ channels }) {
   return channels.filter((channel) => !hasPassed(channel.release_at));
 }
 
-/** @param {Show} show @param {Legs} legs */
+/** @param {Show} show @param {Legs} legs @returns {Promise<StaffMap>} */
 export async function readMap({ id }, legs, minVersion = 0) {
   const path = /** @type {const} */ (`/operator/seat-maps/${id}`);
   const { data } = await staffRequest(
     "GET",
     `${path}?${legsQuery(legs)}&min_version=${minVersion}`,
   );
-  return withPlan(data);
+  const plan = Plan.of(await readPlan(data.plan_url));
+  return { ...data.trip, plan, plan_url: data.plan_url, seats: seatsOf(plan, data.states) };
 }
 
-/** @param {SeatMap} map @param {string} name */
+/** @param {StaffMap} map @param {string} name */
 function onlyChannel(map, name) {
   const channels = activeChannels(map);
   const own = channels.find((channel) => channel.name === name);

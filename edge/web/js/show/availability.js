@@ -67,16 +67,18 @@ export class Availability extends Observable {
 
   /**
    * @param {number} minVersion
+   * @param {SeatMap} [streamed] The seats on general sale, which then need no request.
    * @returns {Promise<boolean>} False if the trip now has other stops or another layout.
    */
-  async refresh(minVersion) {
+  async refresh(minVersion, streamed) {
     const { legs, source } = this;
-    const map = await source.map(this.show, legs, minVersion);
+    const map = (!source.channel && streamed) || (await source.map(this.show, legs, minVersion));
     if (definition(map) !== this.#definition) return false;
     // Price rules can depend on the occupancy.
     const fares = await source.fares(this.show, legs, map.version);
-    if (legs !== this.legs || source !== this.source || map.version <= this.map.version)
-      return true;
+    // A channel's release keeps the version, and a restore of the cluster takes it back.
+    const isNew = streamed || map.version > this.map.version;
+    if (legs !== this.legs || source !== this.source || !isNew) return true;
     this.fares = fares;
     this.#setMap(map);
     return true;
@@ -187,8 +189,8 @@ export class Availability extends Observable {
 }
 
 /** What a page draws only once. @param {SeatMap} map */
-function definition({ stops, plan_url }) {
-  return JSON.stringify([stops, plan_url]);
+function definition({ incarnation, stops, plan_url }) {
+  return JSON.stringify([incarnation, stops, plan_url]);
 }
 
 /** @param {SeatMap} map */

@@ -13,11 +13,14 @@ export function passengerList(selection) {
   let drawn = "";
   selection.subscribe(() => {
     const types = offeredTypes(availability.fares, selection.passengers);
-    const rows = selection.tickets.map(({ seat, zone }, index) => ({
+    const { tickets } = selection;
+    // The party's size decides its fare class.
+    const prices = types.map((passenger) =>
+      availability.partyPrices(tickets.map(({ zone }) => ({ zone, passenger }))),
+    );
+    const rows = tickets.map(({ seat }, index) => ({
       label: seat ? `Passenger in ${availability.seatText(seat)}` : `Passenger ${index + 1}`,
-      prices: types.map((type) =>
-        money(availability.price(zone, type), availability.show.currency),
-      ),
+      prices: prices.map((each) => money(each[index], availability.show.currency)),
     }));
     card.hidden = types.length < 2 || rows.length === 0;
     // Drawing again would close an open list.

@@ -1,12 +1,14 @@
 // A card with the seat map. The selection belongs to the page; the picker shows it.
 
-import "../../picker/index.js";
+import { definePicker } from "../../picker/picker.js";
 import { h } from "../ui/dom.js";
 import { LOCALE } from "../ui/format.js";
 
 /** @import { Choice } from "../../picker/index.js" */
 /** @import { Availability } from "./availability.js" */
 /** @import { Selection } from "./selection.js" */
+
+definePicker();
 
 const MAX_VEHICLE_ROW = 8;
 

@@ -11,7 +11,6 @@ import { Observable } from "./observable.js";
 
 /** @type {Choice} */
 const EMPTY = { seats: [], zone: "", quantity: 0 };
-const SPLIT = "You change seats on the way, because too few are free for the whole ride.";
 const REPLACED = "Your earlier selection was replaced. Book it separately to get both.";
 
 export class Selection extends Observable {
@@ -46,11 +45,6 @@ export class Selection extends Observable {
 
   get size() {
     return this.choice.seats.length + this.choice.quantity;
-  }
-
-  /** Empty unless the party has to change seats. */
-  get splitNotice() {
-    return this.choice.split && this.choice.quantity > 0 ? SPLIT : "";
   }
 
   get seats() {

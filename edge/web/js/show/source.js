@@ -1,9 +1,12 @@
 // Where a seat map and its prices are read from.
 
+import { withStates } from "../../picker/feed.js";
 import { Plan } from "../../picker/plan.js";
 import { API_ROOT, request } from "../api/http.js";
 
 /** @import { Schema } from "#api" */
+/** @import { Seating } from "../../picker/feed.js" */
+/** @import { PlanDocument } from "../../picker/index.js" */
 /** @import { SeatMap, Show, ZoneFares } from "../api/types.js" */
 /** @import { Legs } from "./availability.js" */
 /**
@@ -15,9 +18,9 @@ import { API_ROOT, request } from "../api/http.js";
  */
 
 /** @type {Record<string, string>} */
-const STATES = { f: "free", h: "held", p: "paying", s: "sold", b: "blocked" };
+const STATES = { f: "free", t: "taken", h: "held", p: "paying", s: "sold", b: "blocked" };
 
-/** The plan that was read last. @type {{url: string, plan: Plan} | undefined} */
+/** The plan that was used last. @type {{plan_url: string, plan: PlanDocument} | undefined} */
 let known;
 
 /** @param {boolean} wheelchair @returns {Source} */
@@ -25,11 +28,9 @@ export function generalSale(wheelchair) {
   return {
     wheelchair,
     async map(show, legs, version) {
-      const query = `${legsQuery(legs)}${wheelchair ? "&wheelchair=true" : ""}`;
-      const path = /** @type {const} */ (
-        `/shows/${show.id}/availability?${query}&min_version=${version}`
-      );
-      return withPlan((await request("GET", path)).data);
+      const path = seatingPath(show, legs, wheelchair);
+      const { data } = await request("GET", `${path}&min_version=${version}`);
+      return seatMapOf(withStates(data, await readPlan(data.plan_url)));
     },
     async fares(show, legs, version = 0) {
       const query = `${legsQuery(legs)}&min_version=${version}`;
@@ -38,24 +39,54 @@ export function generalSale(wheelchair) {
   };
 }
 
+/** @param {Show} show @param {Legs} legs */
+export function seatingPath({ id }, legs, wheelchair = false) {
+  const query = `${legsQuery(legs)}${wheelchair ? "&wheelchair=true" : ""}`;
+  return /** @type {const} */ (`/shows/${id}/seating?${query}`);
+}
+
 /** @param {Legs} legs */
 export function legsQuery({ from_stop, to_stop }) {
   return `from_stop=${from_stop}&to_stop=${to_stop}`;
 }
 
-/** @param {Schema<"SeatAvailability">} availability @returns {Promise<SeatMap>} */
-export async function withPlan({ trip, plan_url: url, states }) {
-  if (known?.url !== url) {
+/** @param {Seating} seating @returns {SeatMap} */
+export function seatMapOf(seating) {
+  const { plan_url, sale_opens_at, sale_closes_at } = seating;
+  known = { plan_url, plan: seating.plan };
+  const plan = Plan.of(seating.plan);
+  const zones = seating.zones.map(({ name, free }, index) => ({
+    name,
+    general_admission: plan.zones[index].capacity !== null,
+    totals: { free },
+  }));
+  return {
+    ...seating,
+    stops: /** @type {Schema<"Stop">[]} */ (seating.stops),
+    rules: { ...seating.rules, sale_opens_at, sale_closes_at },
+    zones,
+    totals: { free: zones.reduce((sum, { totals }) => sum + totals.free, 0) },
+    plan,
+    seats: seatsOf(plan, seating.states),
+  };
+}
+
+/** @param {string} url */
+export async function readPlan(url) {
+  if (known?.plan_url !== url) {
     const path = /** @type {`/plans/${string}`} */ (url.slice(API_ROOT.length));
-    known = { url, plan: Plan.of((await request("GET", path)).data) };
+    known = { plan_url: url, plan: (await request("GET", path)).data };
   }
-  const { plan } = known;
-  const seats = plan.seats.map(({ name, zone, attributes, unit, index }) => ({
+  return known.plan;
+}
+
+/** @param {Plan} plan @param {ArrayLike<string>} states A letter for each seat. */
+export function seatsOf(plan, states) {
+  return plan.seats.map(({ name, zone, attributes, unit, index }) => ({
     name,
     zone: zone.name,
     attributes,
     unit,
     state: STATES[states[index]],
   }));
-  return { ...trip, seats, plan, plan_url: url };
 }

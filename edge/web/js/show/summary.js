@@ -81,8 +81,8 @@ export function selectionSummary(selection, pass, signal, page) {
   );
 }
 
-/** @param {Selection} selection */
-export function lineItems({ availability, choice, tickets, total, splitNotice }) {
+/** @param {Selection} selection @param {string} [party] What the page calls the passengers. */
+export function lineItems({ availability, choice, tickets, total }, party = "You") {
   /** @param {string} label @param {number} price */
   const item = (label, price) =>
     h(
@@ -93,7 +93,8 @@ export function lineItems({ availability, choice, tickets, total, splitNotice })
     );
   const { zone, quantity } = choice;
   if (tickets.length === 0) return [h("li", "muted", "Nothing selected yet.")];
-  const note = splitNotice ? [h("li", "notice info", splitNotice)] : [];
+  const split = `${party} change seats on the way, because too few are free for the whole ride.`;
+  const note = choice.split ? [h("li", "notice info", split)] : [];
   if (quantity) return [item(`${quantity} × ${zone}`, total), ...note];
   return tickets.map(({ seat, zone, passenger, price }) =>
     item(
