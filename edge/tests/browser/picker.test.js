@@ -188,9 +188,17 @@ test("the buyer is told of a new price, new seats and a deleted trip", async (t)
   await buyer.seat("1A").click();
   await reserve(buyer);
   assert.equal(await page.getByRole("status", { includeHidden: true }).textContent(), "");
-  for (const name of ["1B", "1C"]) await buyer.seat(name).click();
+  await buyer.seat("1B").click();
+  // The class shrinks while the request is under way.
+  const overtake = async (route) => {
+    await shop.request("PUT", `${path}/classes/saver`, { limit: 1 });
+    await route.continue();
+  };
+  await page.route("**/selection", overtake, { times: 1 });
   await reserve(buyer);
-  await notice("Your reservation costs €90.00 instead of €30.00.");
+  await notice("Your reservation costs €60.00 instead of €20.00.");
+  await buyer.seat("1C").click();
+  await reserve(buyer);
 
   await events();
   await shop.api(`${path}/update`, { layout: { ...layout, rows: [{ row: 7, pattern: "ABC" }] } });
@@ -214,6 +222,46 @@ test("the buyer is told of a new price, new seats and a deleted trip", async (t)
   await page.locator("seatgrid-picker").evaluate((picker) => picker.refresh());
   await page.getByRole("timer").waitFor({ state: "hidden" });
   await buyer.seat("1A, Van, reserved for you").waitFor();
+});
+
+test("a selection is priced in the class that has room for all of it", async (t) => {
+  const zones = [{ name: "Van" }, { name: "Aisle", capacity: 5 }];
+  const trip = await newTrip({ name: "Van", zones, rows: [{ row: 1, pattern: "ABCDE" }] });
+  const path = `/trips/${encodeURIComponent(trip.trip_id)}`;
+  await shop.request("PUT", `${path}/classes/saver`, { limit: 3, rank: 1 });
+  await shop.request("PUT", `${path}/classes/flex`, { rank: 2 });
+  const prices = [{ class: "saver", amount: 1000 }, { amount: 3000 }];
+  const trips = [{ trip_id: trip.trip_id, prices }];
+  const { buyer, page, holds } = await open(t, trip, { grant: { trips, cheapest_class: true } });
+  const shows = (name, ...lines) =>
+    eventually(`${lines}`, async () => {
+      const items = page.getByRole("group", { name }).getByRole("listitem");
+      return `${await items.allTextContents()}` === `${lines}`;
+    });
+  for (const name of ["1A", "1B", "1C"]) await buyer.seat(name).click();
+  const seats = (price, ...names) => names.map((name) => `Seat ${name}${price}`);
+  await shows("Your selection", ...seats("€10.00", "1A", "1B", "1C"), "Total€30.00");
+  await shop.hold(trip, { seats: ["1E"], fare_class: "saver" });
+  await shows("Your selection", ...seats("€30.00", "1A", "1B", "1C"), "Total€90.00");
+
+  // The seats use the class up before the standing place is held.
+  await buyer.seat("1C").click();
+  await buyer.press("Add a ticket: Aisle");
+  const cheap = [...seats("€10.00", "1A", "1B"), "1 × Aisle€30.00", "Total€50.00"];
+  await shows("Your selection", ...cheap);
+  await reserve(buyer);
+  assert.deepEqual((await holds()).map((it) => it.fare_class).sort(), ["flex", "saver"]);
+
+  // A third seat moves the held ones to flex, which leaves saver to the standing place.
+  await buyer.seat("1C").click();
+  const change = "Price change of your reserved places€20.00";
+  await shows("Your selection", "Seat 1C€30.00", change, "Total€50.00");
+  await reserve(buyer);
+  await buyer.assertSees("€100.00");
+  assert.equal(await page.getByRole("status", { includeHidden: true }).textContent(), "");
+
+  const fixed = await open(t, trip, { grant: { trips, fare_class: "flex" } });
+  await fixed.buyer.seat("1D, Van, €30.00").waitFor();
 });
 
 test("the countdown ends with the hold", async (t) => {

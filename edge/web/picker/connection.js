@@ -1,6 +1,7 @@
 // Keeps the model in step with the edge, and holds places if there is a token.
 
 import { ApiError, sleep } from "./api.js";
+import { cheapestClasses } from "./classes.js";
 import { Feed } from "./feed.js";
 import { heldLines, selectedLines, totalOf } from "./lines.js";
 import { Plan } from "./plan.js";
@@ -45,6 +46,8 @@ export class Connection {
   #retry;
   /** The price of the holds when they were last read or changed. @type {number | undefined} */
   #total;
+  /** The classes that have an entry per zone, also after they have sold out. @type {Set<string>} */
+  #zoned = new Set();
 
   /**
    * @param {Api} api
@@ -109,13 +112,44 @@ export class Connection {
     const { session, seating } = this;
     if (!session || !seating) return;
     const legs = { from_stop: seating.from, to_stop: seating.to };
-    return this.#change(choice, () =>
-      session.hold(choice, this.#model.plan?.zones ?? [], legs, replace),
-    );
+    const model = this.#model;
+    const lines = [...heldLines(model, this), ...selectedLines(model, this, choice, replace)];
+    const selection = session.selection(choice, model.plan?.zones ?? [], replace);
+    return this.#change(() => session.replace({ ...selection, ...legs }), choice, totalOf(lines));
+  }
+
+  /**
+   * The prices of the places if `choice` were held now, and what that adds to the held total.
+   * @param {Choice} choice
+   * @param {boolean} replace
+   */
+  quote(choice, replace) {
+    const [{ session, seating }, model] = [this, this.#model];
+    if (!session || !seating) return undefined;
+    const { seats, best, standing } = session.selection(choice, model.plan?.zones ?? [], replace);
+    /** @type {(hold: Partial<Pick<Hold, "seats" | "zone" | "quantity">>) => string[]} */
+    const zonesOf = ({ seats = [], zone, quantity }) =>
+      zone ? Array(quantity).fill(zone) : seats.map((name) => model.zoneOf(name));
+    // The edge sends the holds in this order.
+    const holds = [{ seats }, best ?? {}, ...standing].map(zonesOf);
+    const released = session.open.map((it) => ({ name: it.fare_class, places: zonesOf(it) }));
+    const classes = cheapestClasses(seating, this.#zoned, released, holds);
+    /** @param {string} zone @param {number} hold */
+    const price = (zone, hold) =>
+      session.price(zone, session.fareClass(classes[hold]), seating.to - seating.from) ??
+      model.price(zone);
+    const after = holds.flatMap((zones, hold) => zones.map((zone) => price(zone, hold)));
+    const before = session.open.flatMap((it) => zonesOf(it).map((zone) => this.priceIn(it, zone)));
+    return {
+      /** @param {string} zone @param {boolean} isSeat */
+      priceOf: (zone, isSeat) =>
+        price(zone, isSeat ? 0 : holds.findLastIndex((zones) => zones.includes(zone))),
+      increase: sum(after) - sum(before),
+    };
   }
 
   async release() {
-    await this.#change(undefined, async () => this.session?.release());
+    await this.#change(async () => this.session?.replace({}));
   }
 
   /** Reads the holds again, which may have been confirmed, released or reseated. */
@@ -175,11 +209,14 @@ export class Connection {
     return differs ? model.texts.get("repriced", { total, previous }) : "";
   }
 
-  /** @param {Choice | undefined} choice @param {() => Promise<void>} send */
-  async #change(choice, send) {
+  /**
+   * @param {() => Promise<void>} send
+   * @param {Choice} [choice]
+   * @param {number} [shown] The total that the user expects.
+   */
+  async #change(send, choice, shown) {
     if (this.busy) return;
     const model = this.#model;
-    const shown = choice && totalOf([...heldLines(model, this), ...selectedLines(model)]);
     this.busy = true;
     this.#host.render();
     const error = await send().then(() => null, ApiError.from);
@@ -205,6 +242,7 @@ export class Connection {
     const model = this.#model;
     const before = this.seating;
     this.seating = seating;
+    for (const { name, zone } of seating.classes) if (zone !== null) this.#zoned.add(name);
     model.plan = Plan.of(seating.plan);
     model.availability = seating;
     this.#sync();
@@ -238,8 +276,8 @@ export class Connection {
     const changed = session && JSON.stringify(session.holds) !== JSON.stringify(model.holds);
     if (session && seating) {
       model.holds = session.holds;
-      const prices = seating.zones.flatMap(({ name, class: fareClass }) => {
-        const price = session.price(name, fareClass, seating.to - seating.from);
+      const prices = seating.zones.flatMap(({ name, class: cheapest }) => {
+        const price = session.price(name, session.fareClass(cheapest), seating.to - seating.from);
         return price === undefined ? [] : [[name, price]];
       });
       if (prices.length > 0) model.prices = Object.fromEntries(prices);
@@ -253,4 +291,9 @@ export class Connection {
     this.#host.render();
     if (changed && seating) this.#host.emit("hold", { holds: model.holds });
   }
+}
+
+/** NaN unless every price is known. @param {(number | undefined)[]} prices */
+function sum(prices) {
+  return prices.reduce((/** @type {number} */ total, price) => total + (price ?? NaN), 0);
 }

@@ -108,6 +108,11 @@ export class Model {
     return free > 0 ? this.texts.get("free_count", { count }) : this.texts.get("none_free");
   }
 
+  /** @param {string} seat */
+  zoneOf(seat) {
+    return this.plan?.seat(seat)?.zone.name ?? "";
+  }
+
   /** @param {string} name */
   seatText(name) {
     const seat = this.plan?.seat(name);

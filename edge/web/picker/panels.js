@@ -118,7 +118,7 @@ export function selectionPanel(model, connection) {
   const action = h("div", { class: "action" }, hold);
   const element = h("div", { class: "contents" }, panel, connection?.session && action);
   const update = () => {
-    const lines = selectedLines(model);
+    const lines = selectedLines(model, connection);
     fill(list, ...lineItems(model, lines));
     [list.hidden, empty.hidden] = [lines.length === 0, lines.length > 0];
     action.classList.toggle("sticky", lines.length > 0);

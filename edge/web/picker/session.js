@@ -4,6 +4,8 @@
 /** @import { Choice, Hold } from "./index.js" */
 /** @import { Zone } from "./plan.js" */
 /** @typedef {{from_stop: number, to_stop: number}} Legs */
+/** @typedef {{zone: string, quantity: number}} Quantity */
+/** @typedef {{seats: string[], best?: Quantity, standing: Quantity[]}} Selection */
 /** @typedef {{zone: string | null, class: string | null, amount: number, per_leg: number}} Price */
 /**
  * @typedef {object} Grant
@@ -17,13 +19,23 @@
  * @property {number} max_places
  * @property {number} places
  * @property {string | null} currency
+ * @property {string | null} fare_class
+ * @property {boolean} cheapest_class
  * @property {Grant[]} trips
  * @property {Hold[]} holds
  */
 
 export class Session {
   /** @type {State} */
-  #state = { max_places: 0, places: 0, currency: null, trips: [], holds: [] };
+  #state = {
+    max_places: 0,
+    places: 0,
+    currency: null,
+    fare_class: null,
+    cheapest_class: false,
+    trips: [],
+    holds: [],
+  };
   /** Counts the changes, so that a read that overlaps one is discarded. */
   #changes = 0;
   #api;
@@ -46,6 +58,11 @@ export class Session {
     return this.#state.holds.filter(({ trip_id }) => trip_id === this.#trip);
   }
 
+  /** The holds that a new selection replaces. */
+  get open() {
+    return this.holds.filter(({ state }) => state === "held");
+  }
+
   /** The token's places, without those on its other trips. */
   get limit() {
     const { max_places, places } = this.#state;
@@ -60,7 +77,7 @@ export class Session {
 
   /** Undefined if nothing is held that can expire. */
   get millisecondsLeft() {
-    const ends = this.#open.map(({ expires_at }) => Date.parse(expires_at ?? ""));
+    const ends = this.open.map(({ expires_at }) => Date.parse(expires_at ?? ""));
     return ends.length > 0 ? Math.min(...ends) - Date.now() - this.#api.clockOffsetMs : undefined;
   }
 
@@ -68,8 +85,9 @@ export class Session {
     return this.#state.trips.find(({ trip_id }) => trip_id === this.#trip);
   }
 
-  get #open() {
-    return this.holds.filter(({ state }) => state === "held");
+  /** The class that the token's holds get. @param {string | null | undefined} cheapest */
+  fareClass(cheapest) {
+    return this.#state.cheapest_class ? cheapest : this.#state.fare_class;
   }
 
   /** @param {string} zone @param {string | null | undefined} fareClass @param {number} legs */
@@ -94,32 +112,27 @@ export class Session {
   }
 
   /**
-   * Holds the chosen places in addition to the held ones, or with `replace` instead of its seats.
+   * The chosen places in addition to the held ones, or with `replace` instead of its seats.
    * @param {Choice} choice It has a quantity for at most one zone with seats.
    * @param {Zone[]} zones
-   * @param {Legs} legs
    * @param {boolean} replace
+   * @returns {Selection}
    */
-  hold({ seats, quantities }, zones, legs, replace) {
+  selection({ seats, quantities }, zones, replace) {
     const wanted = new Map(Object.entries(quantities));
     const best = zones.find(({ name, capacity }) => capacity === null && wanted.has(name))?.name;
-    for (const { zone, quantity } of this.#open)
+    for (const { zone, quantity } of this.open)
       if (zone !== null) wanted.set(zone, (wanted.get(zone) ?? 0) + quantity);
-    const standing = [...wanted].filter(([zone]) => zone !== best);
-    return this.#replace({
-      seats: [...new Set([...(replace ? [] : this.#open.flatMap((hold) => hold.seats)), ...seats])],
-      standing: standing.map(([zone, quantity]) => ({ zone, quantity })),
-      best: best === undefined ? undefined : { zone: best, quantity: wanted.get(best) },
-      ...legs,
-    });
+    const parts = [...wanted].map(([zone, quantity]) => ({ zone, quantity }));
+    return {
+      seats: [...new Set([...(replace ? [] : this.open.flatMap((hold) => hold.seats)), ...seats])],
+      standing: parts.filter(({ zone }) => zone !== best),
+      best: parts.find(({ zone }) => zone === best),
+    };
   }
 
-  release() {
-    return this.#replace({});
-  }
-
-  /** @param {object} selection */
-  async #replace(selection) {
+  /** Replaces the open holds. @param {Partial<Selection & Legs>} selection */
+  async replace(selection) {
     const url = new URL("selection", this.seatingUrl);
     this.#changes++;
     this.#state = await this.#api.request(url, selection).finally(() => this.#changes++);

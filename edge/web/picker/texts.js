@@ -47,6 +47,7 @@ export const DEFAULT_TEXTS = {
   selection: "Your selection",
   nothing_selected: "Nothing selected yet.",
   quantity: "{count} × {zone}",
+  held_repriced: "Price change of your reserved places",
   total: "Total",
   hold: "Reserve",
   held: "Reserved for you",
