@@ -8,6 +8,9 @@ CREATE INDEX bookings_by_hold ON bookings (hold_id, show_id) WHERE hold_id IS NO
 -- JSON: where the party changes seats.
 ALTER TABLE bookings ADD COLUMN seat_changes TEXT NOT NULL DEFAULT '[]';
 
+-- Set for each date of a season ticket. It outlasts the season.
+ALTER TABLE bookings ADD COLUMN season_title TEXT;
+
 CREATE TABLE seasons (
     id TEXT PRIMARY KEY,
     tenant_id TEXT NOT NULL,

@@ -26,8 +26,11 @@ pub struct Booking {
     #[serde(deserialize_with = "unix_ms")]
     pub created_at: i64,
     pub fares: Vec<Fare>,
+    pub fare_class: Option<String>,
+    pub season_title: Option<String>,
     pub amount: i64,
     pub payment_id: Option<String>,
+    pub payment_method: Option<String>,
     end_reason: Option<String>,
     pub refund_policy: Option<serde_json::Value>,
     pub exchange: Option<Exchange>,

@@ -60,14 +60,16 @@ impl OrderId {
         if position == 0 { self.0 } else { self.derive("journey", position).into() }
     }
 
-    /// The id of the order's bundle, and so of the hold on each of its trips.
-    pub fn bundle(self) -> HoldId {
-        self.0
-    }
-
     /// The ids that the order's bookings can have, in travel order.
     pub fn bookings(self) -> impl Iterator<Item = HoldId> {
         (0..MAX_BOOKINGS).map(move |position| self.booking(position))
+    }
+
+    /// The ids that its reservation can have used in the cluster. They include its bookings'.
+    pub(crate) fn holds(self) -> impl Iterator<Item = HoldId> {
+        let second = HoldIds::Second(self);
+        let plain = (0..MAX_BOOKINGS).map(move |position| second.plain(position));
+        self.bookings().chain(plain).chain([second.bundle()])
     }
 
     pub fn payment(self, attempt: u32) -> PaymentId {
@@ -80,6 +82,37 @@ impl OrderId {
 
     fn derive(self, part: &str, number: impl ToString) -> CommandId {
         ids::derive(&[part, &self.to_string(), &number.to_string()])
+    }
+}
+
+/// The ids of an order's holds in the cluster.
+#[derive(Clone, Copy)]
+pub(crate) enum HoldIds {
+    First(OrderId),
+    /// Of the holds that replace the first ones, if those got a fare class without a discount.
+    Second(OrderId),
+}
+
+impl HoldIds {
+    pub(crate) fn order(self) -> OrderId {
+        let (Self::First(order) | Self::Second(order)) = self;
+        order
+    }
+
+    /// The id of the bundle, and so of the hold on each of its trips.
+    pub(crate) fn bundle(self) -> HoldId {
+        match self {
+            Self::First(order) => order.0,
+            Self::Second(order) => order.derive("second bundle", 0).into(),
+        }
+    }
+
+    /// The id of a hold that is no part of a bundle.
+    pub(crate) fn plain(self, position: usize) -> HoldId {
+        match self {
+            Self::First(order) => order.booking(position),
+            Self::Second(order) => order.derive("second hold", position).into(),
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use base::error::{Error, Result};
-use client_sdk::ids::TripId;
+use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::bundle_part::Hold;
 use client_sdk::pb::pipeline_command::Command;
 use client_sdk::{HoldBundle, HoldSeason, Outcome, pb};
@@ -12,7 +12,7 @@ use super::items::{Item, Quote, in_trip};
 use super::reserve::Grant;
 use crate::app::App;
 use crate::catalog::versions;
-use crate::ids::OrderId;
+use crate::ids::HoldIds;
 use crate::orders::bookings::Booking;
 
 /// A bundle has several trips, each once, and needs cluster version 4.
@@ -39,30 +39,32 @@ pub(super) async fn is_possible(app: &App, trips: &[TripId]) -> Result<bool> {
 pub(super) async fn hold(
     app: &App,
     user: &str,
-    id: OrderId,
+    ids: HoldIds,
     items: &[Item],
     quotes: Vec<Quote>,
 ) -> Result<(Vec<Booking>, bool)> {
     let mut parts = Vec::new();
     for (position, (item, quote)) in items.iter().zip(&quotes).enumerate() {
-        let command = item.command(app, user, id.bundle(), quote);
+        let command = item.command(app, user, ids.bundle(), quote);
         parts.push(part(command.map_err(|error| in_trip(error, position, items.len()))?)?);
     }
-    let held = send(app, id, items, parts).await.map_err(|error| with_position(error, items))?;
+    let held =
+        send(app, ids.bundle(), items, parts).await.map_err(|error| with_position(error, items))?;
     let mut bookings = Vec::new();
     for ((item, quote), part) in items.iter().zip(quotes).zip(held.value.parts) {
         let quote = item.granted(app, quote, &part.fare_class).await?;
         // The fares are in the order in which the buyer named the seats.
         let named = &item.request.seats;
         let grant = Grant {
-            id: id.booking(bookings.len()),
+            id: ids.order().booking(bookings.len()),
             fence: part.fence,
             seats: if named.is_empty() { part.seats } else { named.clone() },
             segments: Vec::new(),
             expires_at_ms: held.value.expires_at_ms,
         };
         let booking = grant.into_booking(&app.config, user, item, quote);
-        bookings.push(Booking { journey_id: Some(id), hold_id: Some(id.bundle()), ..booking });
+        let (journey_id, hold_id) = (Some(ids.order()), Some(ids.bundle()));
+        bookings.push(Booking { journey_id, hold_id, ..booking });
     }
     if bookings.len() != items.len() {
         return Err(Error::internal("the bundle lacks parts"));
@@ -72,14 +74,14 @@ pub(super) async fn hold(
 
 async fn send(
     app: &App,
-    id: OrderId,
+    id: HoldId,
     items: &[Item],
     mut parts: Vec<Hold>,
 ) -> Result<Outcome<pb::Bundle>> {
     let (trips, wrap) = (trips(items), |hold| pb::BundlePart { hold: Some(hold) });
     let Some(date) = &items[0].season else {
         let hold = HoldBundle::with_wire_parts(parts.into_iter().map(wrap).collect());
-        return app.cluster.call_on_all(&trips, |client| client.send(hold.id(id.bundle()))).await;
+        return app.cluster.call_on_all(&trips, |client| client.send(hold.id(id))).await;
     };
     let mut places = parts.swap_remove(0);
     match &mut places {
@@ -88,7 +90,7 @@ async fn send(
         Hold::Quantity(hold) => hold.legs = None,
     }
     let hold = HoldSeason::with_wire_places(date.season.name(), wrap(places));
-    let hold = hold.id(id.bundle()).trips(trips.clone());
+    let hold = hold.id(id).trips(trips.clone());
     date.season.call(app, &trips, |client| client.send(hold.clone())).await
 }
 

@@ -80,15 +80,27 @@ pub struct Item {
     pub(crate) season: Option<SeasonDate>,
 }
 
+#[derive(Clone)]
 pub struct Quote {
     /// `None` if the seats are in several zones.
     pub zone: Option<String>,
     general_admission: bool,
     pub fares: Fares,
-    /// The class that the cluster has granted.
+    /// The class that the cluster has granted, or that the hold is to name.
     pub(super) fare_class: Option<String>,
     /// The highest ordinary fare of the places, if the hold is to ask for a class below it.
     class_below: Option<i64>,
+}
+
+impl Quote {
+    pub(super) fn asks_for_cheapest_class(&self) -> bool {
+        self.class_below.is_some()
+    }
+
+    /// For a hold in this class, or in none.
+    pub(super) fn in_class(self, fare_class: Option<String>) -> Self {
+        Self { fare_class, class_below: None, ..self }
+    }
 }
 
 impl Item {
@@ -173,18 +185,29 @@ impl Item {
     /// Turns the ordinary `quote` into that of the class that the hold has, if it has one.
     pub(crate) async fn granted(&self, app: &App, mut quote: Quote, class: &str) -> Result<Quote> {
         if !class.is_empty() && class != REGULAR {
-            let mut price = self.show.class_prices.of(class);
-            if price.is_none() {
-                // The class can be newer than the cached show.
-                let stored = Box::pin(shows::get(&app.store, &self.show.id)).await?;
-                price = stored.class_prices.of(class);
-            }
+            let price = self.class_price(app, class).await?;
             quote = Box::pin(self.priced(app, true, price)).await?;
         }
         Ok(Quote { fare_class: (!class.is_empty()).then(|| class.to_owned()), ..quote })
     }
 
-    /// Asks for no class if only those without a discount have room, as the cluster would take one.
+    async fn class_price(&self, app: &App, class: &str) -> Result<Option<u32>> {
+        match self.show.class_prices.of(class) {
+            // The class can be newer than the cached show.
+            None => {
+                Ok(Box::pin(shows::get(&app.store, &self.show.id)).await?.class_prices.of(class))
+            }
+            price => Ok(price),
+        }
+    }
+
+    /// Whether the hold for `asked` has got places of a class that does not lower their fare.
+    pub(super) async fn wastes(&self, app: &App, asked: &Quote, class: &str) -> Result<bool> {
+        let Some(fare) = asked.class_below.filter(|_| class != REGULAR) else { return Ok(false) };
+        Ok(!is_discount(self.class_price(app, class).await?, fare))
+    }
+
+    /// Asks for no class if only those without a discount have room. That saves a second hold.
     pub(super) async fn skip_full_fare_classes(&self, app: &App, quote: &mut Quote) {
         let (trip, prices) = (&self.show.trip_id, &self.show.class_prices);
         let Some(fare) = quote.class_below.filter(|&fare| !prices.are_all_below(fare)) else {
@@ -277,7 +300,8 @@ impl Item {
             channel: self.channel.clone(),
             after_departure: self.by_staff,
             split_seats: self.request.split_seats,
-            cheapest_class: quote.class_below.is_some(),
+            fare_class: quote.fare_class.clone(),
+            cheapest_class: quote.asks_for_cheapest_class(),
             override_rules: self.by_staff && terms.has_selection_rules,
             ..HoldRequest::default()
         };

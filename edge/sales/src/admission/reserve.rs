@@ -2,6 +2,10 @@
 //!
 //! After a temporary failure in between, a retry with the same key recovers the places. Without a
 //! key they are released.
+//!
+//! The cluster's cheapest open fare class can give the ride no discount. Such holds are released
+//! and taken again without it. The second holds have ids of their own, and their requests follow
+//! from the first reply, which the cluster replays. A retry therefore takes the same steps.
 
 use std::sync::Arc;
 
@@ -23,7 +27,7 @@ use super::surplus::{self, Surplus};
 use super::writer::Written;
 use super::{bundle, fingerprint};
 use crate::app::App;
-use crate::ids::OrderId;
+use crate::ids::{HoldIds, OrderId};
 use crate::orders::bookings::{self, Booking, BookingStatus};
 use crate::orders::ride::Ride;
 use crate::orders::{Order, deadlines, split};
@@ -54,8 +58,7 @@ pub(crate) async fn place(
         amounts::check_minimum(&app.config, &items[0].show.terms.currency, total)?;
     }
     let zones = Vec::from_iter(quotes.iter().map(|quote| quote.zone.clone()));
-    // The cluster's answer for a bundle cannot tell whether it is still the stored order's.
-    if items.len() > 1 && key.is_some() && Box::pin(bookings::exists(&app.store, id)).await? {
+    if key.is_some() && is_replayed_from_row(app, items, id).await? {
         return Box::pin(replay(app, items, &zones, id, None)).await;
     }
     // Refuses before the hold, so that a buyer over a limit cannot take seats even briefly.
@@ -66,18 +69,16 @@ pub(crate) async fn place(
         return Err(refusal);
     }
     let slot = app.booking_writer.slot()?;
-    let order = OrderId::of_first_booking(id);
-    let granted = match items {
-        [item] => hold(app, user, id, item, quotes.remove(0)).await.map(|it| (vec![it.0], it.1)),
-        _ => hold_several(app, user, order, items, quotes).await,
-    };
-    let (mut bookings, replayed) = granted.inspect_err(|error| {
-        let may_be_held =
-            error.status() >= 500 && (items.len() > 1 || !error.is(pb::Code::Overloaded));
-        if may_be_held && key.is_none() {
-            Surplus { trips: bundle::trips(items), order, fence: None }.release_later(app);
-        }
-    })?;
+    let (order, is_keyed) = (OrderId::of_first_booking(id), key.is_some());
+    let asked = quotes.iter().any(Quote::asks_for_cheapest_class).then(|| quotes.clone());
+    let mut granted = hold_all(app, user, HoldIds::First(order), items, quotes, is_keyed).await?;
+    if let Some(asked) = asked
+        && let Some(quotes) = Box::pin(release_if_wasteful(app, items, asked, &granted.0)).await?
+    {
+        let second = hold_all(app, user, HoldIds::Second(order), items, quotes, is_keyed);
+        granted = Box::pin(second).await?;
+    }
+    let (mut bookings, replayed) = granted;
     crash::point("hold_granted");
     let fingerprint = fingerprint::of(items, &zones);
     for (booking, item) in bookings.iter_mut().zip(items) {
@@ -110,23 +111,85 @@ pub(crate) async fn place(
     Ok(Placed { order, replayed: false })
 }
 
+/// The cluster's answer for a bundle cannot tell whether it is still the stored order's, and the
+/// cluster forgets a first hold that was replaced.
+async fn is_replayed_from_row(app: &App, items: &[Item], id: HoldId) -> Result<bool> {
+    if items.len() == 1 && !items[0].takes_class() {
+        return Ok(false);
+    }
+    match Box::pin(bookings::get(&app.store, id)).await {
+        Err(error) if error.status() == 404 => Ok(false),
+        row => Ok(matches!(row?.hold_ids(), HoldIds::Second(_)) || items.len() > 1),
+    }
+}
+
+/// Also returns whether the cluster replayed an earlier grant.
+async fn hold_all(
+    app: &App,
+    user: &str,
+    ids: HoldIds,
+    items: &[Item],
+    mut quotes: Vec<Quote>,
+    is_keyed: bool,
+) -> Result<(Vec<Booking>, bool)> {
+    let granted = match items {
+        [item] => {
+            hold(app, user, (ids, 0), item, quotes.remove(0)).await.map(|it| (vec![it.0], it.1))
+        }
+        _ => hold_several(app, user, ids, items, quotes).await,
+    };
+    granted.inspect_err(|error| {
+        let may_be_held =
+            error.status() >= 500 && (items.len() > 1 || !error.is(pb::Code::Overloaded));
+        if may_be_held && !is_keyed {
+            Surplus { trips: bundle::trips(items), ids, fence: None }.release_later(app);
+        }
+    })
+}
+
+/// Releases the holds if one has a fare class without a discount, and returns what to ask for
+/// instead: no class for that one, and for the others the class that they had.
+async fn release_if_wasteful(
+    app: &App,
+    items: &[Item],
+    asked: Vec<Quote>,
+    granted: &[Booking],
+) -> Result<Option<Vec<Quote>>> {
+    let (mut quotes, mut is_wasteful) = (Vec::new(), false);
+    for ((item, quote), booking) in items.iter().zip(asked).zip(granted) {
+        let mut class = booking.fare_class.clone();
+        if let Some(name) = &booking.fare_class
+            && item.wastes(app, &quote, name).await?
+        {
+            (class, is_wasteful) = (None, true);
+        }
+        quotes.push(quote.in_class(class));
+    }
+    // A stored order keeps its holds, also if the prices have changed since.
+    if !is_wasteful || bookings::exists(&app.store, granted[0].id).await? {
+        return Ok(None);
+    }
+    surplus::try_release(app, items, &granted[0]).await?;
+    Ok(Some(quotes))
+}
+
 /// Holds a bundle, or else one trip after the other.
 #[base::boxed]
 async fn hold_several(
     app: &App,
     user: &str,
-    order: OrderId,
+    ids: HoldIds,
     items: &[Item],
     quotes: Vec<Quote>,
 ) -> Result<(Vec<Booking>, bool)> {
     if bundle::is_possible(app, &bundle::trips(items)).await? {
-        return bundle::hold(app, user, order, items, quotes).await;
+        return bundle::hold(app, user, ids, items, quotes).await;
     }
     let (mut bookings, mut any_replayed) = (Vec::new(), false);
     for (position, (item, quote)) in items.iter().zip(quotes).enumerate() {
-        match hold(app, user, order.booking(position), item, quote).await {
+        match hold(app, user, (ids, position), item, quote).await {
             Ok((booking, replayed)) => {
-                bookings.push(Booking { journey_id: Some(order), ..booking });
+                bookings.push(Booking { journey_id: Some(ids.order()), ..booking });
                 any_replayed |= replayed;
             }
             Err(error) => {
@@ -165,12 +228,13 @@ pub(super) async fn label_seats(app: &App, item: &Item, booking: &mut Booking) {
 async fn hold(
     app: &App,
     user: &str,
-    id: HoldId,
+    (ids, position): (HoldIds, usize),
     item: &Item,
     mut quote: Quote,
 ) -> Result<(Booking, bool)> {
+    let (id, hold_id) = (ids.order().booking(position), ids.plain(position));
     item.skip_full_fare_classes(app, &mut quote).await;
-    let (trip, command) = (&item.show.trip_id, item.command(app, user, id, &quote)?);
+    let (trip, command) = (&item.show.trip_id, item.command(app, user, hold_id, &quote)?);
     let reply = match app.cluster.call(trip, |it| it.execute_outcome(trip, &command)).await {
         Err(error) if error.code == Code::IDEMPOTENCY_MISMATCH => {
             Box::pin(earlier_grant(app, item, command.clone())).await?
@@ -184,7 +248,8 @@ async fn hold(
     let seats = holds::granted_seats(command, held.seats);
     let segments = held.places.map(|places| places.segments).unwrap_or_default();
     let grant = Grant { id, fence: held.fence, seats, segments, expires_at_ms: held.expires_at_ms };
-    Ok((grant.into_booking(&app.config, user, item, quote), held.replayed))
+    let booking = grant.into_booking(&app.config, user, item, quote);
+    Ok((Booking { hold_id: (hold_id != id).then_some(hold_id), ..booking }, held.replayed))
 }
 
 /// Repeats a request that was first sent before a class with a discount opened or closed.
@@ -239,6 +304,7 @@ impl Grant {
             amount: quote.fares.total(),
             fares: quote.fares,
             fare_class: quote.fare_class,
+            season_title: item.season.as_ref().map(|date| date.season.title.clone()),
             currency: item.show.terms.currency.clone(),
             status: BookingStatus::Reserved,
             payment_id: None,
@@ -276,7 +342,11 @@ async fn replay(
     id: HoldId,
     granted: Option<&Order>,
 ) -> Result<Placed> {
-    let mut stored = deadlines::current_order(app, bookings::get(&app.store, id).await?).await?;
+    let row = bookings::get(&app.store, id).await?;
+    // First holds say nothing about an order that has replaced them.
+    let is_second = |first: &Booking| matches!(first.hold_ids(), HoldIds::Second(_));
+    let was_replaced = is_second(&row) && granted.is_some_and(|it| !is_second(it.first()));
+    let mut stored = deadlines::current_order(app, row).await?;
     // The cluster grants anew if the key was used on another trip or if it has forgotten the id.
     let is_new = |new: &Booking| {
         let old = stored.booking(new.id).ok().filter(|old| old.ride.is_on(new.ride.incarnation));
@@ -289,7 +359,7 @@ async fn replay(
     if !fingerprint::matches(stored.first().fingerprint, items, zones) {
         return Err(Error::key_reused());
     }
-    if granted_anew.is_some() {
+    if granted_anew.is_some() && !was_replaced {
         return stored.representative().ensure_live().and(Err(bookings::expired()));
     }
     stored.ensure_places(app).await?;

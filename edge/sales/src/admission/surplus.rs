@@ -8,15 +8,16 @@ use std::time::Duration;
 use base::error::{Error, Result};
 use base::jobs::worker::retry_delay_ms;
 use client_sdk::ids::TripId;
-use client_sdk::{Release, ReleaseBundle};
+use client_sdk::{Release, ReleaseBundle, pb};
 use tokio::sync::Semaphore;
 
 use super::bundle;
 use super::items::Item;
 use crate::app::App;
 use crate::catalog::shows;
-use crate::ids::OrderId;
-use crate::orders::{Order, bookings};
+use crate::ids::HoldIds;
+use crate::orders::Order;
+use crate::orders::bookings::{self, Booking};
 
 const FIRST_DELAY_MS: u32 = 100;
 const MAX_DELAY_MS: u64 = 10_000;
@@ -28,7 +29,7 @@ static RETRYING: Semaphore = Semaphore::const_new(10_000);
 pub(super) struct Surplus {
     /// In the order of the request.
     pub(super) trips: Vec<TripId>,
-    pub(super) order: OrderId,
+    pub(super) ids: HoldIds,
     /// On the first trip. `None` if it is unknown whether the hold was granted.
     pub(super) fence: Option<i64>,
 }
@@ -36,11 +37,18 @@ pub(super) struct Surplus {
 /// Releases what was `granted` for these items.
 #[base::boxed]
 pub(super) async fn release(app: &App, items: &[Item], granted: &Order) {
-    let fence = Some(granted.first().fence);
-    let surplus = Surplus { trips: bundle::trips(items), order: granted.id(), fence };
-    if surplus.release(app).await.is_err() {
+    try_release(app, items, granted.first()).await.ok();
+}
+
+/// Like [`release`]. Fails if the places are still held, and will be released later.
+pub(super) async fn try_release(app: &App, items: &[Item], first: &Booking) -> Result<()> {
+    let (ids, fence) = (first.hold_ids(), Some(first.fence));
+    let surplus = Surplus { trips: bundle::trips(items), ids, fence };
+    let released = surplus.release(app).await;
+    if released.is_err() {
         surplus.release_later(app);
     }
+    released
 }
 
 impl Surplus {
@@ -56,13 +64,14 @@ impl Surplus {
                     return;
                 }
             }
-            tracing::warn!(hold = %self.order, "cannot release a surplus hold; it will expire");
+            let hold = self.ids.order();
+            tracing::warn!(%hold, "cannot release a surplus hold; it will expire");
         }));
     }
 
     /// A request with the same key may have recorded the hold in the meantime.
     async fn has_row(&self, app: &App) -> bool {
-        bookings::get(&app.store, self.order.booking(0)).await.is_ok_and(|row| {
+        bookings::get(&app.store, self.ids.order().booking(0)).await.is_ok_and(|row| {
             self.trips.first().is_some_and(|trip| row.show_id == shows::id_of(trip.as_str()))
                 && self.fence.is_none_or(|fence| fence == row.fence)
         })
@@ -74,17 +83,23 @@ impl Surplus {
             423 | 429 | 500.. => Err(error),
             _ => Ok(()),
         };
+        let mut is_bundle = false;
         // A bundle's lead part is held first, so the bundle can always be found there.
         if let Some(lead) = self.trips.iter().max()
             && bundle::is_possible(app, &self.trips).await?
         {
-            let release = ReleaseBundle::new(lead, self.order.bundle());
+            let release = ReleaseBundle::new(lead, self.ids.bundle());
             let released = app.cluster.call_on_all(&self.trips, |it| it.release_bundle(release));
-            return released.await.map(drop).or_else(unless_temporary);
+            match released.await {
+                // Without the lead trip, the other parts remain as ordinary holds.
+                Err(error) if error.is(pb::Code::TripNotFound) => is_bundle = true,
+                released => return released.map(drop).or_else(unless_temporary),
+            }
         }
         let mut result = Ok(());
         for (position, trip) in self.trips.iter().enumerate() {
-            let release = Release::new(trip, self.order.booking(position));
+            let id = if is_bundle { self.ids.bundle() } else { self.ids.plain(position) };
+            let release = Release::new(trip, id);
             let released = app.cluster.call(trip, |client| client.release(release)).await;
             result = result.and(released.map(drop).or_else(unless_temporary));
         }

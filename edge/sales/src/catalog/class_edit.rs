@@ -6,13 +6,15 @@ use base::validate;
 use client_sdk::{SetClass, pb};
 
 use super::classes::{self, REGULAR};
-use super::shows::Show;
+use super::shows::{self, Show};
 use super::{edit, sync};
 use crate::app::App;
 use crate::payments::amounts;
 
 /// The cluster's limit.
 const MAX_NAME_BYTES: usize = 32;
+/// A class with a price has that as its rank. The others cost the ordinary fare and follow.
+const FIRST_UNPRICED_RANK: u32 = 1 << 31;
 
 pub(super) fn valid_name(field: &str, name: &str) -> Result<String> {
     let name = validate::line(field, name, 1..=MAX_NAME_BYTES)?;
@@ -85,6 +87,9 @@ impl<'a> ClassEdit<'a> {
             }
             self.set_price(Some(amount)).await?;
         }
+        if amount.is_some() {
+            self.rank_unpriced_last().await?;
+        }
         if self.zones(REGULAR).is_empty() {
             self.send(SetClass::new(&show.trip_id, REGULAR).rank(u32::MAX)).await?;
         }
@@ -102,6 +107,18 @@ impl<'a> ClassEdit<'a> {
             self.send(SetClass::remove(&self.show.trip_id, &class.name).zone(&class.zone)).await?;
         }
         self.set_price(None).await
+    }
+
+    /// Another system's classes keep their order. Otherwise the cluster would choose them first.
+    async fn rank_unpriced_last(&self) -> Result<()> {
+        let prices = shows::get(&self.app.store, &self.show.id).await?.class_prices;
+        for class in &self.before {
+            if class.rank < FIRST_UNPRICED_RANK && prices.of(&class.name).is_none() {
+                let entry = SetClass::new(&self.show.trip_id, &class.name).zone(&class.zone);
+                self.send(entry.rank(FIRST_UNPRICED_RANK + class.rank)).await?;
+            }
+        }
+        Ok(())
     }
 
     async fn send(&self, request: SetClass) -> Result<()> {

@@ -65,7 +65,14 @@ pub(super) async fn lowest_open_price(app: &App, show: &Show) -> Option<u32> {
         class.available > 0 && zones.any(|it| class.zone.is_empty() || class.zone == it.zone)
     };
     let open = read.trip.classes.iter().filter(is_open).chain(with_changes);
-    open.filter_map(|it| show.class_prices.of(&it.name)).min()
+    // The cluster would choose such a class first, and the buyer would pay the ordinary fare.
+    let follows_unpriced = |class: &pb::FareClass| {
+        let unpriced =
+            read.trip.classes.iter().filter(|it| show.class_prices.of(&it.name).is_none());
+        let mut earlier = unpriced.filter(|it| (it.rank, &it.name) < (class.rank, &class.name));
+        earlier.any(|it| it.available > 0 && (it.zone.is_empty() || it.zone == class.zone))
+    };
+    open.filter(|it| !follows_unpriced(it)).filter_map(|it| show.class_prices.of(&it.name)).min()
 }
 
 /// Sets or removes one price.

@@ -17,7 +17,7 @@ use super::exchange::Exchange;
 use super::ride::Ride;
 use super::split::{self, SeatChange};
 use crate::catalog::refund_policy::RefundPolicy;
-use crate::ids::{OrderId, PaymentId};
+use crate::ids::{HoldIds, OrderId, PaymentId};
 use crate::payments::records::PaymentStatus;
 use crate::pricing::Fares;
 
@@ -63,6 +63,8 @@ pub struct Booking {
     pub fares: Fares,
     /// The class that the cluster counts the places against.
     pub fare_class: Option<String>,
+    /// Set if the booking is one date of a season ticket.
+    pub season_title: Option<String>,
     pub amount: i64,
     pub currency: String,
     /// `Expired` is stored only when the seats are lost for good. See [`Self::visible_status`].
@@ -82,7 +84,7 @@ pub struct Booking {
 row!(Booking: id, hold_id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone,
     quantity, from_stop, to_stop, ride, fares, fare_class, amount, currency, status, payment_id,
     refund_status, end_reason, expires_at, created_at, traceparent, refund_policy, exchange,
-    seat_changes);
+    seat_changes, season_title);
 
 impl Booking {
     pub fn order_id(&self) -> OrderId {
@@ -96,7 +98,17 @@ impl Booking {
 
     /// Whether its hold is a part of the order's bundle.
     pub(crate) fn is_bundled(&self) -> bool {
-        self.hold_id == Some(self.order_id().bundle())
+        let bundles = [HoldIds::First(self.order_id()), HoldIds::Second(self.order_id())];
+        self.hold_id.is_some_and(|id| bundles.iter().any(|it| it.bundle() == id))
+    }
+
+    /// The ids that the holds of a reservation have, if this is its first booking.
+    pub(crate) fn hold_ids(&self) -> HoldIds {
+        let order = OrderId::of_first_booking(self.id);
+        let second = HoldIds::Second(order);
+        let is_second =
+            self.hold_id.is_some_and(|id| id == second.plain(0) || id == second.bundle());
+        if is_second { second } else { HoldIds::First(order) }
     }
 
     /// Whether a captured payment would be applied to this booking, even after its expiry.
@@ -196,7 +208,7 @@ pub async fn exists(store: &Store, id: HoldId) -> Result<bool> {
 
 const INSERTED_COLUMNS: &str = "id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, \
     seats, zone, quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at, \
-    hold_id, traceparent, ride, fare_class, seat_changes, refund_policy";
+    hold_id, traceparent, ride, fare_class, seat_changes, refund_policy, season_title";
 static INSERT: LazyLock<BulkInsert> =
     LazyLock::new(|| BulkInsert::new("bookings", INSERTED_COLUMNS, "ON CONFLICT DO NOTHING"));
 static INSERT_RETURNING: LazyLock<BulkInsert> = LazyLock::new(|| {
@@ -243,6 +255,7 @@ fn bind(insert: Statement, row: &&Booking) -> Statement {
         .bind(&row.fare_class)
         .bind(&row.seat_changes)
         .bind(&row.refund_policy)
+        .bind(&row.season_title)
 }
 
 pub(super) async fn update(tx: &mut Transaction, booking: &Booking) -> Result<()> {

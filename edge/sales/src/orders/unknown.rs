@@ -26,7 +26,7 @@ struct Unknown {
     is_own: bool,
 }
 
-/// Refunds this deployment's unknown payments. Returns the bookings of all that are refunded.
+/// Refunds this deployment's unknown payments. Returns the booking and hold ids of all refunded.
 pub(super) async fn refund(app: &App, report: &mut Reconciliation) -> Result<HashSet<HoldId>> {
     let mut bookings = HashSet::new();
     for Unknown { statement, is_own } in find(app, &recent(app).await?).await? {
@@ -39,8 +39,7 @@ pub(super) async fn refund(app: &App, report: &mut Reconciliation) -> Result<Has
                 sent.map(|()| Finding::Repaired("not in the database; refunded")),
             );
         }
-        bookings
-            .extend(intent.order.filter(|_| is_refunded).into_iter().flat_map(OrderId::bookings));
+        bookings.extend(intent.order.filter(|_| is_refunded).into_iter().flat_map(OrderId::holds));
     }
     Ok(bookings)
 }

@@ -20,7 +20,7 @@ use crate::pricing::Fares;
 #[schema(as = Booking)]
 pub struct BookingView {
     pub id: String,
-    /// The id of its hold on the trip. It equals `id`, except in a journey or season ticket.
+    /// The id of its hold on the trip. It can differ from `id`.
     hold_id: String,
     /// The order's id, if the booking is part of a journey or is an exchange.
     journey_id: Option<String>,
@@ -30,6 +30,9 @@ pub struct BookingView {
     event_id: Option<String>,
     trip_id: String,
     title: String,
+    /// The name of the season, if the booking is one date of a season ticket.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    season_title: Option<String>,
     venue: String,
     from_stop: u16,
     to_stop: u16,
@@ -144,6 +147,7 @@ impl Order {
             event_id: show.event_id.clone(),
             trip_id: show.trip_id.to_string(),
             title: ride.title,
+            season_title: booking.season_title.clone(),
             venue: ride.venue,
             from_stop: booking.from_stop,
             to_stop: booking.to_stop,

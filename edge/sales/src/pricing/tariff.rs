@@ -165,7 +165,8 @@ impl<'a> Tariff<'a> {
         let in_zone = move |class: &&OpenClass| class.zone.is_empty() || class.zone == zone.name;
         let is_split = self.split_zones.contains(&zone.name);
         let classes = if is_split { &self.split_classes } else { &self.classes };
-        classes.iter().filter(in_zone).filter(move |class| is_discount(class.amount, fare))
+        // If the cluster chooses a class without a discount, the ride has the ordinary fare.
+        classes.iter().filter(in_zone).take_while(move |class| is_discount(class.amount, fare))
     }
 
     /// Before price rules.
@@ -234,14 +235,32 @@ impl<'a> Tariff<'a> {
     }
 }
 
-/// Whether a fare class lowers the fare of this ride, in the named zone or else in any.
-pub async fn has_discount(app: &App, show: &Show, legs: Legs, zone: Option<&str>) -> Result<bool> {
+/// Whether the ride has fare classes and each lowers its fare, in the named zone or else in all
+/// numbered ones. The cluster may then choose any class for it.
+pub async fn has_only_discounts(
+    app: &App,
+    show: &Show,
+    legs: Legs,
+    zone: Option<&str>,
+) -> Result<bool> {
     if !show.terms.sells_by_class {
         return Ok(false);
     }
     let fares = BaseFares::load(app, show, legs).await?;
-    let mut zones = show.terms.zones.iter().filter(|it| zone.is_none_or(|name| name == it.name));
-    Ok(zones.any(|it| show.class_prices.below(fares.of(it)).next().is_some()))
+    let read =
+        app.trips.get(&show.trip_id, ReadQuery::default(), Detail::Totals, Audience::Gateway);
+    let (read, mut has_class) = (read.await?, false);
+    let is_wanted = |it: &&PricedZone| zone.map_or(!it.general_admission, |name| name == it.name);
+    for zone in show.terms.zones.iter().filter(is_wanted) {
+        let classes = read.trip.classes.iter().filter(|class| class.name != REGULAR);
+        for class in classes.filter(|class| class.zone.is_empty() || class.zone == zone.name) {
+            if !is_discount(show.class_prices.of(&class.name), fares.of(zone)) {
+                return Ok(false);
+            }
+            has_class = true;
+        }
+    }
+    Ok(has_class)
 }
 
 fn open_classes(show: &Show, classes: &[pb::FareClass]) -> Vec<OpenClass> {

@@ -28,6 +28,8 @@ pub struct Content {
     pub reference: String,
     pub issuer: String,
     pub title: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub season_title: Option<String>,
     /// Replaces the stops' names for a performance.
     pub venue: Option<String>,
     pub origin: Call,
@@ -105,6 +107,7 @@ impl Content {
             reference: order.reference.clone().unwrap_or_default(),
             issuer,
             title: booking.ride.title.clone(),
+            season_title: booking.season_title.clone(),
             venue: show.event_id.as_ref().map(|_| booking.ride.venue.clone()),
             origin,
             destination,

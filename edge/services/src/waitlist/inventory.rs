@@ -8,7 +8,7 @@ use base::ids;
 use client_sdk::ids::{HoldId, Legs};
 use client_sdk::{Extend, HoldBest, JoinWaitlist, LeaveWaitlist, WaitlistStatus, pb};
 use sales::catalog::shows::Show;
-use sales::pricing::has_discount;
+use sales::pricing::has_only_discounts;
 
 use super::entries::Entry;
 use crate::app::App;
@@ -28,7 +28,9 @@ pub(super) async fn join(app: &App, show: &Show, entry: &Entry, legs: Legs) -> R
         ttl: Some(Duration::from_millis(offer_ttl_ms(app, show))),
         ..HoldBest::new(&show.trip_id, entry.quantity)
     };
-    let takes_class = Box::pin(has_discount(app, show, legs, entry.party.zone.as_deref())).await?;
+    // An offer cannot be taken again without its class: the next party would get the places.
+    let zone = entry.party.zone.as_deref();
+    let takes_class = Box::pin(has_only_discounts(app, show, legs, zone)).await?;
     let request = JoinWaitlist::new(hold).cheapest_class(takes_class);
     app.cluster.call(&show.trip_id, |client| client.send(request)).await.map(drop)
 }

@@ -12,6 +12,8 @@ use crate::app::org::{FARE, Org, Show};
 use crate::app::{TestApp, run, until};
 
 const SAVER: i64 = 999;
+const FLEX: i64 = 1400;
+const ONE_LEG: i64 = 1250;
 
 fn seat_map(show: &Show, suffix: &str) -> String {
     format!("operator/seat-maps/{}/{suffix}", show.id)
@@ -133,6 +135,117 @@ fn the_counter_exchanges_journeys_and_the_waitlist_pay_for_the_granted_class() -
         }
         let holds = app.holds(&show).await?;
         assert_eq!(holds.iter().filter(|hold| hold.fare_class == "saver").count(), 4);
+        Ok(())
+    })
+}
+
+/// Its savers are sold out. The class `flex` has two places, and is a discount only on both legs.
+async fn trip_with_flex(app: &TestApp) -> Result<(Org, Show)> {
+    let (org, show) = trip_with_savers(app, 0).await?;
+    let flex = json!({"amount": FLEX, "limit": 2});
+    org.staff.put(&seat_map(&show, "classes/flex"), flex).await?.ok()?;
+    Ok((org, show))
+}
+
+fn first_leg(mut request: Value) -> Value {
+    (request["from_stop"], request["to_stop"]) = (json!(0), json!(1));
+    request
+}
+
+async fn classes_held(app: &TestApp, show: &Show) -> Result<Vec<String>> {
+    Ok(app.holds(show).await?.into_iter().map(|hold| hold.fare_class).collect())
+}
+
+#[test]
+fn a_ride_at_the_full_fare_leaves_a_class_its_places_in_every_retry() -> Result<()> {
+    run(async |app| {
+        let ((org, show), mut buyer) = (trip_with_flex(app).await?, app.buyer().await?);
+        buyer.http = buyer.http.header("idempotency-key", "short");
+        // With seat changes, the shop cannot tell beforehand which class has room.
+        let request = first_leg(
+            json!({"show_id": show.id, "zone": "Standard", "quantity": 1, "split_seats": true}),
+        );
+        let copies = try_join_all((0..4).map(|_| buyer.reserve(request.clone()))).await?;
+        assert!(copies.iter().all(|copy| *copy == copies[0]), "{copies:?}");
+        assert_eq!((copies[0].amount, copies[0].fare_class.as_deref()), (ONE_LEG, None));
+        assert_eq!(classes_held(app, &show).await?, [""]);
+        let long = app.buyer().await?.reserve(show.seats(&["3A", "3B"])).await?;
+        assert_eq!(long.amount, 2 * FLEX);
+
+        set_saver(&org, &show, json!({"limit": 5})).await?.ok()?;
+        assert_eq!(buyer.reserve(request.clone()).await?, copies[0]);
+        for class in ["classes/saver", "classes/flex"] {
+            org.staff.delete(&seat_map(&show, class)).await?.ok()?;
+        }
+        assert_eq!(buyer.reserve(request).await?, copies[0]);
+        assert_eq!(app.holds(&show).await?.len(), 2);
+        Ok(())
+    })
+}
+
+#[test]
+fn a_journey_keeps_only_the_classes_that_lower_its_fares() -> Result<()> {
+    run(async |app| {
+        let ((org, show), buyer) = (trip_with_flex(app).await?, app.buyer().await?);
+        let later = org.show(app, at(1, "11:00")).await?;
+        set_saver(&org, &later, json!({"amount": SAVER, "limit": 1})).await?.ok()?;
+        let keyed = buyer.http.header("idempotency-key", "journey");
+        let trips = json!({"trips": [first_leg(show.seats(&["1A"])), later.seats(&["1A"])]});
+        let copies = try_join_all((0..3).map(|_| keyed.post("journeys", trips.clone()))).await?;
+        let journey = keyed.post("journeys", trips).await?.ok()?;
+        assert!(copies.iter().all(|copy| copy.data == journey), "{copies:?}");
+        assert_eq!(journey["amount"], ONE_LEG + SAVER);
+        assert!(buyer.pay(journey["id"].as_str().unwrap_or_default()).await?.is_confirmed());
+        assert_eq!(classes_held(app, &show).await?, [""]);
+        assert_eq!(classes_held(app, &later).await?, ["saver"]);
+
+        // A journey that uses a trip twice has plain holds.
+        let second_leg = json!({"show_id": show.id, "seats": ["2B"], "from_stop": 1, "to_stop": 2});
+        let trips = json!({"trips": [first_leg(show.seats(&["2A"])), second_leg]});
+        let twice = Purchase::through(app, "journeys", trips).await?;
+        assert_eq!(twice.tickets.len(), 1);
+        assert_eq!(classes_held(app, &show).await?, [""; 3]);
+        Ok(())
+    })
+}
+
+#[test]
+fn the_waitlist_and_classes_without_a_price_take_no_places_at_the_full_fare() -> Result<()> {
+    run(async |app| {
+        let (_, show) = trip_with_flex(app).await?;
+        let (buyer, party) =
+            (app.buyer().await?, json!({"show_id": show.id, "passengers": ["adult"]}));
+        buyer.http.post("waitlist", first_leg(party)).await?.ok()?;
+        let offers = until("an offer", async || buyer.bookings().await, |all| all.len() == 1);
+        assert_eq!(offers.await?[0].amount, ONE_LEG);
+        assert_eq!(classes_held(app, &show).await?, [""]);
+
+        let (_, show) = trip_with_savers(app, 0).await?;
+        let crew = SetClass::new(&show.trip_id.parse()?, "crew").limit(1).rank(2000);
+        app.cluster.set_class(crew).await?;
+        assert_eq!(buyer.reserve(show.seats(&["1A"])).await?.amount, FARE);
+        assert_eq!(classes_held(app, &show).await?, [""]);
+        Ok(())
+    })
+}
+
+#[test]
+fn the_shown_price_is_charged_wherever_another_system_ranks_its_class() -> Result<()> {
+    run(async |app| {
+        let ((org, show), buyer) = (morning_trip(app).await?, app.buyer().await?);
+        let trip = show.trip_id.parse()?;
+        app.cluster.set_class(SetClass::new(&trip, "flex")).await?;
+        set_saver(&org, &show, json!({"amount": SAVER, "limit": 5})).await?.ok()?;
+        let shown = async || {
+            let fares = buyer.http.get(&format!("shows/{}/fares", show.id)).await?.ok()?;
+            let listed = buyer.http.get(&format!("shows/{}", show.id)).await?.ok()?;
+            anyhow::Ok(json!([fares[0]["prices"]["adult"], listed["min_price"]]))
+        };
+        for (seat, price) in [("1A", SAVER), ("1B", FARE)] {
+            until("the shown price", &shown, |it| *it == json!([price, price])).await?;
+            assert_eq!(buyer.reserve(show.seats(&[seat])).await?.amount, price);
+            app.cluster.set_class(SetClass::new(&trip, "flex").rank(1)).await?;
+        }
         Ok(())
     })
 }

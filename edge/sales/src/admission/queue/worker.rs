@@ -18,7 +18,7 @@ use crate::admission::surplus::Surplus;
 use crate::admission::{incarnation, reserve};
 use crate::app::App;
 use crate::catalog::shows;
-use crate::ids::OrderId;
+use crate::ids::{HoldIds, OrderId};
 use crate::orders::bookings;
 
 /// The step timeout applies to each request, so that the others' results are recorded.
@@ -91,12 +91,14 @@ async fn place(app: &App, request: &Request, trips: &[ReserveRequest]) -> Result
 }
 
 async fn release(app: &App, request: &Request, trips: &[ReserveRequest]) -> Result<()> {
-    let mut ids = Vec::new();
+    let mut known = Vec::new();
     for trip in trips {
-        ids.extend(shows::find(&app.store, &trip.show_id()?).await?.map(|show| show.trip_id));
+        known.extend(shows::find(&app.store, &trip.show_id()?).await?.map(|show| show.trip_id));
     }
     let order = OrderId::of_first_booking(request.id);
-    Surplus { trips: ids, order, fence: None }.release_later(app);
+    for ids in [HoldIds::First(order), HoldIds::Second(order)] {
+        Surplus { trips: known.clone(), ids, fence: None }.release_later(app);
+    }
     Ok(())
 }
 

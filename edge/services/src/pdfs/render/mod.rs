@@ -81,7 +81,13 @@ fn heading(canvas: &mut Canvas<'_>, content: &Content, number: u32) {
     let number = format!("Ticket {number} of {}", content.pages.len());
     let style = Style { size: 10.0, align: Align::Right, ..issuer };
     canvas.text(&number, [WIDTH - MARGIN - 90.0, 18.0], 90.0, style);
-    canvas.text(&content.title, [MARGIN, 72.0], INNER, Style { size: 18.0, height: 36.0, ..VALUE });
+    let mut top = 72.0;
+    if let Some(season) = &content.season_title {
+        let style = Style { size: 10.0, height: 14.0, ..LABEL };
+        canvas.text(&format!("Season ticket: {season}"), [MARGIN, 66.0], INNER, style);
+        top = 79.0;
+    }
+    canvas.text(&content.title, [MARGIN, top], INNER, Style { size: 18.0, height: 36.0, ..VALUE });
 }
 
 fn itinerary(canvas: &mut Canvas<'_>, content: &Content) {
