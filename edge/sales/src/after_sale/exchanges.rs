@@ -10,7 +10,8 @@ use base::store::columns::to_json;
 use base::time::Time;
 use base::{crash, ids};
 use client_sdk::ids::HoldId;
-use client_sdk::new_command_id;
+use client_sdk::{new_command_id, pb};
+use gateway::inventory::cache::{Audience, Detail, ReadQuery};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
@@ -19,7 +20,7 @@ use super::agent::Agent;
 use super::alternatives;
 use super::options::needs_wheelchair;
 use crate::admission::gate;
-use crate::admission::items::ReserveRequest;
+use crate::admission::items::{Item, ReserveRequest};
 use crate::admission::reserve;
 use crate::app::App;
 use crate::ids::OrderId;
@@ -29,6 +30,7 @@ use crate::orders::tickets::{self, Ticket};
 use crate::orders::{BookingView, Order, Purchase, cancellation, deadlines, direct, places, saga};
 use crate::payments::amounts;
 use crate::payments::records::PaymentMethod;
+use crate::pricing::free_with_changes;
 
 const NOT_EXCHANGED: &str = "the exchange was cancelled";
 
@@ -46,6 +48,9 @@ pub(super) struct ExchangeRequest {
     zone: Option<String>,
     /// As for a reservation. The default is the old booking's.
     wheelchair: Option<bool>,
+    /// Without `seats`: allows seat changes if no seats are free for the whole ride.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    split_seats: bool,
     /// Exchanges without a fee, also after the deadline. Needs `pricing`.
     #[serde(default)]
     override_policy: bool,
@@ -138,11 +143,17 @@ impl Attempt<'_> {
             from_stop: Some(from),
             to_stop: Some(to),
             wheelchair,
+            split_seats: self.request.split_seats,
             ..ReserveRequest::default()
         };
         let (items, access) = self.agent.replacement(app, show, request)?;
         let admitted = gate::admit(app, &old.user_id, &items, access).await?;
-        reserve::place(app, admitted, Some(self.id)).await.map(drop)
+        match reserve::place(app, admitted, Some(self.id)).await {
+            Err(error) if error.is(pb::Code::InsufficientStock) && !self.request.split_seats => {
+                Err(Box::pin(with_split_offer(app, &items[0], tickets.len(), error)).await)
+            }
+            placed => placed.map(drop),
+        }
     }
 
     /// Checks the tickets again under the order's lock.
@@ -166,6 +177,26 @@ impl Attempt<'_> {
         agent.commit(locked, &old, "order.exchange", details).await?;
         crash::point("exchange_recorded");
         Ok(())
+    }
+}
+
+/// Adds to a refusal for lack of seats that the party fits if it changes seats.
+async fn with_split_offer(app: &App, item: &Item, party: usize, mut refusal: Error) -> Error {
+    let (show, query) = (&item.show, ReadQuery::of_legs(item.legs));
+    let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await;
+    let Ok(read) = read else { return refusal };
+    let offers = free_with_changes(app, show, item.legs, &read.trip).await.unwrap_or_default();
+    // A request names no zone only if the show has just one.
+    let zone = item.request.zone.as_ref().or(show.terms.zones.first().map(|zone| &zone.name));
+    match zone.and_then(|zone| offers.free.get(zone)) {
+        Some(&free) if free as usize >= party => {
+            refusal.message =
+                "too few seats are free for the whole ride, but enough with a change \
+                of seat; repeat the exchange with split_seats and a new idempotency key"
+                    .to_owned();
+            refusal.detail("available_with_changes", free)
+        }
+        _ => refusal,
     }
 }
 

@@ -105,6 +105,33 @@ fn split_tickets_are_returned_and_exchanged_only_together() -> Result<()> {
 }
 
 #[test]
+fn an_exchange_offers_and_takes_a_ride_with_a_seat_change() -> Result<()> {
+    run(async |app| {
+        let (org, show) = fragmented_trip(app).await?;
+        let later = org.show(app, at(1, "11:00")).await?;
+        let old = Purchase::new(app, later.seats(&["1A", "1B"])).await?;
+        let path = format!("bookings/{}/exchanges", old.booking.id);
+        let tickets = Vec::from_iter(old.tickets.iter().map(|ticket| &ticket.id));
+        let mut request = json!({"tickets": tickets, "show_id": show.id});
+        let refusal = old.buyer.http.post(&path, request.clone()).await?;
+        assert_eq!(refusal.code(), "INSUFFICIENT_STOCK");
+        assert_eq!(refusal.error["details"]["available_with_changes"], 2);
+        assert!(refusal.error["message"].to_string().contains("with split_seats"));
+
+        request["split_seats"] = json!(true);
+        let id = old.buyer.http.post(&path, request).await?.text("id")?;
+        assert_eq!(old.buyer.confirm(&id).await?.amount, 2 * FARE);
+        app.settle().await?;
+        let listed = json!([["1A", 2, change_to("2A")], ["1B", 2, change_to("2B")]]);
+        assert_eq!(passengers(&org, &show).await?, listed);
+        assert!(old.new_mail()?.contains("At Riverside, change to 2A, 2B"));
+        assert_eq!(old.scan(&org, &later).await?, ["TICKET_CANCELLED"; 2]);
+        assert_eq!(app.holds(&later).await?, []);
+        Ok(())
+    })
+}
+
+#[test]
 fn split_tickets_follow_a_vehicle_swap_and_end_with_the_stop_of_their_change() -> Result<()> {
     run(async |app| {
         let (org, show) = fragmented_trip(app).await?;
