@@ -7,8 +7,9 @@ use serde_json::{Value, json};
 
 use super::buyers::{self, Payment, SEATS};
 use super::observation::Sale;
+use super::prices::{Rule, set_rule};
 use super::steps::pick;
-use super::world::{Skipped, World};
+use super::world::{IN_HALL, Skipped, World};
 use crate::app::buyer::Booking;
 use crate::app::http::Reply;
 
@@ -18,7 +19,7 @@ pub(super) enum AfterSaleAction {
         refundable: bool,
     },
     /// Makes later exchanges dearer or cheaper.
-    SetPrice(&'static str),
+    SetPrice(Rule),
     Return(Choice),
     ChangeSeat {
         choice: Choice,
@@ -70,9 +71,10 @@ fn choice() -> impl Strategy<Value = Choice> {
 pub(super) fn actions() -> impl Strategy<Value = AfterSaleAction> {
     use AfterSaleAction::*;
     let exchange = |(choice, trip, standing, payment)| Exchange { choice, trip, standing, payment };
+    let rule = select(vec![Rule::Surcharge, Rule::Double, Rule::Half, Rule::Unchanged]);
     prop_oneof![
         1 => any::<bool>().prop_map(|refundable| SetPolicy { refundable }),
-        3 => select(vec!["price + 400", "price * 2", "price / 2"]).prop_map(SetPrice),
+        3 => rule.prop_map(SetPrice),
         3 => choice().prop_map(Return),
         2 => (choice(), 0..SEATS.len()).prop_map(|(choice, seat)| ChangeSeat { choice, seat }),
         8 => (choice(), 0..3_usize, any::<bool>(), buyers::payment()).prop_map(exchange),
@@ -85,7 +87,7 @@ pub(super) fn actions() -> impl Strategy<Value = AfterSaleAction> {
 /// Consecutive actions on a paid booking, which independent draws rarely produce.
 pub(super) fn sequence() -> impl Strategy<Value = [AfterSaleAction; 4]> {
     use AfterSaleAction::*;
-    let price = select(vec!["price + 400", "price * 2", "price / 2", "0"]);
+    let price = select(vec![Rule::Surcharge, Rule::Double, Rule::Half, Rule::Free]);
     let ending = select(vec![CompleteAndReturn { nth: 0 }, CancelExchange { nth: 0 }]);
     let exchange = (choice(), 0..2_usize, any::<bool>(), buyers::payment());
     (price, 0..SEATS.len(), exchange, ending).prop_map(|(price, seat, exchange, ending)| {
@@ -110,10 +112,7 @@ impl AfterSaleAction {
                     "fee_percent": 10, "exchange_fee": 100});
                 staff.put(&format!("operator/schedules/{id}/refund-policy"), policy).await?.ok()?;
             }
-            Self::SetPrice(price) => {
-                let rule = json!({"name": "All", "when": "true", "price": price});
-                staff.put("operator/pricing", json!({"rules": [rule]})).await?.ok()?;
-            }
+            Self::SetPrice(rule) => set_rule(world, rule).await?,
             Self::Return(choice) => {
                 let (sale, tickets) = choice.tickets(world).await?;
                 let body = json!({"tickets": tickets, "override_policy": choice.overrides()});
@@ -128,8 +127,10 @@ impl AfterSaleAction {
             Self::Exchange { choice, trip, standing, payment } => {
                 let (sale, tickets) = choice.tickets(world).await?;
                 let zone = if standing { "Floor" } else { "Standard" };
+                // The hall's event has one show.
+                let trip = if sale.trip == IN_HALL { IN_HALL } else { trip };
                 let body = json!({"tickets": tickets, "show_id": world.shows[trip].id, "zone": zone,
-                    "override_policy": choice.overrides()});
+                    "split_seats": !standing, "override_policy": choice.overrides()});
                 let new: Booking = choice.send(world, &sale, "exchanges", body).await?.parse()?;
                 ensure!(
                     new.refund_policy == sale.booking.refund_policy,
@@ -201,7 +202,10 @@ fn open_exchange(world: &World<'_>, nth: usize) -> Result<Sale> {
 
 async fn waive(world: &World<'_>, new: &Sale) -> Result<Reply> {
     let path = format!("operator/exchanges/{}/complete", new.booking.id);
-    world.org.staff.post(&path, json!({"settlement": "waive"})).await
+    let reply = world.org.staff.post(&path, json!({"settlement": "waive"})).await?;
+    let done = &reply.data;
+    ensure!(done["amount"] == done["exchange"]["credit"], "the waiver has left {done}");
+    Ok(reply)
 }
 
 async fn take_cash(world: &mut World<'_>, new: &Sale) -> Result<()> {

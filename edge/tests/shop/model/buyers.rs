@@ -231,7 +231,7 @@ impl Party {
     /// The buyer, with a pass if there is a waiting room, and the request.
     async fn enter(self, world: &World<'_>) -> Result<(Buyer, Value)> {
         let (mut buyer, show) = (world.buyers[self.buyer].clone(), &world.shows[self.trip]);
-        if self.trip != CONNECTING && world.timetable.has_waiting_room() {
+        if SCHEDULED.contains(&self.trip) && world.timetable.has_waiting_room() {
             let mut place = buyer.http.post("queue/join", json!({"show_id": show.id})).await?;
             if place.data["queue_token"].is_null() {
                 let request = json!({"show_id": show.id, "user_id": buyer.id});

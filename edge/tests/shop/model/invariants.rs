@@ -5,7 +5,7 @@ use shop_invariants::places;
 
 use super::observation::{Observation, Sale};
 use super::world::{LIMITS, World};
-use super::{check_in, counter, money, seller};
+use super::{check_in, counter, money, prices, seller};
 
 /// Hold expiry and abandoned requests are not jobs, so this one can take longer. The others get no
 /// second attempt: reading a booking updates it, which would hide a missing job.
@@ -17,7 +17,7 @@ pub(super) async fn check_round(world: &World<'_>, now: &Observation) -> Result<
     changes_were_announced(world, now).context("only announced bookings end or move")?;
     money::orders_balance(now).context("money adds up per order")?;
     money::tickets_keep_their_price(world, now).context("tickets keep their price")?;
-    seller::prices_match_classes(now).context("a class price has a place of its class")?;
+    prices::match_classes(world, now).context(prices::INVARIANT)?;
     limits_hold(world, now).context("buyer limits hold")?;
     buyers_were_told(world, now).context("each affected buyer is told")?;
     check_in::void_tickets_are_refused(world, now).await.context("void tickets are refused")?;

@@ -8,6 +8,7 @@ use super::buyers::Party;
 use super::buyers::Payment::*;
 use super::buyers::Places::*;
 use super::gateway::GatewayAction::*;
+use super::halls::{HallAction, Plan};
 use super::runner;
 use super::staff::StaffAction::*;
 use super::steps::Action::*;
@@ -46,6 +47,22 @@ fn excluding_a_day_announces_the_bookings_of_gateways_too() -> Result<()> {
         (0, Buyer(Reserve(FAMILY, Confirmed))),
         (0, Gateway(Sell { trip: 0, quantity: 1 })),
         (1, Staff(ExcludeDay { day: 1 })),
+    ])
+}
+
+#[test]
+fn a_new_plan_of_a_hall_moves_bookings_and_ends_only_those_that_do_not_fit() -> Result<()> {
+    let plan = |first_row, rows| Plan { first_row, rows, has_table: false };
+    let pair = Party { buyer: 1, size: 2, ..FAMILY };
+    check(&[
+        (0, Hall(HallAction::Save(plan(1, 3)))),
+        (0, Hall(HallAction::Schedule)),
+        (0, Hall(HallAction::Reserve(FAMILY, Confirmed))),
+        (0, Hall(HallAction::Reserve(pair, Confirmed))),
+        (0, Hall(HallAction::Edit(plan(3, 3)))),
+        (1, Hall(HallAction::Apply)),
+        (2, Hall(HallAction::Edit(plan(1, 1)))),
+        (2, Hall(HallAction::Apply)),
     ])
 }
 

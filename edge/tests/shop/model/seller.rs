@@ -5,35 +5,41 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};
 
-use super::observation::Observation;
+use super::prices::{FLEX, SAVER, THROUGH_FARES};
 use super::steps::trip;
 use super::world::World;
 use crate::app::clock::date;
 
-/// No other fare of the model has this amount.
-const SAVER: i64 = 777;
-
 #[derive(Clone, Copy, Debug)]
 pub(super) enum SellerAction {
-    SetThroughFare { amount: u32 },
+    SetThroughFare { amount: i64 },
     SetTaxRate { percent: u8 },
     SetSaverLimit { trip: usize, limit: u32 },
+    SetFlexLimit { trip: usize, limit: u32 },
     RemoveSaver { trip: usize },
     PreventGaps { trip: usize },
 }
 
 pub(super) fn actions() -> impl Strategy<Value = SellerAction> {
+    use SellerAction::*;
     prop_oneof![
-        2 => select(vec![999, 2001]).prop_map(|amount| SellerAction::SetThroughFare { amount }),
-        1 => select(vec![7, 19]).prop_map(|percent| SellerAction::SetTaxRate { percent }),
-        2 => (trip(), 0..5_u32).prop_map(|(trip, limit)| SellerAction::SetSaverLimit { trip, limit }),
-        1 => trip().prop_map(|trip| SellerAction::RemoveSaver { trip }),
-        1 => trip().prop_map(|trip| SellerAction::PreventGaps { trip }),
+        2 => select(THROUGH_FARES.to_vec()).prop_map(|amount| SetThroughFare { amount }),
+        1 => select(vec![7, 19]).prop_map(|percent| SetTaxRate { percent }),
+        2 => (trip(), 0..5_u32).prop_map(|(trip, limit)| SetSaverLimit { trip, limit }),
+        1 => (trip(), 0..5_u32).prop_map(|(trip, limit)| SetFlexLimit { trip, limit }),
+        1 => trip().prop_map(|trip| RemoveSaver { trip }),
+        1 => trip().prop_map(|trip| PreventGaps { trip }),
     ]
 }
 
 impl SellerAction {
-    pub(super) async fn apply(self, world: &World<'_>) -> Result<()> {
+    pub(super) async fn apply(self, world: &mut World<'_>) -> Result<()> {
+        if matches!(
+            self,
+            Self::RemoveSaver { .. } | Self::SetFlexLimit { .. } | Self::SetThroughFare { .. }
+        ) {
+            world.prices.fares_have_changed = true;
+        }
         let (staff, route) = (&world.org.staff, &world.timetable.route_path);
         let seat_map =
             |trip: usize, end| format!("operator/seat-maps/{}/{end}", world.shows[trip].id);
@@ -41,6 +47,10 @@ impl SellerAction {
             Self::SetSaverLimit { trip, limit } => {
                 let class = json!({"amount": SAVER, "limit": limit});
                 staff.put(&seat_map(trip, "classes/saver"), class).await?
+            }
+            Self::SetFlexLimit { trip, limit } => {
+                let class = json!({"amount": FLEX, "limit": limit});
+                staff.put(&seat_map(trip, "classes/flex"), class).await?
             }
             Self::RemoveSaver { trip } => staff.delete(&seat_map(trip, "classes/saver")).await?,
             Self::PreventGaps { trip } => {
@@ -58,25 +68,6 @@ impl SellerAction {
         };
         reply.ok().map(drop)
     }
-}
-
-pub(super) fn prices_match_classes(now: &Observation) -> Result<()> {
-    for sale in now.sales.iter().filter(|sale| sale.booking.status != "expired") {
-        let booking = &sale.booking;
-        let Some(hold) = now.holds.get(&sale.hold_key()) else { continue };
-        // Price rules can raise the class's price, or halve it.
-        let is_right = |price| match &*hold.fare_class {
-            "saver" => price <= SAVER || [SAVER + 400, 2 * SAVER].contains(&price),
-            _ => price != SAVER,
-        };
-        // A waived exchange can make a ticket cheaper.
-        let is_cheaper = booking.exchange.is_some();
-        ensure!(
-            is_cheaper || booking.fares.iter().all(|fare| is_right(fare.price)),
-            "{booking:?} has {hold:?}"
-        );
-    }
-    Ok(())
 }
 
 /// The sales report must be up to date.

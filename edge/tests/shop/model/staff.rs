@@ -6,6 +6,7 @@ use proptest::sample::select;
 use serde_json::{Value, json};
 
 use super::check_in;
+use super::prices::{Rule, set_rule};
 use super::steps::{pick, trip};
 use super::world::{SCHEDULED, Skipped, World};
 use crate::app::buyer::Booking;
@@ -99,7 +100,7 @@ impl StaffAction {
                 staff.put(path, json!({"name": "Coast line", "stops": stops})).await?.ok()?;
             }
             Self::OpenWaitingRoom => edit_schedule(world, "waiting_room", json!(true)).await?,
-            Self::HalveChildFares => world.org.halve_child_fares().await?,
+            Self::HalveChildFares => set_rule(world, Rule::HalfForChildren).await?,
             Self::CheckIn { nth } => {
                 let sale = world.pick(nth, Booking::is_confirmed)?;
                 check_in::admit(world, &sale, sale.tickets.last().context(Skipped)?).await?;

@@ -10,6 +10,7 @@ use super::bank::{self, BankAction};
 use super::buyers::{self, BuyerAction, Payment};
 use super::counter::{self, CounterAction};
 use super::gateway::{self, GatewayAction};
+use super::halls::{self, HallAction};
 use super::seller::{self, SellerAction};
 use super::staff::{self, StaffAction};
 use super::support::{self, SupportAction};
@@ -44,6 +45,7 @@ pub(super) enum Action {
     Seller(SellerAction),
     AfterSale(AfterSaleAction),
     Support(SupportAction),
+    Hall(HallAction),
 }
 
 impl Action {
@@ -81,7 +83,7 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
     let strategy = (opening, rounds, vec(action, 10..24), buyers::party(), after_sale::sequence());
     let mut runner =
         TestRunner::new(Config { rng_seed: RngSeed::Fixed(seed), ..Config::default() });
-    let (mut steps, rounds, actions, party, changes) =
+    let (mut steps, rounds, mut actions, party, changes) =
         strategy.new_tree(&mut runner).expect("no strategy filters").current();
     if seed.is_multiple_of(3) {
         // A policy applies only to later reservations.
@@ -96,6 +98,20 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
     }
     if seed % 4 == 1 {
         steps.insert(0, (0, Action::Seller(SellerAction::SetSaverLimit { trip: 0, limit: 3 })));
+    }
+    if seed % 8 == 5 {
+        // Single legs then find only a class that does not lower their fare.
+        steps[0].1 = Action::Seller(SellerAction::SetSaverLimit { trip: 0, limit: 1 });
+        steps.insert(0, (0, Action::Seller(SellerAction::SetFlexLimit { trip: 0, limit: 4 })));
+    }
+    if seed % 3 == 1 {
+        // They replace other actions, so that the scenario takes as long.
+        let (opening, later) =
+            halls::scenario().new_tree(&mut runner).expect("no filters").current();
+        steps.extend(opening.map(|action| (0, Action::Hall(action))));
+        for (action, in_hall) in actions.iter_mut().step_by(2).zip(later) {
+            *action = Action::Hall(in_hall);
+        }
     }
     steps.extend(rounds.into_iter().cycle().zip(actions));
     steps.sort_by_key(|step| step.0);

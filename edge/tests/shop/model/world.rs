@@ -8,8 +8,10 @@ use serde_json::{Value, json};
 use shop_invariants::places::Limits;
 
 use super::counter::Cash;
+use super::halls::Hall;
 use super::invariants;
 use super::observation::{HoldKey, Observation, Sale};
+use super::prices::{self, Prices};
 use super::staff::Timetable;
 use super::steps::Action;
 use crate::app::TestApp;
@@ -23,6 +25,8 @@ pub(super) const LIMITS: Limits = Limits { tickets_per_day: 6, unpaid_tickets: 4
 pub(super) const SCHEDULED: Range<usize> = 0..2;
 /// Index of the gateway's trip, on day 1 from 10:30 to 12:30.
 pub(super) const CONNECTING: usize = 2;
+/// Index of the show in a hall, on day 1 from 09:30 to 11:30, once staff have scheduled it.
+pub(super) const IN_HALL: usize = 3;
 
 pub(super) struct World<'a> {
     pub(super) app: &'a TestApp,
@@ -48,6 +52,8 @@ pub(super) struct World<'a> {
     pub(super) foreign_holds: BTreeSet<HoldKey>,
     /// The season of the schedule's trips, once it is defined.
     pub(super) season: Option<String>,
+    pub(super) hall: Option<Hall>,
+    pub(super) prices: Prices,
     /// Trips that were deleted or archived at any time.
     pub(super) removed: BTreeSet<usize>,
     /// The departure for which each used ticket was admitted.
@@ -110,6 +116,8 @@ impl<'a> World<'a> {
             goodwill: BTreeMap::new(),
             foreign_holds: BTreeSet::new(),
             season: None,
+            hall: None,
+            prices: Prices::default(),
             removed: BTreeSet::new(),
             admitted: BTreeMap::new(),
             announced: Announced::default(),
@@ -125,6 +133,7 @@ impl<'a> World<'a> {
             Action::AfterSale(action) => Box::pin(action.apply(self)).await,
             Action::Seller(action) => Box::pin(action.apply(self)).await,
             Action::Counter(action) => Box::pin(action.apply(self)).await,
+            Action::Hall(action) => Box::pin(action.apply(self)).await,
             Action::Bank(action) => Box::pin(action.apply(self)).await,
             Action::Gateway(action) => Box::pin(action.apply(self)).await,
         };
@@ -141,6 +150,7 @@ impl<'a> World<'a> {
         invariants::check_round(self, &now).await?;
         self.foreign_holds.retain(|key| now.holds.contains_key(key));
         self.announced = Announced::default();
+        self.prices.forget_earlier_rules();
         self.sales.clone_from(&now.sales);
         self.before = now;
         Ok(())
@@ -161,6 +171,9 @@ impl<'a> World<'a> {
     /// Makes a booking from a response available to the round's later actions.
     pub(super) fn record(&mut self, buyer: usize, booking: Booking) -> Result<Sale> {
         let sale = self.sale(buyer, booking)?;
+        if self.sales.iter().all(|known| known.booking.id != sale.booking.id) {
+            self.prices.check_new(&sale.booking).context(prices::INVARIANT)?;
+        }
         self.sales.retain(|known| known.booking.id != sale.booking.id);
         self.sales.push(sale.clone());
         Ok(sale)
