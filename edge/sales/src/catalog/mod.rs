@@ -23,6 +23,7 @@ pub mod refund_policy;
 pub mod retention;
 pub mod schedule_classes;
 pub mod seat_labels;
+pub(crate) mod seating;
 mod show_routes;
 pub mod shows;
 pub mod spelling;

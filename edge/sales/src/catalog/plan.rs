@@ -35,6 +35,15 @@ pub struct ChangePlan {
     retimings: Vec<ChangedTimes>,
     /// The new name of each renamed zone.
     zone_mapping: BTreeMap<String, String>,
+    /// The seasons of this date that cannot be sold with its new layout.
+    pub paused_seasons: Vec<PausedSeason>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub struct PausedSeason {
+    pub(crate) id: String,
+    pub(crate) title: String,
+    pub(crate) reason: String,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -104,6 +113,7 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
             allocations: allocations.collect(),
             retimings: retimings.collect(),
             zone_mapping: zones.collect(),
+            paused_seasons: Vec::new(),
         }
     }
 }

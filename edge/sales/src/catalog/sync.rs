@@ -102,7 +102,10 @@ async fn write(
     trip: &pb::GetTripResponse,
     offer: Option<&Offer>,
 ) -> Result<bool> {
-    let terms = Terms::new(trip, offer.unwrap_or(&show.terms.offer()));
+    let mut terms = Terms::new(trip, offer.unwrap_or(&show.terms.offer()));
+    if show.terms.describe(trip) {
+        terms.published_incarnation = show.terms.published_incarnation;
+    }
     let state = if trip.cancelled {
         TripState::Cancelled
     } else if terms.zones.len() < trip.zones.len() {

@@ -1,4 +1,4 @@
-//! A season's dates, and each date's share of its price.
+//! A season's dates, each date's share of its price, and whether they can be sold together.
 
 use std::sync::Arc;
 
@@ -14,6 +14,8 @@ use utoipa::ToSchema;
 
 use super::{Fare, Fares, Places};
 use crate::app::App;
+use crate::catalog::plan::PausedSeason;
+use crate::catalog::seating::SeatingHash;
 use crate::catalog::shows::Show;
 use crate::payments::amounts::Chargeable;
 
@@ -29,10 +31,59 @@ row!(Season: id, tenant_id, title, currency, terms);
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Terms {
     /// In the order of their start.
-    pub(crate) show_ids: Vec<String>,
+    pub(crate) dates: Vec<ShowRef>,
     pub(crate) prices: Vec<SeasonPrice>,
+    /// What the dates had when the season was added.
+    seating: Option<SeatingHash>,
 }
 stored_as!(Terms, String, to_json, from_json);
+
+impl Terms {
+    pub(crate) fn new(shows: &[Show], prices: Vec<SeasonPrice>) -> Self {
+        let date = |show: &Show| ShowRef {
+            id: show.id.clone(),
+            incarnation: show.terms.published_incarnation,
+        };
+        let seating = shows.first().and_then(|show| show.terms.seating);
+        Self { dates: shows.iter().map(date).collect(), prices, seating }
+    }
+}
+
+/// A show's id is derived from that of its trip, which a later trip can have too.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ShowRef {
+    id: String,
+    /// The show's `published_incarnation`.
+    incarnation: Option<u64>,
+}
+
+/// Why the remaining dates cannot be sold together.
+#[derive(Serialize, ToSchema)]
+#[schema(as = SeasonPause)]
+pub(crate) struct Pause {
+    reason: String,
+    /// The dates that cause it.
+    show_ids: Vec<String>,
+}
+
+/// What a season depends on in the layout of a date.
+struct DateLayout<'a> {
+    show_id: &'a str,
+    seating: Option<SeatingHash>,
+    zones: Vec<&'a str>,
+}
+
+impl<'a> DateLayout<'a> {
+    fn of_show(show: &'a Show) -> Self {
+        let zones = show.terms.zones.iter().map(|zone| zone.name.as_str()).collect();
+        Self { show_id: &show.id, seating: show.terms.seating, zones }
+    }
+
+    fn new(show: &'a Show, layout: &'a pb::Layout) -> Self {
+        let zones = layout.zones.iter().map(|zone| zone.name.as_str()).collect();
+        Self { show_id: &show.id, seating: Some(SeatingHash::of_layout(layout)), zones }
+    }
+}
 
 /// The price of one place in a zone, in minor units.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
@@ -54,7 +105,7 @@ impl SeasonDate {
     pub(crate) fn share(&self, config: &Config, price: &SeasonPrice) -> i64 {
         let Season { currency, terms, .. } = &*self.season;
         let chargeable = Chargeable::or_any(config, currency);
-        chargeable.share(price.amount.into(), self.position, terms.show_ids.len())
+        chargeable.share(price.amount.into(), self.position, terms.dates.len())
     }
 
     pub(crate) fn fares(&self, config: &Config, places: &[Places<'_>]) -> Result<Fares> {
@@ -86,21 +137,55 @@ impl Season {
         app: &App,
     ) -> Result<Vec<(SeasonDate, Arc<Show>)>> {
         let mut dates = Vec::new();
-        for (position, id) in self.terms.show_ids.iter().enumerate() {
-            let show = match app.shows.get(id).await {
+        for (position, date) in self.terms.dates.iter().enumerate() {
+            let show = match app.shows.get(&date.id).await {
                 // Retention has deleted it.
                 Err(error) if error.code == Code::NOT_FOUND => continue,
                 show => show?,
             };
-            if show.sells_from(0) && show.terms.currency == self.currency {
+            let is_same_trip = show.terms.published_incarnation == date.incarnation;
+            if is_same_trip && show.sells_from(0) && show.terms.currency == self.currency {
                 dates.push((SeasonDate { season: self.clone(), position }, show));
             }
         }
         Ok(dates)
     }
 
-    /// Runs a call about these of its trips. Defines the season again if the cluster lacks it,
-    /// as after a restore.
+    /// Like [`Self::remaining`], but fails unless they can be sold together.
+    pub(crate) async fn on_sale(
+        self: &Arc<Self>,
+        app: &App,
+    ) -> Result<Vec<(SeasonDate, Arc<Show>)>> {
+        let remaining = self.remaining(app).await?;
+        let Some(Pause { reason, .. }) = self.pause(&remaining) else { return Ok(remaining) };
+        let message = format!("the season is not on sale at present: {reason}");
+        Err(Code::from(pb::Code::NotSupported).error(message))
+    }
+
+    /// Lasts until the dates that cause it get their layout back, or go off sale.
+    pub(crate) fn pause(&self, remaining: &[(SeasonDate, Arc<Show>)]) -> Option<Pause> {
+        self.pause_with(&Vec::from_iter(
+            remaining.iter().map(|(_, show)| DateLayout::of_show(show)),
+        ))
+    }
+
+    fn pause_with(&self, dates: &[DateLayout<'_>]) -> Option<Pause> {
+        let first = dates.first()?;
+        let usual = dates.iter().find(|it| it.seating == self.terms.seating).unwrap_or(first);
+        let others = dates.iter().filter(|it| it.seating != usual.seating);
+        let show_ids = Vec::from_iter(others.map(|it| it.show_id.to_owned()));
+        if !show_ids.is_empty() {
+            let reason = "its dates have different seats or zones".to_owned();
+            return Some(Pause { reason, show_ids });
+        }
+        let is_priced = |zone: &str| self.terms.prices.iter().any(|price| price.zone == zone);
+        let zone = first.zones.iter().find(|&&zone| !is_priced(zone))?;
+        let show_ids = dates.iter().map(|it| it.show_id.to_owned()).collect();
+        Some(Pause { reason: format!("it has no price for the zone {zone}"), show_ids })
+    }
+
+    /// Runs a call about these of its trips. Defines the season again if the cluster lacks it, as
+    /// after a restore, or lacks a date that was off sale at that time.
     pub(crate) async fn call<'a, T, F>(
         &self,
         app: &'a App,
@@ -111,7 +196,7 @@ impl Season {
         F: Future<Output = Result<T, client_sdk::Error>>,
     {
         match app.cluster.call_on_all(trips, &call).await {
-            Err(error) if error.is(pb::Code::UnknownSeason) => self.define(app, trips).await?,
+            Err(error) if is_outdated(&error) => self.define(app, trips).await?,
             result => return result,
         }
         app.cluster.call_on_all(trips, &call).await
@@ -122,4 +207,38 @@ impl Season {
         let name = self.name();
         app.cluster.call_on_all(trips, |client| client.set_season(&name, trips)).await
     }
+}
+
+/// Whether the cluster's copy of a season is missing, or lacks one of the trips.
+fn is_outdated(error: &Error) -> bool {
+    let field = error.details.get("field").and_then(|field| field.as_str());
+    error.is(pb::Code::UnknownSeason) || field == Some("trip_ids")
+}
+
+/// The seasons of the show that could not be sold if it had this layout.
+#[base::boxed]
+pub async fn paused_seasons(
+    app: &App,
+    show: &Show,
+    layout: &pb::Layout,
+) -> Result<Vec<PausedSeason>> {
+    let select = "SELECT * FROM seasons WHERE tenant_id = $1 ORDER BY listed_until, id";
+    let mut seasons: Vec<Season> = sql!(select, show.tenant_id).all(&app.store.reader).await?;
+    seasons.retain(|season| season.terms.dates.iter().any(|date| date.id == show.id));
+    let mut paused = Vec::new();
+    for season in seasons {
+        let season = Arc::new(season);
+        let remaining = season.remaining(app).await?;
+        let mut dates = Vec::from_iter(remaining.iter().map(|(_, it)| DateLayout::of_show(it)));
+        let Some(position) = dates.iter().position(|it| it.show_id == show.id) else { continue };
+        dates[position] = DateLayout::new(show, layout);
+        if let Some(Pause { reason, .. }) = season.pause_with(&dates) {
+            paused.push(PausedSeason {
+                id: season.id.clone(),
+                title: season.title.clone(),
+                reason,
+            });
+        }
+    }
+    Ok(paused)
 }

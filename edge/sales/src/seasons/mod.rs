@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 
 use crate::app::{App, Service};
 use crate::catalog::shows::ShowView;
-use crate::pricing::season::{Season, SeasonPrice, Terms};
+use crate::pricing::season::{Pause, Season, SeasonPrice, Terms};
 
 pub(crate) use self::shop_routes::AvailabilityCache;
 
@@ -40,10 +40,11 @@ impl Season {
             id: self.id.clone(),
             title: self.title.clone(),
             currency: self.currency.clone(),
-            dates: self.terms.show_ids.len(),
+            dates: self.terms.dates.len(),
             full_prices: self.terms.prices.clone(),
             prices: self.terms.prices.iter().map(present).collect(),
             shows,
+            pause: self.pause(&remaining),
         })
     }
 }
@@ -62,4 +63,6 @@ struct SeasonView {
     prices: Vec<SeasonPrice>,
     /// The dates that are still on sale, earliest first.
     shows: Vec<ShowView>,
+    /// Not null while those dates cannot be sold together.
+    pause: Option<Pause>,
 }

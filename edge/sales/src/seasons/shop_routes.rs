@@ -38,7 +38,7 @@ struct SeasonListing {
     title: String,
 }
 
-/// List the seasons whose last show is yet to start, those that end first at the top
+/// List the seasons that are on sale, those that end first at the top
 #[utoipa::path(get, path = "/api/v1/season-tickets", params(Paging),
     responses((status = 200, body = Page<SeasonListing>)))]
 async fn list_season_tickets(
@@ -50,7 +50,8 @@ async fn list_season_tickets(
         paging.select(&app.store, source, "listed_until, id", |it| it.bind(&now)).await?;
     let mut listings = Vec::new();
     for season in std::mem::take(&mut page.data).into_iter().map(Arc::new) {
-        if !season.remaining(&app).await?.is_empty() {
+        let remaining = season.remaining(&app).await?;
+        if !remaining.is_empty() && season.pause(&remaining).is_none() {
             listings.push(SeasonListing { id: season.id.clone(), title: season.title.clone() });
         }
     }
@@ -103,7 +104,7 @@ async fn get_season_availability(
 #[base::boxed]
 async fn read_availability(app: &App, id: &str) -> Result<SeasonAvailability> {
     let season = Season::get(&app.store, id).await?;
-    let remaining = season.remaining(app).await?;
+    let remaining = season.on_sale(app).await?;
     let trips = Vec::from_iter(remaining.iter().map(|(_, show)| show.trip_id.clone()));
     if trips.is_empty() {
         return Err(bookings::departed());
@@ -153,7 +154,7 @@ async fn try_reserve(
     let SeasonTicketRequest { seats, zone, quantity } = body;
     let request = ReserveRequest { seats, zone, quantity, ..ReserveRequest::default() };
     let mut items = Vec::new();
-    for (date, show) in Season::get(&app.store, id).await?.remaining(app).await? {
+    for (date, show) in Season::get(&app.store, id).await?.on_sale(app).await? {
         let mut item = Item::new(show, request.clone())?;
         item.season = Some(date);
         items.push(item);

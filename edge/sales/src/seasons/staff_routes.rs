@@ -20,6 +20,7 @@ use super::{Season, SeasonPrice, SeasonView, Terms};
 use crate::app::{App, Routes};
 use crate::catalog::pricing::{self, Price};
 use crate::catalog::shows::{self, Show};
+use crate::catalog::sync;
 use crate::ids::MAX_BOOKINGS;
 
 /// Per organisation. All share the cluster's room for seasons.
@@ -75,10 +76,8 @@ async fn create_season(
         let message = format!("an organisation has at most {MAX_SEASONS} seasons; delete one");
         return Err(Code::CONFLICT.error(message));
     }
-    let show_ids = shows.iter().map(|show| show.id.clone()).collect();
     let (tenant_id, currency) = (staff.org.id.clone(), shows[0].terms.currency.clone());
-    let season =
-        Season { id, tenant_id, title, currency, terms: Terms { show_ids, prices: body.prices } };
+    let season = Season { id, tenant_id, title, currency, terms: Terms::new(&shows, body.prices) };
     season.define(&app, &Vec::from_iter(shows.iter().map(|show| show.trip_id.clone()))).await?;
 
     let Season { id, tenant_id, title, currency, terms } = &season;
@@ -107,7 +106,12 @@ async fn dates(app: &App, org: &str, ids: &[String]) -> Result<Vec<Show>> {
     }
     let mut shows = Vec::<Show>::new();
     for id in ids {
-        let show = shows::of_org(&app.store, org, id).await?;
+        let mut show = shows::of_org(&app.store, org, id).await?;
+        // An earlier release has written the show.
+        if show.terms.seating.is_none() {
+            sync::run(app, &show.trip_id, None).await?;
+            show = shows::of_org(&app.store, org, id).await?;
+        }
         let first = &shows.first().unwrap_or(&show).terms;
         if !show.sells_from(0) || show.terms.boarding_ends(0).is_none() {
             return invalid(format!("show {id} is not on sale, has begun or has no start time"));
