@@ -1,14 +1,15 @@
 //! Reconciliation after the cluster, the database or both were restored.
 //!
 //! `gateway::history` blocks the trips. For each one, `target.rs` decides which store has the newer
-//! definition, `trip.rs` applies it, and `rebook.rs` gives the paid bookings their places. Every
-//! step is repeatable, so another process can continue after a crash.
+//! definition, `trip.rs` applies it, and `rebook.rs` and `split.rs` give the paid bookings their
+//! places. Every step is repeatable, so another process can continue after a crash.
 
 mod classes;
 mod findings;
 mod obstacles;
 mod rebook;
 mod repair;
+mod split;
 mod target;
 mod trip;
 mod unseen;
@@ -30,6 +31,7 @@ use super::reconcile::{self, Reconciliation};
 use super::unknown;
 use super::{bookings, saga};
 use crate::app::{App, Tasks};
+use crate::catalog::shows;
 
 const POLL_INTERVAL_MS: u64 = 100;
 const RETRY_DELAY: Duration = Duration::from_secs(2);
@@ -87,7 +89,10 @@ async fn release_without_show(
     let mut holds = app.cluster.current().list_holds(request);
     while let Some(hold) = holds.try_next().await? {
         let id = HoldId::from_slice(&hold.hold_id)?;
-        if refunded.contains(&id) && !bookings::exists(&app.store, id).await? {
+        if refunded.contains(&id)
+            && !bookings::exists(&app.store, id).await?
+            && bookings::by_hold(&app.store, &shows::id_of(&hold.trip_id), id).await?.is_none()
+        {
             let trip: TripId = hold.trip_id.parse()?;
             match saga::release_hold(app, &trip, &hold).await {
                 Ok(()) => report.repaired.push(format!("booking {id}: refunded; seats released")),

@@ -21,6 +21,15 @@ pub(super) struct Places {
 }
 
 impl Places {
+    pub(super) fn of_booking(booking: &Booking, legs: Legs) -> Self {
+        Self {
+            seats: booking.seats.clone(),
+            zone: booking.zone.clone().unwrap_or_default(),
+            quantity: booking.quantity,
+            legs,
+        }
+    }
+
     pub(super) fn of_hold(hold: &pb::GetHoldResponse) -> Result<Self> {
         let legs = hold.legs.unwrap_or_default();
         Ok(Self {
@@ -65,28 +74,73 @@ impl<'a> Obstacles<'a> {
         sold_at: u64,
         findings: &mut Findings,
     ) -> Result<()> {
-        let trip = self.trip;
         if places.seats.is_empty() {
             return self.clear_zone(places, findings).await;
         }
         for seat in &places.seats {
-            let owners =
-                match trip.call(|it| it.explain_seat(trip.id, seat, Some(places.legs))).await {
-                    Err(error) if error.is(pb::Code::UnknownSeat) => return Ok(()),
-                    explained => explained?.owners,
-                };
-            for owner in owners.iter().filter(|owner| !owner.hold_id.is_empty()) {
-                let id = HoldId::from_slice(&owner.hold_id)?;
-                match owner.state() {
+            let Some(owners) = self.owners(seat, places.legs).await? else { return Ok(()) };
+            for (id, state, fence) in owners {
+                match state {
                     SeatState::Blocked => self.unblock(id, vec![seat.clone()], 0, findings).await?,
-                    SeatState::Sold => {
-                        self.displace(id, seat, owner.fence < sold_at, findings).await?
+                    SeatState::Sold => self.displace(id, seat, fence < sold_at, findings).await?,
+                    _ => {
+                        self.release(id, findings).await?;
                     }
-                    _ => self.release(id, findings).await?,
                 }
             }
         }
         Ok(())
+    }
+
+    /// Frees seats of unpaid holds on a thawed trip, where each release can cause another offer to
+    /// the waitlist.
+    pub(super) async fn release_holds(
+        &self,
+        all: &[Places],
+        findings: &mut Findings,
+    ) -> Result<()> {
+        let mut has_released = true;
+        while std::mem::take(&mut has_released) {
+            for places in all {
+                for seat in &places.seats {
+                    for (id, state, _) in self.owners(seat, places.legs).await?.unwrap_or_default()
+                    {
+                        if !matches!(state, SeatState::Blocked | SeatState::Sold) {
+                            has_released |= self.release(id, findings).await?;
+                        }
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the trip has these seats, and no hold or block is on them.
+    pub(super) async fn are_free(&self, places: &Places) -> Result<bool> {
+        for seat in &places.seats {
+            if self.owners(seat, places.legs).await?.is_none_or(|owners| !owners.is_empty()) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// The id, state and fence of the holds and blocks on a seat. `None` if the trip lacks it.
+    async fn owners(
+        &self,
+        seat: &str,
+        legs: Legs,
+    ) -> Result<Option<Vec<(HoldId, SeatState, u64)>>> {
+        let trip = self.trip;
+        let owners = match trip.call(|it| it.explain_seat(trip.id, seat, Some(legs))).await {
+            Err(error) if error.is(pb::Code::UnknownSeat) => return Ok(None),
+            explained => explained?.owners,
+        };
+        let mut found = Vec::new();
+        for owner in owners.iter().filter(|owner| !owner.hold_id.is_empty()) {
+            found.push((HoldId::from_slice(&owner.hold_id)?, owner.state(), owner.fence));
+        }
+        Ok(Some(found))
     }
 
     /// Takes the newest unpaid holds first, then blocks, and no more than is needed.
@@ -119,17 +173,18 @@ impl<'a> Obstacles<'a> {
         }
     }
 
-    async fn release(&self, id: HoldId, findings: &mut Findings) -> Result<()> {
+    /// Returns whether a live hold has ended.
+    async fn release(&self, id: HoldId, findings: &mut Findings) -> Result<bool> {
         let trip = self.trip;
         // A split booking is released through its first segment.
         let first = trip.hold(id).await?.and_then(|hold| HoldId::from_slice(&hold.split_of).ok());
         let id = first.unwrap_or(id);
-        if !self.paid.contains_key(&id)
-            && refusal(trip.call(|it| it.release(Release::new(trip.id, id))).await)?.is_none()
-        {
+        let is_released = !self.paid.contains_key(&id)
+            && refusal(trip.call(|it| it.release(Release::new(trip.id, id))).await)?.is_none();
+        if is_released {
             findings.repaired(format!("trip {}: hold {id} had paid places; released", trip.id));
         }
-        Ok(())
+        Ok(is_released)
     }
 
     async fn unblock(
@@ -198,7 +253,7 @@ pub(super) fn without(seats: &[String], others: &[String]) -> Vec<String> {
     seats.iter().filter(|seat| !others.contains(&nfc(seat))).cloned().collect()
 }
 
-fn contains(seats: &[String], seat: &str) -> bool {
+pub(super) fn contains(seats: &[String], seat: &str) -> bool {
     seats.iter().any(|own| own.nfc().eq(seat.nfc()))
 }
 

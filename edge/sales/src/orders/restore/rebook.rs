@@ -64,13 +64,17 @@ impl Rebooking<'_> {
         let mut unseated = Vec::new();
         for booking in paid {
             let Some(places) = self.missing(booking, &read).await? else { continue };
-            let is_booked = match booking.is_split() {
+            let has_places = match booking.is_split() {
                 true => self.clear_segments(booking, &places, sold_at(booking), &read).await?,
                 false => self.book(booking, &places, sold_at(booking), read.closed).await?,
             };
-            if !is_booked {
+            if !has_places {
                 unseated.push((booking, places));
             }
+        }
+        // A closed sale grants no hold.
+        if read.closed {
+            return Ok(());
         }
         unseated.sort_by_key(|(booking, _)| rank(booking));
         for (booking, places) in unseated {
@@ -142,12 +146,7 @@ impl Rebooking<'_> {
         if self.trip.hold(booking.hold()).await?.is_some() {
             return Ok(None);
         }
-        Ok(legs_of(booking, read).map(|legs| Places {
-            seats: booking.seats.clone(),
-            zone: booking.zone.clone().unwrap_or_default(),
-            quantity: booking.quantity,
-            legs,
-        }))
+        Ok(legs_of(booking, read).map(|legs| Places::of_booking(booking, legs)))
     }
 
     /// Returns whether the booking has its places.
@@ -169,8 +168,8 @@ impl Rebooking<'_> {
         Ok(self.grant(booking, hold).await?.is_none())
     }
 
-    /// The seats of a split booking cannot be held by name. This frees them for [`split_again`],
-    /// or blocks them if the sale is closed. Returns whether they are blocked.
+    /// The seats of a split booking cannot be held by name. This frees them for `split.rs`, or
+    /// blocks them if the sale is closed. Returns whether that has succeeded.
     async fn clear_segments(
         &mut self,
         booking: &Booking,
@@ -179,14 +178,16 @@ impl Rebooking<'_> {
         read: &pb::GetTripResponse,
     ) -> Result<bool> {
         let Some(segments) = segments(booking, whole, read) else { return Ok(false) };
-        let mut is_blocked = read.closed;
+        let mut has_all = true;
         for places in &segments {
-            match read.closed {
-                true => is_blocked &= self.block(booking, places, sold_at).await?,
-                false => self.obstacles.clear(places, sold_at, self.findings).await?,
+            if read.closed {
+                has_all &= self.block(booking, places, sold_at).await?;
+            } else {
+                self.obstacles.clear(places, sold_at, self.findings).await?;
+                has_all &= self.obstacles.are_free(places).await?;
             }
         }
-        Ok(is_blocked)
+        Ok(has_all)
     }
 
     /// A closed sale grants no hold, so a block keeps the places for the tickets.
@@ -261,25 +262,8 @@ impl Rebooking<'_> {
     }
 }
 
-/// Books seats with changes for a paid split booking that still has none. The trip must be on sale
-/// again, because the batch that holds on a frozen trip cannot ask for them.
-pub(super) async fn split_again(trip: Trip<'_>, booking: &Booking) -> Result<()> {
-    let (id, read) = (booking.hold(), trip.read(TripView::default()).await?);
-    let Some(legs) = legs_of(booking, &read) else { return Ok(()) };
-    let Some(hold) = other_seats(trip, booking, legs)? else { return Ok(()) };
-    if trip.hold(id).await?.is_some() {
-        return Ok(());
-    }
-    let hold = in_class(hold, booking, &read).split_seats(true);
-    let hold = hold.after_departure(true).override_rules(true);
-    if refusal(trip.call(|client| client.send(hold)).await)?.is_none() {
-        refusal(trip.call(|client| client.confirm(confirm(trip, id))).await)?;
-    }
-    record_fence(trip, booking).await
-}
-
 /// The booking's ride, if the trip serves its stops.
-fn legs_of(booking: &Booking, trip: &pb::GetTripResponse) -> Option<Legs> {
+pub(super) fn legs_of(booking: &Booking, trip: &pb::GetTripResponse) -> Option<Legs> {
     let from = find_stop(trip, &booking.ride.origin.name, booking.from_stop)?;
     Legs::new(from, find_stop(trip, &booking.ride.destination.name, booking.to_stop)?).ok()
 }
@@ -290,7 +274,11 @@ fn find_stop(trip: &pb::GetTripResponse, name: &str, former: u16) -> Option<u16>
 }
 
 /// `None` if the trip lacks the stop of a change.
-fn segments(booking: &Booking, whole: &Places, trip: &pb::GetTripResponse) -> Option<Vec<Places>> {
+pub(super) fn segments(
+    booking: &Booking,
+    whole: &Places,
+    trip: &pb::GetTripResponse,
+) -> Option<Vec<Places>> {
     let part = |seats: &[String], from, to| {
         let legs = Legs::new(from, to).ok()?;
         Some(Places { seats: seats.to_vec(), zone: whole.zone.clone(), legs, ..*whole })
@@ -306,7 +294,11 @@ fn segments(booking: &Booking, whole: &Places, trip: &pb::GetTripResponse) -> Op
 }
 
 /// The best seats in the zone of the dearest ticket, if the booking is owed any.
-fn other_seats(trip: Trip<'_>, booking: &Booking, legs: Legs) -> Result<Option<HoldWith>> {
+pub(super) fn other_seats(
+    trip: Trip<'_>,
+    booking: &Booking,
+    legs: Legs,
+) -> Result<Option<HoldWith>> {
     // A late payment may never have had its seats.
     let is_owed = booking.status != BookingStatus::Confirming && !booking.seats.is_empty();
     let dearest = tickets::issue(booking).into_iter().max_by_key(|ticket| ticket.price);
@@ -318,14 +310,14 @@ fn other_seats(trip: Trip<'_>, booking: &Booking, legs: Legs) -> Result<Option<H
 }
 
 /// Counts the hold against the booking's class, even above its limit.
-fn in_class(hold: HoldWith, booking: &Booking, trip: &pb::GetTripResponse) -> HoldWith {
+pub(super) fn in_class(hold: HoldWith, booking: &Booking, trip: &pb::GetTripResponse) -> HoldWith {
     match trip.classes.iter().find(|class| Some(&class.name) == booking.fare_class.as_ref()) {
         Some(class) => hold.fare_class(&class.name).override_rules(true),
         None => hold,
     }
 }
 
-async fn record_fence(trip: Trip<'_>, booking: &Booking) -> Result<()> {
+pub(super) async fn record_fence(trip: Trip<'_>, booking: &Booking) -> Result<()> {
     if let Some(hold) = trip.hold(booking.hold()).await? {
         // A repeated reserve releases a hold whose fence it does not know. Other seats are no
         // new claim on the booked ones, which a repair after a crash would take back.
@@ -342,7 +334,7 @@ async fn record_fence(trip: Trip<'_>, booking: &Booking) -> Result<()> {
     Ok(())
 }
 
-fn confirm(trip: Trip<'_>, id: HoldId) -> Confirm {
+pub(super) fn confirm(trip: Trip<'_>, id: HoldId) -> Confirm {
     Confirm { id: Some(new_command_id()), ..Confirm::new(trip.id, id).late(LatePolicy::Reacquire) }
 }
 
@@ -355,7 +347,7 @@ async fn fences(trip: Trip<'_>, show: &Show) -> Result<HashMap<HoldId, u64>> {
 }
 
 /// When the payment of each booking began.
-async fn payment_times(trip: Trip<'_>, show: &Show) -> Result<HashMap<HoldId, i64>> {
+pub(super) async fn payment_times(trip: Trip<'_>, show: &Show) -> Result<HashMap<HoldId, i64>> {
     let select = "SELECT b.id, COALESCE(p.created_at, b.created_at) FROM bookings b
         LEFT JOIN payments p ON p.id = b.payment_id WHERE b.show_id = $1";
     let rows: Vec<(String, i64)> = sql!(select, show.id).all(&trip.app.store.reader).await?;

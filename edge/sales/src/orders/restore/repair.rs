@@ -18,6 +18,7 @@ use gateway::history::blocked;
 use super::findings::Findings;
 use super::obstacles::Obstacles;
 use super::rebook::{self, Rebooking};
+use super::split;
 use super::target::{Decision, Evidence, Target};
 use super::trip::{self, Trip, refusal};
 use super::unseen::Changes;
@@ -132,9 +133,10 @@ impl Repair<'_> {
         }
         app.hooks()?.trip_restored(&self.show, target.incarnation).await?;
         if needs_repair {
-            trip.resume_sale(wanted, self.findings).await?;
+            trip.restore_times_and_channels(wanted, self.findings).await?;
+            Box::pin(self.rebook_split_rides(wanted)).await?;
+            trip.resume_sale(wanted).await?;
             crash::point("sale_resumed");
-            Box::pin(self.split_again()).await?;
         }
         catalog::run(app, trip.id, None).await?;
         if !is_intact {
@@ -230,14 +232,20 @@ impl Repair<'_> {
         Rebooking { trip, target, obstacles, findings: self.findings }.run(&self.show, &live).await
     }
 
-    async fn split_again(&self) -> Result<()> {
-        for row in self.compare().await?.lacking {
-            let was_cancelled = self.unseen.cancelled.contains_key(&row.hold());
-            if row.is_split() && !row.is_unpaid() && !was_cancelled {
-                rebook::split_again(self.trip, &row).await?;
-            }
+    /// This thaws the trip, so the parties that have left its waitlist must have been removed.
+    async fn rebook_split_rides(&mut self, wanted: &Definition) -> Result<()> {
+        let mut rows = self.bookings().await?;
+        rows.retain(|row| self.is_paid(row));
+        if !rows.iter().any(Booking::is_split) {
+            return Ok(());
         }
-        Ok(())
+        let mut lost = self.compare().await?.lacking;
+        lost.retain(|row| {
+            row.is_split() && !row.is_unpaid() && !self.unseen.cancelled.contains_key(&row.hold())
+        });
+        let obstacles = Obstacles::new(self.trip, &Vec::from_iter(&rows));
+        let rules = wanted.trip.rules.unwrap_or_default();
+        split::rebook(self.trip, (&self.show, rules), lost, &obstacles, self.findings).await
     }
 
     /// A backup is not atomic across shards, so a bundle may lack parts, and trips are repaired one

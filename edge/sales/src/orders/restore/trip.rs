@@ -98,21 +98,16 @@ impl<'a> Trip<'a> {
         self.call(|client| client.set_sale(freeze)).await?;
         let trip = self.read(TripView::default()).await?;
         if !trip.frozen {
-            self.set_sale(SaleAction::Freeze).await?;
+            self.freeze().await?;
         }
         let rules = pb::SaleRules {
-            sale_opens_at_ms: 0,
-            sale_closes_at_ms: 0,
-            max_seats_per_buyer: 0,
-            max_seats_per_hold: 0,
             close_at_departure: false,
             close_offset_ms: 0,
             entitlements: 0,
             companion_needs_accessible: false,
-            archive_after_ms: 0,
             whole_units: false,
             no_single_gaps: false,
-            ..trip.rules.unwrap_or_default()
+            ..without_limits(trip.rules.unwrap_or_default())
         };
         self.update(pb::TripUpdate { rules: Some(rules), ..Default::default() }).await?;
         for channel in trip.channels {
@@ -122,6 +117,17 @@ impl<'a> Trip<'a> {
         self.lift_class_limits(&trip.classes).await?;
         crash::point("sale_suspended");
         Ok(())
+    }
+
+    pub(super) async fn freeze(self) -> Result<()> {
+        self.set_sale(SaleAction::Freeze).await
+    }
+
+    /// The waitlist gets offers from then on, so the rules that protect seats apply again.
+    pub(super) async fn thaw_without_limits(self, wanted: pb::SaleRules) -> Result<()> {
+        let rules = Some(without_limits(wanted));
+        self.update(pb::TripUpdate { rules, ..Default::default() }).await?;
+        self.set_sale(SaleAction::Thaw).await
     }
 
     /// Repeats lost changes of the stops and the layout.
@@ -151,7 +157,7 @@ impl<'a> Trip<'a> {
         Ok(())
     }
 
-    pub(super) async fn resume_sale(
+    pub(super) async fn restore_times_and_channels(
         self,
         wanted: &Definition,
         findings: &mut Findings,
@@ -178,11 +184,16 @@ impl<'a> Trip<'a> {
                 findings.unresolved(format!("trip {id}: set the channel {name} again: {error}"));
             }
         }
+        Ok(())
+    }
+
+    pub(super) async fn resume_sale(self, wanted: &Definition) -> Result<()> {
+        let (present, trip) = (self.read(TripView::default()).await?, &wanted.trip);
         self.update(pb::TripUpdate {
             title: Some(trip.title.clone()),
             rules: trip.rules,
             source: Some(trip.source),
-            source_key: Some(trip.source_key.clone()).filter(|key| *key != present.trip.source_key),
+            source_key: Some(trip.source_key.clone()).filter(|key| *key != present.source_key),
             ..Default::default()
         })
         .await?;
@@ -208,6 +219,18 @@ impl<'a> Trip<'a> {
 
     async fn set_sale(self, action: SaleAction) -> Result<()> {
         self.call(|client| client.set_sale(SetSale::new(self.id, action))).await.map(drop)
+    }
+}
+
+/// Lifts the times of the sale and the limits on its size.
+fn without_limits(rules: pb::SaleRules) -> pb::SaleRules {
+    pb::SaleRules {
+        sale_opens_at_ms: 0,
+        sale_closes_at_ms: 0,
+        max_seats_per_buyer: 0,
+        max_seats_per_hold: 0,
+        archive_after_ms: 0,
+        ..rules
     }
 }
 
