@@ -85,6 +85,11 @@ pub struct Retiming {
 impl SeatMap {
     /// Plans an update without applying it.
     pub fn preview(&self, update: &Update) -> Result<UpdatePreview<'_>, Refusal> {
+        let update = &mut update.clone();
+        // Admission does the same to the update itself.
+        if !self.is_v4() {
+            update.remove_geometry();
+        }
         if update.needs_v4() && !self.is_v4() {
             let cause = "the update needs cluster version 4; upgrade and start every node";
             return Err(RejectionCode::InvalidArgument.because(cause));

@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::command::CommandBody;
 use super::limits::MAX_GEOMETRY_BYTES;
-use super::manage::Manage;
+use super::manage::{Manage, Update};
 use super::open::Open;
 use super::options::InvalidOption;
 
@@ -56,14 +56,7 @@ impl CommandBody {
             Self::Open(open) => open,
             Self::Manage(manage) => match &mut **manage {
                 Manage::Open(open, _) | Manage::OpenDetailed(open, ..) => open,
-                Manage::Update(update) => {
-                    let Some(layout) = update.layout.take_if(|one| one.geometry().is_some()) else {
-                        return false;
-                    };
-                    update.layout =
-                        Some(Arc::new(Arc::unwrap_or_clone(layout).with_geometry(None)));
-                    return true;
-                }
+                Manage::Update(update) => return update.remove_geometry(),
                 _ => return false,
             },
             _ => return false,
@@ -71,5 +64,16 @@ impl CommandBody {
         let had_geometry = open.layout.geometry().is_some();
         *open = without_geometry(open);
         had_geometry
+    }
+}
+
+impl Update {
+    /// Returns whether its layout had geometry.
+    pub(crate) fn remove_geometry(&mut self) -> bool {
+        let Some(layout) = self.layout.take_if(|one| one.geometry().is_some()) else {
+            return false;
+        };
+        self.layout = Some(Arc::new(Arc::unwrap_or_clone(layout).with_geometry(None)));
+        true
     }
 }
