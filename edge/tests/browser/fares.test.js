@@ -21,6 +21,15 @@ function newTrip(day) {
   return shop.newShow({ trip_id: `org.coach:${day}`, title: `Express ${day}`, layout, stops });
 }
 
+/** A party of two does not fit into the class, and pays the full fare. */
+async function chooseLastSaver(buyer) {
+  await buyer.assertSees("1 left at this price, then €20.00");
+  for (let press = 0; press < 2; press++) await buyer.press("Add a ticket: Standard");
+  await buyer.assertSees("€40.00");
+  await buyer.press("Remove a ticket: Standard");
+  await buyer.audit("class-offer");
+}
+
 test("a buyer gets a class price, a season ticket and a split ride", async (t) => {
   const [owner, session] = [await shop.register(), await shop.register()];
   await shop.api("/orgs", { id: "coach", name: "Coach" }, owner.access_token);
@@ -41,11 +50,7 @@ test("a buyer gets a class price, a season ticket and a split ride", async (t) =
   await staff.assertSees("2 of 2");
 
   const buyer = await visit(t, `/shows/${first.id}`, { session });
-  await buyer.assertSees("1 left at this price, then €20.00");
-  for (let press = 0; press < 2; press++) await buyer.press("Add a ticket: Standard");
-  await buyer.assertSees("€40.00");
-  await buyer.press("Remove a ticket: Standard");
-  await buyer.audit("class-offer");
+  await chooseLastSaver(buyer);
   await buyer.press("Reserve");
   await buyer.pay();
   await buyer.assertSees("€9.99");

@@ -1,6 +1,6 @@
 // Predicts the fare class that the cluster gives each hold under `cheapest_class`.
 
-/** @typedef {{name: string, zone: string | null, places: number}} ClassStock */
+/** @typedef {{name: string, zone?: string | null, places: number}} ClassStock */
 /** A hold as the zone of each of its places. @typedef {string[]} Places */
 
 /** A seating counts a class's places up to this, or to the most seats per hold. */

@@ -242,7 +242,7 @@ export class Connection {
     const model = this.#model;
     const before = this.seating;
     this.seating = seating;
-    for (const { name, zone } of seating.classes) if (zone !== null) this.#zoned.add(name);
+    for (const { name, zone } of seating.classes) if (zone) this.#zoned.add(name);
     model.plan = Plan.of(seating.plan);
     model.availability = seating;
     this.#sync();
