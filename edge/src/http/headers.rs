@@ -23,20 +23,16 @@ const STRIPE_POLICY: &str = "; script-src 'self' https://js.stripe.com https://*
     connect-src 'self' https://api.stripe.com";
 const SWAGGER_POLICY: &str = "; style-src 'self' 'unsafe-inline'";
 
-static FIXED: [(HeaderName, HeaderValue); 2] = [
-    (header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
-    (header::CACHE_CONTROL, HeaderValue::from_static("no-store")),
-];
-
-/// Not sent with scripts and stylesheets, which the policies of their page and host cover.
-static FOR_DOCUMENTS: [(HeaderName, HeaderValue); 4] = [
+static FIXED: [(HeaderName, HeaderValue); 6] = [
     (
         header::STRICT_TRANSPORT_SECURITY,
         HeaderValue::from_static("max-age=31536000; includeSubDomains"),
     ),
+    (header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
     (header::X_FRAME_OPTIONS, HeaderValue::from_static("DENY")),
     (header::X_XSS_PROTECTION, HeaderValue::from_static("1; mode=block")),
     (header::REFERRER_POLICY, HeaderValue::from_static("strict-origin")),
+    (header::CACHE_CONTROL, HeaderValue::from_static("no-store")),
 ];
 
 pub(super) struct SecurityHeaders {
@@ -56,12 +52,9 @@ impl SecurityHeaders {
     }
 
     pub(super) fn apply(&self, route: &str, headers: &mut HeaderMap) {
-        add_missing(headers, &FIXED);
-        let content_type = headers.get(header::CONTENT_TYPE);
-        if content_type.is_some_and(|it| it == "text/javascript" || it == "text/css") {
-            return;
+        for (name, value) in &FIXED {
+            headers.entry(name).or_insert_with(|| value.clone());
         }
-        add_missing(headers, &FOR_DOCUMENTS);
         let policy = match route {
             "/" => self.shop_policy.clone(),
             _ if route.starts_with("/swagger") => self.swagger_policy.clone(),
@@ -71,26 +64,19 @@ impl SecurityHeaders {
     }
 }
 
-fn add_missing(headers: &mut HeaderMap, defaults: &[(HeaderName, HeaderValue)]) {
-    for (name, value) in defaults {
-        headers.entry(name).or_insert_with(|| value.clone());
-    }
-}
-
 /// Opens what the seat picker uses to every site, whatever origins are configured. None of it
 /// depends on cookies.
 pub(super) async fn allow_any_origin(request: Request, next: Next) -> Response {
     if !PICKER_PATHS.iter().any(|prefix| request.uri().path().starts_with(prefix)) {
         return next.run(request).await;
     }
-    let any_origin =
-        [("access-control-allow-origin", "*"), ("cross-origin-resource-policy", "cross-origin")];
+    let any_origin = [
+        ("access-control-allow-origin", "*"),
+        ("access-control-expose-headers", "etag, retry-after, date, idempotent-replayed"),
+        ("cross-origin-resource-policy", "cross-origin"),
+    ];
     if request.method() != Method::OPTIONS {
-        let exposed = request.uri().path().starts_with("/api/").then_some([(
-            "access-control-expose-headers",
-            "etag, retry-after, date, idempotent-replayed",
-        )]);
-        return (any_origin, exposed, next.run(request).await).into_response();
+        return (any_origin, next.run(request).await).into_response();
     }
     let preflight = [
         ("access-control-allow-methods", "GET, PUT"),

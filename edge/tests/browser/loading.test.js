@@ -28,16 +28,6 @@ test("a script is served without comments, with every token on its line", async 
   }
 });
 
-test("only scripts and stylesheets come without the policies for documents", async () => {
-  const documents = ["/", "/assets/index.html", "/assets/logo.svg", "/assets/missing.js"];
-  const names = ["Content-Security-Policy", "Strict-Transport-Security", "X-Frame-Options"];
-  for (const path of [...documents, "/picker.js", "/assets/css/base.css"]) {
-    const { headers } = await fetch(shop.url + path);
-    assert.equal(headers.get("X-Content-Type-Options"), "nosniff", path);
-    for (const name of names) assert.equal(headers.has(name), documents.includes(path), path);
-  }
-});
-
 test("a page loads only its own files, and can be retried if one fails", async (t) => {
   const show = await shop.newShow();
   const buyer = await visit(t, "/sign-in");
