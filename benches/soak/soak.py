@@ -18,6 +18,7 @@ from growth import growth
 from hold_cost import hold_cost
 from moves import move_cost
 from nodes import CLIENT, IDS, Nodes, cluster, wait_for
+from regression import regression
 from security import noisy_tenant, tls_cost
 
 MIB = 1 << 20
@@ -173,13 +174,13 @@ def archiving(binary: Path) -> None:
 
 
 if __name__ == "__main__":
+    own = (rush, consumer, feed_cost, listing, archiving)
     imported = (hold_cost, class_cost, growth, move_cost, backup, tls_cost, noisy_tenant)
     runs: dict[str, Callable[[Path], None]] = {
-        run.__name__.replace("_", "-"): run
-        for run in (rush, consumer, feed_cost, listing, archiving, *imported)
+        run.__name__.replace("_", "-"): run for run in (*own, *imported, regression)
     }
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(runs):
         sys.exit(f"usage: benches/soak/run BINARY [{' | '.join(runs)}]...")
-    for name in sys.argv[2:] or runs:
+    for name in sys.argv[2:] or [name for name in runs if name != "regression"]:
         print(f"== {name}")
         runs[name](Path(sys.argv[1]).resolve())
