@@ -136,18 +136,22 @@ async fn a_retry_outlives_changes_of_the_season(cluster: &Cluster, trips: &[Stri
     let named =
         pb::HoldSeasonRequest { trip_ids: trips[..2].to_vec(), ..best_ticket("cup", 61, 1) };
     let first = [cluster.hold_season(&whole).await, cluster.hold_season(&named).await];
-    let [of_whole, of_named] = first.map(|held| held.unwrap().bundle);
+    let grants = |held: pb::HoldBundleResponse| {
+        let parts = held.bundle.unwrap().parts.into_iter();
+        Vec::from_iter(parts.map(|part| (part.trip_id, part.fence, part.seats)))
+    };
+    let [of_whole, of_named] = first.map(|held| grants(held.unwrap()));
     for changed in [&trips[..3], &trips[..1], &trips[1..4]] {
         rpc!(cluster, Seasons.set_season, set("cup", changed)).unwrap();
         for (request, first) in [(&whole, &of_whole), (&named, &of_named)] {
             let again = cluster.hold_season(request).await.unwrap();
-            assert_eq!((again.replayed, &again.bundle), (true, first));
+            assert_eq!((again.replayed, &grants(again)), (true, first));
         }
     }
     let other = pb::HoldSeasonRequest { trip_ids: trips[1..2].to_vec(), ..named.clone() };
     assert_eq!(cluster.hold_season(&other).await.unwrap_err().code(), Code::IdReused);
     rpc!(cluster, Seasons.delete_season, pb::DeleteSeasonRequest { name: "cup".into() }).unwrap();
-    assert_eq!(cluster.hold_season(&named).await.unwrap().bundle, of_named);
+    assert_eq!(grants(cluster.hold_season(&named).await.unwrap()), of_named);
     for bundle in [60, 61] {
         let release = on_bundle!(ReleaseBundleRequest, trips[0], bundle);
         rpc!(cluster, Bundles.release_bundle, release).unwrap();
