@@ -69,6 +69,7 @@ def test_refund_made_at_the_provider(shop):
 
 def test_booking_cancelled_in_the_cluster(shop):
     order = Order(shop).buy()
+    await_idle(shop)
     # A running edge would refund it as soon as the change feed reports it.
     shop.edge.stop()
     shop.cluster.cli("cancel", order.show["trip_id"], order.owners()[0]["hold"])
