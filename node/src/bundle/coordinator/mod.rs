@@ -4,6 +4,7 @@
 //! number of coordinators may work on one bundle at once, and any of them may stop at any point.
 //! The protocol is described in `docs/adr/0020-the-lead-part-decides-a-bundle.md`.
 
+mod part;
 mod request;
 
 use std::cmp::Reverse;
@@ -20,6 +21,7 @@ use prost::Message as _;
 use proto::code::{Retry, meaning};
 use proto::pb::{self, Code, HoldState, Problem, RunPartResponse};
 
+use self::part::{is_live, is_pinned, mark_of, overall_state, trip_id, was_confirmed};
 use self::request::check_trips;
 pub use self::request::{NewBundle, NewPart};
 
@@ -433,40 +435,6 @@ impl<'a, T: Trips> Bundle<'a, T> {
             },
         })
     }
-}
-
-fn overall_state(parts: &[pb::GetHoldResponse], is_committed: bool) -> HoldState {
-    use HoldState::{Cancelled, Confirmed, Expired, Held, Paying, Released, Unspecified};
-    let has = |state: &HoldState| parts.iter().any(|part| part.state() == *state);
-    if is_committed || has(&Confirmed) || has(&Cancelled) {
-        return if has(&Confirmed) || has(&Paying) { Confirmed } else { Cancelled };
-    }
-    [Released, Expired, Unspecified, Held].into_iter().find(has).unwrap_or(Paying)
-}
-
-fn state(part: &RunPartResponse) -> HoldState {
-    part.hold.as_ref().map(|hold| hold.state()).unwrap_or_default()
-}
-
-fn is_live(part: &RunPartResponse) -> bool {
-    matches!(state(part), HoldState::Held | HoldState::Paying)
-}
-
-fn was_confirmed(part: &RunPartResponse) -> bool {
-    matches!(state(part), HoldState::Confirmed | HoldState::Cancelled)
-}
-
-fn is_pinned(part: &RunPartResponse) -> bool {
-    is_live(part) && mark_of(part).is_ok_and(|mark| mark.stage() != BundleStage::Open)
-}
-
-fn mark_of(part: &RunPartResponse) -> Result<BundleMark, Problem> {
-    let mark = BundleMark::decode(&part.mark[..]).ok().filter(|mark| !mark.lead_trip.is_empty());
-    mark.ok_or_else(|| Problem::new(Code::NotSupported, "the hold is not a part of a bundle"))
-}
-
-fn trip_id(text: &str) -> Result<TripId, Problem> {
-    TripId::new(text).map_err(|why| Problem::new(Code::Internal, why.to_string()))
 }
 
 fn abort_action(cause: Option<&Problem>, failed_to_confirm: bool) -> BundleAction {
