@@ -1,4 +1,4 @@
-# A tag such as v0.2.0 creates a draft release with the archives and their checksums.
+# A tag such as v0.3.0 creates a draft release with the archives and their checksums.
 name: Release
 
 on:
