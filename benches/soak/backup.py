@@ -14,8 +14,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+# .ci/backup runs this file directly.
+sys.path.append(str(Path(__file__).resolve().parents[2] / "testkit/python"))
 import seaweed
-from nodes import CLIENT, IDS, Nodes, cluster, wait_for
+from nodes import IDS, Nodes, cluster, wait_for
+from testkit.ports import free_port
 
 BACKUP, ARCHIVE = "s3://seatgrid/full", "s3://seatgrid/log"
 
@@ -45,7 +48,7 @@ def s3_server() -> Iterator[None]:
     """Runs the S3 server, and points child processes at it."""
     for name in filter(seaweed.is_foreign, list(os.environ)):
         del os.environ[name]
-    with seaweed.s3_server(CLIENT + 30) as variables:
+    with seaweed.s3_server(free_port(range(8))) as variables:
         os.environ.update(variables)
         yield
 

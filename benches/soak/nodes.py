@@ -2,64 +2,46 @@
 
 import contextlib
 import json
-import os
 import shutil
-import ssl
 import subprocess
 import tempfile
-import time
-import urllib.request
+import tomllib
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, ClassVar
+
+from testkit.cluster import OFFSETS, Cluster, Sections
+from testkit.ports import free_port
+from testkit.processes import ROOT
+from testkit.waiting import eventually
 
 IDS = (1, 2, 3)
-CLIENT = int(os.environ.get("SEATGRID_SOAK_PORT", "17400"))
-PEER, ADMIN = CLIENT + 10, CLIENT + 20
-LAYOUTS = Path(__file__).resolve().parents[2] / "samples/layouts"
-SECURE = """
-[tls]
-ca_file = "certs/ca.crt"
-cert_file = "certs/node-{id}.crt"
-key_file = "certs/node-{id}.key"
-[auth]
-enabled = true
-"""
+# Node N listens N above these ports. A run can add nodes 4 to 6.
+CLIENT = free_port([offset + node for offset in OFFSETS.values() for node in range(6)]) - 1
+PEER, ADMIN = CLIENT + OFFSETS["peer"], CLIENT + OFFSETS["admin"]
 
 
-def wait_for(what: str, condition: Callable[[], bool], seconds: float = 180) -> None:
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
-        with contextlib.suppress(OSError):
-            if condition():
-                return
-        time.sleep(0.2)
-    raise TimeoutError(what)
+def wait_for(what: str, condition: Callable[[], bool]) -> None:
+    def attempt() -> None:
+        assert condition(), f"timed out waiting for {what}"
+
+    # Most conditions scrape the nodes that are being measured.
+    eventually(attempt, timeout=180, longest_pause=0.2)
 
 
-class Nodes:
-    def __init__(self, binary: Path, root: Path) -> None:
+class Nodes(Cluster):
+    # Measurements use the defaults of production.
+    defaults: ClassVar[Sections] = {}
+
+    def __init__(self, binary: Path, root: Path, shards: int = 8) -> None:
+        super().__init__(root, len(IDS), shards, binary, CLIENT + 1)
         self.root = root
-        self.command = [
-            str(binary),
-            "--endpoints",
-            ",".join(f"127.0.0.1:{CLIENT + i}" for i in IDS),
-            "--timeout",
-            "30s",
-            "-o",
-            "json",
-        ]
         self.children: list[subprocess.Popen[bytes]] = []
         self.running: dict[int, subprocess.Popen[bytes]] = {}
-        self.tls: ssl.SSLContext | None = None
 
-    def use_tls(self) -> None:
-        """Creates the certificates, and acts as the admin from now on."""
-        self.run("certs init")
-        certs = self.root / "certs"
-        self.command += ["--tls-ca", str(certs / "ca.crt"), "--tls-cert", str(certs / "admin.crt")]
-        self.tls = ssl.create_default_context(cafile=certs / "ca.crt")
-        self.tls.load_cert_chain(certs / "monitor.crt", certs / "monitor.key")
+    @property
+    def command(self) -> list[str]:
+        return [str(self.program), *self.client_flags(), "-ojson"]
 
     def spawn(self, line: str, name: str) -> subprocess.Popen[bytes]:
         """Starts a command that appends to NAME.out and NAME.log."""
@@ -97,26 +79,8 @@ class Nodes:
         self.running[node].kill()
         self.running[node].wait()
 
-    def metric(self, name: str, node: int = 1) -> list[float]:
-        https = urllib.request.HTTPSHandler(context=self.tls)
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), https)
-        scheme = "https" if self.tls else "http"
-        with opener.open(f"{scheme}://127.0.0.1:{ADMIN + node}/metrics", timeout=30) as reply:
-            lines = reply.read().decode().splitlines()
-        return [
-            float(line.split()[-1])
-            for line in lines
-            if line.startswith((f"seatgrid_{name} ", f"seatgrid_{name}{{"))
-        ]
-
     def wait_until_ready(self) -> None:
-        wait_for(
-            "ready nodes",
-            lambda: all(
-                self.metric("ready", i) == [1] and min(self.metric("shard_cluster_version", i)) >= 3
-                for i in IDS
-            ),
-        )
+        wait_for("ready nodes", lambda: all(map(self.is_ready, IDS)))
 
     def disk_bytes(self) -> int:
         du = subprocess.run(["du", "-sB1", self.root / "node-1"], capture_output=True)
@@ -150,18 +114,9 @@ def cluster(
     binary: Path, settings: str = "", *, secure: bool = False, shards: int = 8
 ) -> Iterator[Nodes]:
     """Keeps the data and logs if the run fails."""
-    nodes = Nodes(binary, Path(tempfile.mkdtemp(prefix="seatgrid-soak-")))
-    members = "".join(
-        f'[[cluster.nodes]]\nid = {i}\nclient = "127.0.0.1:{CLIENT + i}"\n'
-        f'peer = "127.0.0.1:{PEER + i}"\nadmin = "127.0.0.1:{ADMIN + i}"\n'
-        for i in IDS
-    )
-    if secure:
-        nodes.use_tls()
-        settings += SECURE
-    section = f'[cluster]\nid = "soak"\nshards = {shards}'
-    (nodes.root / "cluster.toml").write_text(f"{settings}\n{section}\n{members}")
-    shutil.copytree(LAYOUTS, nodes.root, dirs_exist_ok=True)
+    nodes = Nodes(binary, Path(tempfile.mkdtemp(prefix="seatgrid-soak-")), shards)
+    nodes.configure(tomllib.loads(settings), secure)
+    shutil.copytree(ROOT / "samples/layouts", nodes.root, dirs_exist_ok=True)
     try:
         for node in IDS:
             nodes.start(node)

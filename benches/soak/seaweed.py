@@ -6,12 +6,13 @@ Uses `weed` from $SEATGRID_WEED or PATH, or installs it with micromamba.
 import contextlib
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from nodes import wait_for
+from testkit.processes import ROOT, background, run
 
 CREDENTIALS = {"AWS_ACCESS_KEY_ID": "seatgrid", "AWS_SECRET_ACCESS_KEY": "seatgrid-secret"}
 
@@ -19,7 +20,7 @@ CREDENTIALS = {"AWS_ACCESS_KEY_ID": "seatgrid", "AWS_SECRET_ACCESS_KEY": "seatgr
 def weed() -> str:
     if found := os.environ.get("SEATGRID_WEED") or shutil.which("weed"):
         return found
-    prefix = Path(__file__).resolve().parents[2] / "target/seaweedfs"
+    prefix = ROOT / "target/seaweedfs"
     if not (prefix / "bin/weed").exists():
         install = ["micromamba", "create", "-qy", "-p", str(prefix), "-c", "conda-forge"]
         subprocess.run([*install, "seaweedfs"], check=True, stdout=subprocess.DEVNULL)
@@ -40,24 +41,11 @@ def s3_server(first_port: int) -> Iterator[dict[str, str]]:
     flags += [f"-{name}.port.grpc={port + 1}" for name, port in ports.items()]
     flags += ["-ip=127.0.0.1", "-s3", "-s3.port.iceberg=0", "-master.telemetry=false"]
     flags += ["-master.volumeSizeLimitMB=1024", "-volume.max=32", "-volume.minFreeSpace=100MiB"]
-    env = {name: value for name, value in os.environ.items() if not is_foreign(name)} | CREDENTIALS
     with tempfile.TemporaryDirectory(prefix="seatgrid-s3-") as root:
-        log = Path(root, "weed.log")
-        with log.open("wb") as out:
-            command = [weed(), "server", f"-dir={root}", *flags]
-            server = subprocess.Popen(command, cwd=root, env=env, stdout=out, stderr=out)
-        try:
-            wait_for("the S3 server", lambda: "Start Seaweed S3 API Server" in log.read_text(), 90)
-            shell = [weed(), "shell", f"-master=127.0.0.1:{master}.{master + 1}"]
+        log, command = Path(root, "weed.log"), [weed(), "server", f"-dir={root}", *flags]
+        with background(log, *command, env=CREDENTIALS, stop=signal.SIGKILL) as server:
+            server.await_ready(lambda: "Start Seaweed S3 API Server" in server.output())
+            shell = ["shell", f"-master=127.0.0.1:{master}.{master + 1}"]
             shell += [f"-filer=127.0.0.1:{filer}.{filer + 1}"]
-            create = b"s3.bucket.create -name seatgrid\n"
-            subprocess.run(
-                shell, input=create, env=env, check=True, capture_output=True, timeout=90
-            )
+            run(*shell, program=weed(), stdin="s3.bucket.create -name seatgrid\n", env=CREDENTIALS)
             yield CREDENTIALS | {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{s3}"}
-        except TimeoutError as error:
-            error.add_note(log.read_text()[-2000:])
-            raise
-        finally:
-            server.kill()
-            server.wait()

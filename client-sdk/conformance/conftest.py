@@ -49,11 +49,11 @@ def driver(request, drivers):
 
 
 def run_cluster(directory, **settings):
-    cluster = Cluster(os.environ["SEATGRID"], directory, **settings)
+    cluster = Cluster(directory, **settings)
     try:
         yield cluster
     finally:
-        cluster.stop()
+        cluster.close()
 
 
 @pytest.fixture(scope="session")

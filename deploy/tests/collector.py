@@ -11,7 +11,8 @@ from pathlib import Path
 
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
-from harness import background, until
+from harness import until
+from testkit.processes import background
 
 PORT = 4317
 

@@ -1,14 +1,16 @@
 """Nodes and an edge on loopback, which a test can kill, reconfigure and restore one by one."""
 
-import json
-import ssl
+import tomllib
 from contextlib import ExitStack
 from pathlib import Path
 from subprocess import Popen
 
-from harness import LAYOUT, SEATGRID, Json, background, http, run, until
+from harness import LAYOUT, SEATGRID, Json, run, until
 from hosts import SLOW_RAFT
 from monitoring import Prometheus
+from testkit.cluster import Cluster
+from testkit.processes import background
+from testkit.web import http
 
 HOST = "127.0.0.1"
 SHOP = f"http://{HOST}:8080"
@@ -20,31 +22,23 @@ class Deployment:
         self.processes: dict[str, Popen[bytes]] = {}
         self.config = directory / "cluster.toml"
         self.ids: list[int] = []
-        self.env = {"SEATGRID_RESERVE_MIB": "0", "SEATGRID_WORKERS": "1"}
-        self.tls: ssl.SSLContext | None = None
-        self.scheme = "http"
+        self.env = {"SEATGRID_WORKERS": "1"}
 
-    def start_cluster(self, nodes: int = 1, settings: str = "", tls: bool = False) -> None:
-        self.ids = list(range(1, nodes + 1))
-        text = '[cluster]\nid = "test"\nshards = 1\n'
-        for n in self.ids:
-            text += f'[[cluster.nodes]]\nid = {n}\nclient = "{HOST}:700{n}"\n'
-            text += f'peer = "{HOST}:710{n}"\nadmin = "{HOST}:720{n}"\n'
+    def start_cluster(self, nodes: int = 1, edge: Json | None = None, tls: bool = False) -> None:
+        self.cluster = Cluster(self.directory, nodes, shards=1, port=7001)
+        self.ids = list(self.cluster.nodes)
+        settings = tomllib.loads(SLOW_RAFT) | ({"edge": edge} if edge else {})
+        settings |= {"auth": {"enabled": False}, "storage": {"segment_mib": 1}}
+        self.cluster.configure(settings, secure=tls)
         if tls:
-            self.cli("certs", "init", *(f"--node={n}={HOST}" for n in self.ids))
-            text += '[tls]\nca_file = "certs/ca.crt"\ncert_file = "certs/node-{id}.crt"\n'
-            text += 'key_file = "certs/node-{id}.key"\n'
-            self.tls = ssl.create_default_context(cafile=self.directory / "certs/ca.crt")
-            self.scheme, self.env["SEATGRID_TLS_CA"] = "https", "certs/ca.crt"
-        self.config.write_text(f"{text}{SLOW_RAFT}[storage]\nsegment_mib = 1\n{settings}\n")
-        endpoints = [f"{self.scheme}://{HOST}:700{n}" for n in self.ids]
-        self.env["SEATGRID_ENDPOINTS"] = ",".join(endpoints)
+            self.env["SEATGRID_TLS_CA"] = "certs/ca.crt"
+        self.env["SEATGRID_ENDPOINTS"] = ",".join(self.cluster.endpoints)
         self.start_nodes()
         self.cli("trip", "open", "coach-101", "--layout", LAYOUT)
 
     def start(self, name: str, *command: object) -> None:
         server = background(self.directory / f"{name}.log", *command, env=self.env)
-        self.processes[name] = self.stack.enter_context(server)
+        self.processes[name] = self.stack.enter_context(server).started()
         # A graceful shutdown would wait for what the test has broken.
         self.stack.callback(self.processes[name].kill)
 
@@ -64,8 +58,8 @@ class Deployment:
     def await_nodes(self) -> None:
         def ready() -> None:
             for n in self.ids:
-                metrics = http(f"{self.scheme}://{HOST}:720{n}/metrics", tls=self.tls).splitlines()
-                assert {"seatgrid_ready 1", "seatgrid_metadata_has_leader 1"} <= set(metrics)
+                assert self.cluster.is_ready(n)
+                assert self.cluster.metric("metadata_has_leader", n) == [1]
 
         until(ready)
 
@@ -77,8 +71,7 @@ class Deployment:
             "payments.provider": "sandbox",
             "rate_limits.enabled": False,
         } | (settings or {})
-        lines = [f"{key} = {json.dumps(value)}" for key, value in keys.items()]
-        self.start_cluster(settings="\n".join(["[edge]", *lines]))
+        self.start_cluster(edge=keys)
         self.start_edge()
         self.cli("trip", "publish", "coach-101", "--currency=EUR", "--price=10", *publish_flags)
 
@@ -95,9 +88,9 @@ class Deployment:
         self.start_node(n, "restored")
 
     def monitor(self) -> Prometheus:
-        nodes = [f"{HOST}:720{n}" for n in self.ids]
+        nodes = [self.cluster.address(n, "admin") for n in self.ids]
         jobs: list[Json] = [{"job_name": "seatgrid-node", "static_configs": [{"targets": nodes}]}]
-        if self.tls:
+        if self.cluster.tls:
             jobs[0] |= {"scheme": "https", "tls_config": {"ca_file": "certs/ca.crt"}}
         if "edge" in self.processes:
             edges = [SHOP.removeprefix("http://")]

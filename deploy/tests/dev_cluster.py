@@ -4,12 +4,14 @@ import ssl
 from contextlib import ExitStack
 from pathlib import Path
 
-from harness import SEATGRID, Buyer, background, banner, run
+from harness import SEATGRID, Buyer, banner, run
+from testkit.cluster import Cluster
 
 
 class DevCluster:
     def __init__(self, stack: ExitStack, directory: Path, collector: str) -> None:
-        log, self.data = directory / "dev.log", directory / "data"
+        self.cluster = Cluster(directory, size=3, shards=3, port=7001)
+        self.data, self.certs = directory, self.cluster.certs
         env = {
             "OTEL_EXPORTER_OTLP_ENDPOINT": collector,
             "OTEL_BSP_SCHEDULE_DELAY": "100",
@@ -17,16 +19,13 @@ class DevCluster:
             # Gives the sink metrics a series. No server listens at this address.
             "SEATGRID_EDGE__SINKS__BUS__NATS__SERVERS": "nats://127.0.0.1:1",
         }
-        command = [SEATGRID, "dev", "--secure", "-ojson", "--dir", self.data, "--reserve-mib=0"]
-        stack.enter_context(background(log, *command, env=env))
-        started = banner(log)
+        stack.callback(self.cluster.close)
+        self.cluster.start_dev("--secure", "-ojson", env=env)
+        started = banner(self.cluster.dev.log)
         self.nodes, self.shop = started["nodes"], started["shop"]["url"]
-        self.certs = self.data / "certs"
 
     def cli(self, *words: str) -> str:
-        tls = f"--tls-ca={self.certs}/ca.crt", f"--tls-cert={self.certs}/admin.crt"
-        endpoint = f"--endpoints={self.nodes[0]['endpoint']}"
-        return run(SEATGRID, "--timeout=30s", endpoint, *tls, *words)
+        return run(SEATGRID, *self.cluster.client_flags(), *words)
 
     def buyer(self) -> Buyer:
         return Buyer(self.shop, ssl.create_default_context(cafile=self.certs / "ca.crt"))

@@ -1,89 +1,33 @@
-"""Processes, HTTP calls and a purchase in the shop."""
+"""Commands, and a purchase in the shop."""
 
 import json
 import os
 import ssl
-import subprocess
-import time
 import uuid
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, TypeVar
-from urllib.request import HTTPSHandler, ProxyHandler, Request, build_opener
+
+from testkit import processes
+from testkit.waiting import eventually
+from testkit.web import http
 
 T = TypeVar("T")
 Json = dict[str, Any]
 
-ROOT = Path(__file__).parents[2]
+ROOT, SEATGRID = processes.ROOT, processes.BINARY
 DEPLOY = ROOT / "deploy"
 LAYOUT = ROOT / "samples/layouts/coach-50.json"
-SEATGRID = os.environ["SEATGRID"]
 TOOLS = Path(os.environ["DEPLOY_TOOLS"])
-DEADLINE_S = 90
-NOBODY = 65534
-AS_NOBODY = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
 
 
 def run(*command: object, env: Mapping[str, str] | None = None, cwd: Path | None = None) -> str:
     """Returns the standard output of a command that must succeed."""
-    words = [str(word) for word in command]
-    done = subprocess.run(
-        words, env=os.environ | dict(env or {}), cwd=cwd, capture_output=True, text=True
-    )
-    assert done.returncode == 0, f"{' '.join(words)}\n{done.stdout}{done.stderr}"
-    return done.stdout
-
-
-@contextmanager
-def background(
-    log: Path, *command: object, env: Mapping[str, str] | None = None
-) -> Iterator[subprocess.Popen[bytes]]:
-    """Runs a server in the directory of its log, and prints the end of the log after a failure."""
-    with log.open("ab") as output:
-        process = subprocess.Popen(
-            [str(word) for word in command],
-            env=os.environ | dict(env or {}),
-            cwd=log.parent,
-            stdout=output,
-            stderr=output,
-        )
-    try:
-        yield process
-    except BaseException:
-        print(f"--- {log.name}\n{log.read_text()[-3000:]}")
-        raise
-    finally:
-        process.terminate()
-        try:
-            process.wait(DEADLINE_S)
-        finally:
-            process.kill()
+    return processes.run(*command[1:], program=command[0], env=env, cwd=cwd, timeout=None).stdout
 
 
 def until(attempt: Callable[[], T]) -> T:
-    """Repeats an attempt until it neither fails an assertion nor gets a network error."""
-    deadline = time.monotonic() + DEADLINE_S
-    while True:
-        try:
-            return attempt()
-        except (AssertionError, OSError):
-            if time.monotonic() > deadline:
-                raise
-        time.sleep(0.2)
-
-
-def http(
-    url: str,
-    body: object = None,
-    headers: Mapping[str, str] | None = None,
-    tls: ssl.SSLContext | None = None,
-) -> str:
-    data = None if body is None else json.dumps(body).encode()
-    request = Request(url, data, {"Content-Type": "application/json", **(headers or {})})
-    opener = build_opener(ProxyHandler({}), HTTPSHandler(context=tls))
-    with opener.open(request, timeout=30) as response:
-        return str(response.read().decode())
+    return eventually(attempt, timeout=90, longest_pause=0.2)
 
 
 def banner(log: Path) -> Json:

@@ -5,15 +5,16 @@ temporary one. No image is involved. PostgreSQL and the collector run on the bri
 """
 
 import re
-import shutil
 import ssl
 from collections.abc import Iterable, Mapping
 from contextlib import ExitStack
 from pathlib import Path
 from subprocess import Popen
-from tempfile import TemporaryDirectory
 
-from harness import AS_NOBODY, NOBODY, SEATGRID, background, http, run, until
+from harness import SEATGRID, run, until
+from testkit.postgres import postgres_program, postgres_server
+from testkit.processes import background
+from testkit.web import http
 
 BRIDGE = "10.99.0.254"
 SLOW_RAFT = """
@@ -56,7 +57,7 @@ class Hosts:
         """Starts a server, and returns the command line for further commands on its host."""
         command = self.command(name, args, env, files)
         log = self.directory / name / "log"
-        self.servers[name] = self.stack.enter_context(background(log, *command))
+        self.servers[name] = self.stack.enter_context(background(log, *command)).started()
         return [*command[: command.index(SEATGRID) + 1], "--timeout=30s", "-ojson"]
 
     def command(
@@ -87,18 +88,8 @@ class Hosts:
 
 def start_postgres(stack: ExitStack, host: str, user: str, password: str) -> None:
     """Creates a user and a database of the same name, as PostgreSQL's image does."""
-    programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
-    home = Path(stack.enter_context(TemporaryDirectory()))
-    shutil.chown(home, NOBODY, NOBODY)
-    (home / "password").write_text(password)
-    account = f"--username={user}", "--pwfile=password", "--auth=scram-sha-256"
-    run(*AS_NOBODY, programs / "initdb", "--no-sync", *account, "data", cwd=home)
-    # SCRAM takes seconds in a debug build of the edge.
-    (home / "data/pg_hba.conf").write_text("host all all all password\n")
-    server = programs / "postgres", "-D", "data", "-F", "-h", host, "-k", ""
-    stack.enter_context(background(home / "postgres.log", *AS_NOBODY, *server))
-    create = programs / "createdb", "-h", host, "-U", user, user
-    until(lambda: run(*create, env={"PGPASSWORD": password}))
+    stack.enter_context(postgres_server(host, 5432, user, password))
+    run(postgres_program("createdb"), "-h", host, "-U", user, user, env={"PGPASSWORD": password})
 
 
 def shrunk(config: str) -> str:

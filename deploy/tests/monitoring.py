@@ -9,7 +9,9 @@ from urllib.parse import urlencode
 
 import yaml
 
-from harness import DEPLOY, Json, background, http, until
+from harness import DEPLOY, Json, until
+from testkit.processes import background
+from testkit.web import http
 
 ALERTS = DEPLOY / "monitoring/alerts.yml"
 # The modules that make the alerts fire. They take too long for .ci/run.

@@ -5,7 +5,8 @@ from pathlib import Path
 from string import Template
 
 from deployment import HOST, Deployment
-from harness import DEPLOY, LAYOUT, SEATGRID, http, run, until
+from harness import DEPLOY, LAYOUT, SEATGRID, run, until
+from testkit.web import http
 
 UNITS = DEPLOY / "systemd"
 

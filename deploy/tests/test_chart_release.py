@@ -11,8 +11,10 @@ from pathlib import Path
 import pytest
 
 from chart import Release, render
-from harness import DEPLOY, LAYOUT, ROOT, SEATGRID, Buyer, Json, background, http, run, until
+from harness import DEPLOY, LAYOUT, ROOT, SEATGRID, Buyer, Json, run, until
 from hosts import Hosts
+from testkit.processes import background
+from testkit.web import http
 
 NODES = {n: f"sg-node-{n}.sg-node.shop.svc.cluster.local" for n in (1, 2, 3, 4)}
 NGINX = DEPLOY / "nginx/seatgrid.conf"

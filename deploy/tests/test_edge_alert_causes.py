@@ -12,8 +12,9 @@ from subprocess import PIPE, Popen
 import pytest
 
 from deployment import HOST, SHOP, Deployment
-from harness import Buyer, http, run
+from harness import Buyer, run
 from hosts import start_postgres
+from testkit.web import http
 
 DATABASE = f"postgres://shop:a@{HOST}/shop"
 # No server listens at this address.

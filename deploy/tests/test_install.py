@@ -11,7 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from harness import AS_NOBODY, NOBODY, ROOT, TOOLS, Buyer, background, banner, http, run, until
+from harness import ROOT, TOOLS, Buyer, banner, run, until
+from testkit.postgres import AS_NOBODY, NOBODY
+from testkit.processes import background
+from testkit.web import http
 
 INCLUDE = re.compile(
     r'(?:include(?:_str|_bytes)?!\(\s*(?:concat!\(\s*)?|#\[path = )"([^"]+)"|#\[folder = "([^"]+)"'

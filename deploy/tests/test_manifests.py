@@ -11,8 +11,9 @@ import pytest
 
 from chart import CHART, Release, render
 from collector import Collector
-from harness import DEPLOY, LAYOUT, SEATGRID, Buyer, http, run, until
+from harness import DEPLOY, LAYOUT, SEATGRID, Buyer, run, until
 from hosts import BRIDGE, Hosts, put_on_sale
+from testkit.web import http
 
 NODES = [f"sg-node-{n}.sg-node.shop.svc.cluster.local" for n in (1, 2, 3)]
 # No collector listens at this endpoint, which must not affect sales.

@@ -12,8 +12,9 @@ import yaml
 
 from collector import Collector
 from dev_cluster import DevCluster
-from harness import DEPLOY, ROOT, background, run, until
+from harness import DEPLOY, ROOT, run, until
 from monitoring import ALERTS, CAUSES, NOT_TRIED, rules, values
+from testkit.processes import background
 
 PIPELINE = "seatgrid.v1.Inventory/Pipeline"
 RESERVE = "POST /api/v1/bookings/reserve"

@@ -6,22 +6,23 @@ its lines must appear in order, with any spacing, and `…` matches any text wit
 
 import argparse
 import os
-import random
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 from markdown_it import MarkdownIt
 
-ROOT = Path(__file__).resolve().parents[2]
+sys.path.append(str(Path(__file__).resolve().parents[2] / "testkit/python"))
+from testkit.ports import free_port
+from testkit.processes import ROOT
+
 TIMEOUT_S = 120
 # The client, peer and admin ports of three nodes, and the edge's port.
 PORTS = [7401, 7402, 7403, 7501, 7502, 7503, 7601, 7602, 7603, 8401]
@@ -32,16 +33,6 @@ class Step:
     line: int
     commands: str
     expected: str = ""
-
-
-def free_port_offset() -> int:
-    """Returns an offset that moves all of PORTS to free ports below the ephemeral range."""
-    for offset in random.sample(range(3_000, 20_000), 100):
-        with suppress(OSError), ExitStack() as sockets:
-            for port in PORTS:
-                sockets.enter_context(socket.socket()).bind(("127.0.0.1", port + offset))
-            return offset
-    sys.exit("no free ports")
 
 
 def read_steps(page: Path, port_offset: int) -> list[Step]:
@@ -89,7 +80,7 @@ def run_shell(script: str, directory: Path, env: dict[str, str]) -> str | None:
 
 def run_tutorial(page: Path, programs: dict[str, Path], directory: Path) -> list[str]:
     """Returns the failures, each with the output of its block."""
-    offset = free_port_offset()
+    offset = free_port([port - PORTS[0] for port in PORTS]) - PORTS[0]
     steps = read_steps(page, offset)
     (directory / "samples").symlink_to(ROOT / "samples")
     for name, program in programs.items():

@@ -3,19 +3,15 @@
 import asyncio
 import json
 import os
-import random
 import signal
-import socket
 import sqlite3
-import subprocess
 import sys
 import tempfile
 import time
 import uuid
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from contextlib import AsyncExitStack, asynccontextmanager, closing, contextmanager
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import AsyncExitStack, asynccontextmanager, closing
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -24,12 +20,13 @@ import jwt
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import load_der_private_key
 
+from testkit.cluster import Cluster
+from testkit.ports import free_port
+from testkit.processes import Server, run
+from testkit.waiting import pauses
+
 DEADLINE_S = 120
 ZONE = "Floor"
-# Relative to the first node's port: client, peer and admin ports of three nodes, and the edge.
-NODE_PORTS = [base + node for base in (0, 100, 200) for node in range(3)]
-EDGE_PORT = 3
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("SEATGRID")}
 CONFIG = """[edge]
 listen = "127.0.0.1:{port}"
 endpoints = {endpoints}
@@ -53,10 +50,11 @@ def verdict(met: bool) -> str:
 
 
 async def wait_for(what: str, condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + DEADLINE_S
-    while not condition():
-        check(time.monotonic() < deadline, f"timed out waiting for {what}")
-        await asyncio.sleep(0.1)
+    for pause in pauses(DEADLINE_S):
+        if condition():
+            return
+        await asyncio.sleep(pause)
+    check(condition(), f"timed out waiting for {what}")
 
 
 @dataclass(frozen=True)
@@ -136,59 +134,32 @@ async def deploy(
     node_binary: Path | None = None,
     nodes: int = 3,
     settings: str = "",
-    dev_flags: tuple[str, ...] = (),
+    shards: int = 3,
 ) -> AsyncIterator[Deployment]:
-    port = free_ports()
-    address = f"127.0.0.1:{port + EDGE_PORT}"
-    endpoints = [f"http://127.0.0.1:{port + node}" for node in range(nodes)]
+    port = free_port()
+    address = f"127.0.0.1:{port}"
     async with AsyncExitStack() as stack:
         # Inside the virtual environment, because /tmp may be in memory, where fsync is free.
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=sys.prefix)))
-        config = CONFIG.format(port=port + EDGE_PORT, endpoints=json.dumps(endpoints))
+        cluster = Cluster(directory / "cluster", nodes, shards, node_binary or binary)
+        stack.callback(cluster.close)
+        cluster.start_dev("--no-edge", "--no-samples")
+        config = CONFIG.format(port=port, endpoints=json.dumps(cluster.endpoints))
         (directory / "edge.toml").write_text(config + settings)
+        edge = Server(directory / "edge.log", binary)
+        stack.callback(edge.stop, timeout=DEADLINE_S)
 
-        async def start(program: Path, ready: str, *args: str) -> int:
-            log = directory / f"{args[0]}.log"
-            process = stack.enter_context(running([str(program), *args], log))
-            await wait_for(args[0], lambda: ready in log.read_text() or process.poll() is not None)
-            check(process.poll() is None, log.read_text())
+        async def start_edge() -> int:
+            process = edge.spawn("edge", "--config=edge.toml")
+            await asyncio.to_thread(edge.await_ready, lambda: address in edge.output())
             return process.pid
 
-        flags = "--no-edge", "--no-samples", f"--port={port}", f"--nodes={nodes}"
-        await start(node_binary or binary, endpoints[-1], "dev", *flags, *dev_flags)
-        # Listing trips needs a leader on every shard.
-        ready = ["trip", "list", f"--endpoints={endpoints[0]}", f"--timeout={DEADLINE_S}s"]
-        subprocess.run([binary, *ready], env=ENVIRONMENT, capture_output=True, check=True)
-        start_edge = partial(start, binary, address, "edge", "--config=edge.toml")
         pid = await start_edge()
         create = ["api-key", "create", "bench", "--scope=manage", "--config=edge.toml", "-ojson"]
-        key = json.loads(subprocess.check_output([binary, *create], cwd=directory, env=ENVIRONMENT))
+        key = json.loads(run(*create, program=binary, cwd=directory).stdout)
         database = stack.enter_context(closing(sqlite3.connect(directory / "edge.db", DEADLINE_S)))
         connector = aiohttp.TCPConnector(limit=0, keepalive_timeout=5)
         http = await stack.enter_async_context(aiohttp.ClientSession(connector=connector))
         yield Deployment(
             directory, f"http://{address}", pid, key["key"], database, http, start_edge
         )
-
-
-@contextmanager
-def running(command: list[str], log: Path) -> Iterator[subprocess.Popen[bytes]]:
-    with (
-        log.open("wb") as out,
-        subprocess.Popen(command, cwd=log.parent, env=ENVIRONMENT, stdout=out, stderr=out) as child,
-    ):
-        try:
-            yield child
-        finally:
-            child.send_signal(signal.SIGINT)
-
-
-def free_ports() -> int:
-    for first in random.sample(range(27_000, 32_000), 100):
-        try:
-            for offset in [*NODE_PORTS, EDGE_PORT]:
-                socket.create_server(("127.0.0.1", first + offset)).close()
-        except OSError:
-            continue
-        return first
-    raise BenchmarkError("no free ports")

@@ -82,7 +82,7 @@ def report(shows: int, small: dict[str, float], large: dict[str, float]) -> None
 
 async def main(args: argparse.Namespace) -> None:
     binary, total = args.binary.resolve(), args.shows * 10
-    async with deploy(binary, nodes=1, settings=SETTINGS, dev_flags=("--shards=2",)) as edge:
+    async with deploy(binary, nodes=1, settings=SETTINGS, shards=2) as edge:
         requests, costs = Requests(edge), []
         await requests.prepare()
         edge.database.executescript("PRAGMA cache_size = -262144; PRAGMA synchronous = OFF")

@@ -61,7 +61,7 @@ async def measure(requests: Requests, repeats: int) -> dict[str, float]:
 async def main(args: argparse.Namespace) -> None:
     binary, count = args.binary.resolve(), args.trips * ORDERS_PER_TRIP
     total = count * 10
-    async with deploy(binary, nodes=1, settings=SETTINGS, dev_flags=("--shards=2",)) as edge:
+    async with deploy(binary, nodes=1, settings=SETTINGS, shards=2) as edge:
         requests, costs = Requests(edge), []
         await requests.prepare()
         order = requests.ids["bookings"]

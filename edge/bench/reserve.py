@@ -37,7 +37,7 @@ async def main(args: argparse.Namespace) -> None:
     async with AsyncExitStack() as stack:
         sides = []
         for binary in args.old, args.new:
-            deployment = deploy(binary.resolve(), nodes=1, dev_flags=("--shards=2",))
+            deployment = deploy(binary.resolve(), nodes=1, shards=2)
             edge = await stack.enter_async_context(deployment)
             shows = [await edge.open_show(f"trip-{n}", CAPACITY) for n in range(TRIPS)]
             orders = list(islice(cycle(zip(edge.seed_users(BUYERS), cycle(shows))), args.requests))

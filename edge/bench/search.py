@@ -177,7 +177,7 @@ async def main(args: argparse.Namespace) -> None:
     few, rng = args.days // 10, random.Random(1)
     timetable = Timetable(args.feed, args.first_day, args.days, args.sold)
     days = [args.sold + timedelta(days=n) for n in range(args.days)]
-    options = args.binary, args.node_binary, 1, SETTINGS, ("--shards=2",)
+    options = args.binary, args.node_binary, 1, SETTINGS, 2
     async with deploy(*options) as small, deploy(*options) as large:
         started, counts = time.monotonic(), [await (await new_operator(small)).load(args, "0", few)]
         operator = await new_operator(large)

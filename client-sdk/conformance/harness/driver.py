@@ -8,8 +8,8 @@ import threading
 from concurrent.futures import Future
 from types import SimpleNamespace
 
-from harness.cluster import ENVIRONMENT
 from harness.waiting import DEADLINE_S, until
+from testkit.processes import ENVIRONMENT
 
 _names = (f"n{number}" for number in itertools.count())
 

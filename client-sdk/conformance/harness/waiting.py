@@ -1,15 +1,10 @@
 import time
+from functools import partial
+
+from testkit import waiting
 
 DEADLINE_S = 60
-
-
-def until(condition):
-    """Returns the first true result of `condition`."""
-    deadline = time.monotonic() + DEADLINE_S
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "the condition did not become true"
-        time.sleep(0.02)
-    return result
+until = partial(waiting.until, timeout=DEADLINE_S)
 
 
 def until_committed(condition):

@@ -6,9 +6,9 @@ import uuid
 
 import pytest
 
-from harness.cluster import ENVIRONMENT
 from harness.observer import new_id
 from harness.waiting import DEADLINE_S, until
+from testkit.processes import ENVIRONMENT
 
 
 def test_a_hold_is_paid_confirmed_and_cancelled(client, observer, trip):

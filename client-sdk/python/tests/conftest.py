@@ -1,22 +1,15 @@
 """The conformance suite covers what all SDKs share. These tests cover the rest, on one node."""
 
-import os
 import shutil
-import socket
-import subprocess
 import uuid
+from contextlib import closing
+from functools import partial
 
 import pytest
 
 from seatgrid import Client, Layout, Options
-
-
-def is_free(port):
-    try:
-        socket.create_server(("127.0.0.1", port)).close()
-    except OSError:
-        return False
-    return True
+from testkit.cluster import Cluster
+from testkit.processes import run
 
 
 @pytest.fixture(scope="session")
@@ -24,51 +17,28 @@ def patient():
     return Options(deadline=60, attempt_timeout=20)
 
 
-class Node:
-    ARGUMENTS = ("--config=cluster.toml", "--id=1", "--data-dir=data")
-
-    def __init__(self, directory):
-        first = int(os.getenv("SEATGRID_TEST_PORT", 26_100))
-        client, peer, admin, *_ = (f"127.0.0.1:{n}" for n in range(first, first + 40) if is_free(n))
-        (directory / "cluster.toml").write_text(f"""
-            [cluster]
-            id = "python"
-            shards = 2
-            nodes = [{{ id = 1, client = "{client}", peer = "{peer}", admin = "{admin}" }}]
-            [memory]
-            reserve_mib = 0
-        """)
-        self.directory, self.endpoint = directory, client
-        self.process = self.spawn("node", *self.ARGUMENTS)
-
-    def spawn(self, *arguments):
-        with (self.directory / "node.log").open("a") as log:
-            command = [os.environ["SEATGRID"], *arguments]
-            return subprocess.Popen(command, cwd=self.directory, stdout=log, stderr=log)
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
+class Node(Cluster):
+    @property
+    def endpoint(self):
+        return self.address(1)
 
     def restore(self, backup):
-        self.kill()
-        shutil.rmtree(self.directory / "data")
-        assert self.spawn("backup", "restore", backup, *self.ARGUMENTS).wait() == 0
-        self.process = self.spawn("node", *self.ARGUMENTS)
+        self.close()
+        shutil.rmtree(self.directory / "node-1")
+        run("backup", "restore", backup, *self.node_args(1))
+        self.spawn_node(1)
 
 
 @pytest.fixture(scope="session")
 def node(tmp_path_factory):
-    node = Node(tmp_path_factory.mktemp("node"))
-    yield node
-    node.kill()
+    with closing(Node(tmp_path_factory.mktemp("node"))) as node:
+        node.configure()
+        node.start_nodes()
+        yield node
 
 
 @pytest.fixture(scope="session")
-def endpoint(node, patient):
-    with Client(node.endpoint, options=patient) as probe:
-        # Succeeds once every shard has a leader.
-        probe.delete_group("none")
+def endpoint(node):
     return node.endpoint
 
 
@@ -92,10 +62,4 @@ def trip(client, name):
 @pytest.fixture
 def cli(endpoint):
     """Runs the `seatgrid` command against the test's node."""
-
-    def run(*arguments):
-        command = [os.environ["SEATGRID"], "--endpoints", endpoint, *map(str, arguments)]
-        environment = {name: it for name, it in os.environ.items() if "SEATGRID" not in name}
-        return subprocess.run(command, env=environment, capture_output=True, encoding="utf-8")
-
-    return run
+    return partial(run, "--endpoints", endpoint, status=None)

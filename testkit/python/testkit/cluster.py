@@ -30,7 +30,8 @@ class Cluster:
     """
 
     # Keep the start cheap: a node fills its WAL segments and touches the memory that it reserves.
-    defaults: ClassVar[Sections] = {"storage": {"segment_mib": 1}, "memory": {"reserve_mib": 0}}
+    # A log entry must fit into half a segment, and a request can have 4 MiB.
+    defaults: ClassVar[Sections] = {"storage": {"segment_mib": 10}, "memory": {"reserve_mib": 0}}
     node_flags: tuple[str, ...] = ("--workers=1",)
 
     def __init__(

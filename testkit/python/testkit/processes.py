@@ -66,6 +66,10 @@ class Server:
             )
         return self.process
 
+    def started(self) -> subprocess.Popen[bytes]:
+        assert self.process, "the server was never started"
+        return self.process
+
     def is_running(self) -> bool:
         return self.process is not None and self.process.poll() is None
 

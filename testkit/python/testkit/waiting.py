@@ -10,12 +10,12 @@ T = TypeVar("T")
 DEADLINE_S = 30
 
 
-def pauses(timeout: float) -> Iterator[float]:
-    """Yields the pauses between polls, which grow from 10 to 100 ms, until the timeout."""
+def pauses(timeout: float, longest: float = 0.1) -> Iterator[float]:
+    """Yields the pauses between polls, which grow from 10 ms, until the timeout."""
     deadline, pause = time.monotonic() + timeout, 0.01
     while time.monotonic() < deadline:
         yield pause
-        pause = min(pause * 1.5, 0.1)
+        pause = min(pause * 1.5, longest)
 
 
 def until(
@@ -34,9 +34,11 @@ def until_equal(probe: Callable[[], T], expected: object) -> T:
     return until(probe, lambda value: value == expected)
 
 
-def eventually(attempt: Callable[[], T], timeout: float = DEADLINE_S) -> T:
+def eventually(
+    attempt: Callable[[], T], timeout: float = DEADLINE_S, longest_pause: float = 0.1
+) -> T:
     """Repeats an attempt until it neither fails an assertion nor gets an I/O error."""
-    for pause in pauses(timeout):
+    for pause in pauses(timeout, longest_pause):
         with suppress(AssertionError, OSError):
             return attempt()
         time.sleep(pause)

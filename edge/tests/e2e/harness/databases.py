@@ -1,20 +1,14 @@
 """Scratch SQLite and PostgreSQL databases."""
 
-import os
-import shutil
-import signal
 import sqlite3
-import subprocess
-import tempfile
 from contextlib import closing, contextmanager
-from pathlib import Path
 
 import psycopg
 from psycopg.rows import dict_row
 
 from harness.client import unique
-from harness.processes import free_port
-from harness.waiting import DEADLINE_S, until
+from harness.waiting import DEADLINE_S
+from testkit import postgres
 
 
 class Database:
@@ -78,24 +72,5 @@ class Postgres(Database):
 
 @contextmanager
 def postgres_server():
-    debian = max(Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=None)
-    initdb = shutil.which("initdb") or debian
-    assert initdb, "initdb not found: install PostgreSQL (Debian: apt-get install postgresql)"
-    programs, port = Path(initdb).resolve().parent, free_port()
-    address = "-h", "127.0.0.1", "-p", str(port)
-    with tempfile.TemporaryDirectory(prefix="seatgrid-postgres-") as directory:
-        options = {"cwd": directory, "stdout": subprocess.DEVNULL}
-        if os.geteuid() == 0:  # PostgreSQL does not run as root.
-            options["user"] = "nobody"
-            shutil.chown(directory, "nobody")
-        settings = "-Upostgres", "-Atrust", "-EUTF8", "--no-locale", "--no-sync"
-        subprocess.run([initdb, "-Ddata", *settings], check=True, **options)
-        command = [programs / "postgres", "-Ddata", "-F", "-k", "", "-N200", *address]
-        with subprocess.Popen(command, **options) as server:
-            try:
-                until(
-                    lambda: subprocess.call([programs / "pg_isready", "-qUpostgres", *address]) == 0
-                )
-                yield Postgres(port)
-            finally:
-                server.send_signal(signal.SIGQUIT)
+    with postgres.postgres_server() as port:
+        yield Postgres(port)

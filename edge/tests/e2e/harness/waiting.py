@@ -1,23 +1,11 @@
 """Deadlines, clocks and concurrency."""
 
-import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
-DEADLINE_S = 30
+from testkit.waiting import DEADLINE_S, until, until_equal
 
-
-def until(probe, accept=bool):
-    """Polls `probe` until its value is accepted, and returns that value."""
-    deadline = time.monotonic() + DEADLINE_S
-    while not accept(value := probe()):
-        assert time.monotonic() < deadline, f"timed out; last value: {value!r}"
-        time.sleep(0.05)
-    return value
-
-
-def until_equal(probe, expected):
-    return until(probe, lambda value: value == expected)
+__all__ = ["DEADLINE_S", "concurrently", "from_now", "until", "until_equal"]
 
 
 def concurrently(*calls):
