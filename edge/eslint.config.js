@@ -18,5 +18,5 @@ export default [
       "no-restricted-properties": ["error", ...htmlSinks],
     },
   },
-  { files: ["tests/**", "tools/**", "bench/**"], languageOptions: { globals: globals.node } },
+  { files: ["{tests,testkit,tools,bench}/**"], languageOptions: { globals: globals.node } },
 ];

@@ -1,17 +1,18 @@
 // Runs a one-node cluster for a test file. Clients reach it through a proxy that can lose replies.
 
-import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { promisify } from "node:util";
 
 import { Client } from "seatgrid";
 
-export const run = promisify(execFile);
+import { freePort } from "../../../testkit/node/ports.mjs";
+import { run, seatgrid, Server } from "../../../testkit/node/processes.mjs";
+import { until } from "../../../testkit/node/waiting.mjs";
+
+export { run, until };
 
 /** Generous timeouts, so that a loaded machine causes no retries. */
 export const PATIENT = { deadlineMs: 60_000, attemptTimeoutMs: 20_000, connectTimeoutMs: 20_000 };
@@ -23,14 +24,6 @@ export const COACH = {
     places: [{ seat: `${row}A`, attributes: ["WINDOW"] }, `${row}B`, null, `${row}C`, `${row}D`],
   })),
 };
-
-export async function until(condition) {
-  const deadline = Date.now() + 60_000;
-  while (!(await condition())) {
-    if (Date.now() > deadline) throw new Error(`timed out waiting for ${condition}`);
-    await sleep(20);
-  }
-}
 
 export async function collect(items) {
   const all = [];
@@ -64,82 +57,61 @@ async function startProxy(target) {
   return { server, port, reset, dropReplies: () => (muted = true) };
 }
 
-function spawnNode(binary, dir) {
-  const args = ["--config", "cluster.toml", "--id", "1", "--data-dir", "data"];
-  let [child, exited, log] = [undefined, undefined, ""];
-  const start = () => {
-    child = spawn(binary, ["node", ...args], { cwd: dir, stdio: ["ignore", "ignore", "pipe"] });
-    child.stderr.on("data", (data) => (log += data));
-    exited = once(child, "exit");
-  };
-  const kill = () => (child.kill("SIGKILL"), exited);
-  start();
-  process.on("exit", kill);
-  const restore = async (backup) => {
-    await kill();
-    await rm(join(dir, "data"), { recursive: true });
-    await run(binary, ["backup", "restore", backup, ...args], { cwd: dir });
-    start();
-  };
-  return { kill, restore, log: () => log };
-}
+const SECURITY = `
+  tls.ca_file = "certs/ca.crt"
+  tls.cert_file = "certs/node-{id}.crt"
+  tls.key_file = "certs/node-{id}.key"
+  auth.enabled = true`;
+
+// A small WAL segment is cheap to fill. Half of one must hold the largest request, of 4 MiB.
+const config = (port, endpoint) => `
+  storage.segment_mib = 10
+  memory.reserve_mib = 0
+  [cluster]
+  id = "typescript"
+  shards = 2
+  [[cluster.nodes]]
+  id = 1
+  client = "127.0.0.1:${port}"
+  client_via = "${endpoint}"
+  peer = "127.0.0.1:${port + 1}"
+  admin = "127.0.0.1:${port + 2}"`;
 
 export async function startNode({ secure = false } = {}) {
-  const binary = process.env.SEATGRID;
-  if (!binary) throw new Error("set SEATGRID to the path of the seatgrid binary");
   const dir = await mkdtemp(join(tmpdir(), "seatgrid-typescript-"));
-  const reserved = await Promise.all([listen(), listen(), listen()]);
-  const [client, peer, admin] = reserved.map(({ port }) => `127.0.0.1:${port}`);
-  const proxy = await startProxy(reserved[0].port);
+  const port = await freePort([0, 1, 2]);
+  const proxy = await startProxy(port);
   const endpoint = `127.0.0.1:${proxy.port}`;
-  const file = (name) => join(dir, "certs", name);
-  const security = `
-    [tls]
-    ca_file = "certs/ca.crt"
-    cert_file = "certs/node-{id}.crt"
-    key_file = "certs/node-{id}.key"
-    [auth]
-    enabled = true`;
-  await writeFile(
-    join(dir, "cluster.toml"),
-    `[cluster]
-    id = "typescript"
-    shards = 2
-    [[cluster.nodes]]
-    id = 1
-    client = "${client}"
-    client_via = "${endpoint}"
-    peer = "${peer}"
-    admin = "${admin}"
-    [memory]
-    reserve_mib = 0
-    ${secure ? security : ""}`,
-  );
-  const cli = (...args) => run(binary, args, { cwd: dir });
+  await writeFile(join(dir, "cluster.toml"), (secure ? SECURITY : "") + config(port, endpoint));
+  const cli = (...args) => seatgrid(args, { cwd: dir });
   if (secure) await cli("certs", "init", "--node", "1=127.0.0.1");
-  await Promise.all(reserved.map(({ server }) => once(server.close(), "close")));
-  const { kill, restore, log } = spawnNode(binary, dir);
+  const args = ["--config=cluster.toml", "--id=1", "--data-dir=data"];
+  const spawn = () => new Server(["node", "--workers=1", ...args], { cwd: dir });
+  let node = spawn();
+  const restore = async (backup) => {
+    await node.stop("SIGKILL");
+    await rm(join(dir, "data"), { recursive: true });
+    await cli("backup", "restore", backup, ...args);
+    node = spawn();
+  };
   const stop = async () => {
-    await kill();
+    await node.stop("SIGKILL");
     proxy.reset();
     proxy.server.close();
     await rm(dir, { recursive: true });
   };
+  const file = (name) => join(dir, "certs", name);
   const tls = { caFile: file("ca.crt"), certFile: file("admin.crt"), keyFile: file("admin.key") };
   const open = (options) => Client.connect(endpoint, { ...PATIENT, ...options });
   try {
-    const client = await open(secure ? { tls } : {});
+    const client = await node.ready(() => open(secure ? { tls } : {}));
     // The feed opens once the shards have reached the newest cluster version.
-    const opens = () =>
-      client.deleteGroup("none").then(
-        () => true,
-        () => false,
-      );
-    await until(opens);
+    const opens = () => client.deleteGroup("none").then(() => true);
+    await node.ready(() => opens().catch(() => false));
     const close = () => client.close().then(stop);
     return { client, endpoint, proxy, tls, dir, cli, open, restore, stop: close };
-  } catch (cause) {
+  } catch (error) {
     await stop();
-    throw new Error(`the node did not start:\n${log()}`, { cause });
+    throw error;
   }
 }

@@ -1,46 +1,36 @@
 // A running `seatgrid dev` in a temporary directory. SEATGRID names the binary.
 
 import assert from "node:assert/strict";
-import { execFile, spawn } from "node:child_process";
-import { randomInt, randomUUID } from "node:crypto";
-import { once } from "node:events";
+import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, readdir, rm } from "node:fs/promises";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { parseEnv, promisify } from "node:util";
+import { join } from "node:path";
+import { parseEnv } from "node:util";
 
 import PostalMime from "postal-mime";
 
-export const ROOT = resolve(import.meta.dirname, "../../..");
+import { freePort } from "../../../testkit/node/ports.mjs";
+import { ROOT, Server, seatgrid } from "../../../testkit/node/processes.mjs";
+import { until } from "../../../testkit/node/waiting.mjs";
+
+export { ROOT };
 export const DEADLINE_MS = 30_000;
 export const PASSWORD = "a long test password";
-const BINARY = process.env.SEATGRID ?? join(ROOT, "target/debug/seatgrid");
 
 export class Shop {
   async start(settings) {
     this.dir = await mkdtemp(join(tmpdir(), "seatgrid-browser-"));
-    this.port = await freeNodePort();
+    // A node also listens 100 and 200 above its port.
+    this.port = await freePort([0, 100, 200]);
     const env = {
-      ...process.env,
       SEATGRID_EDGE__TIME_ZONE: "Europe/Berlin",
       SEATGRID_EDGE__RATE_LIMITS__SCALE: "100",
       ...settings,
     };
     const options = { dir: this.dir, port: this.port, "http-port": 0, nodes: 1, shards: 1 };
-    this.process = spawn(BINARY, ["dev", ...flags(options)], { env });
-    let output = "";
-    for (const stream of [this.process.stdout, this.process.stderr]) {
-      stream.on("data", (chunk) => (output += chunk));
-    }
-    await once(this.process, "spawn");
-    this.exited = once(this.process, "exit");
-    await eventually("seatgrid dev to start", () => {
-      assert.equal(this.process.exitCode, null, output);
-      return output.includes("credentials.env");
-    });
+    this.dev = new Server(["dev", ...flags(options)], { env });
+    await this.dev.ready(() => this.dev.output.includes("credentials.env"));
     const credentials = parseEnv(await readFile(join(this.dir, "credentials.env"), "utf8"));
     this.url = credentials.SEATGRID_URL;
     this.apiKey = credentials.SEATGRID_API_KEY;
@@ -50,32 +40,23 @@ export class Shop {
 
   /** Starts an edge without the shop on the same cluster and keys, and uses it from now on. */
   async useGateway() {
-    const listen = `127.0.0.1:${await freeNodePort()}`;
+    const listen = `127.0.0.1:${await freePort()}`;
     const options = flags({ config: join(this.dir, "edge.toml"), listen });
-    const env = { ...process.env, SEATGRID_EDGE__RATE_LIMITS__SCALE: "100" };
-    const child = spawn(BINARY, ["edge", "--gateway-only", ...options], { env, stdio: "ignore" });
-    this.gateway = { child, exited: once(child, "exit") };
+    const env = { SEATGRID_EDGE__RATE_LIMITS__SCALE: "100" };
+    this.gateway = new Server(["edge", "--gateway-only", ...options], { env });
     this.url = `http://${listen}`;
-    await eventually("the gateway to start", async () => {
-      assert.equal(child.exitCode, null);
-      return (await fetch(`${this.url}/readyz`).catch(() => null))?.ok;
-    });
+    await this.gateway.ready(async () => (await fetch(`${this.url}/readyz`).catch(() => null))?.ok);
   }
 
   async stop() {
-    this.gateway?.child.kill();
-    await this.gateway?.exited;
-    if (this.exited) this.process.kill();
-    await this.exited;
+    await this.gateway?.stop("SIGKILL");
+    await this.dev?.stop();
     await rm(this.dir, { recursive: true });
   }
 
   cli(words, options) {
     const endpoints = `http://127.0.0.1:${this.port}`;
-    return promisify(execFile)(BINARY, [
-      ...words,
-      ...flags({ endpoints, timeout: "30s", ...options }),
-    ]);
+    return seatgrid([...words, ...flags({ endpoints, timeout: "30s", ...options })]);
   }
 
   publish(words, prices = { price: "20" }) {
@@ -141,28 +122,10 @@ export function sampleLayout(name) {
   return readFile(join(ROOT, "samples/layouts", name), "utf8");
 }
 
-export async function eventually(what, probe) {
-  for (const deadline = Date.now() + DEADLINE_MS; Date.now() < deadline; await sleep(50)) {
-    const value = await probe();
-    if (value) return value;
-  }
-  assert.fail(`timed out waiting for ${what}`);
+export function eventually(what, probe) {
+  return until(probe, { what, timeoutMs: DEADLINE_MS });
 }
 
 function flags(options) {
   return Object.entries(options).map(([name, value]) => `--${name}=${value}`);
-}
-
-/** A node also listens 100 and 200 above its port. The range is below the ephemeral ports. */
-async function freeNodePort() {
-  const port = randomInt(12_000, 16_000);
-  const free = await Promise.all([port, port + 100, port + 200].map(isFree));
-  return free.every(Boolean) ? port : freeNodePort();
-}
-
-function isFree(port) {
-  return new Promise((resolve) => {
-    const server = createServer().on("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
-  });
 }
