@@ -103,7 +103,8 @@ class Comparison:
                 for received in receivers
                 if received.get("type") in accepting
             ]
-            found += min(attempts, key=len, default=[f"{at}: {verdict} {kind}"])
+            closest = min(attempts, key=len, default=[f"{at}: {verdict} {kind}"])
+            found += closest
         self.active.pop()
         return found
 

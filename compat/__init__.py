@@ -1,0 +1,1 @@
+"""Checks that programs and data of earlier releases keep working. See README.md."""

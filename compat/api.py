@@ -1,0 +1,102 @@
+"""Compares the .proto files and the OpenAPI document with each release; compiles its examples."""
+
+import json
+import os
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+
+from compat.exceptions import Report
+from compat.openapi_diff import breaking_changes
+from compat.releases import ROOT, TARGET, Release, releases
+
+BUF_VERSION = "1.76.0"
+BUF_HAS_FINDINGS = 100
+OPENAPI = "edge/openapi.json"
+EXAMPLE_CRATES = "seatgrid_client_sdk", "futures", "parking_lot", "serde", "serde_json", "tokio"
+
+
+def main() -> None:
+    report = Report("protobuf", "openapi", "rust-example")
+    for release in releases():
+        with tempfile.TemporaryDirectory() as scratch:
+            old = release.extract(Path(scratch), "proto/proto", "client-sdk/examples")
+            report.add("protobuf", release, protobuf_changes(old))
+            if "edge" not in release.lacks:
+                report.add("openapi", release, openapi_changes(release, old))
+            report.add("rust-example", release, example_errors(old / "client-sdk/examples"))
+    report.exit_on_errors()
+
+
+def protobuf_changes(old: Path) -> Iterator[str]:
+    buf, image = install_buf(), old / "release.binpb"
+    subprocess.run([buf, "build", old / "proto/proto", "--output", image], check=True)
+    config = json.dumps({"version": "v2", "breaking": {"use": ["FILE"]}})
+    done = subprocess.run(
+        [buf, "breaking", "--against", image, "--config", config, "--error-format=json"],
+        cwd=ROOT / "proto/proto",
+        stdout=subprocess.PIPE,
+    )
+    if done.returncode != BUF_HAS_FINDINGS or not done.stdout:
+        done.check_returncode()
+    for finding in map(json.loads, done.stdout.splitlines()):
+        yield f"{finding['type']} {finding.get('path', '')}: {finding['message']}"
+
+
+def install_buf() -> Path:
+    prefix = TARGET / f"buf-{BUF_VERSION}"
+    buf = prefix / "node_modules/.bin/buf"
+    if not buf.exists():
+        install = ["npm", "install", "--silent", "--no-audit", "--no-fund", f"--prefix={prefix}"]
+        subprocess.run([*install, f"@bufbuild/buf@{BUF_VERSION}"], check=True)
+    return buf
+
+
+def openapi_changes(release: Release, scratch: Path) -> list[str]:
+    # Only a release that did not commit its document has a recorded one.
+    old = release.data / "openapi.json"
+    if not old.exists():
+        old = release.extract(scratch, OPENAPI) / OPENAPI
+    return breaking_changes(json.loads(old.read_bytes()), json.loads((ROOT / OPENAPI).read_bytes()))
+
+
+def example_errors(directory: Path) -> Iterator[str]:
+    """Compiles each example, unedited, with the new SDK."""
+    rustc = ["rustc", "--edition=2024", "--emit=metadata", "--error-format=json", *library_flags()]
+    for example in sorted([*directory.glob("*.rs"), *directory.glob("*/main.rs")]):
+        name = example.relative_to(directory)
+        done = subprocess.run([*rustc, name], cwd=directory, capture_output=True, text=True)
+        errors = list(compiler_errors(done.stderr))
+        if done.returncode and not errors:
+            errors = [f"{name}: rustc exited with {done.returncode}: {done.stderr}"]
+        yield from errors
+
+
+def compiler_errors(output: str) -> Iterator[str]:
+    for each in (json.loads(line) for line in output.splitlines() if line.startswith("{")):
+        if each["level"] == "error" and not each["message"].startswith("aborting due to"):
+            spans = [span for span in each["spans"] if span["is_primary"]]
+            places = [f"{span['file_name']}:{span['line_start']}" for span in spans]
+            code = each["code"]["code"] if each["code"] else "error"
+            yield " ".join([*places, code, each["message"]])
+
+
+@cache
+def library_flags() -> list[str]:
+    # Selecting one example builds only the SDK and its dependencies. --workspace resolves the same
+    # features as `cargo test --workspace`, so its artifacts are reused.
+    build = [os.environ.get("CARGO", "cargo"), "build", "--workspace", "--locked"]
+    build += ["--example=hold_confirm", "--message-format=json-render-diagnostics"]
+    libraries: dict[str, Path] = {}
+    for message in map(json.loads, subprocess.check_output(build, cwd=ROOT).splitlines()):
+        for file in map(Path, message.get("filenames", [])):
+            if file.suffix == ".rlib":
+                libraries.setdefault(message["target"]["name"], file)
+    externs = [f"--extern={crate}={libraries[crate]}" for crate in EXAMPLE_CRATES]
+    return [f"-Ldependency={libraries['tokio'].parent}", *externs]
+
+
+if __name__ == "__main__":
+    main()

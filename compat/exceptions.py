@@ -1,0 +1,58 @@
+"""Applies exceptions.toml to the findings of a check."""
+
+import re
+import sys
+import tomllib
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from compat.releases import ROOT, Release
+
+
+@dataclass
+class Rule:
+    table: str
+    pattern: str
+    reason: str
+    # Empty if the rule applies to all releases.
+    releases: list[str]
+    is_used: bool = False
+
+
+class Report:
+    """Fails on findings without an exception, and on exceptions in `tables` that match nothing."""
+
+    def __init__(self, *tables: str, source: Path = ROOT / "compat/exceptions.toml") -> None:
+        listed = tomllib.loads(source.read_text())
+        self._rules = [
+            Rule(table, pattern, entry["reason"], entry.get("releases", []))
+            for table in tables
+            for entry in listed.get(table, [])
+            for pattern in entry["patterns"]
+        ]
+        self._errors: list[str] = []
+
+    def is_excepted(self, table: str, release: Release, text: str) -> bool:
+        for rule in self._rules:
+            applies = rule.table == table and (not rule.releases or str(release) in rule.releases)
+            if applies and re.search(rule.pattern, text):
+                rule.is_used = True
+                return True
+        return False
+
+    def add(self, table: str, release: Release, findings: Iterable[str]) -> None:
+        found = list(findings)
+        breaking = [each for each in found if not self.is_excepted(table, release, each)]
+        self._errors += (f"{table} of {release}: {each}" for each in breaking)
+        accepted = len(found) - len(breaking)
+        print(f"{table} of {release}: {len(breaking)} breaking, {accepted} accepted as exceptions")
+
+    def exit_on_errors(self) -> None:
+        unused = [
+            f"compat/exceptions.toml: the {rule.table} pattern '{rule.pattern}' matches nothing"
+            for rule in self._rules
+            if not rule.is_used
+        ]
+        if errors := self._errors + unused:
+            sys.exit("\n".join(f"error: {each}" for each in errors))

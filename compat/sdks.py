@@ -1,0 +1,107 @@
+"""Runs each release's SDK tests against new nodes, with the new SDKs and with its own."""
+
+import argparse
+import os
+import tempfile
+from pathlib import Path
+
+from compat.exceptions import Report
+from compat.releases import TARGET, Release, releases
+from compat.sdk_builds import PATHS, Tree, copy_work_tree
+from compat.sdk_exports import removed_exports
+from compat.sdk_suites import SUITES, Suite
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog=".ci/released-sdks", description=__doc__)
+    parser.add_argument("binary", type=Path)
+    parser.add_argument("--all", action="store_true", help="also run what .ci/sdks covers")
+    arguments = parser.parse_args()
+    os.environ["SEATGRID"] = str(arguments.binary.resolve(strict=True))
+    # The released tests would otherwise take the ports of the recorded clusters.
+    os.environ.setdefault("SEATGRID_TEST_PORT", "27000")
+
+    report = Report("sdk-export", "sdk-test", "skip-sdk-test")
+    with tempfile.TemporaryDirectory() as directory:
+        scratch = Path(directory).resolve()
+        new = copy_work_tree(scratch / "new")
+        coverage = Coverage()
+        if not arguments.all:
+            for suite in SUITES:
+                coverage.add(suite, new, new, suite.files(new))
+        for release in releases("sdks"):
+            # Kept for later runs, and for benches/soak.
+            old = Tree(release.extract((TARGET / f"sdks-{release}").resolve(), *PATHS))
+            upgraded = Tree(release.extract(scratch / str(release), *PATHS))
+            upgraded.replace_sdks(new)
+            report.add("sdk-export", release, removed_exports(old, new))
+            failed = run_suites(report, coverage, release, tests=upgraded, sdks=new)
+            failed += run_suites(report, coverage, release, tests=old, sdks=old)
+            report.add("sdk-test", release, failed)
+    report.exit_on_errors()
+
+
+class Coverage:
+    """The combinations of SDK source and test code that are tested already."""
+
+    def __init__(self) -> None:
+        self._digests: set[tuple[str, ...]] = set()
+
+    def add(self, suite: Suite, tests: Tree, sdks: Tree, files: list[str]) -> list[str]:
+        """Records `files` as tested, and returns those that have to run."""
+        sources = [sdks.sdk_digest(language) for language in suite.languages]
+        due = [file for file in files if self._insert(*sources, tests.digest(suite.inputs(file)))]
+        if self._insert(*sources, tests.digest(suite.fixtures)):
+            return [file for file in files if file in due or Path(file).name == suite.fixture_test]
+        return due
+
+    def _insert(self, *digests: str) -> bool:
+        is_new = digests not in self._digests
+        self._digests.add(digests)
+        return is_new
+
+
+def run_suites(
+    report: Report, coverage: Coverage, release: Release, tests: Tree, sdks: Tree
+) -> list[str]:
+    """Returns the tests that failed."""
+    which = "released" if sdks == tests else "new"
+    failed: list[str] = []
+    for suite in SUITES:
+        files = suite.files(tests)
+        wanted = [
+            file
+            for file in files
+            if not report.is_excepted("skip-sdk-test", release, f"{which} {file}")
+        ]
+        due = coverage.add(suite, tests, sdks, wanted)
+        print(f"\n== {suite.directory} tests of {release} with the {which} SDK")
+        print_files("not run, see compat/exceptions.toml", {*files} - {*wanted})
+        print_files("not repeated, same test and SDK as in .ci/sdks or above", {*wanted} - {*due})
+        print_files("running", {*due})
+        if due:
+            for language in suite.languages:
+                sdks.build(language)
+                verify_import(tests, sdks, language)
+            failed += (f"{which} {suite.directory}: {name}" for name in suite.run(tests, due))
+    return failed
+
+
+def verify_import(tests: Tree, sdks: Tree, language: str) -> None:
+    """Guards against testing another installation of the package."""
+    file = tests.imported_file(language)
+    assert file.is_relative_to(tests.root), f"the tests import {file}"
+    built = sdks.root / file.relative_to(tests.root)
+    for each in built.parent.rglob(f"*{built.suffix}"):
+        imported = file.parent / each.relative_to(built.parent)
+        assert imported.read_bytes() == each.read_bytes(), f"{imported} differs from {each}"
+    print(f"imports the package built in {built.parent}")
+
+
+def print_files(heading: str, files: set[str]) -> None:
+    if files:
+        print(f"{heading}:", *sorted(Path(file).name for file in files))
+
+
+if __name__ == "__main__":
+    main()
