@@ -47,8 +47,10 @@ impl Host {
         let Launcher { world, raft, node, .. } = self.launcher.clone();
         for group in Vec::from_iter(self.tasks.keys().copied()) {
             let replica = self.shards[&group].1.clone();
-            let differs = replica.shards() != world.placement.range_of(group);
-            let is_leftover = match world.placement.lock().moves.get(&group) {
+            // Until a new group has a leader, the placement lists its shards under the parent.
+            let placed = world.placement.range_of(group);
+            let differs = replica.shards() != placed;
+            let is_leftover = match world.placement.lock().moves.get(&placed.start) {
                 Some(last) => {
                     let deletes = last.deletes && !replica.membership().voter_sets.is_empty();
                     last.is_done && !last.voters.contains(&node) && (deletes || differs)

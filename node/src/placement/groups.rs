@@ -136,6 +136,23 @@ mod tests {
     }
 
     #[test]
+    fn the_replicas_of_a_new_group_are_kept_while_it_has_no_leader() {
+        let mut map = grown_to(5);
+        let mut moved = map.clone();
+        moved.placements.iter_mut().for_each(|it| it.voters = vec![3, 4, 5]);
+        let mut reports = survey(&moved, &[1, 2, 3, 4, 5]);
+        let leader = std::sync::Arc::make_mut(reports.reports.get_mut(&3).unwrap());
+        leader.led.iter_mut().for_each(|led| led.shares_log = led.shard > 0);
+        progress::follow_leaders(&mut map, &reports);
+        start_split(&mut map, 4).unwrap();
+
+        std::sync::Arc::make_mut(reports.reports.get_mut(&3).unwrap()).led.truncate(4);
+        progress::follow_leaders(&mut map, &reports);
+        assert_eq!(map.placements[4].voters, [3, 4, 5]);
+        assert_eq!(Plan::new(&map, &map::targets(&map), &reports, true).leftovers, []);
+    }
+
+    #[test]
     fn a_new_cluster_has_groups_of_similar_size() {
         let map = map::initial((1..=3).map(active).collect(), (8, 3), 3);
         assert_eq!(
