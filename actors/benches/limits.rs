@@ -4,7 +4,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-#[path = "../tests/seat_map_support/venue.rs"]
+#[path = "../tests/seat_map/venue.rs"]
 mod venue;
 
 use std::hint::black_box;

@@ -5,11 +5,12 @@
 mod support;
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use proto::ids::TripId;
 use seatgrid_client_sdk::{Client, Confirm, Hold, Options};
-use support::{Cluster, DEADLINE};
+use support::Cluster;
+use testkit::{DEADLINE, Poller};
 
 /// Scrapes a node's `/metrics`.
 async fn scrape(cluster: &Cluster, id: u64) -> String {
@@ -91,10 +92,9 @@ async fn every_metric_is_documented_and_counts_what_happened() {
 
 /// Waits until all three replicas report one live hold.
 async fn followers_count(cluster: &Cluster) {
-    let deadline = Instant::now() + DEADLINE;
+    let poller = Poller::new(DEADLINE);
     while sum(cluster, "seatgrid_shard_live_holds").await != 3.0 {
-        assert!(Instant::now() < deadline, "a replica counts other live holds");
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        poller.pause("a replica counts other live holds").await;
     }
 }
 

@@ -7,12 +7,13 @@ mod support;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use proto::ids::TripId;
 use proto::spans::{ALL, LOG_PROPOSE, NODE_HOLD, SEAT_MAP_HOLD, SHARD_APPLY, TARGET, TRIP_ADMIT};
 use seatgrid_client_sdk::{Client, Error, Held, Hold, Options};
-use support::{Cluster, DEADLINE};
+use support::Cluster;
+use testkit::{DEADLINE, Poller};
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id};
 use tracing::{Level, Subscriber};
@@ -136,7 +137,7 @@ async fn a_hold_emits_every_span_in_order_and_a_refusal_skips_the_log() {
 
 /// Waits until both followers have applied a hold.
 async fn followers_apply(record: &Record, hold: &Hold) {
-    let deadline = Instant::now() + DEADLINE;
+    let poller = Poller::new(DEADLINE);
     loop {
         let all = record.of(hold);
         let followers: Vec<_> = all.iter().filter(|recorded| recorded.is("own", "false")).collect();
@@ -145,7 +146,6 @@ async fn followers_apply(record: &Record, hold: &Hold) {
             assert_eq!((count(SHARD_APPLY), count(SEAT_MAP_HOLD)), (2, 2), "{followers:?}");
             return;
         }
-        assert!(Instant::now() < deadline, "followers do not apply: {followers:?}");
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        poller.pause(format!("followers do not apply: {followers:?}")).await;
     }
 }

@@ -1,6 +1,6 @@
 //! Bounds on the work of commands, in seats and waitlist entries visited.
 
-#[path = "../../tests/seat_map_support/venue.rs"]
+#[path = "../../tests/seat_map/venue.rs"]
 mod venue;
 
 use proto::ids::SeatNo;

@@ -268,12 +268,7 @@ impl Rig {
     }
 
     pub(crate) async fn wait_for(&self, what: &str, mut holds: impl AsyncFnMut(&Self) -> bool) {
-        let until_it_holds = async {
-            while !holds(self).await {
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
-        };
-        assert!(tokio::time::timeout(DEADLINE, until_it_holds).await.is_ok(), "timed out: {what}");
+        testkit::until(what, async || holds(self).await).await;
     }
 }
 

@@ -15,7 +15,7 @@ fn driver(workload: Workload) -> LoadDriver {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd; .ci/integration runs it"]
+#[ignore = "needs etcd; .ci/run runs it"]
 async fn etcd_holds_every_seat_once() {
     let mut etcd = Etcd::start().await.unwrap();
     assert_eq!(etcd.processes().len(), 3);
@@ -37,7 +37,7 @@ async fn etcd_holds_every_seat_once() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd; .ci/integration runs it"]
+#[ignore = "needs etcd; .ci/run runs it"]
 async fn etcd_frees_only_released_seats() {
     let etcd = Etcd::start().await.unwrap();
     let workload = Workload { trips: 4, ..Workload::life(1) };
@@ -53,7 +53,7 @@ async fn etcd_frees_only_released_seats() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd; .ci/integration runs it"]
+#[ignore = "needs etcd; .ci/run runs it"]
 async fn a_hold_that_meets_a_taken_seat_takes_none() {
     let etcd = Etcd::start().await.unwrap();
     let ask =

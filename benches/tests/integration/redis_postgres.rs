@@ -30,7 +30,7 @@ fn freed(workload: Workload) -> u64 {
 }
 
 #[tokio::test]
-#[ignore = "needs Redis; .ci/integration runs it"]
+#[ignore = "needs Redis; .ci/run runs it"]
 async fn redis_holds_every_seat_once() {
     for (persistence, replica, asking) in [
         (Persistence::None, false, RedisStrategy::Lua),
@@ -57,7 +57,7 @@ async fn redis_holds_every_seat_once() {
 }
 
 #[tokio::test]
-#[ignore = "needs Redis; .ci/integration runs it"]
+#[ignore = "needs Redis; .ci/run runs it"]
 async fn a_stalled_replica_delays_replies_without_failures() {
     let redis = Redis::start(Persistence::None, true).await.unwrap();
     let signal = |name: &str| {
@@ -76,7 +76,7 @@ async fn a_stalled_replica_delays_replies_without_failures() {
 }
 
 #[tokio::test]
-#[ignore = "needs Redis; .ci/integration runs it"]
+#[ignore = "needs Redis; .ci/run runs it"]
 async fn redis_frees_only_released_seats() {
     let redis = Redis::start(Persistence::None, false).await.unwrap();
     let workload = life(20, 2);
@@ -94,7 +94,7 @@ async fn redis_frees_only_released_seats() {
 }
 
 #[tokio::test]
-#[ignore = "needs Redis; .ci/integration runs it"]
+#[ignore = "needs Redis; .ci/run runs it"]
 async fn set_nx_rolls_back_a_partial_hold() {
     let redis = Redis::start(Persistence::None, false).await.unwrap();
     let mut lane = redis.lane(RedisStrategy::SetNx, false).await.unwrap();
@@ -114,7 +114,7 @@ async fn set_nx_rolls_back_a_partial_hold() {
 }
 
 #[tokio::test]
-#[ignore = "needs Redis; .ci/integration runs it"]
+#[ignore = "needs Redis; .ci/run runs it"]
 async fn an_open_loop_keeps_its_arrival_rate() {
     let redis = Redis::start(Persistence::None, false).await.unwrap();
     let duration = Duration::from_secs(1);
@@ -127,7 +127,7 @@ async fn an_open_loop_keeps_its_arrival_rate() {
 }
 
 #[tokio::test]
-#[ignore = "needs PostgreSQL; .ci/integration runs it"]
+#[ignore = "needs PostgreSQL; .ci/run runs it"]
 async fn postgres_holds_every_seat_once() {
     let postgres = Postgres::start(true).await.unwrap();
     for (way, depth, kind) in [
@@ -152,7 +152,7 @@ async fn postgres_holds_every_seat_once() {
 }
 
 #[tokio::test]
-#[ignore = "needs PostgreSQL; .ci/integration runs it"]
+#[ignore = "needs PostgreSQL; .ci/run runs it"]
 async fn postgres_frees_only_released_seats() {
     let postgres = Postgres::start(true).await.unwrap();
     let workload = life(10, 1);

@@ -5,12 +5,11 @@
 mod histories;
 
 mod plans;
+mod regressions;
 mod seeds;
 mod shop_command;
 mod shrink;
 mod sim_command;
-#[path = "../../../raft/tests/sweep/mod.rs"]
-mod sweep;
 mod verify;
 mod verify_command;
 mod verify_rules;

@@ -3,10 +3,11 @@
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Output};
-use std::time::{Duration, Instant};
 
 use node::ports::Ports;
 use serde_json::Value;
+use testkit::Process;
+use testkit::blocking::retry;
 
 fn chaos(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_seatgrid-chaos")).args(arguments).output().unwrap()
@@ -93,45 +94,30 @@ fn a_kill_fault_does_not_hide_an_earlier_crash() {
 
 /// A node started outside the harness and killed on drop.
 struct Staging {
-    node: std::process::Child,
+    _node: Process,
     _ports: Ports,
 }
 
 impl Staging {
-    #[expect(clippy::disallowed_methods, reason = "a real process takes real time")]
     fn start(folder: &std::path::Path) -> (Self, String, String) {
         let ports = Ports::claim(3).unwrap();
-        let [client, peer, admin] =
-            [0, 1, 2].map(|n| format!("127.0.0.1:{}", ports.all().start + n));
+        let member = [0, 1, 2].map(|n| ports.all().start + n);
+        let client = format!("127.0.0.1:{}", member[0]);
         let token = folder.join("token");
         std::fs::write(&token, "a token that nobody guesses\n").unwrap();
         let config = folder.join("staging.toml");
-        let text = format!(
-            "[cluster]\nid = \"staging\"\nshards = 2\n[[cluster.nodes]]\nid = 1\nclient = \"{client}\"\n\
-             peer = \"{peer}\"\nadmin = \"{admin}\"\n[faults]\nenabled = true\ntoken_file = {token:?}\n"
-        );
+        let text = testkit::cluster_section("staging", 2, [(1, member)])
+            + &format!("[faults]\nenabled = true\ntoken_file = {token:?}\n");
         std::fs::write(&config, text).unwrap();
-        let node = Command::new(env!("CARGO_BIN_EXE_seatgrid-chaos"))
-            .args(["node", "--id", "1", "--config", config.to_str().unwrap(), "--data-dir"])
-            .arg(folder.join("data"))
-            .stderr(std::process::Stdio::null())
-            .spawn()
-            .unwrap();
-        let staging = Self { node, _ports: ports };
-        let deadline = Instant::now() + Duration::from_secs(30);
-        while std::net::TcpStream::connect(&client).is_err() {
-            assert!(Instant::now() < deadline, "the node does not listen");
-            std::thread::sleep(Duration::from_millis(50));
-        }
+        let node = Process::spawn(
+            Command::new(env!("CARGO_BIN_EXE_seatgrid-chaos"))
+                .args(["node", "--id", "1", "--config", config.to_str().unwrap(), "--data-dir"])
+                .arg(folder.join("data"))
+                .stderr(std::process::Stdio::null()),
+        );
+        let staging = Self { _node: node, _ports: ports };
+        retry("the node listens", || std::net::TcpStream::connect(&client));
         (staging, format!("http://{client}"), token.to_str().unwrap().to_owned())
-    }
-}
-
-impl Drop for Staging {
-    fn drop(&mut self) {
-        // It may have ended.
-        let _ = self.node.kill();
-        let _ = self.node.wait();
     }
 }
 

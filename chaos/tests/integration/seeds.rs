@@ -1,5 +1,4 @@
-//! Short simulations and regression plans. They are slow in a debug build, so the default run takes
-//! a sample; `SEATGRID_EXHAUSTIVE=1` runs all of them.
+//! Short simulations. They are slow in a debug build, so the default run takes a sample of seeds.
 
 use std::collections::BTreeSet;
 
@@ -7,20 +6,12 @@ use seatgrid_chaos::sim::fault::Fault;
 use seatgrid_chaos::sim::run::simulate_scenario;
 use seatgrid_chaos::sim::scenario::Scenario;
 use seatgrid_chaos::sim::{INVENTORY_SEEDS, Plan, Report, RunMode, simulate, simulate_recorded};
-
-use crate::sweep;
+use testkit::sample;
 
 /// Fault phase of the short simulations, in virtual time.
 const SHORT_MS: u64 = 10_000;
 
-/// Fault phase of the generated regression plans, in virtual time.
-const LONG_MS: u64 = 40_000;
-
-fn short(seed: u64) -> Report {
-    simulate(&Plan::lasting(seed, SHORT_MS), RunMode::Whole)
-}
-
-fn assert_passes(plan: &Plan) -> Report {
+pub(crate) fn assert_passes(plan: &Plan) -> Report {
     let report = simulate(plan, RunMode::Whole);
     assert!(
         report.violations.is_empty(),
@@ -34,13 +25,14 @@ fn assert_passes(plan: &Plan) -> Report {
 #[test]
 fn seeds_pass_with_repeatable_and_distinct_traces() {
     let mut traces = BTreeSet::new();
-    for seed in sweep::cases(3).map(|n| 1_000 + n as u64) {
-        let (first, second) = (short(seed), short(seed));
+    for seed in sample::cases(3).map(|n| 1_000 + n as u64) {
+        let plan = Plan::lasting(seed, SHORT_MS);
+        let (first, second) = (assert_passes(&plan), simulate(&plan, RunMode::Whole));
         assert_eq!(first.trace_hash, second.trace_hash, "seed {seed}");
         assert!(first.trace_lines > 100, "seed {seed} traced {} lines", first.trace_lines);
         assert!(traces.insert(first.trace_hash), "seed {seed} repeats another seed's trace");
     }
-    for seed in sweep::cases(6).map(|n| 2_000 + n as u64) {
+    for seed in sample::cases(6).map(|n| 2_000 + n as u64) {
         let report = assert_passes(&Plan::lasting(seed, SHORT_MS));
         assert!(traces.insert(report.trace_hash), "seed {seed} repeats another seed's trace");
     }
@@ -101,7 +93,7 @@ fn splits_lose_nothing() {
 
 #[test]
 fn classes_bundles_and_split_seats_survive_faults() {
-    for seed in sweep::cases(2).map(|n| INVENTORY_SEEDS.start + 2 + 12 * n as u64) {
+    for seed in sample::cases(2).map(|n| INVENTORY_SEEDS.start + 2 + 12 * n as u64) {
         let (report, recording) = simulate_recorded(&Plan::lasting(seed, SHORT_MS), RunMode::Whole);
         assert!(report.violations.is_empty(), "seed {seed}: {:#?}", report.violations);
         for name in ["bundle_atomicity", "bundle_answers", "season_seats"] {
@@ -116,38 +108,4 @@ fn bundles_are_atomic_wherever_their_coordinator_stops() {
     let plan = Plan { nodes: 3, shards: 2, ..Plan::lasting(INVENTORY_SEEDS.start + 1, 0) };
     let violations = simulate_scenario(&plan, Scenario::BundleSteps).violations;
     assert!(violations.is_empty(), "{violations:#?}");
-}
-
-#[test]
-fn regression_plans_pass() {
-    let with = |faults: &[Fault]| Plan::with(1, LONG_MS, faults);
-    let parse = |text: &str| toml::from_str::<Plan>(text).unwrap();
-    let plans = [
-        // A leader retried an unreachable peer in a busy loop.
-        ("unreachable peer", with(&[Fault::Kill, Fault::OneWayCut])),
-        // A restarted leader resumed its term without an entry that its followers had committed,
-        // and overwrote it or served stale state.
-        ("restarted leader", with(&[Fault::Kill, Fault::PowerCut, Fault::DarkAfterAnswer])),
-        // Log time, and therefore expiry, stalled while the leader's clock was behind the log.
-        ("slow clock", with(&[Fault::ClockJump, Fault::ClockRate, Fault::HandOver])),
-        // A wiped node acknowledged a deposed leader's entries, so two majorities committed
-        // different entries.
-        ("wiped voter", with(&[Fault::DeposedLeader, Fault::ForgetfulMajority])),
-        // A paused leader resumed without noticing that time had passed.
-        ("paused leader", with(&[Fault::Pause])),
-        // A follower that stopped between storing and installing a snapshot could never install
-        // that snapshot.
-        ("lagging follower", with(&[Fault::Laggard])),
-        ("interrupted install", parse(include_str!("../fixtures/stopped-in-an-install.toml"))),
-        // A resumed node overwrote a received snapshot with one of its older state.
-        ("overwritten", parse(include_str!("../fixtures/written-over-an-install.toml"))),
-    ];
-    for (name, plan) in sweep::cases(plans.len()).map(|case| &plans[case]) {
-        println!("regression: {name}");
-        let report = assert_passes(plan);
-        // Shrunk plans have too few faults and buyers to guarantee a fault under load.
-        if plan.faults_ms == LONG_MS {
-            assert!(report.invalid.is_empty(), "{name}: {:?}", report.invalid);
-        }
-    }
 }

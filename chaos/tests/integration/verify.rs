@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use seatgrid_chaos::sim::rng::SeededRng;
 use seatgrid_chaos::verify::call::{Kind, Outcome};
 use seatgrid_chaos::verify::{Judgement, Verdict, verify};
+use testkit::sample;
 
 use crate::histories::{Call, Shape, With, history, valid};
-use crate::sweep;
 
 const SHAPE: Shape =
     Shape { clients: 8, trips: 2, seats: 12, legs: 3, calls: 400, lost_per_mille: 50 };
@@ -20,7 +20,7 @@ fn verdict(calls: &[Call], with: With) -> Verdict {
 
 #[test]
 fn valid_histories_are_consistent_however_little_they_tell() {
-    for seed in sweep::cases(150).map(|n| n as u64) {
+    for seed in sample::cases(150).map(|n| n as u64) {
         let lost_per_mille = [0, 20, 200][seed as usize % 3];
         let clients = [2, 8, 24][seed as usize / 3 % 3];
         let calls = valid(seed, Shape { lost_per_mille, clients, ..SHAPE });
@@ -157,7 +157,7 @@ const FOUND: [(&str, [u64; 3]); 8] = [
 fn one_false_answer_is_found() {
     let mut found: BTreeMap<&str, [u64; 4]> = BTreeMap::new();
     for (what, _) in FOUND {
-        for seed in sweep::cases(100).map(|n| n as u64) {
+        for seed in sample::seeds(13, 8) {
             let mut calls = valid(seed, SHAPE);
             if !falsify(&mut calls, what, &mut SeededRng::new(seed)) {
                 continue;
@@ -170,7 +170,7 @@ fn one_false_answer_is_found() {
             }
         }
     }
-    let sampled = sweep::stride() > 1;
+    let sampled = sample::stride() > 1;
     for (what, floors) in FOUND {
         let [positions, times, answers, all] = found[what];
         for (found, floor) in [positions, times, answers].into_iter().zip(floors) {

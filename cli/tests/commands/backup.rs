@@ -6,12 +6,12 @@ mod completeness;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
+use testkit::Process;
+use testkit::blocking::until;
 
-use crate::scratch::{Background, Scratch};
-use crate::support::DEADLINE;
+use crate::scratch::Scratch;
 
 const SHARDS: u32 = 2;
 
@@ -30,19 +30,13 @@ struct Site {
 impl Site {
     fn new(name: &str, ids: &[u16]) -> Self {
         let scratch = Scratch::new();
-        let mut text = format!("{SETTINGS}\n[cluster]\nid = '{name}'\nshards = {SHARDS}\n");
-        for (n, id) in (0..).zip(ids) {
-            text += &format!("[[cluster.nodes]]\nid = {id}\n");
-            for (key, offset) in [("client", 0), ("peer", 100), ("admin", 200)] {
-                text += &format!("{key} = '127.0.0.1:{}'\n", scratch.ports.first + offset + n);
-            }
-        }
+        let text = scratch.cluster_section(name, SHARDS, ids.to_vec()) + SETTINGS;
         fs::write(scratch.path("cluster.toml"), text).unwrap();
         Self { scratch, ids: ids.to_vec() }
     }
 
     /// A running cluster with [`TRIPS`].
-    fn source(ids: &[u16]) -> (Self, Vec<Background>) {
+    fn source(ids: &[u16]) -> (Self, Vec<Process>) {
         let site = Self::new("old", ids);
         let nodes = site.start_all();
         for trip in TRIPS {
@@ -51,11 +45,11 @@ impl Site {
         (site, nodes)
     }
 
-    fn start(&self, id: u16) -> Background {
+    fn start(&self, id: u16) -> Process {
         self.scratch.start(&format!("node --id {id} --data-dir {id} --reserve-mib 0"))
     }
 
-    fn start_all(&self) -> Vec<Background> {
+    fn start_all(&self) -> Vec<Process> {
         self.ids.iter().map(|&id| self.start(id)).collect()
     }
 
@@ -89,7 +83,7 @@ impl Site {
     /// Compares the replicas and returns the digest of each shard.
     fn digests(&self) -> Vec<Value> {
         let mut found = Vec::new();
-        wait_until("equal replicas", || {
+        until("equal replicas", || {
             let output = self.scratch.command("check -o json --timeout 30s").output().unwrap();
             found = serde_json::from_slice(&output.stdout).map_or(Vec::new(), |it| digests(&it));
             output.status.success()
@@ -107,14 +101,6 @@ fn digests(report: &Value) -> Vec<Value> {
     report["shards"].as_array().unwrap().iter().map(|shard| shard["digest"].clone()).collect()
 }
 
-fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = Instant::now() + DEADLINE;
-    while !condition() {
-        assert!(Instant::now() < deadline, "timed out waiting for {what}");
-        std::thread::sleep(Duration::from_millis(50));
-    }
-}
-
 fn time(unix_ms: &Value) -> jiff::Timestamp {
     jiff::Timestamp::from_millisecond(unix_ms.as_i64().unwrap()).unwrap()
 }
@@ -129,7 +115,7 @@ fn a_backup_under_load_restores_into_another_cluster() {
     let (old, old_nodes) = Site::source(&[1, 2, 3]);
     let load =
         old.scratch.spawn("load --trips load- --duration 1h --buyers 4 --confirm 0 --release 99");
-    wait_until("the load", || old.run("holds load-1")["holds"] != serde_json::json!([]));
+    until("the load", || old.run("holds load-1")["holds"] != serde_json::json!([]));
     old.book("a", "1A");
     old.run("cluster snapshot");
     old.book("a", "2A");
@@ -177,7 +163,7 @@ fn an_archive_restores_to_a_point_in_time() {
     let _old_nodes = old.start_all();
     old.book("a", "3A");
     let end = jiff::Timestamp::now();
-    wait_until("the archive", || {
+    until("the archive", || {
         old.digests();
         time(&old.run("backup verify copy --archive entries")["until_ms"]) > end
     });
@@ -197,7 +183,7 @@ fn an_archive_restores_to_a_point_in_time() {
     let _first = new.start(1);
     let mut second = new.start(2);
     for expected in ["restored from another backup or time", "was not restored"] {
-        wait_until(expected, || new.scratch.log().contains(expected));
+        until(expected, || new.scratch.log().contains(expected));
         let hold = new.scratch.command("hold a 9A --timeout 1s").output().unwrap();
         assert_eq!(hold.status.code(), Some(5), "{hold:?}");
         drop(second);
@@ -323,7 +309,7 @@ fn with_more_nodes_than_replicas_a_missed_node_does_not_start_its_shard_empty() 
     fs::write(&path, config + "create_shards = false\n").unwrap();
     assert_eq!(digests(&new.restore(1, &copy)).len(), 1);
     let mut nodes = new.start_all();
-    wait_until("the restored shard", || {
+    until("the restored shard", || {
         let status = new.scratch.command("cluster status -o json").output().unwrap().stdout;
         let status: Value = serde_json::from_slice(&status).unwrap_or_default();
         status["leaderless_shards"].as_array().is_some_and(|shards| shards.len() == 1)

@@ -7,9 +7,9 @@ use std::path::Path;
 use std::process::Output;
 
 use serde_json::Value;
+use testkit::DEADLINE;
 use tokio::process::Command;
 
-use crate::support;
 use crate::support::Cluster;
 
 const HOLD: &str = "00000000-0000-0000-0000-000000000005";
@@ -38,7 +38,7 @@ async fn seatgrid(cluster: &Cluster, words: &[OsString]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_seatgrid"));
     command.env("SEATGRID_ENDPOINTS", cluster.endpoint(1)).args(words);
     command.kill_on_drop(true);
-    let ended = tokio::time::timeout(support::DEADLINE, command.output()).await;
+    let ended = tokio::time::timeout(DEADLINE, command.output()).await;
     ended.unwrap_or_else(|_| panic!("{words:?} timed out")).unwrap()
 }
 

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
-use std::time::{Duration, Instant};
 
 use benches::results::Results;
 use serde_json::Value;
+use testkit::blocking::retry;
 
 fn seatgrid(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_seatgrid")).args(arguments).output().unwrap()
@@ -134,14 +134,7 @@ fn terminating_a_run_stops_its_servers() {
     let work = ["bench", "--systems", "null", "--loads", "1x1", "--duration", "60s"];
     let mut bench = Command::new(env!("CARGO_BIN_EXE_seatgrid"));
     let mut bench = bench.args(work).stderr(Stdio::null()).spawn().unwrap();
-    let end = Instant::now() + Duration::from_secs(30);
-    let server = loop {
-        match child_of(bench.id()) {
-            Some(server) => break server,
-            None => assert!(Instant::now() < end, "no server has started"),
-        }
-        std::thread::sleep(Duration::from_millis(20));
-    };
+    let server = retry("a server", || child_of(bench.id()).ok_or("none has started"));
     let kill = Command::new("sh").args(["-c", &format!("kill -TERM {}", bench.id())]).status();
     assert!(kill.unwrap().success());
     assert_eq!(bench.wait().unwrap().code(), Some(130));

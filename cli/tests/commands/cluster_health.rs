@@ -1,23 +1,17 @@
 //! What the operator is told about missing leaders and missing replicas.
 
-use std::time::{Duration, Instant};
+use testkit::blocking::retry;
 
 use crate::scratch::Scratch;
-use crate::support::DEADLINE;
 
 const OPEN: &str = "trip open t --layout samples/layouts/minibus.txt";
 
 /// Polls `read` until its result contains `expected`.
 fn wait_for(expected: &str, read: impl Fn() -> String) -> String {
-    let deadline = Instant::now() + DEADLINE;
-    loop {
+    retry(expected, || {
         let text = read();
-        if text.contains(expected) {
-            return text;
-        }
-        assert!(Instant::now() < deadline, "no {expected:?} in: {text}");
-        std::thread::sleep(Duration::from_millis(50));
-    }
+        if text.contains(expected) { Ok(text) } else { Err(text) }
+    })
 }
 
 fn printed(scratch: &Scratch, line: &str) -> String {

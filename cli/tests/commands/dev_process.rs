@@ -3,9 +3,9 @@
 use std::io::{BufRead as _, BufReader};
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
-use rustix::process::{Pid, Signal, kill_process};
+use testkit::Process;
 
 pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_seatgrid");
 
@@ -28,7 +28,7 @@ impl DevPorts {
 }
 
 pub(crate) struct Dev {
-    child: Child,
+    _process: Process,
     /// What it printed at startup.
     pub(crate) banner: String,
 }
@@ -37,24 +37,18 @@ impl Dev {
     pub(crate) fn start(dir: &Path, ports: &DevPorts) -> Self {
         let mut command = Command::new(BINARY);
         command.args(["dev", "--port", &ports.first.to_string()]).current_dir(dir);
-        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
+        let mut process = Process::spawn(command.stdout(Stdio::piped())).graceful();
         // `dev` exits if the cluster is not ready within its own deadline.
-        let lines = BufReader::new(child.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
+        let lines =
+            BufReader::new(process.child.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
         let banner =
             Vec::from_iter(lines.take_while(|line| !line.starts_with("Ctrl-C"))).join("\n");
-        Self { child, banner }
+        Self { _process: process, banner }
     }
 
     /// The word after `label` in the banner.
     pub(crate) fn printed(&self, label: &str) -> String {
         let (_, rest) = self.banner.split_once(&format!("  {label} ")).expect(&self.banner);
         rest.split_whitespace().next().unwrap().to_owned()
-    }
-}
-
-impl Drop for Dev {
-    fn drop(&mut self) {
-        let _ = kill_process(Pid::from_child(&self.child), Signal::TERM);
-        let _ = self.child.wait();
     }
 }

@@ -1,8 +1,9 @@
 //! `seatgrid feed` and `trip show --as-of`.
 
 use node::StartOptions;
+use testkit::until;
 
-use crate::operator::{Operator, wait_until};
+use crate::operator::Operator;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_group_commits_only_what_was_printed() {
@@ -42,7 +43,7 @@ async fn a_trip_is_shown_as_it_was() {
     );
     let held_at = operator.json("lookup t #1")[0]["granted_at_ms"].as_i64().unwrap();
     let held_at = jiff::Timestamp::from_millisecond(held_at).unwrap();
-    wait_until("the clock has advanced", async || jiff::Timestamp::now() > held_at).await;
+    until("the clock has advanced", async || jiff::Timestamp::now() > held_at).await;
     operator.script(&format!(
         "trip cancel t
         trip show t --as-of {held_at} | 0 | sale open | all 50 49 1
@@ -59,10 +60,8 @@ async fn an_expired_cursor_is_reported_until_the_group_is_reset() {
         "feed reset g --to oldest
         trip open t --layout coach-50.json",
     );
-    wait_until("the change is dropped", async || {
-        operator.text("feed groups", 0).contains("expired")
-    })
-    .await;
+    until("the change is dropped", async || operator.text("feed groups", 0).contains("expired"))
+        .await;
     operator.script(
         r##"feed tail --group g --no-follow | 4 | seatgrid feed reset
         feed tail --group g --no-follow -o json | 4 | CURSOR_EXPIRED | "first_offset":1

@@ -4,8 +4,11 @@ use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 
-use crate::processes::{Processes, wait_until};
-use crate::scratch::{Background, Scratch};
+use testkit::Process;
+use testkit::blocking::until;
+
+use crate::processes::Processes;
+use crate::scratch::Scratch;
 
 /// Empty if the node is not listening.
 fn admin_get(cluster: &Processes, id: u16, path: &str) -> String {
@@ -24,15 +27,15 @@ fn wait_for_metric(cluster: &Processes, name: &str, sum: u64) {
         let text = admin_get(cluster, id, "/metrics");
         text.lines().find_map(|line| line.strip_prefix(&prefix)?.parse::<u64>().ok())
     };
-    wait_until(name, || cluster.nodes.keys().map(value).sum::<Option<u64>>() == Some(sum));
+    until(name, || cluster.nodes.keys().map(value).sum::<Option<u64>>() == Some(sum));
 }
 
 /// Waits for a finding, and returns the report.
 fn wait_for_finding(cluster: &Processes, finding: &str) -> String {
     let mut report = String::new();
-    wait_until(finding, || {
+    until(finding, || {
         fs::write(cluster.path("health.log"), "").unwrap();
-        let status = cluster.spawn("cluster health --strict", "health").0.wait().unwrap();
+        let status = cluster.spawn("cluster health --strict", "health").child.wait().unwrap();
         report = cluster.log("health");
         report.contains(finding) && !status.success()
     });
@@ -133,12 +136,11 @@ pub(crate) fn signed(name: &str) -> String {
 }
 
 /// Starts one node with access control, and with certificates that last two days.
-pub(crate) fn start_secure_node(scratch: &Scratch, settings: &str) -> Background {
+pub(crate) fn start_secure_node(scratch: &Scratch, settings: &str) -> Process {
     scratch.json("certs init --days 2", 0);
-    let [client, peer, admin] = [0, 100, 200].map(|offset| scratch.ports.first + offset);
+    let cluster = scratch.cluster_section("test", 1, [1]);
     let text = format!(
-        "[cluster]\nid = 'test'\nshards = 1\n[[cluster.nodes]]\nid = 1\n\
-         client = '127.0.0.1:{client}'\npeer = '127.0.0.1:{peer}'\nadmin = '127.0.0.1:{admin}'\n\
+        "{cluster}\
          [tls]\nca_file = 'certs/ca.crt'\ncert_file = 'certs/node-1.crt'\n\
          key_file = 'certs/node-1.key'\n[auth]\nenabled = true\n[storage]\nsegment_mib = 1\n\
          {settings}"
@@ -169,7 +171,7 @@ fn a_rotation_ends_the_expiry_warning_and_undoes_no_revocation() {
         keep_copy("edge", copy);
         admin("certs rotate");
     }
-    wait_until("the node has its new certificate", || !health("").contains("certificate_expiry"));
+    until("the node has its new certificate", || !health("").contains("certificate_expiry"));
     scratch.json(&format!("trip list {}", signed("first")), 0);
     let serial = &tls::Certificate::read_all(&scratch.path("second.crt")).unwrap()[0].serial;
     admin(&format!("certs revoke {serial}"));

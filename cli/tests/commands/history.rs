@@ -6,10 +6,11 @@ use std::time::Duration;
 use client_sdk::ids::{ShardId, TripId};
 use client_sdk::pb::Code;
 use client_sdk::{Client, Event, FeedStart, GroupOptions, Hold, Options, TripView};
+use testkit::DEADLINE;
+use testkit::blocking::until;
 use tokio::time::timeout;
 
-use crate::processes::{Processes, wait_until};
-use crate::support::DEADLINE;
+use crate::processes::Processes;
 
 const SHARD: ShardId = ShardId::new(0);
 
@@ -178,5 +179,5 @@ fn two_survivors_agree_on_one_history() {
     }
     assert!(hold(&cluster, "2A") > earlier);
     cluster.text("hold t 1A", 4);
-    wait_until("the map follows", || cluster.counts("replicas") == [1, 1, 0, 0]);
+    until("the map follows", || cluster.counts("replicas") == [1, 1, 0, 0]);
 }

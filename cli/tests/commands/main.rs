@@ -7,6 +7,9 @@ extern crate node as seatgrid_node;
 
 #[path = "../../../client-sdk/tests/fake/mod.rs"]
 mod fake;
+#[allow(dead_code, reason = "shared with the reader's tests")]
+#[path = "../../../gtfs/tests/reader/gtfs_support.rs"]
+mod gtfs_support;
 #[path = "../../../node/tests/support/mod.rs"]
 mod support;
 
@@ -38,7 +41,11 @@ mod sdk_feed;
 mod secure;
 mod shop;
 mod stop_changes;
+mod timetables;
 mod top;
 mod unsafe_recover;
 mod vehicle_swaps;
 mod waitlist;
+
+/// The name under which `gtfs_support` imports the crate.
+use ::gtfs;

@@ -5,10 +5,11 @@ use std::fs;
 use chaos::verify::{self, Judgement};
 use client_sdk::ids::TripId;
 use proto::ring::shard_of;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use serde_json::json;
+use testkit::blocking::until;
 
-use crate::processes::{Processes, wait_until};
+use crate::processes::Processes;
 
 /// Opens the same number of trips in each shard.
 fn open_trips(cluster: &Processes, shards: u32, per_shard: usize) {
@@ -39,7 +40,7 @@ fn assert_intact(cluster: &Processes, hold: &str) {
 fn assert_even(cluster: &Processes, nodes: usize) {
     cluster.wait_until_up(nodes);
     // A loaded machine may cause an election at any time.
-    wait_until("leaders are even", || {
+    until("leaders are even", || {
         cluster.text("cluster rebalance", 0);
         let leaders = cluster.counts("leaders");
         leaders.iter().sum::<u64>() == 8
@@ -68,7 +69,7 @@ fn a_cluster_grows_and_shrinks_under_load_through_a_crash() {
     let acknowledged = || fs::metadata(cluster.path("history.jsonl")).map_or(0, |file| file.len());
     for _ in 0..2 {
         let before = acknowledged();
-        wait_until("more commands", || acknowledged() > before);
+        until("more commands", || acknowledged() > before);
         cluster.text("cluster snapshot", 0);
     }
 
@@ -83,7 +84,7 @@ fn a_cluster_grows_and_shrinks_under_load_through_a_crash() {
 
     cluster.text("cluster rebalance resume", 0);
     let mut mover = None;
-    wait_until("a leader adds a learner", || {
+    until("a leader adds a learner", || {
         mover = (1..=3).find(|id| cluster.log(&format!("node-{id}")).lines().any(adds_learner));
         mover.is_some()
     });
@@ -95,7 +96,7 @@ fn a_cluster_grows_and_shrinks_under_load_through_a_crash() {
 
     assert_even(&cluster, 5);
     // 3/5 of 16 trips is 9.6, in whole shards of two.
-    wait_until("each node has its share", || {
+    until("each node has its share", || {
         cluster.counts("trips").iter().all(|n| [8, 10].contains(n))
     });
     assert_eq!(cluster.counts("trips").iter().sum::<u64>(), 48);
@@ -105,9 +106,9 @@ fn a_cluster_grows_and_shrinks_under_load_through_a_crash() {
     assert!(cluster.log("node-2").contains("node 2 was removed from the cluster"));
     assert_even(&cluster, 4);
 
-    assert!(load.0.try_wait().unwrap().is_none(), "the load ran throughout");
-    kill_process(Pid::from_child(&load.0), Signal::INT).unwrap();
-    load.0.wait().unwrap();
+    assert!(load.is_running(), "the load ran throughout");
+    load.signal(Signal::INT);
+    load.exit_code("the load");
     println!("{}{}", cluster.log("load"), cluster.text("check --ledger ledger.jsonl", 0));
     let verdict = verify::verify(&verify::read_file(&cluster.path("history.jsonl")).unwrap());
     assert_eq!(verdict.judgement, Judgement::Consistent, "{verdict:?}");
@@ -134,7 +135,7 @@ fn unsafe_removals_are_refused_and_a_dead_node_is_replaced() {
 
     cluster.text("member set 3 --zone east", 0);
     cluster.kill(3);
-    wait_until("node 3 is down", || cluster.text("member list", 0).contains("active, down"));
+    until("node 3 is down", || cluster.text("member list", 0).contains("active, down"));
     let refusal = cluster.text("member remove 2 --force", 4);
     assert!(
         refusal.contains("without a quorum") && refusal.contains("replace node 3"),
@@ -161,12 +162,12 @@ fn a_new_cluster_shares_its_shards_and_rebuilds_those_of_a_dead_node() {
     let hold = book(&cluster);
     assert_eq!(cluster.counts("replicas"), [3, 3, 3, 3]);
     cluster.kill(4);
-    wait_until("the replicas are rebuilt", || cluster.counts("replicas") == [4, 4, 4, 0]);
+    until("the replicas are rebuilt", || cluster.counts("replicas") == [4, 4, 4, 0]);
     assert!(cluster.text("member list", 0).contains("active, dead"));
     assert_eq!(cluster.json("member list")["under_replicated_shards"], json!([]));
 
     cluster.start_node(4, &[1, 2, 3, 4], "");
-    wait_until("the node has its share again", || cluster.counts("replicas") == [3, 3, 3, 3]);
+    until("the node has its share again", || cluster.counts("replicas") == [3, 3, 3, 3]);
     cluster.text("cluster rebalance", 0);
     assert_intact(&cluster, &hold);
 }
@@ -195,7 +196,7 @@ fn a_joined_node_survives_a_lost_disk_and_a_change_of_all_addresses() {
     [1, 2].into_iter().for_each(|id| cluster.start_node(id, &[1, 2], ""));
     [3, 4].into_iter().for_each(|id| cluster.join(id));
     let moved = Vec::from_iter((1..=4).map(|id| format!("http://{}", cluster.addresses(id)[1])));
-    wait_until("the map has the new addresses", || cluster.column("peer") == moved);
+    until("the map has the new addresses", || cluster.column("peer") == moved);
     cluster.wait_until_up(4);
     assert_intact(&cluster, &hold);
 }
@@ -208,7 +209,7 @@ fn an_upgraded_cluster_keeps_its_replicas_until_it_is_told_otherwise() {
     for id in all {
         assert!(!cluster.path(&format!("data-{id}/metadata")).exists());
         if id == 4 {
-            wait_until("the reason is given", || {
+            until("the reason is given", || {
                 cluster.text("member list --timeout 2s", 5).contains("no metadata group yet")
             });
         }
@@ -232,13 +233,13 @@ fn placement_follows_a_recovery_from_a_lost_quorum() {
     (1..=3).for_each(|id| cluster.kill(id));
     cluster.text("cluster unsafe-recover --data-dir data-1 --lost 2,3 --confirm test", 0);
     cluster.start_node(1, &[1, 2, 3], "");
-    wait_until("the map has one replica of each shard", || cluster.counts("replicas") == [2, 0, 0]);
+    until("the map has one replica of each shard", || cluster.counts("replicas") == [2, 0, 0]);
 
     // One lost node returns with an empty disk, and the other one is replaced.
     fs::remove_dir_all(cluster.path("data-2")).unwrap();
     cluster.start_node(2, &[1, 2, 3], "");
     cluster.join(4);
-    wait_until("node 4 has joined", || cluster.counts("node") == [1, 2, 3, 4]);
+    until("node 4 has joined", || cluster.counts("node") == [1, 2, 3, 4]);
     cluster.text("member replace 3 --with 4", 0);
     cluster.wait_until_up(3);
     assert_eq!(cluster.counts("replicas"), [2, 2, 2]);
@@ -260,7 +261,7 @@ fn a_split_survives_a_node_that_missed_it_and_a_lost_disk() {
     // Its configuration still implies one group.
     cluster.wipe(1);
     cluster.start_node(1, &all, "");
-    wait_until("node 1 has its trips", || cluster.counts("trips") == [5, 5, 5]);
+    until("node 1 has its trips", || cluster.counts("trips") == [5, 5, 5]);
     cluster.wait_until_up(3);
     assert_eq!(cluster.json("cluster split 2")["groups"], json!([0, 1, 2]));
     assert_eq!(cluster.json("cluster shards")["shards"][3]["group"], 2);

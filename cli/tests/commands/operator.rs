@@ -1,14 +1,14 @@
 //! Three real nodes, with the command line and an SDK client connected to them.
 
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 use client_sdk::{Client, FeedStart, Options};
 use node::StartOptions;
 use serde_json::Value;
+use testkit::DEADLINE;
 
 use crate::dev_process::BINARY;
-use crate::support::{Cluster, DEADLINE};
+use crate::support::Cluster;
 
 /// Commands block their thread, so tests need the multi-threaded runtime.
 pub(crate) struct Operator {
@@ -73,13 +73,5 @@ impl Operator {
                 );
             }
         }
-    }
-}
-
-pub(crate) async fn wait_until(what: &str, condition: impl AsyncFn() -> bool) {
-    let deadline = Instant::now() + DEADLINE;
-    while !condition().await {
-        assert!(Instant::now() < deadline, "timed out waiting until {what}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
     }
 }

@@ -1,33 +1,21 @@
 //! Node processes that can be added, killed and moved, with the command line pointed at them.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
 use std::path::PathBuf;
-use std::process::{Child, Command};
-use std::time::{Duration, Instant};
+use std::process::Command;
 
 use node::ports::Ports;
 use serde_json::Value;
+use testkit::Process;
+use testkit::blocking::until;
 
 use crate::dev_process::BINARY;
-
-/// Generous, because several debug clusters share the machine.
-const DEADLINE: Duration = Duration::from_secs(120);
 
 /// Slow timing, so that starved debug nodes keep their leaders and send few heartbeats.
 const SETTINGS: &str = "[raft]\nheartbeat_ms = 300\nelection_timeout_min_ms = 1000\n\
                         election_timeout_max_ms = 1500\n[storage]\nsegment_mib = 1\n\
                         [memory]\nreserve_mib = 0\n";
-
-/// A child process, killed on drop.
-pub(crate) struct Process(pub(crate) Child);
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
 
 pub(crate) struct Processes {
     pub(crate) nodes: BTreeMap<u16, Process>,
@@ -72,23 +60,19 @@ impl Processes {
         format!("{SETTINGS}[membership]\n{}\n", self.membership)
     }
 
-    /// The client, peer and admin addresses of a node. Ids go up to 5.
+    /// The client, peer and admin ports of a node. Ids go up to 5.
+    fn ports(&self, id: u16) -> [u16; 3] {
+        [0, 1, 2].map(|n| self.ports.all().start + self.port_offset + 3 * (id - 1) + n)
+    }
+
     pub(crate) fn addresses(&self, id: u16) -> [String; 3] {
-        let first = self.ports.all().start + self.port_offset + 3 * (id - 1);
-        [0, 1, 2].map(|n| format!("127.0.0.1:{}", first + n))
+        self.ports(id).map(|port| format!("127.0.0.1:{port}"))
     }
 
     /// Starts a node with a configuration file that lists the nodes in `listed`.
     pub(crate) fn start_node(&mut self, id: u16, listed: &[u16], flags: &str) {
-        let mut text =
-            format!("{}[cluster]\nid = 'test'\nshards = {}\n", self.settings(), self.shards);
-        for &id in listed {
-            let [client, peer, admin] = self.addresses(id);
-            text += &format!(
-                "[[cluster.nodes]]\nid = {id}\nclient = '{client}'\npeer = '{peer}'\n\
-                 admin = '{admin}'\n"
-            );
-        }
+        let members = listed.iter().map(|&id| (id, self.ports(id)));
+        let text = self.settings() + &testkit::cluster_section("test", self.shards, members);
         fs::write(self.path(&format!("{id}.toml")), text).unwrap();
         self.spawn_node(id, &format!("--config {id}.toml {flags}"));
     }
@@ -134,9 +118,7 @@ impl Processes {
 
     /// Starts a command whose output is appended to `NAME.log`.
     pub(crate) fn spawn(&self, line: &str, name: &str) -> Process {
-        let log = File::options().create(true).append(true).open(self.path(&format!("{name}.log")));
-        let log = log.unwrap();
-        Process(self.command(line).stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap())
+        Process::logged(&mut self.command(line), &self.path(&format!("{name}.log")))
     }
 
     pub(crate) fn log(&self, name: &str) -> String {
@@ -145,11 +127,10 @@ impl Processes {
 
     /// All that a command printed, after checking its exit code.
     pub(crate) fn text(&self, line: &str, code: i32) -> String {
-        let mut process = self.spawn(line, "command");
-        wait_until(line, || process.0.try_wait().unwrap().is_some());
+        let found = self.spawn(line, "command").exit_code(line);
         let text = self.log("command");
         fs::remove_file(self.path("command.log")).unwrap();
-        assert_eq!(process.0.wait().unwrap().code(), Some(code), "{line}: {text}");
+        assert_eq!(found, Some(code), "{line}: {text}");
         text
     }
 
@@ -170,7 +151,7 @@ impl Processes {
 
     /// Waits until this many members are up, and no shard lacks a working replica.
     pub(crate) fn wait_until_up(&self, count: usize) {
-        wait_until(&format!("{count} members are up"), || {
+        until(&format!("{count} members are up"), || {
             let listed = self.json("member list");
             let members = listed["members"].as_array().unwrap().iter();
             members.filter(|member| member["up"] == true).count() == count
@@ -180,9 +161,7 @@ impl Processes {
 
     /// Waits for a node to stop by itself, and returns its exit code.
     pub(crate) fn wait_for_exit(&mut self, id: u16) -> Option<i32> {
-        let mut process = self.nodes.remove(&id).unwrap();
-        wait_until(&format!("node {id} exits"), || process.0.try_wait().unwrap().is_some());
-        process.0.wait().unwrap().code()
+        self.nodes.remove(&id).unwrap().exit_code(&format!("node {id}"))
     }
 }
 
@@ -193,13 +172,5 @@ impl Drop for Processes {
                 println!("== {name}\n{}", self.log(name));
             }
         }
-    }
-}
-
-pub(crate) fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = Instant::now() + DEADLINE;
-    while !condition() {
-        assert!(Instant::now() < deadline, "timed out: {what}");
-        std::thread::sleep(Duration::from_millis(25));
     }
 }

@@ -3,8 +3,9 @@
 use client_sdk::ids::TripId;
 use client_sdk::pb::{Code, HoldState};
 use client_sdk::{Batch, Hold, Release};
+use testkit::until;
 
-use crate::operator::{Operator, wait_until};
+use crate::operator::Operator;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_repeated_confirm_reports_what_became_of_the_booking() {
@@ -50,8 +51,7 @@ async fn no_repeated_command_promises_lost_places() {
         unblock t #5
         block t 5A --id #5 | 4 | unblocked",
     );
-    wait_until("the hold expires", async || operator.json("lookup t #9")[0]["state"] == "expired")
-        .await;
+    until("the hold expires", async || operator.json("lookup t #9")[0]["state"] == "expired").await;
     operator.script("hold t 9A --ttl 1s --id #9 -o json | 4 | HOLD_EXPIRED");
 }
 

@@ -2,20 +2,21 @@
 
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
-use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
+use testkit::Process;
 
 use crate::dev_process::{BINARY, DevPorts};
+
+/// Segments that are quick to fill and fit the largest layout, and few heartbeats.
+const SETTINGS: &str = "[storage]\nsegment_mib = 16\n[raft]\nheartbeat_ms = 100\n\
+                        election_timeout_min_ms = 300\nelection_timeout_max_ms = 500\n";
 
 pub(crate) struct Scratch {
     dir: tempfile::TempDir,
     pub(crate) ports: DevPorts,
 }
-
-/// A long-running command, stopped on drop.
-pub(crate) struct Background(Child);
 
 impl Scratch {
     pub(crate) fn new() -> Self {
@@ -45,31 +46,36 @@ impl Scratch {
     }
 
     /// Starts a command and ignores its output.
-    pub(crate) fn spawn(&self, line: &str) -> Background {
-        Background(self.command(line).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap())
+    pub(crate) fn spawn(&self, line: &str) -> Process {
+        Process::spawn(self.command(line).stdout(Stdio::null()).stderr(Stdio::null())).graceful()
     }
 
     /// Starts a command and waits for its first line, which must be JSON.
-    pub(crate) fn start(&self, line: &str) -> Background {
+    pub(crate) fn start(&self, line: &str) -> Process {
         let log = File::options().create(true).append(true).open(self.dir.path().join("log"));
         let mut command = self.command(&format!("{line} -o json --timeout 30s"));
         command.stdout(Stdio::piped()).stderr(log.unwrap());
-        let mut running = Background(command.spawn().unwrap());
+        let mut running = Process::spawn(&mut command).graceful();
         let mut first = String::new();
-        BufReader::new(running.0.stdout.as_mut().unwrap()).read_line(&mut first).unwrap();
+        BufReader::new(running.child.stdout.as_mut().unwrap()).read_line(&mut first).unwrap();
         assert!(serde_json::from_str::<Value>(&first).is_ok(), "{line}: {first}{}", self.log());
         running
     }
 
+    /// Lists up to three nodes, on the ports that `seatgrid dev` would use.
+    pub(crate) fn cluster_section(
+        &self,
+        name: &str,
+        shards: u32,
+        ids: impl IntoIterator<Item = u16>,
+    ) -> String {
+        let ports = (self.ports.first..).map(|client| [client, client + 100, client + 200]);
+        testkit::cluster_section(name, shards, ids.into_iter().zip(ports))
+    }
+
     /// Starts node `id` with a configuration that lists `nodes` nodes.
-    pub(crate) fn start_node(&self, id: u16, nodes: u16) -> Background {
-        let mut text = "[cluster]\nid = 'test'\nshards = 1\n".to_owned();
-        for n in 0..nodes {
-            text += &format!("[[cluster.nodes]]\nid = {}\n", n + 1);
-            for (key, offset) in [("client", 0), ("peer", 100), ("admin", 200)] {
-                text += &format!("{key} = '127.0.0.1:{}'\n", self.ports.first + offset + n);
-            }
-        }
+    pub(crate) fn start_node(&self, id: u16, nodes: u16) -> Process {
+        let text = self.cluster_section("test", 1, 1..=nodes) + SETTINGS;
         fs::write(self.dir.path().join("nodes.toml"), text).unwrap();
         self.start(&format!("node --config nodes.toml --id {id} --data-dir {id} --reserve-mib 0"))
     }
@@ -77,12 +83,5 @@ impl Scratch {
     /// The standard error of all background commands.
     pub(crate) fn log(&self) -> String {
         fs::read_to_string(self.dir.path().join("log")).unwrap()
-    }
-}
-
-impl Drop for Background {
-    fn drop(&mut self) {
-        let _ = kill_process(Pid::from_child(&self.0), Signal::TERM);
-        let _ = self.0.wait();
     }
 }

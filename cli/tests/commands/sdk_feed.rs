@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use client_sdk::pb::Code;
 use client_sdk::{Client, Consumer, Delivery, FeedStart, GroupOptions};
+use testkit::{DEADLINE, until};
 use tokio::time::timeout;
 
-use crate::operator::{Operator, wait_until};
-use crate::support::DEADLINE;
+use crate::operator::Operator;
 
 #[allow(unreachable_pub)]
 #[path = "../../../client-sdk/examples/feed.rs"]
@@ -24,7 +24,7 @@ async fn next(consumer: &mut Consumer) -> Delivery {
 
 /// Waits until the three shards belong to `count` members, and none is joining.
 async fn wait_for_members(client: &Client, count: usize) {
-    wait_until("the shards are shared", async || {
+    until("the shards are shared", async || {
         let feeds = client.describe_feed().await.unwrap();
         let owners =
             Vec::from_iter(feeds.iter().flat_map(|feed| &feed.groups).map(|state| &state.consumer));
@@ -77,7 +77,8 @@ async fn readers_continue_when_the_leader_stops() {
     next(&mut consumer).await.commit().await.unwrap();
     assert_eq!(tail.next().await.unwrap().next_offset, 1);
 
-    cluster.stop_node(cluster.leader_of("t").await).await;
+    let leader = cluster.leader_of("t").await;
+    cluster.stop_node(leader).await;
     cluster.hold("t", 1, "1A").await.unwrap();
     let batch = timeout(DEADLINE, tail.next()).await.unwrap().unwrap();
     assert_eq!(batch.changes[0].seat_names, ["1A"]);

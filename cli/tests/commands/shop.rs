@@ -4,9 +4,9 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
-use std::time::Duration;
 
 use serde_json::{Value, json};
+use testkit::blocking::until;
 
 use crate::dev_process::{BINARY, Dev, DevPorts};
 
@@ -37,19 +37,13 @@ impl Api {
     }
 }
 
-async fn wait_for_mail(dir: &Path, subject: &str) {
+fn wait_for_mail(dir: &Path, subject: &str) {
     let arrived = || {
         let mut files =
             fs::read_dir(dir.join("seatgrid-data/mail")).into_iter().flatten().flatten();
         files.any(|file| fs::read_to_string(file.path()).is_ok_and(|text| text.contains(subject)))
     };
-    let mut poll = tokio::time::interval(Duration::from_millis(50));
-    let wait = async {
-        while !arrived() {
-            poll.tick().await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(60), wait).await.expect(subject);
+    until(subject, arrived);
 }
 
 #[tokio::test]
@@ -101,7 +95,7 @@ async fn a_ticket_is_bought_survives_a_restart_and_is_refunded() {
     let payment = format!("/payments/{}", payment["id"].as_str().unwrap());
     api.call(&format!("{booking}/confirm"), json!({}), 402).await;
     api.call(&format!("{payment}/sandbox"), json!({"outcome": "succeed"}), 202).await;
-    wait_for_mail(dir.path(), "Booking confirmed").await;
+    wait_for_mail(dir.path(), "Booking confirmed");
 
     let credentials = |dev: &Dev| ["API key", "password", "trips"].map(|label| dev.printed(label));
     let before = credentials(&dev);
@@ -113,7 +107,7 @@ async fn a_ticket_is_bought_survives_a_restart_and_is_refunded() {
     assert_eq!(api.call("/bookings/reserve", seats.clone(), 409).await["code"], "SEAT_TAKEN");
 
     api.call(&format!("{booking}/cancel"), json!({}), 200).await;
-    wait_for_mail(dir.path(), "Payment refunded").await;
+    wait_for_mail(dir.path(), "Payment refunded");
     assert_eq!(api.get(&payment).await["status"], "refunded");
     api.call("/bookings/reserve", seats, 201).await;
     api.call(&format!("{booking}/confirm"), json!({}), 410).await;

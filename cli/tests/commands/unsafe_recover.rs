@@ -1,12 +1,11 @@
 //! Recovery from the loss of two of three disks.
 
 use std::fs;
-use std::time::{Duration, Instant};
 
 use serde_json::json;
+use testkit::blocking::until;
 
 use crate::scratch::Scratch;
-use crate::support::DEADLINE;
 
 const RECOVER: &str = "cluster unsafe-recover --data-dir 1 --lost 2,3";
 
@@ -56,10 +55,8 @@ fn a_survivor_keeps_its_bookings_and_sells_again() {
     scratch.json("hold t 2A", 0);
 
     let _emptied = [2, 3].map(|id| scratch.start_node(id, 3));
-    let deadline = Instant::now() + DEADLINE;
-    while scratch.json("cluster shards", 0)["shards"][0]["voters"] != json!([1, 2, 3]) {
-        assert!(Instant::now() < deadline, "the shard does not grow again: {}", scratch.log());
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    until("the shard grows again", || {
+        scratch.json("cluster shards", 0)["shards"][0]["voters"] == json!([1, 2, 3])
+    });
     scratch.json("check", 0);
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 use client_sdk::ids::TripId;
 use client_sdk::pb::{self, Code};
 use client_sdk::{Event, HoldBest, JoinWaitlist, LeaveWaitlist, SetChannel, WaitlistStatus};
+use testkit::DEADLINE;
 
 use crate::operator::Operator;
 
@@ -79,6 +80,6 @@ async fn a_channel_release_makes_offers_without_a_command_and_after_a_restart() 
             }
         }
     };
-    let offer = tokio::time::timeout(crate::support::DEADLINE, offer).await.unwrap();
+    let offer = tokio::time::timeout(DEADLINE, offer).await.unwrap();
     assert!(offer.granted_at_ms >= soon_ms && offer.quantity == 1);
 }

@@ -1,7 +1,7 @@
 //! The hold guard, watching, and opening large trips.
 
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::StreamExt as _;
 use seatgrid_client_sdk::ids::{Fence, TripId};
@@ -12,6 +12,7 @@ use seatgrid_client_sdk::pb::{self, PipelineCommand};
 use seatgrid_client_sdk::{
     Batch, Cancel, CancelTrip, Client, Event, Hold, HoldBest, JoinWaitlist, OpenTrip, Options,
 };
+use testkit::until;
 use tokio::sync::watch;
 
 use crate::fake;
@@ -40,20 +41,12 @@ async fn recording() -> (Node, Arc<Mutex<Vec<&'static str>>>) {
     (node, seen)
 }
 
-async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(20);
-    while !is_so() {
-        assert!(Instant::now() < deadline, "{what} did not happen");
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
-}
-
 #[tokio::test]
 async fn a_guard_that_is_dropped_releases_its_hold() {
     let (node, seen) = recording().await;
     let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
     drop(client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap());
-    until("the release", || *seen.lock().unwrap() == ["hold", "release"]).await;
+    until("the release", async || *seen.lock().unwrap() == ["hold", "release"]).await;
 }
 
 #[tokio::test]
@@ -66,11 +59,11 @@ async fn a_guarded_call_that_is_dropped_releases_what_it_may_have_held() {
         let client = client.clone();
         async move { client.hold_guarded(hold).await.map(drop) }
     });
-    until("the hold", || node.commands() == 1).await;
+    until("the hold", async || node.commands() == 1).await;
     node.set_silent(false);
     call.abort();
     // The release must follow the hold, or it would have no effect.
-    until("the release", || *seen.lock().unwrap() == ["hold", "release"]).await;
+    until("the release", async || *seen.lock().unwrap() == ["hold", "release"]).await;
 }
 
 #[tokio::test]
@@ -80,7 +73,7 @@ async fn a_confirm_that_is_dropped_releases_nothing() {
     let guard = client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap();
     node.set_silent(true);
     let confirm = tokio::spawn(guard.confirm());
-    until("the confirm", || node.commands() == 2).await;
+    until("the confirm", async || node.commands() == 2).await;
     confirm.abort();
     assert!(confirm.await.unwrap_err().is_cancelled());
     node.set_silent(false);
@@ -115,7 +108,8 @@ async fn only_the_last_guard_of_a_hold_releases_it() {
         second.extend(Duration::from_secs(60)).await.unwrap();
     }
     drop(second);
-    until("the release", || *seen.lock().unwrap() == ["hold", "extend", "extend", "release"]).await;
+    until("the release", async || *seen.lock().unwrap() == ["hold", "extend", "extend", "release"])
+        .await;
 }
 
 #[tokio::test]
@@ -157,7 +151,7 @@ async fn a_guard_extends_itself_until_it_ends() {
     let guard = client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap();
     let guard = guard.auto_extend(Duration::from_millis(30));
     let extended = || seen.lock().unwrap().iter().filter(|&&what| what == "extend").count() >= 3;
-    until("the third extension", extended).await;
+    until("the third extension", async || extended()).await;
     guard.release().await.unwrap();
     assert_eq!(seen.lock().unwrap().last(), Some(&"release"));
 }

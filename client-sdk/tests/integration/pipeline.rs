@@ -3,12 +3,13 @@
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use seatgrid_client_sdk::ids::{Fence, TripId};
 use seatgrid_client_sdk::pb::pipeline_command::Command;
 use seatgrid_client_sdk::pb::{Code, LeaderHint, PipelineCommand, Problem};
 use seatgrid_client_sdk::{Advice, Client, Error, Hold, Options, Release, new_hold_id};
+use testkit::until;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
@@ -32,15 +33,6 @@ fn hold_id(command: &PipelineCommand) -> Vec<u8> {
     match &command.command {
         Some(Command::Hold(hold)) => hold.hold_id.to_vec(),
         other => panic!("not a hold: {other:?}"),
-    }
-}
-
-/// Polls until a condition holds.
-async fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(20);
-    while !is_so() {
-        assert!(Instant::now() < deadline, "{what} did not happen");
-        tokio::time::sleep(Duration::from_millis(5)).await;
     }
 }
 
@@ -95,7 +87,7 @@ async fn a_broken_stream_is_opened_again_and_the_same_id_is_sent() {
     let hold = Hold::seats(&trip(), ["1A"]);
     let id = hold.id;
     let call = tokio::spawn(async move { client.hold(hold).await });
-    until("the first attempt", || node.commands() == 1).await;
+    until("the first attempt", async || node.commands() == 1).await;
     node.cut();
     assert_eq!(call.await.unwrap().unwrap().hold, id);
     let seen = seen.lock().unwrap();
@@ -280,7 +272,7 @@ async fn a_retry_after_cancellation_is_marked_resent() {
         let (client, release) = (client.clone(), release.clone());
         async move { client.release(release).await }
     });
-    until("the release", || node.commands() == 1).await;
+    until("the release", async || node.commands() == 1).await;
     call.abort();
     assert!(call.await.unwrap_err().is_cancelled());
     node.set_silent(false);
@@ -295,7 +287,7 @@ async fn without_any_node_nothing_happened() {
     let client = Client::connect([&node.endpoint], options.clone()).await.unwrap();
     node.stop();
     // Connections that the node had accepted end some time after it stopped listening.
-    until("the node is gone", || std::net::TcpStream::connect(node.address).is_err()).await;
+    until("the node is gone", async || std::net::TcpStream::connect(node.address).is_err()).await;
     let error = client.release(Release::new(&trip(), new_hold_id())).await.unwrap_err();
     assert!(matches!(error, Error::Unavailable { .. }), "{error:?}");
     let error = Client::connect([&node.endpoint], options).await.unwrap_err();

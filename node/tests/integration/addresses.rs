@@ -7,8 +7,7 @@ use seatgrid_client_sdk::layout::Layout;
 use seatgrid_client_sdk::{Client, Hold, OpenTrip, Options};
 use seatgrid_node::ports::Ports;
 use seatgrid_node::{Config, Node, StartOptions};
-
-use crate::support::DEADLINE;
+use testkit::DEADLINE;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_forms_by_name_and_advertises_no_wildcard() {

@@ -11,13 +11,14 @@ use proto::pb::{self, Code, GroupAction, Problem};
 use proto::ring::shard_of;
 use seatgrid_client_sdk::{Client, Hold, Options};
 use seatgrid_node::StartOptions;
+use testkit::{DEADLINE, until};
 use tonic::Streaming;
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
-use crate::calls::{TRIP, coach, id, until};
-use crate::support::{Cluster, DEADLINE, hold_request, trip_of};
+use crate::calls::{TRIP, coach, id};
+use crate::support::{Cluster, hold_request, trip_of};
 
 const TOKEN: &str = "the token for faults";
 

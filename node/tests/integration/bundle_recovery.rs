@@ -4,9 +4,10 @@ use actors::ids::{HoldId, TripId};
 use actors::seat_map::codec::{Layouts, encode_command};
 use actors::seat_map::{BundleAction, BundleStep, Command, CommandBody, Manage, Release};
 use proto::pb::{self, Code, HoldState};
+use testkit::until;
 
 use crate::bundles::{bundle_of, states};
-use crate::calls::{id, until};
+use crate::calls::id;
 use crate::support::Cluster;
 
 fn run_part(trip: &str, bundle: u128, body: CommandBody) -> pb::RunPartRequest {
@@ -84,7 +85,8 @@ async fn a_confirm_that_stops_after_any_step_is_completed() {
         cluster.abandon_after(&trips, bundle, steps).await;
     }
     cluster.wait_until_led().await;
-    cluster.stop_node(cluster.leader_of(&trips[2]).await).await;
+    let leader = cluster.leader_of(&trips[2]).await;
+    cluster.stop_node(leader).await;
     for bundle in 8..=10 {
         cluster.settles(&trips, bundle, HoldState::Confirmed).await;
     }

@@ -1,6 +1,6 @@
 //! Short forms of unary calls.
 
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Instant, SystemTime};
 
 use bytes::Bytes;
 use proto::code::{Retry, meaning};
@@ -13,8 +13,9 @@ pub(crate) use proto::pb::{
     management_client::ManagementClient as Management, parts_client::PartsClient as Parts,
     seasons_client::SeasonsClient as Seasons, waitlist_client::WaitlistClient as Waitlist,
 };
+use testkit::DEADLINE;
 
-use crate::support::{Cluster, DEADLINE, hold_request, trip_of};
+use crate::support::{Cluster, hold_request, trip_of};
 
 pub(crate) const TRIP: &str = "trip";
 
@@ -50,14 +51,6 @@ pub(crate) fn names(names: &[&str]) -> Vec<String> {
 
 pub(crate) fn now_ms() -> u64 {
     SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis() as u64
-}
-
-pub(crate) async fn until(what: &str, mut condition: impl AsyncFnMut() -> bool) {
-    let deadline = Instant::now() + DEADLINE;
-    while !condition().await {
-        assert!(Instant::now() < deadline, "timed out: {what}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
 }
 
 /// 40 seats and 10 standing places. The source tag makes opening wait for cluster version 3.

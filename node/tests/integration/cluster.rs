@@ -1,12 +1,13 @@
 //! On three nodes, acknowledged commands survive restarts and replicas agree.
 
 use std::net::TcpListener;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use proto::pb::{self, Code};
 use seatgrid_node::StartError;
+use testkit::{DEADLINE, Poller};
 
-use crate::support::{Cluster, DEADLINE};
+use crate::support::Cluster;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_seat_is_held_and_confirmed_once() {
@@ -89,10 +90,9 @@ async fn a_node_that_never_runs_for_long_writes_snapshots_too() {
             cluster.wait_until_led().await;
         }
     }
-    let deadline = Instant::now() + DEADLINE;
+    let poller = Poller::new(DEADLINE);
     while status(&cluster).await.replicas.iter().any(|replica| replica.snapshot_index == 0) {
-        assert!(Instant::now() < deadline, "1.2 MiB of log, and no snapshot");
-        tokio::time::sleep(Duration::from_millis(10)).await;
+        poller.pause("1.2 MiB of log, and no snapshot").await;
     }
     let appended = status(&cluster).await.log.unwrap().appended_bytes;
     assert!(appended < 1 << 20, "{appended} bytes since the start would do by themselves");

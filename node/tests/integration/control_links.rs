@@ -4,10 +4,11 @@ use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use proto::pb::membership_client::MembershipClient;
 use proto::pb::{self, Code, Problem};
+use testkit::{DEADLINE, Poller};
 use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::Request;
@@ -15,7 +16,7 @@ use tonic::transport::server::TcpIncoming;
 use tonic::transport::{Channel, Server};
 use tower::ServiceExt as _;
 
-use crate::support::{Cluster, DEADLINE};
+use crate::support::Cluster;
 
 /// Starts a proxy of a peer port that passes only the shards' traffic while `is_cut` is set.
 fn proxy(peer: SocketAddr, is_cut: Arc<AtomicBool>) -> SocketAddr {
@@ -37,7 +38,7 @@ fn proxy(peer: SocketAddr, is_cut: Arc<AtomicBool>) -> SocketAddr {
 /// Waits until node 1 has reports from this many members.
 async fn wait_for_reports(cluster: &Cluster, count: usize) -> pb::ListMembersResponse {
     let mut client = MembershipClient::new(cluster.channel(1).await);
-    let deadline = Instant::now() + DEADLINE;
+    let poller = Poller::new(DEADLINE);
     loop {
         let listed = client.list_members(pb::ListMembersRequest {}).await;
         if let Ok(listed) = &listed
@@ -45,8 +46,7 @@ async fn wait_for_reports(cluster: &Cluster, count: usize) -> pb::ListMembersRes
         {
             return listed.get_ref().clone();
         }
-        assert!(Instant::now() < deadline, "{listed:?}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        poller.pause(format!("{listed:?}")).await;
     }
 }
 

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use proto::pb::{self, Code, HoldState};
+use testkit::until;
 
-use crate::calls::{TRIP, id, names, until};
+use crate::calls::{TRIP, id, names};
 use crate::support::{Cluster, hold_request};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

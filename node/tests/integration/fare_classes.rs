@@ -9,9 +9,10 @@ use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code, Problem};
 use proto::ring::shard_of;
+use testkit::{DEADLINE, until};
 
-use crate::calls::{Inventory, TRIP, id, now_ms, until};
-use crate::support::{Cluster, DEADLINE};
+use crate::calls::{Inventory, TRIP, id, now_ms};
+use crate::support::Cluster;
 
 impl Cluster {
     async fn set_class(&self, name: &str, request: pb::SetClassRequest) -> Result<(), Problem> {

@@ -8,6 +8,7 @@ use proto::pb::{self, Code, LatePolicy};
 use seatgrid_client_sdk::{
     BeginPayment, Client, Confirm, Error, Faults, Hold, Options, new_hold_id,
 };
+use testkit::{DEADLINE, Poller};
 
 use crate::support;
 use crate::support::Cluster;
@@ -197,10 +198,9 @@ async fn injected_faults_expire_holds_and_change_leaders() {
         for_ms: 30_000,
     };
     faults.order(&cluster.endpoint(before), order).await.unwrap();
-    let until = Instant::now() + support::DEADLINE;
+    let poller = Poller::new(DEADLINE);
     while cluster.leader_of("trip").await == before {
-        assert!(Instant::now() < until, "node {before} still leads");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        poller.pause(format!("node {before} still leads")).await;
     }
     end_all(&cluster, &faults).await;
     let _held = client.hold(Hold::seats(&trip("trip"), ["4C"])).await.unwrap();
@@ -219,10 +219,9 @@ async fn a_fault_ends_by_itself() {
     }
     // Longer than the fault and shorter than the client's deadline.
     let _held = client.hold(Hold::seats(&trip("trip"), ["5A"])).await.unwrap();
-    let until = Instant::now() + support::DEADLINE;
+    let poller = Poller::new(DEADLINE);
     while !faults.list(&cluster.endpoint(1)).await.unwrap().faults.is_empty() {
-        assert!(Instant::now() < until, "it does not end");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        poller.pause("it does not end").await;
     }
     cluster.stop().await;
 }

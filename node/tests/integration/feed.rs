@@ -8,8 +8,9 @@ use proto::pb::feed_cursor::At;
 use proto::pb::watch_response::Event;
 use proto::pb::{self, ChangeKind, Code, GroupAction, Problem};
 use seatgrid_node::StartOptions;
+use testkit::until;
 
-use crate::calls::{TRIP, id, now_ms, until};
+use crate::calls::{TRIP, id, now_ms};
 use crate::support::{Cluster, trip_of};
 
 pub(crate) fn shard() -> u32 {

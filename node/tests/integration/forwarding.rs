@@ -1,11 +1,10 @@
 //! Unary calls to nodes that do not lead the trip's shard.
 
-use std::time::{Duration, Instant};
-
 use proto::pb::{self, Code, Problem};
+use testkit::{DEADLINE, Poller};
 use tonic::Request;
 
-use crate::support::{Cluster, DEADLINE, hold_request};
+use crate::support::{Cluster, hold_request};
 
 fn with_flag<T>(message: T, key: &'static str) -> Request<T> {
     let mut request = Request::new(message);
@@ -77,7 +76,7 @@ async fn the_refusal_of_a_resent_hold_is_stored_through_every_node() {
 async fn a_client_that_opts_out_gets_a_leader_hint() {
     let cluster = Cluster::start().await;
     cluster.open("trip", 4).await;
-    let deadline = Instant::now() + DEADLINE;
+    let poller = Poller::new(DEADLINE);
     loop {
         let leader = cluster.leader_of("trip").await;
         let request = with_flag(hold_request("trip", 1, "1A"), "seatgrid-no-forward");
@@ -86,8 +85,7 @@ async fn a_client_that_opts_out_gets_a_leader_hint() {
         if hint.is_some_and(|hint| hint.node_id == leader) {
             break;
         }
-        assert!(Instant::now() < deadline, "{reply:?}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        poller.pause(format!("{reply:?}")).await;
     }
     cluster.stop().await;
 }

@@ -1,12 +1,13 @@
 //! Health checks, as load balancers observe them.
 
+use testkit::DEADLINE;
 use tonic::transport::Channel;
 use tonic::{Code, Streaming};
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 
-use crate::support::{Cluster, DEADLINE};
+use crate::support::Cluster;
 
 /// The node as a whole.
 const NODE: &str = "";

@@ -7,10 +7,10 @@ use prost::Message;
 use proto::pb::inventory_client::InventoryClient;
 use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code, Problem};
+use testkit::{DEADLINE, Poller, retry};
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 
-use crate::support;
 use crate::support::{Cluster, hold_request, trip_of};
 
 const TRIP: &str = "trip";
@@ -211,17 +211,8 @@ fn part(tag: u32, hold: u128, seat: &str) -> pb::PipelineCommand {
 async fn ask_all(cluster: &Cluster, node: u64) -> Vec<Told> {
     let mut answers = Vec::new();
     for ask in asks() {
-        let deadline = std::time::Instant::now() + support::DEADLINE;
-        let answer = loop {
-            match ask.clone().send(cluster.inventory(node).await).await {
-                Ok(answer) => break answer,
-                Err(passing) => {
-                    let name = ask.name();
-                    assert!(std::time::Instant::now() < deadline, "{name} is still {passing:?}");
-                }
-            }
-            tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-        };
+        let send = async || ask.clone().send(cluster.inventory(node).await).await;
+        let answer = retry(&format!("an answer to {}", ask.name()), send).await;
         answers.push(answer);
     }
     answers
@@ -235,19 +226,18 @@ fn assert_same(first: &[Told], now: &[Told], what: &str) {
 
 /// Hands the leadership of the trip's shard to a node.
 async fn have_lead(cluster: &Cluster, node: u64) {
-    let deadline = std::time::Instant::now() + support::DEADLINE;
+    let poller = Poller::new(DEADLINE);
     loop {
         cluster.wait_until_led().await;
         let leader = cluster.leader_of(TRIP).await;
         if leader == node {
             return;
         }
-        assert!(std::time::Instant::now() < deadline, "node {leader} leads on");
         let shard = cluster.trip(TRIP).await.position.unwrap().shard;
         let request = pb::TransferLeaderRequest { shard, to_node: node };
         // It may have lost its leadership meanwhile.
         let _ = cluster.cluster_client(leader).await.transfer_leader(request).await;
-        tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+        poller.pause(format!("node {leader} still leads")).await;
     }
 }
 
@@ -267,7 +257,7 @@ async fn every_request_has_one_answer_from_every_node_whatever_fails() {
     cluster.wait_until_led().await;
     let second = cluster.leader_of(TRIP).await;
     assert_same(&answers, &ask_all(&cluster, second).await, "after a failover");
-    cluster.start_mortal_node(first).await;
+    cluster.start_killable_node(first).await;
     let third = 1 + 2 + 3 - first - second;
     have_lead(&cluster, third).await;
     assert_same(&answers, &ask_all(&cluster, third).await, "after leadership was handed over");

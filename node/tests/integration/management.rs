@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use proto::pb::{self, Code, HoldState};
+use testkit::until;
 
-use crate::calls::{TRIP, coach, id, names, now_ms, until};
+use crate::calls::{TRIP, coach, id, names, now_ms};
 use crate::support::{Cluster, hold_request, trip_of};
 
 fn update(command: u128, update: pb::TripUpdate) -> pb::UpdateTripRequest {

@@ -3,8 +3,8 @@
 use proto::ids::TripId;
 use proto::pb;
 use seatgrid_node::StartOptions;
+use testkit::until;
 
-use crate::calls::until;
 use crate::support::Cluster;
 
 async fn alarms(cluster: &Cluster) -> Vec<pb::AuditAlarm> {

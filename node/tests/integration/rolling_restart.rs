@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use proto::ids::TripId;
 use seatgrid_client_sdk::{Client, Error, Hold, Options, TripView};
+use testkit::{DEADLINE, until};
 use tokio::task::JoinSet;
 
-use crate::calls::until;
-use crate::support::{Cluster, DEADLINE};
+use crate::support::Cluster;
 
 const BUYERS: usize = 6;
 

@@ -10,9 +10,8 @@ use actors::seat_map::{Command, CommandBody};
 use actors::shard::{Retention, ShardHandle, ShardScheduler, ShardSettings};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use raft::{RaftConfig, RaftNode, ReplicaOrigin, ShardLog as _};
+use testkit::{DEADLINE, until};
 use tokio::sync::Barrier;
-
-use crate::support::DEADLINE;
 
 struct Root;
 
@@ -90,9 +89,7 @@ async fn a_stalled_shard_does_not_stop_its_group() {
     fast.attach(Arc::new(replica.for_shard(1)));
     let test = async {
         replica.initialize([(1, String::new())].into()).await.unwrap();
-        while !replica.leadership().may_answer {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
+        until("a leader", async || replica.leadership().may_answer).await;
         slow.start_audit().await.unwrap();
         let entry = replica.newest_payload().unwrap().unwrap();
         let stall = Arc::new(Stall(Barrier::new(2)));

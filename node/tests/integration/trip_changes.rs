@@ -7,8 +7,9 @@ use proto::pb::feed_cursor::At;
 use proto::pb::watch_response::Event;
 use proto::pb::{self, ChangeKind, Code, HoldState, SeatState};
 use seatgrid_node::StartOptions;
+use testkit::until;
 
-use crate::calls::{TRIP, coach, id, names, until};
+use crate::calls::{TRIP, coach, id, names};
 use crate::feed::{read, shard};
 use crate::support::{Cluster, hold_request, trip_of};
 

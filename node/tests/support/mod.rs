@@ -1,48 +1,36 @@
-//! A cluster of real nodes in one process, on loopback, with real disks in a temporary directory.
+//! Three nodes in the test process, with calls that follow their leaders.
 
 #![allow(dead_code, clippy::unwrap_used)]
 
-use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::ops::{Deref, DerefMut};
+use std::time::Duration;
 
 use proto::ids::TripId;
 use proto::pb::cluster_client::ClusterClient;
 use proto::pb::inventory_client::InventoryClient;
 use proto::pb::{self, Code, Problem};
 use proto::ring::shard_of;
-use seatgrid_node::ports::Ports;
-use seatgrid_node::{Config, Node, StartError, StartOptions};
+use seatgrid_node::StartOptions;
+use testkit::{DEADLINE, Poller};
+use testkit_nodes::Nodes;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
-use tokio::runtime::{Builder, Runtime};
 use tonic::transport::Channel;
 use tonic::{Code as GrpcCode, Status};
 
-/// Timeout for every condition that a test waits on.
-pub(crate) const DEADLINE: Duration = Duration::from_secs(30);
+pub(crate) struct Cluster(Nodes);
 
-/// Long timeouts, because several debug-build clusters share the machine and slow nodes must not
-/// trigger elections.
-const SLOW_RAFT_TIMEOUTS: &str = "[raft]\nheartbeat_ms = 50\nelection_timeout_min_ms = 200\n\
-                       election_timeout_max_ms = 300\n";
+impl Deref for Cluster {
+    type Target = Nodes;
 
-pub(crate) struct Cluster {
-    pub(crate) config: Config,
-    /// Used for each node that is started from now on.
-    pub(crate) options: StartOptions,
-    dir: tempfile::TempDir,
-    nodes: Vec<Option<Node>>,
-    killable: Option<(u64, NodeRuntime)>,
-    _ports: Ports,
+    fn deref(&self) -> &Nodes {
+        &self.0
+    }
 }
 
-/// One node's runtime. Dropping it aborts all tasks, like killing a process.
-struct NodeRuntime(Option<Runtime>);
-
-impl Drop for NodeRuntime {
-    fn drop(&mut self) {
-        // A blocking shutdown panics inside another runtime.
-        self.0.take().unwrap().shutdown_background();
+impl DerefMut for Cluster {
+    fn deref_mut(&mut self) -> &mut Nodes {
+        &mut self.0
     }
 }
 
@@ -58,74 +46,12 @@ impl Cluster {
     }
 
     pub(crate) async fn with_options(settings: &str, options: StartOptions) -> Self {
-        let mut text =
-            format!("{settings}\n{SLOW_RAFT_TIMEOUTS}[cluster]\nid = \"test\"\nshards = 3\n");
-        let claimed = Ports::claim(9).unwrap();
-        let ports: Vec<u16> = claimed.all().collect();
-        for n in 0..3 {
-            text += &format!(
-                "[[cluster.nodes]]\nid = {}\nclient = \"127.0.0.1:{}\"\npeer = \"127.0.0.1:{}\"\n\
-                 admin = \"127.0.0.1:{}\"\n",
-                n + 1,
-                ports[3 * n],
-                ports[3 * n + 1],
-                ports[3 * n + 2]
-            );
-        }
-        let mut config = Config::parse(Path::new("cluster.toml"), &text).unwrap();
-        if !settings.contains("segment_mib") {
-            // With the default, each test would first fill 384 MiB of segments.
-            *config.storage.segment_mib.get_mut() = 4;
-        }
-        // RUST_LOG overrides it.
-        config.telemetry.log_filter = "off".into();
-        seatgrid_node::telemetry::start_logging(&config.telemetry);
-        let (dir, nodes) = (tempfile::tempdir().unwrap(), vec![None, None, None]);
-        let mut cluster = Self { config, dir, nodes, options, killable: None, _ports: claimed };
-        for id in 1..=3 {
-            cluster.start_node(id).await;
-        }
+        let mut cluster = Self(Nodes::new(3, 3));
+        cluster.configure(settings);
+        cluster.options = options;
+        cluster.start_all().await;
         cluster.wait_until_led().await;
         cluster
-    }
-
-    pub(crate) fn data_dir(&self, id: u64) -> PathBuf {
-        self.dir.path().join(format!("node-{id}"))
-    }
-
-    pub(crate) async fn start_node(&mut self, id: u64) {
-        let node =
-            start(&self.config, &self.options, id, &self.data_dir(id), Instant::now() + DEADLINE)
-                .await;
-        self.nodes[id as usize - 1] = Some(node);
-    }
-
-    /// Starts a node that can be killed. One at a time.
-    pub(crate) async fn start_mortal_node(&mut self, id: u64) {
-        assert!(self.killable.is_none(), "another node can be killed");
-        let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-        let options = self.options.clone();
-        let (config, dir, deadline) =
-            (self.config.clone(), self.data_dir(id), Instant::now() + DEADLINE);
-        let started =
-            runtime.spawn(async move { start(&config, &options, id, &dir, deadline).await });
-        self.killable = Some((id, NodeRuntime(Some(runtime))));
-        self.nodes[id as usize - 1] = Some(started.await.unwrap());
-    }
-
-    /// Kills that node without transferring leadership or finishing calls.
-    pub(crate) fn kill_node(&mut self, id: u64) {
-        let (killable, runtime) = self.killable.take().unwrap();
-        assert_eq!(killable, id);
-        drop(runtime);
-        self.nodes[id as usize - 1] = None;
-    }
-
-    /// Starts a node once.
-    pub(crate) async fn try_start_node(&mut self, id: u64) -> Result<(), StartError> {
-        let node = Node::start(&self.config, id, &self.data_dir(id)).await?;
-        self.nodes[id as usize - 1] = Some(node);
-        Ok(())
     }
 
     /// Snapshots every shard on the given nodes.
@@ -136,17 +62,11 @@ impl Cluster {
         }
     }
 
-    pub(crate) async fn stop_node(&mut self, id: u64) {
-        self.nodes[id as usize - 1].take().unwrap().drain_and_stop().await;
-    }
-
     /// Stops all nodes and starts them again.
     pub(crate) async fn restart(&mut self, downtime: Duration) {
         self.stop_all().await;
         tokio::time::sleep(downtime).await;
-        for id in 1..=3 {
-            self.start_node(id).await;
-        }
+        self.start_all().await;
         self.wait_until_led().await;
     }
 
@@ -162,23 +82,8 @@ impl Cluster {
         self.audit().await;
     }
 
-    pub(crate) async fn stop(mut self) -> tempfile::TempDir {
+    pub(crate) async fn stop(mut self) {
         self.stop_all().await;
-        self.dir
-    }
-
-    /// Stops the nodes together, so that no quorum keeps running while the first one closes.
-    async fn stop_all(&mut self) {
-        let nodes = self.nodes.iter_mut().filter_map(Option::take);
-        futures::future::join_all(nodes.map(Node::drain_and_stop)).await;
-    }
-
-    pub(crate) fn node(&self, id: u64) -> &Node {
-        self.nodes[id as usize - 1].as_ref().unwrap()
-    }
-
-    pub(crate) fn endpoint(&self, id: u64) -> String {
-        format!("http://{}", self.config.member(id).unwrap().client.get_ref())
     }
 
     /// The whole HTTP response of a node's admin port.
@@ -204,13 +109,9 @@ impl Cluster {
         ClusterClient::new(self.channel(id).await)
     }
 
-    pub(crate) fn running(&self) -> Vec<u64> {
-        (1..=3).filter(|&id| self.nodes[id as usize - 1].is_some()).collect()
-    }
-
     /// Waits until all running nodes agree on a running leader of every shard.
     pub(crate) async fn wait_until_led(&self) {
-        let deadline = Instant::now() + DEADLINE;
+        let poller = Poller::new(DEADLINE);
         loop {
             let mut views = Vec::new();
             for id in self.running() {
@@ -227,8 +128,7 @@ impl Cluster {
             if agreed {
                 return;
             }
-            assert!(Instant::now() < deadline, "no agreement on leaders: {views:?}");
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            poller.pause(format!("no agreement on leaders: {views:?}")).await;
         }
     }
 
@@ -272,8 +172,9 @@ impl Cluster {
     where
         F: Future<Output = Result<tonic::Response<T>, Status>>,
     {
-        let deadline = Instant::now() + DEADLINE;
+        let poller = Poller::new(DEADLINE);
         loop {
+            let mut last = None;
             for &id in nodes {
                 match call(self.channel(id).await).await {
                     Ok(answer) => return Ok(answer.into_inner()),
@@ -282,11 +183,11 @@ impl Cluster {
                         if !passes(&status) {
                             return Err(problem);
                         }
-                        assert!(Instant::now() < deadline, "still {problem:?}");
+                        last = Some(problem);
                     }
                 }
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            poller.pause(format!("still {last:?}")).await;
         }
     }
 
@@ -358,31 +259,30 @@ impl Cluster {
 
     /// Starts an audit on the current leader and returns its log index.
     async fn start_audit(&self, shard: u32) -> u64 {
-        let deadline = Instant::now() + DEADLINE;
+        let poller = Poller::new(DEADLINE);
         loop {
             for id in self.running() {
                 let mut client = self.cluster_client(id).await;
                 match client.start_audit(pb::StartAuditRequest { shard }).await {
                     Ok(started) => return started.into_inner().index,
                     Err(status) => {
-                        assert!(passes(&status) && Instant::now() < deadline, "{status:?}");
+                        assert!(passes(&status), "{status:?}");
                     }
                 }
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            poller.pause("no node starts an audit").await;
         }
     }
 
     async fn audit_of(&self, id: u64, shard: u32, index: u64) -> pb::GetAuditResponse {
         let mut client = self.cluster_client(id).await;
-        let deadline = Instant::now() + DEADLINE;
+        let poller = Poller::new(DEADLINE);
         loop {
             let audit = client.get_audit(pb::GetAuditRequest { shard, index }).await.unwrap();
             if audit.get_ref().ready {
                 return audit.into_inner();
             }
-            assert!(Instant::now() < deadline, "node {id} does not reach entry {index}");
-            tokio::time::sleep(Duration::from_millis(10)).await;
+            poller.pause(format!("node {id} does not reach entry {index}")).await;
         }
     }
 }
@@ -392,23 +292,6 @@ fn passes(status: &Status) -> bool {
     let code = Problem::from_status(status).code();
     matches!(code, Code::NotLeader | Code::Unavailable | Code::UnknownOutcome)
         || status.code() == GrpcCode::Unavailable
-}
-
-/// Starts a node, retrying while its previous listeners are still closing.
-async fn start(
-    config: &Config,
-    options: &StartOptions,
-    id: u64,
-    dir: &Path,
-    deadline: Instant,
-) -> Node {
-    loop {
-        match Node::start_with(config, id, dir, options.clone()).await {
-            Ok(node) => return node,
-            Err(error) => assert!(Instant::now() < deadline, "node {id}: {error}"),
-        }
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
 }
 
 /// A trip of two legs with rows of four seats, 1A 1B 1C 1D, 2A ...

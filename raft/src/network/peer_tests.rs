@@ -39,12 +39,7 @@ fn open(dir: &Path) -> RaftNode<Number> {
 async fn lead(node: &RaftNode<Number>, machine: Arc<Number>) -> Replica<Number> {
     let snapshots = node.snapshots(0);
     let replica = node.start(0, machine, snapshots).await.expect("it starts");
-    let remembers = async {
-        while !replica.may_vote() {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-    };
-    timeout(TIMEOUT, remembers).await.expect("alone it has nothing to ask for");
+    testkit::until("the replica may vote", async || replica.may_vote()).await;
     let founded = replica.initialize(BTreeMap::from([(1, "here".to_owned())])).await;
     founded.expect("the group is initialized");
     while !replica.leadership().may_answer {
@@ -113,6 +108,21 @@ async fn a_snapshot_newer_than_the_state_here_is_installed() {
     assert_eq!(machine.0.load(Ordering::Relaxed), 47);
     let stored = replica.snapshots().current().expect("a snapshot");
     assert_eq!(stored.manifest().last.map(|id| id.index), Some(900));
+    replica.stop().await;
+}
+
+/// The leader repeats a snapshot whose response was lost, until the follower acknowledges it.
+#[tokio::test]
+async fn a_snapshot_that_is_stored_already_is_acknowledged_again() {
+    let dir = tempfile::tempdir().expect("a temporary directory can be made");
+    let node = open(dir.path());
+    let replica = lead(&node, Arc::default()).await;
+    send(&node, 900).await.expect("it is taken");
+
+    send(&node, 900).await.expect("the retry succeeds");
+
+    assert_eq!(replica.status().applied_index, 900);
+    assert_eq!(replica.snapshots().current().expect("a snapshot").generation(), 1);
     replica.stop().await;
 }
 

@@ -3,13 +3,11 @@
 //!
 //! The store must return one of the two generations intact or report the loss.
 
-#[path = "../../tests/sweep/mod.rs"]
-mod sweep;
-
 use std::path::Path;
 
 use futures::executor::block_on;
 use proto::pb;
+use testkit::sample;
 
 use super::tree::{Db, Map};
 use super::*;
@@ -160,7 +158,7 @@ fn every_bit_flipped_leaves_a_generation_as_it_was_written_or_none() {
     let sample = Sample::new();
     let mut counted = [0; 3];
     for (at, (name, key, value)) in sample.items.iter().enumerate() {
-        for bit in sweep::cases((key.len() + value.len()) * 8) {
+        for bit in sample::cases((key.len() + value.len()) * 8) {
             let (mut key, mut value) = (key.clone(), value.clone());
             match bit.checked_sub(key.len() * 8) {
                 None => key[bit / 8] ^= 1 << (bit % 8),
@@ -170,7 +168,7 @@ fn every_bit_flipped_leaves_a_generation_as_it_was_written_or_none() {
             let found = sample.check(at, Some((name.clone(), key, value)), &what);
             let unnoticed = found == ScanResult::Newest;
             assert!(!unnoticed || !is_needed(&sample.items[at], bit / 8), "{what}: used unnoticed");
-            counted[found as usize] += sweep::stride();
+            counted[found as usize] += sample::stride();
         }
     }
     let [_, before, lost] = counted;
@@ -182,7 +180,7 @@ fn every_cut_and_every_missing_item_leaves_a_generation_as_it_was_written_or_non
     let sample = Sample::new();
     for (at, (name, key, value)) in sample.items.iter().enumerate() {
         sample.check(at, None, &format!("{name}, item {at} is missing"));
-        for length in sweep::cases(value.len()) {
+        for length in sample::cases(value.len()) {
             let item = (name.clone(), key.clone(), value[..length].to_vec());
             sample.check(at, Some(item), &format!("{name}, item {at}, cut at {length}"));
         }

@@ -1,11 +1,11 @@
 //! Corruption of synced data is reported with file and offset, and never returned as data.
 
 use crate::model::{DIR, Model, entry, files, meta, open, small};
-use crate::sweep;
 use seatgrid_raft::disk::{Disk, MemDisk, PowerCut};
 use seatgrid_raft::wal::{Damage, Op, Options, WalError};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use testkit::sample;
 
 const SECTOR: usize = 512;
 
@@ -57,7 +57,7 @@ fn every_flipped_bit_is_refused_by_place_or_lies_in_unused_bytes() {
     for path in files(&disk) {
         let original = disk.contents(&path).unwrap();
         let used = used_bytes(&path, &original);
-        for bit in sweep::cases(original.len() * 8) {
+        for bit in sample::cases(original.len() * 8) {
             let byte = bit / 8;
             let is_used = used.iter().any(|used| used.contains(&byte));
             // Unused bytes are all alike: one bit of each is flipped, and of used bytes every bit.
@@ -75,7 +75,7 @@ fn every_flipped_bit_is_refused_by_place_or_lies_in_unused_bytes() {
                     offset as usize <= byte && byte < offset as usize + 1024,
                     "{what}: {offset}"
                 );
-                refused += sweep::stride();
+                refused += sample::stride();
             }
         }
     }
@@ -265,7 +265,7 @@ fn without_a_mark_the_last_batch_alone_may_be_cut() {
     let path =
         files(&disk).into_iter().find(|path| path.to_str().unwrap().contains("seg-")).unwrap();
     let (mut cut, mut refused) = (0, 0);
-    for bit in sweep::cases(4 * SECTOR * 8) {
+    for bit in sample::cases(4 * SECTOR * 8) {
         let disk = disk.fork();
         disk.damage(&path, |bytes| bytes[bit / 8] ^= 1 << (bit % 8));
         match open(&disk, small()) {
@@ -273,12 +273,12 @@ fn without_a_mark_the_last_batch_alone_may_be_cut() {
                 let found = Model::read(&wal).unwrap();
                 if found != after {
                     assert_eq!(found, before, "bit {bit}");
-                    cut += sweep::stride();
+                    cut += sample::stride();
                     // The truncated size comes from the header, unless that was damaged.
                     assert!(recovery.torn_bytes > 0 || bit / 8 % SECTOR < 48);
                 }
             }
-            Err(WalError::Damaged { .. }) => refused += sweep::stride(),
+            Err(WalError::Damaged { .. }) => refused += sample::stride(),
             Err(other) => panic!("{other}"),
         }
     }

@@ -4,11 +4,11 @@
 //! be refused or affect only unused bytes.
 
 use crate::model::{DIR, Model, entry, files, meta, open, small};
-use crate::sweep;
 use seatgrid_raft::disk::{MemDisk, PowerCut};
 use seatgrid_raft::wal::{Op, WalError};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use testkit::sample;
 
 const SECTOR: usize = 512;
 
@@ -144,7 +144,7 @@ fn every_bit_flipped_is_refused_or_cut_as_the_rule_says_or_says_nothing() {
     let mut counted = [0; 3];
     for path in files(&sample.disk) {
         let original = sample.disk.contents(&path).unwrap();
-        for bit in sweep::cases(original.len() * 8) {
+        for bit in sample::cases(original.len() * 8) {
             let (byte, mask) = (bit / 8, 1 << (bit % 8));
             let what = format!("{} byte {byte} bit {}", path.display(), bit % 8);
             sample.disk.damage(&path, |bytes| bytes[byte] ^= mask);
@@ -164,7 +164,7 @@ fn every_bit_flipped_is_refused_or_cut_as_the_rule_says_or_says_nothing() {
                 }
                 _ => panic!("{what}, {used:?}: {outcome:?}"),
             }
-            counted[used as usize] += sweep::stride();
+            counted[used as usize] += sample::stride();
             sample.disk.damage(&path, |bytes| bytes[byte] ^= mask);
         }
     }
@@ -180,7 +180,7 @@ fn every_bit_flipped_is_refused_or_cut_as_the_rule_says_or_says_nothing() {
 fn every_file_cut_at_every_byte_is_refused() {
     let sample = Sample::new();
     for path in files(&sample.disk) {
-        for length in sweep::cases(sample.disk.contents(&path).unwrap().len()) {
+        for length in sample::cases(sample.disk.contents(&path).unwrap().len()) {
             let disk = sample.disk.fork();
             disk.damage(&path, |bytes| bytes.truncate(length));
             let what = format!("{} cut at {length}", path.display());
@@ -199,7 +199,7 @@ fn an_end_that_is_lost_from_any_byte_on_is_refused_while_anything_proves_it() {
     for path in [segment(1), segment(2)] {
         let original = sample.disk.contents(&path).unwrap();
         let batches = batches(&original);
-        for from in sweep::cases(original.len()) {
+        for from in sample::cases(original.len()) {
             if original[from..].iter().all(|&byte| byte == 0) {
                 break;
             }

@@ -12,5 +12,3 @@ mod power_cut;
 mod quarantine;
 mod real_disk;
 mod recycling;
-#[path = "../sweep/mod.rs"]
-mod sweep;

@@ -1,12 +1,12 @@
 //! Power cuts and kills: all acknowledged ops survive, plus at most a prefix of the rest.
 
 use crate::model::{Completions, Model, files, open, small};
-use crate::sweep;
 use bytes::Bytes;
 use proptest::prelude::*;
 use seatgrid_raft::disk::{Fault, MemDisk, PowerCut};
 use seatgrid_raft::wal::{GroupId, Op, Options, Wal};
 use std::path::PathBuf;
+use testkit::sample;
 
 /// A random event, mapped to valid ops when executed.
 #[derive(Debug, Clone)]
@@ -238,7 +238,7 @@ fn a_cut_at_any_operation_of_a_long_life_loses_nothing_acknowledged() {
     assert!(whole.wal.stats().segments_recycled > 3, "the life is long enough to recycle");
     let operations = whole.disk.operations() - before;
     assert!(operations > 100, "{operations}");
-    for after in sweep::cases(operations as usize).map(|after| after as u64) {
+    for after in sample::cases(operations as usize).map(|after| after as u64) {
         for cut in [PowerCut::KeepNothing, PowerCut::KeepAll, PowerCut::Seeded(after)] {
             let mut trial = Trial::new(small());
             trial.disk.inject(Fault::PowerOff { after });

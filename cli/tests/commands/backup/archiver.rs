@@ -4,30 +4,31 @@ use std::fs::{self, File};
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 use std::path::PathBuf;
-use std::process::Child;
 
-use rustix::process::{Pid, Signal, WaitOptions, kill_process, waitpid};
+use rustix::process::{Pid, Signal, WaitOptions, waitpid};
 use serde_json::json;
+use testkit::Process;
+use testkit::blocking::until;
 
-use super::{Site, files, wait_until};
+use super::{Site, files};
 
 /// A background command whose output and exit code are checked.
 struct Running {
-    child: Child,
+    process: Process,
     log: PathBuf,
 }
 
 impl Running {
     fn start(site: &Site, name: &str, line: &str) -> Self {
         let log = site.scratch.path(&format!("{name}.log"));
-        let (file, mut command) = (File::create(&log).unwrap(), site.scratch.command(line));
-        Self { child: command.stdout(file.try_clone().unwrap()).stderr(file).spawn().unwrap(), log }
+        fs::write(&log, "").unwrap();
+        Self { process: Process::logged(&mut site.scratch.command(line), &log), log }
     }
 
     /// Returns after the first round.
     fn archiver(site: &Site, dest: &str, flags: &str) -> Self {
         let archiver = Self::start(site, dest, &format!("backup archive {dest} --follow {flags}"));
-        wait_until("the first round", || archiver.output().contains("the archive reaches"));
+        until("the first round", || archiver.output().contains("the archive reaches"));
         archiver
     }
 
@@ -36,27 +37,18 @@ impl Running {
     }
 
     fn freeze(&self) {
-        let pid = Pid::from_child(&self.child);
-        kill_process(pid, Signal::STOP).unwrap();
-        waitpid(Some(pid), WaitOptions::UNTRACED).unwrap();
+        self.process.signal(Signal::STOP);
+        waitpid(Some(Pid::from_child(&self.process.child)), WaitOptions::UNTRACED).unwrap();
     }
 
     fn resume(&self) {
-        kill_process(Pid::from_child(&self.child), Signal::CONT).unwrap();
+        self.process.signal(Signal::CONT);
     }
 
     fn expect_exit(mut self, code: i32, expected: &str) {
-        wait_until(expected, || self.child.try_wait().unwrap().is_some());
-        let (status, output) = (self.child.wait().unwrap(), self.output());
-        assert!(status.code() == Some(code) && output.contains(expected), "{status}: {output}");
+        let (found, output) = (self.process.exit_code(expected), self.output());
+        assert!(found == Some(code) && output.contains(expected), "{found:?}: {output}");
         assert!(!output.contains("retry with the same id"), "{output}");
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 
@@ -76,7 +68,7 @@ fn frozen_backup(site: &Site) -> Running {
     loop {
         let mut backup = Running::start(site, "mixed", "backup create mixed --max-rate 0");
         while !site.scratch.path("mixed/started.json").exists() {
-            assert!(backup.child.try_wait().unwrap().is_none_or(|status| status.success()));
+            assert!(backup.process.child.try_wait().unwrap().is_none_or(|status| status.success()));
             std::thread::yield_now();
         }
         backup.freeze();
@@ -122,7 +114,7 @@ fn backups_and_archives_that_run_over_a_restore_do_not_mix_histories() {
         assert_eq!(shards[0]["trips"].as_u64().unwrap() + shards[1]["trips"].as_u64().unwrap(), 5);
     }
 
-    wait_until("the new archive", || gauge(&site, "last_archive_timestamp_seconds") > 0);
+    until("the new archive", || gauge(&site, "last_archive_timestamp_seconds") > 0);
     assert_eq!(gauge(&site, "archive_needs_backup"), 1);
     let history = site.run("backup create new")["history"].clone();
     assert_eq!(gauge(&site, "archive_needs_backup"), 0);

@@ -6,9 +6,10 @@ use actors::seat_map::{BundleAction, BundleStep, Command, Manage};
 use proto::pb::RunPartRequest;
 use proto::pb::parts_client::PartsClient;
 use serde_json::{Value, json};
+use testkit::blocking::until;
 use tonic::transport::Channel;
 
-use super::{Site, wait_until};
+use super::Site;
 
 /// The trips of every bundle. The last one leads.
 const TRIPS: [&str; 3] = ["load-1", "load-2", "load-3"];
@@ -75,7 +76,7 @@ fn classes_seasons_and_bundles_survive_and_partial_bundles_are_settled_or_report
     old.run("cluster snapshot");
     old.run("hold a 2A --cheapest");
     (2..=8).for_each(|row| old.hold_bundle(row, if row == 7 { "1s" } else { "10m" }));
-    wait_until("bundle 7 expires", || old.part_states(7) == ["expired"; 3]);
+    until("bundle 7 expires", || old.part_states(7) == ["expired"; 3]);
     old.run_steps(&[(6, 2, Confirm), (7, 0, Confirm), (8, 2, Confirm)]);
     for (trip, row) in [("load-1", 5), ("load-2", 8)] {
         old.run(&format!("release {trip} {}", id(row)));
@@ -101,7 +102,7 @@ fn classes_seasons_and_bundles_survive_and_partial_bundles_are_settled_or_report
     // A bundle with a pinned part settles by itself.
     for row in 1..=5 {
         let state = if row < 5 { "confirmed" } else { "released" };
-        wait_until(&format!("bundle {row}"), || new.part_states(row) == [state; 3]);
+        until(&format!("bundle {row}"), || new.part_states(row) == [state; 3]);
     }
 
     let found = [

@@ -13,9 +13,9 @@ use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result};
 use client_sdk::{Client, pb};
 use futures::FutureExt as _;
 use jiff::Timestamp;
@@ -24,7 +24,6 @@ use serde_json::json;
 
 use self::buyer::Buyer;
 use self::clock::{Clock, at};
-use self::cluster::Cluster;
 use self::database::Database;
 use self::http::Http;
 use self::mail::Mailbox;
@@ -32,7 +31,6 @@ use self::org::Show;
 
 /// Timeout for every condition that a test waits on.
 const DEADLINE: Duration = Duration::from_secs(90);
-const POLL_INTERVAL: Duration = Duration::from_millis(40);
 const REMINDER: &str = "Subject: Reminder:";
 const PASSWORD: &str = "correct horse";
 /// Has the lowest cost that Argon2 allows.
@@ -65,33 +63,34 @@ pub(crate) fn run<T>(test: impl AsyncFnOnce(&TestApp) -> Result<T>) -> Result<T>
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     runtime.worker_threads(1).on_thread_start(install_clock).enable_all();
     runtime.build()?.block_on(Box::pin(async {
-        let cluster = Cluster::start(&directory.path().join("node"), clock.clone()).await?;
-        let app = Box::pin(TestApp::start(directory.path(), clock, cluster.client.clone())).await?;
+        let (mut nodes, client) = cluster::start(clock.clone()).await?;
+        let app = Box::pin(TestApp::start(directory.path(), clock, client)).await?;
         let checked = Box::pin(async {
             let value = test(&app).await?;
             app.settle().await.map(|()| value)
         });
         let outcome = AssertUnwindSafe(checked).catch_unwind().await;
         app.database.remove().await?;
-        cluster.node.drain_and_stop().await;
+        nodes.stop_all().await;
         outcome.unwrap_or_else(|panic| resume_unwind(panic))
     }))
 }
 
-/// Repeats `read` until its result satisfies `done`.
+/// Repeats `read` until its result satisfies `done`. A timeout is an error, so that the model test
+/// can shrink it.
 pub(crate) async fn until<T: std::fmt::Debug>(
     what: &str,
     read: impl AsyncFn() -> Result<T>,
     done: impl Fn(&T) -> bool,
 ) -> Result<T> {
-    let started = Instant::now();
+    let poller = testkit::Poller::new(DEADLINE);
     loop {
         let value = read().await?;
         if done(&value) {
             return Ok(value);
         }
-        ensure!(started.elapsed() < DEADLINE, "timed out waiting for {what}: {value:?}");
-        tokio::time::sleep(POLL_INTERVAL.max(started.elapsed() / 4)).await;
+        let timed_out = || format!("timed out waiting for {what}: {value:?}");
+        tokio::time::sleep(poller.interval().with_context(timed_out)?).await;
     }
 }
 

@@ -24,17 +24,20 @@ mod world;
 
 use std::collections::BTreeMap;
 use std::env;
-use std::ops::Range;
 
 use anyhow::{Context as _, Result, bail, ensure};
 
-const QUICK_SEEDS: Range<u64> = 0..30;
+/// A default run takes one of these blocks of seeds.
+const BLOCKS: u64 = 4;
+const SEEDS_PER_BLOCK: u64 = 30;
 const SEEDS_PER_APP: usize = 50;
 /// An action that is refused this often and never succeeds probably sends a wrong request.
 const MAX_REFUSALS: u32 = 20;
 
 fn seeds() -> Result<Vec<u64>> {
-    let Ok(text) = env::var("SEATGRID_SHOP_SEEDS") else { return Ok(QUICK_SEEDS.collect()) };
+    let Ok(text) = env::var("SEATGRID_SHOP_SEEDS") else {
+        return Ok(testkit::sample::seeds(SEEDS_PER_BLOCK, BLOCKS).collect());
+    };
     let seeds: Option<Vec<u64>> = match text.split_once("..") {
         Some((first, end)) => {
             first.parse::<u64>().and_then(|first| Ok((first..end.parse()?).collect())).ok()

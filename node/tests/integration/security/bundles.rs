@@ -2,9 +2,10 @@
 
 use proto::code::{Retry, meaning};
 use proto::pb::{self, Code, HoldState, Problem};
+use testkit::eventually;
 use tls::Role;
 
-use super::rig::{Port, Rig, client_identity, eventually, in_days, open_trip, secure_settings};
+use super::rig::{Port, Rig, client_identity, in_days, open_trip, secure_settings};
 use crate::bundle_recovery::confirm_steps;
 use crate::bundles::{bundle_of, on_bundle, spread_trips, states};
 use crate::calls::id;

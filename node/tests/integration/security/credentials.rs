@@ -10,16 +10,15 @@ use proto::pb::pipeline_command::Command;
 use proto::pb::{self, Code, Problem};
 use seatgrid_client_sdk::{Error, Hold};
 use seatgrid_node::audit_chain;
+use testkit::{DEADLINE, eventually};
 use tls::Role;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::codec::CompressionEncoding::Gzip;
 use tonic::metadata::MetadataValue;
 use tonic::{Status, Streaming};
 
-use super::rig::{
-    Port, Rig, TLS, client_identity, eventually, in_days, open_trip, secure_settings, signed,
-};
-use crate::support::{DEADLINE, hold_request};
+use super::rig::{Port, Rig, TLS, client_identity, in_days, open_trip, secure_settings, signed};
+use crate::support::hold_request;
 
 fn code(status: &Status) -> Code {
     Problem::from_status(status).code()

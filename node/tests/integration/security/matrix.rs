@@ -303,7 +303,7 @@ async fn check_commands(callers: &[Caller]) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_role_or_tenant_gets_an_unexpected_allow_or_deny() {
     let mut rig = Rig::new(1);
-    let token_file = rig.dir.path().join("faults.token");
+    let token_file = rig.nodes.dir().join("faults.token");
     std::fs::write(&token_file, "0123456789abcdef").unwrap();
     let settings =
         format!("{}[faults]\nenabled = true\ntoken_file = {token_file:?}", secure_settings());

@@ -3,14 +3,15 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
 use proto::ids::TripId;
 use proto::pb;
 use proto::pb::inventory_client::InventoryClient;
 use seatgrid_client_sdk::{Client, Credentials, Error, Hold, Options};
-use seatgrid_node::ports::Ports;
-use seatgrid_node::{Config, Node, StartError, StartOptions};
+use seatgrid_node::StartError;
+use testkit::{DEADLINE, eventually};
+use testkit_nodes::Nodes;
 use tls::issue::Authority;
 use tls::{CertStore, Connector, Identity, Role};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -21,7 +22,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto};
 use tonic::transport::{Channel, Endpoint};
 
-use crate::support::{DEADLINE, trip_of};
+use crate::support::trip_of;
 
 pub(super) const TLS: &str = "[tls]\nca_file = 'certs/ca.crt'\n\
                               cert_file = 'certs/node-{id}.crt'\nkey_file = 'certs/node-{id}.key'\n";
@@ -48,9 +49,7 @@ pub(super) enum Port {
 
 pub(super) struct Rig {
     pub(super) ca: Authority,
-    pub(super) dir: tempfile::TempDir,
-    nodes: Vec<Option<Node>>,
-    ports: Ports,
+    pub(super) nodes: Nodes,
 }
 
 pub(super) fn in_days(days: u32) -> SystemTime {
@@ -61,30 +60,17 @@ pub(super) fn client_identity(roles: &[Role], tenant: Option<&str>) -> Identity 
     Identity::Client { roles: roles.to_vec(), tenant: tenant.map(str::to_owned) }
 }
 
-/// Polls until `probe` returns a value.
-pub(super) async fn eventually<T>(what: &str, mut probe: impl AsyncFnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + DEADLINE;
-    loop {
-        if let Some(found) = probe().await {
-            return found;
-        }
-        assert!(Instant::now() < deadline, "timed out waiting for {what}");
-        tokio::time::sleep(Duration::from_millis(25)).await;
-    }
-}
-
 impl Rig {
     /// Issues the certificates of the nodes and of the client `admin`.
     pub(super) fn new(nodes: u16) -> Self {
-        let dir = tempfile::tempdir().unwrap();
-        let ca = Authority::create(&dir.path().join("certs")).unwrap();
-        for id in 1..=nodes.into() {
+        let nodes = Nodes::new(nodes, 2);
+        let ca = Authority::create(&nodes.dir().join("certs")).unwrap();
+        for id in nodes.ids() {
             let hosts = ["127.0.0.1".to_owned()];
             ca.issue(&format!("node-{id}"), &Identity::Node(id), &hosts, in_days(1)).unwrap();
         }
         ca.issue("admin", &client_identity(Role::ALL, None), &[], in_days(1)).unwrap();
-        let ports = Ports::claim(3 * nodes).unwrap();
-        Self { ca, dir, nodes: (0..nodes).map(|_| None).collect(), ports }
+        Self { ca, nodes }
     }
 
     pub(super) async fn start(nodes: u16, settings: &str) -> Self {
@@ -96,46 +82,26 @@ impl Rig {
     }
 
     pub(super) fn ids(&self) -> std::ops::RangeInclusive<u64> {
-        1..=self.nodes.len() as u64
+        self.nodes.ids()
     }
 
     pub(super) fn address(&self, id: u64, port: Port) -> String {
-        format!("127.0.0.1:{}", self.ports.all().start + 3 * (id as u16 - 1) + port as u16)
+        self.nodes.addresses(id)[port as usize].clone()
     }
 
     pub(super) async fn start_node(&mut self, id: u64, settings: &str) -> Result<(), StartError> {
-        let mut text = format!(
-            "{settings}\n[storage]\nsegment_mib = 1\n[raft]\nheartbeat_ms = 50\n\
-             election_timeout_min_ms = 200\nelection_timeout_max_ms = 300\n\
-             [cluster]\nid = 'test'\nshards = 2\n"
-        );
-        for id in self.ids() {
-            let [client, peer, admin] =
-                [Port::Client, Port::Peer, Port::Admin].map(|port| self.address(id, port));
-            text += &format!(
-                "[[cluster.nodes]]\nid = {id}\nclient = '{client}'\npeer = '{peer}'\n\
-                 admin = '{admin}'\n"
-            );
-        }
-        let path = self.dir.path().join("cluster.toml");
-        let mut config = Config::parse(&path, &text).unwrap();
-        // RUST_LOG overrides it.
-        config.telemetry.log_filter = "off".into();
-        seatgrid_node::telemetry::start_logging(&config.telemetry);
-        let options = StartOptions::parse(&path, &text).unwrap();
-        let data = self.dir.path().join(format!("node-{id}"));
-        self.nodes[id as usize - 1] = Some(Node::start_with(&config, id, &data, options).await?);
-        Ok(())
+        self.nodes.configure(settings);
+        self.nodes.try_start_node(id).await
     }
 
     pub(super) async fn restart_node(&mut self, id: u64, settings: &str) {
-        self.nodes[id as usize - 1].take().unwrap().drain_and_stop().await;
-        // The previous instance may still be closing its files.
-        eventually("a restart", async || self.start_node(id, settings).await.ok()).await;
+        self.nodes.stop_node(id).await;
+        self.nodes.configure(settings);
+        self.nodes.start_node(id).await;
     }
 
-    pub(super) async fn stop(self) {
-        futures::future::join_all(self.nodes.into_iter().flatten().map(Node::drain_and_stop)).await;
+    pub(super) async fn stop(mut self) {
+        self.nodes.stop_all().await;
     }
 
     fn pair(&self, name: &str) -> (PathBuf, PathBuf) {

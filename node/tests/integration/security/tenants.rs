@@ -9,10 +9,11 @@ use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pb::{self, Code, Problem};
 use seatgrid_client_sdk::{Client, FeedStart, GroupOptions, Hold};
+use testkit::{DEADLINE, eventually};
 use tls::Role;
 
-use super::rig::{Port, Rig, eventually, open_trip, secure_settings, signed};
-use crate::support::{DEADLINE, hold_request, trip_of};
+use super::rig::{Port, Rig, open_trip, secure_settings, signed};
+use crate::support::{hold_request, trip_of};
 
 const ROLES: &[Role] = &[Role::Booking, Role::InventoryAdmin];
 

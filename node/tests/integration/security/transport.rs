@@ -8,11 +8,12 @@ use proto::pb::cluster_client::ClusterClient;
 use proto::pb::peer_client::PeerClient;
 use proto::pb::{self, install_snapshot_request::Part};
 use seatgrid_client_sdk::{Client, Credentials, Options};
+use testkit::eventually;
 use tls::{Connector, Identity, Role};
 use tokio::net::TcpStream;
 use tonic::transport::Channel;
 
-use super::rig::{Load, Port, Rig, TLS, client_identity, eventually, in_days, open_trip};
+use super::rig::{Load, Port, Rig, TLS, client_identity, in_days, open_trip};
 
 const EXPIRY: &str = "seatgrid_tls_certificate_expiry_timestamp_seconds{certificate=\"node\"}";
 
@@ -55,7 +56,7 @@ async fn invalid_certificates_get_an_error_that_names_the_cause() {
     rig.rejects(&rig.anonymous(), "is not valid for the host 127.0.0.1").await;
     rig.ca.issue("node-1", &Identity::Node(1), &hosts, yesterday()).unwrap();
     rig.rejects(&rig.anonymous(), "the server's certificate expired at 20").await;
-    let mode = rig.dir.path().join("node-1").metadata().unwrap().permissions().mode();
+    let mode = rig.nodes.dir().join("node-1").metadata().unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o700);
     rig.stop().await;
 }
@@ -125,7 +126,7 @@ async fn certificates_and_the_ca_rotate_under_load_without_a_failed_call() {
         open_trip(rig.channel(id, Port::Client, Some("admin")), "load").await;
     }
     let load = Load::start(rig.client(&rig.credentials("admin")).await);
-    let old = ["admin.crt", "admin.key"].map(|file| rig.dir.path().join(file));
+    let old = ["admin.crt", "admin.key"].map(|file| rig.nodes.dir().join(file));
     for file in &old {
         std::fs::copy(rig.ca.path(file.file_name().unwrap().to_str().unwrap()), file).unwrap();
     }

@@ -1,0 +1,194 @@
+//! Stored bytes and derived ids. Changing them needs a new cluster version.
+
+use std::sync::Arc;
+
+use proto::ids::Fence;
+use seatgrid_actors::seat_map::*;
+
+use super::guards::{as_planned, cancel_as_seen, fenced};
+use super::inventory;
+use super::stops::{between, route};
+use super::trip::Trip;
+use super::vehicle_swaps::mapped;
+use crate::layouts::rows;
+use crate::venue::commands::*;
+
+/// A trip and the commands that were sent to it. Together they set every tagged field.
+fn fixture() -> (Trip, Vec<(&'static str, Command)>) {
+    let mut trip = Trip::ranked(rows(["A B _ C"]), vec![300, 0, 1]);
+    trip.ok(channel("floor=2"));
+    let booking = trip.book(hold("A B"));
+    trip.spill();
+    let mut policy = TripPolicy::default();
+    (policy.close_at_departure, policy.close_offset_ms) = (true, -5);
+    (policy.entitlements, policy.companion_needs_accessible) = (8, true);
+    (policy.archive_after_ms, policy.source) = (9, 10);
+    let mut transfer = Transfer::new(booking, buyer("bob"));
+    (transfer.fence, transfer.entitlements) = (Some(trip.get(booking).fence), Attributes::KEPT);
+    let update = update(|update| {
+        (update.title, update.source) = (Some("U".into()), Some(11));
+        (update.stops, update.rename_stops) = (Some(stops("XYZ")), true);
+        update.rules = Some((Rules::default(), policy));
+        update.capacities = vec![("floor".into(), 5)];
+        update.layout = Some(Arc::new(Layout::ranked(rows(["C D E"]), vec![2]).unwrap()));
+        (update.force, update.if_version) = (true, Some(trip.map.version()));
+    });
+    let options =
+        |options: &mut HoldOptions| (options.channel, options.entitlements) = ("agent".into(), 8);
+    let commands = [
+        ("open", Manage::Open(trip.map.trip().clone(), policy).into()),
+        ("update", update),
+        ("transfer", Manage::Transfer(transfer).into()),
+        ("quota", channel("floor=3")),
+        ("hold", with(hold("1"), options)),
+        ("channel", channel("E")),
+        ("archive", Manage::Delete { archive: true, force: false }.into()),
+        ("archive-if-due", Manage::ArchiveIfDue.into()),
+    ];
+    let mut commands = commands.map(|(name, body)| (name, trip.command(body))).to_vec();
+    for (name, command) in &commands {
+        trip.settings.outage_ms += 100;
+        assert_eq!(trip.send(command).is_err(), ["open", "archive"].contains(name), "{name}");
+    }
+    trip.refuses(hold("E"), "WRONG_CHANNEL");
+    trip.send(&without_id(cancel(booking, "C"))).unwrap();
+    commands.push(("cancel-trip", trip.command(Manage::CancelTrip.into())));
+    commands.push(("delete", trip.command(Manage::Delete { archive: false, force: true }.into())));
+    (trip, commands)
+}
+
+/// Like [`fixture`], for the fields of the waitlist.
+fn waitlist_fixture() -> (Trip, Vec<(&'static str, Command)>) {
+    let mut trip = Trip::new(rows(["A B"]));
+    trip.ok(channel("floor=1"));
+    trip.book(hold("A B"));
+    trip.now_ms = 7;
+    let standing = join(1, |join| {
+        (join.request.zone, join.request.quantity) = (Some(ZoneRef::Name("floor".into())), 2);
+        (join.options.reference, join.options.channel) = ("order".into(), "agent".into());
+    });
+    let commands = [
+        ("join", standing),
+        ("join-seat", join(2, |join| join.request.legs = Span::Legs(legs(1, 2)))),
+        ("join-again", join(3, |_| ())),
+        ("leave", Manage::LeaveWaitlist(entry_id(3)).into()),
+    ];
+    let commands = commands.map(|(name, body)| (name, trip.command(body))).to_vec();
+    commands.iter().for_each(|(_, command)| drop(trip.send(command).unwrap()));
+    (trip, commands)
+}
+
+/// A reopened trip with stop ids and a renamed zone, and the commands of cluster version 4.
+fn v4_fixture() -> (Trip, Vec<(&'static str, Command)>) {
+    let mut trip = Trip::new(rows(["A B"])).v4();
+    trip.reopen(false);
+    let booking = trip.book(hold("2"));
+    let mut stop = StopDetails::default();
+    (stop.platform, stop.expected_arrival_ms, stop.expected_departure_ms) = ("7".into(), 5, 6);
+    let details = TripDetails::new(vec![stop], "key".into());
+    let swap = mapped(&vehicle(rows(["upper: A"])), "main", "upper");
+    let commands = [
+        (
+            "open-details",
+            Manage::open(trip.map.trip().clone(), TripPolicy::default(), details).into(),
+        ),
+        ("update-planned", as_planned(&mut trip, &swap)),
+        ("update-ids", edited(&route("A/1/S@1 C/3@3"), |new| new.source_key = Some("k".into()))),
+        ("hold-stops", between(with(hold("A"), |hold| hold.reference = "r".into()), "1", "3")),
+        ("join-stops", join(1, |join| join.conditions.to_stop = "3".into())),
+        ("cancel-fenced", fenced(cancel(booking, "1"), &trip.get(booking))),
+        ("cancel-trip-guarded", cancel_as_seen(&trip)),
+    ];
+    let commands = commands.map(|(name, body)| (name, trip.command(body))).to_vec();
+    commands[1..6].iter().for_each(|(_, command)| drop(trip.send(command).unwrap()));
+    (trip, commands)
+}
+
+/// `UPDATE_GOLDEN=1` rewrites the file.
+#[test]
+fn encodings_and_derived_ids_are_stable() {
+    let (mut trip, commands) = fixture();
+    let mut text = String::new();
+    let mut line = |name: &str, bytes: &[u8]| {
+        let hex: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+        text += &format!("{name} {hex}\n");
+    };
+    for (name, command) in commands {
+        assert_eq!(command.body.min_version(), ClusterVersion::V3, "{name}");
+        line(name, &codec::encode_command(&command, codec::Layouts::Inline));
+    }
+    line("state", &codec::encode_state(&trip.map));
+    trip.ok(Manage::CancelTrip.into());
+    line("cancelled-digest", &trip.map.digest().to_be_bytes());
+    let hold = id(7);
+    let fenced = Confirm { hold, fence: Some(Fence::new(9)), late: Some(LatePolicy::Refuse) };
+    for (name, body) in [
+        ("id-payment", pay(hold, 0)),
+        ("id-confirm", confirm(hold)),
+        ("id-confirm-fenced", CommandBody::Confirm(fenced)),
+        ("id-reacquire", reacquire(hold)),
+        ("id-release", release(hold)),
+        ("id-cancel", cancel(hold, "A")),
+    ] {
+        line(name, without_id(body).id.as_bytes());
+    }
+    line("id-open", derived_id::of_open("T").as_bytes());
+    line("id-variant", derived_id::variant(hold.into(), 1).as_bytes());
+    line("id-join", derived_id::of_join(hold).as_bytes());
+    let (trip, commands) = waitlist_fixture();
+    for (name, command) in commands {
+        assert_eq!(command.body.min_version(), ClusterVersion::V3, "{name}");
+        line(name, &codec::encode_command(&command, codec::Layouts::Inline));
+    }
+    line("waitlist-state", &codec::encode_state(&trip.map));
+    for (state, (trip, commands)) in
+        [("v4-state", v4_fixture()), ("inventory-state", inventory::fixture())]
+    {
+        for (name, command) in commands {
+            assert_eq!(command.body.min_version(), ClusterVersion::V4, "{name}");
+            line(name, &codec::encode_command(&command, codec::Layouts::Inline));
+        }
+        line(state, &codec::encode_state(&trip.map));
+    }
+    line("id-segment", derived_id::of_segment(hold, 1).as_bytes());
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/seat_map/cases/golden.txt");
+    if std::env::var_os("UPDATE_GOLDEN").is_some() {
+        std::fs::write(path, &text).unwrap();
+    }
+    assert_eq!(std::fs::read_to_string(path).unwrap(), text);
+}
+
+fn bit_flips(bytes: Vec<u8>) -> impl Iterator<Item = Vec<u8>> {
+    (0..bytes.len() * 8).map(move |bit| {
+        let mut damaged = bytes.clone();
+        damaged[bit / 8] ^= 1 << (bit % 8);
+        damaged
+    })
+}
+
+#[test]
+fn damaged_input_is_rejected_or_keeps_the_invariants() {
+    damage(fixture());
+    damage(waitlist_fixture());
+    damage(v4_fixture());
+    damage(inventory::fixture());
+}
+
+fn damage((mut trip, commands): (Trip, Vec<(&'static str, Command)>)) {
+    let intact = trip.map.clone();
+    for damaged in bit_flips(codec::encode_state(&intact)) {
+        let Ok(map) = trip.store.decode(&damaged) else { continue };
+        invariants::check(&map).unwrap();
+        map.view().live().iter().for_each(|hold| drop(map.history(hold.id)));
+    }
+    for (_, command) in commands {
+        for damaged in bit_flips(codec::encode_command(&command, codec::Layouts::Inline)) {
+            let Ok(command) = codec::decode_command(&damaged, &|_| None) else { continue };
+            trip.map = intact.clone();
+            if let Some(Manage::Update(update)) = command.body.manage() {
+                let _ = trip.map.preview(update);
+            }
+            let _ = trip.run(command.body);
+        }
+    }
+}

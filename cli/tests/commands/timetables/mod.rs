@@ -1,0 +1,13 @@
+//! Tests of `seatgrid trip import gtfs`.
+
+mod consent;
+mod damage;
+mod exchanges;
+mod identity;
+mod import;
+mod mutations;
+mod network;
+mod overlaps;
+mod property;
+mod stops;
+mod sync;
