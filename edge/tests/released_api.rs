@@ -1,4 +1,4 @@
-//! Uses the exports of 0.1.0, so that a breaking change fails to compile. Nothing here runs.
+//! Uses the exports of each release, so that a breaking change fails to compile. Nothing here runs.
 
 #![allow(dead_code)]
 
@@ -82,4 +82,26 @@ fn read(it: Ticket) -> u32 {
     let _: [Option<String>; 3] = [it.seat, it.zone, it.passenger];
     let _: [Option<Time>; 2] = [it.departs_at, it.expires_at];
     it.admits
+}
+
+/// Added in 0.2.0, like the items below.
+async fn payment_issues(operator: Operator) -> Result<PaymentIssue> {
+    use IssueKind::*;
+    let it: PaymentIssue = operator.database().payment_issues(1_u32).await?.remove(0);
+    let _: [String; 4] = [it.tenant_id, it.transaction_id, it.currency, it.detail];
+    let _: (i64, Time, Option<Time>) = (it.amount, it.created_at, it.closed_at);
+    let _ = [RefundFailed, RefundNotSent, RefundPending, GoodwillFailed, Dispute];
+    let _ = [PartialChargeback, Overpaid, UnreadablePayment, UnknownPayment];
+    let _ = [Resolution::Refund, Resolution::Paid, Resolution::Withhold, Resolution::Dismiss];
+    let report = operator.preview_unknown_refunds().await?;
+    let _: [Vec<String>; 3] = [report.refunded, report.would_refund, report.notes];
+    operator.resolve_payment_issue(&it.id, it.kind.resolutions()[0], Some("")).await
+}
+
+fn fields_and_job_kinds(access: ClusterAccess, ticket: Ticket) -> Option<String> {
+    use JobKind::*;
+    let _ = [ApplySchedule, CheckWaitlist, FollowBooking, FollowShow, PlaceReservations];
+    let _ = [Redeliver, ReissueTickets, RunImport, WatchPayment];
+    let _: [Option<PathBuf>; 2] = [access.ops_cert_file, access.ops_token_file];
+    ticket.seat_label
 }
