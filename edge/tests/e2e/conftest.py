@@ -2,7 +2,7 @@
 
 import shutil
 from contextlib import ExitStack, closing, contextmanager
-from zlib import crc32
+from functools import cache
 
 import pytest
 
@@ -11,32 +11,10 @@ pytest.register_assert_rewrite("harness")
 from harness.databases import Sqlite, postgres_server  # noqa: E402
 from harness.processes import Cluster  # noqa: E402
 from harness.provider import localstripe_server  # noqa: E402
+from harness.sampling import BACKENDS  # noqa: E402
 from harness.shop import Shop  # noqa: E402
 
-BACKENDS = ("sqlite", "postgres")
-# These test the databases themselves, or run different situations on each.
-ALWAYS_BOTH = {"test_database_faults", "test_migrations", "test_restored_trips", "test_startup"}
-
-
-def pytest_addoption(parser):
-    text = "run a test that suits both databases on only one, chosen by its file"
-    parser.addoption("--one-database", action="store_true", help=text)
-
-
-def pytest_collection_modifyitems(config, items):
-    names = {item.nodeid for item in items}
-
-    def is_repeat(item):
-        backend = item.callspec.params.get("backend") if hasattr(item, "callspec") else None
-        chosen = BACKENDS[crc32(item.path.stem.encode()) % 2]
-        if backend in (None, chosen) or item.path.stem in ALWAYS_BOTH:
-            return False
-        return item.nodeid.replace(backend, chosen) in names - {item.nodeid}
-
-    if config.getoption("--one-database"):
-        repeats = set(filter(is_repeat, items))
-        config.hook.pytest_deselected(items=list(repeats))
-        items[:] = [item for item in items if item not in repeats]
+pytest_plugins = ("harness.crash_coverage", "harness.sampling")
 
 
 @pytest.fixture(scope="session")
@@ -48,7 +26,7 @@ def run_cluster(tmp_path_factory):
             cluster.start(**options)
             yield cluster
         finally:
-            cluster.stop()
+            cluster.close()
 
     return run
 
@@ -79,12 +57,20 @@ def new_database(request, tmp_path_factory):
 
 
 @pytest.fixture(scope="session")
-def run_shop(tmp_path_factory, run_cluster, new_database):
-    with run_cluster() as shared_cluster, localstripe_server() as stripe_url:
+def stripe_url():
+    with localstripe_server() as url:
+        yield url
+
+
+@pytest.fixture(scope="module")
+def run_shop(tmp_path_factory, run_cluster, new_database, stripe_url):
+    """Only the shops of one file share a cluster, because each new edge reads all of its trips."""
+    with ExitStack() as stack:
+        shared_cluster = cache(lambda: stack.enter_context(run_cluster()))
 
         @contextmanager
-        def run(backend="sqlite", cluster=shared_cluster, **settings):
-            directory = tmp_path_factory.mktemp("shop")
+        def run(backend="sqlite", cluster=None, **settings):
+            directory, cluster = tmp_path_factory.mktemp("shop"), cluster or shared_cluster()
             with closing(Shop(directory, cluster, new_database(backend), stripe_url)) as shop:
                 yield shop.start(**settings)
 

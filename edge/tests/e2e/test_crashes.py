@@ -22,12 +22,6 @@ CONFIRM_POINTS = [
 REFUND_POINTS = ["refund_sent", "refund_recorded"]
 
 
-@pytest.fixture
-def shop(new_shop, backend):
-    edges = 2 if backend == "postgres" else 1
-    return new_shop(backend, edges=edges, saga={"step_timeout_ms": 1000, "max_retries": 6})
-
-
 def capture_after_decline(order):
     """Returns the events of both steps in reverse order, undelivered."""
     stripe = order.shop.stripe
@@ -64,6 +58,7 @@ def test_crash_after_the_hold(shop):
 
 @pytest.mark.parametrize("point", ["payment_begun", "payment_recorded", "intent_created"])
 def test_crash_while_starting_a_payment(shop, point):
+    shop.stripe.calls.clear()
     order = Order(shop)
     with crash_at(shop, point):
         order.begin()
@@ -142,6 +137,19 @@ def test_cancel_between_the_clusters_confirm_and_its_record(shop, canceller):
     status = ok(order.user.get(order.path))["status"]
     assert status == "cancelled" or (canceller, status) == ("operator", "expired")
     order.assert_refunded(status)
+    assert_reconciled(shop)
+
+
+def test_the_job_of_a_killed_process_is_resumed_when_its_lease_ends(new_shop, backend):
+    shop = new_shop(backend, saga={"step_timeout_ms": 3000, "max_retries": 6})
+    order = Order(shop).buy()
+    shop.stripe.stalling = "POST /v1/refunds"
+    ok(order.cancel())
+    until(lambda: shop.stripe.refunds(order.payment))
+    shop.edge.kill()
+    shop.stripe.recover()
+    shop.edge.start()
+    order.assert_refunded()
     assert_reconciled(shop)
 
 

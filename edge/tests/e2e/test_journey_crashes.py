@@ -7,13 +7,10 @@ from harness.crashes import crash_at, recover, stopped_at
 from harness.journey import FARE, Journey, connecting_shows, trips
 
 
-@pytest.fixture(scope="module", params=["sqlite", "postgres"])
-def shop(request, run_shop):
-    edges = 2 if request.param == "postgres" else 1
-    saga = {"step_timeout_ms": 1000, "max_retries": 6}
-    with run_shop(request.param, edges=edges, saga=saga) as shop:
-        yield shop
-        assert shop.cli("saga", "reconcile")["repaired"] == []
+@pytest.fixture(autouse=True)
+def _nothing_to_reconcile(shop):
+    yield
+    assert shop.cli("saga", "reconcile")["repaired"] == []
 
 
 def states(shop, shows):

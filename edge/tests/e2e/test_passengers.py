@@ -3,6 +3,7 @@
 import pytest
 
 from harness.client import invalid, ok, refused, unique
+from harness.crashes import run_until
 from harness.fleet import Fleet
 from harness.order import Order, await_idle
 from harness.receivers import body_of
@@ -160,9 +161,7 @@ def test_cancellation_while_the_edge_is_down_survives_a_crash(new_shop):
     await_idle(shop)
     shop.edge.kill()
     shop.cluster.cli("trip", "cancel", order.show["trip_id"])
-    crash = {"SEATGRID_CRASH_AT": "cancellation_announced"}
-    shop.edge.spawn("edge", "--config", shop.edge.config, env=crash)
-    until(lambda: shop.edge.process.poll() is not None)
+    run_until(shop, "cancellation_announced")
     shop.db.query("UPDATE jobs SET run_at = 0")
     shop.edge.start()
     order.assert_refunded()

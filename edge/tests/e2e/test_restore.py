@@ -9,6 +9,7 @@ import pytest
 from harness import stripe_types
 from harness.client import Client, ok, refused
 from harness.counter import sold, totals
+from harness.crashes import run_until
 from harness.journey import Journey, trips
 from harness.order import Order, await_idle
 from harness.payments import announce, await_issue, balance, issues, platform, resolve
@@ -77,6 +78,22 @@ def test_journeys_survive_a_restore_whatever_is_left_of_their_bundles(shop, tmp_
     hold = lost.bookings()[1]
     ok(shop.inventory(lost.shows[1]).command(hold, "cancel"))
     lost.assert_settled("confirmed", "cancelled")
+
+
+def test_a_journey_is_booked_again_after_a_crash_while_leaving_its_bundle(shop, tmp_path):
+    journey = Journey(shop)
+    shop.cluster.cli("backup", "create", tmp_path / "backup")
+    journey.pay()
+    await_followed(shop)
+    await_idle(shop)
+    shop.edge.kill()
+    restore_cluster(shop.cluster, tmp_path / "backup")
+    run_until(shop, "booking_unbundled")
+    shop.db.query("UPDATE cluster_history SET lease_until = 0")
+    shop.edge.start()
+    await_reconciled(shop)
+    journey.assert_settled("confirmed", "confirmed")
+    assert [shop.inventory(show).taken() for show in journey.shows] == [{"1A": "sold"}] * 2
 
 
 def test_split_rides_are_kept_booked_again_or_refunded_after_a_restore(shop, tmp_path):

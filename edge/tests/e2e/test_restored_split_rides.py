@@ -1,13 +1,13 @@
 """A paid ride with a seat change is booked again after a restore, also on a trip off sale."""
 
-import signal
 from uuid import uuid4
 
 from harness.client import ok
+from harness.crashes import run_until
 from harness.journey import Journey, trips
 from harness.order import await_idle
 from harness.restore import await_followed, await_reconciled, restore_cluster
-from harness.waiting import DEADLINE_S, from_now
+from harness.waiting import from_now
 
 LAYOUT = {"name": "Taxi", "zones": [{"name": "Standard"}], "rows": [["1A", "1B", "1C"]]}
 
@@ -67,8 +67,7 @@ def test_split_rides_come_back_off_sale_and_through_crashes(run_cluster, run_sho
             cluster.cli("sale", "close", ride.trip.id)
 
         for point in ("sale_thawed", "split_held"):
-            shop.edge.spawn("edge", "--config", shop.edge.config, env={"SEATGRID_CRASH_AT": point})
-            assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
+            run_until(shop, point)
             shop.db.query("UPDATE cluster_history SET lease_until = 0")
         shop.edge.start()
         await_reconciled(shop)

@@ -4,17 +4,17 @@ The situations share one restore. Each is a generator that pauses for the backup
 and for the reconciliation.
 """
 
-import signal
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from harness.client import ok
+from harness.crashes import run_until
 from harness.fleet import Fleet
 from harness.order import await_saga
 from harness.restore import await_followed, await_reconciled, restore_cluster, shard_of
 from harness.shop import PRICES, REPLACEMENT, SHORT_HOLDS, Shop, stops
 from harness.tickets import Purchase, org_show, standing_show
-from harness.waiting import DEADLINE_S, from_now, until, until_equal
+from harness.waiting import from_now, until, until_equal
 from harness.waitlist import TWO_SEATS, SoldOut
 
 Steps = Iterator[None]
@@ -363,8 +363,7 @@ def test_reconciliation_continues_after_crashes_and_other_clients_changes(run_cl
         restore_cluster(cluster, shop.directory / "backup")
         advance(situations)
         for point in ("sale_suspended", "trip_reopened", "booking_restored", "sale_resumed"):
-            shop.edge.spawn("edge", "--config", shop.edge.config, env={"SEATGRID_CRASH_AT": point})
-            assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
+            run_until(shop, point)
             if point != "sale_resumed":
                 shop.db.query("UPDATE cluster_history SET lease_until = 0")
         for edge in shop.edges:
@@ -383,9 +382,7 @@ def test_a_crash_after_reseating_does_not_displace_the_other_client(run_cluster,
         shop.edge.kill()
         restore_cluster(cluster, shop.directory / "backup")
         sell_without_the_edge(shop, sale.trip.id, "1A")
-        crash = {"SEATGRID_CRASH_AT": "sale_resumed"}
-        shop.edge.spawn("edge", "--config", shop.edge.config, env=crash)
-        assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
+        run_until(shop, "sale_resumed")
         shop.db.query("UPDATE cluster_history SET lease_until = 0")
         shop.edge.start()
         await_reconciled(shop)
@@ -400,9 +397,7 @@ def test_a_ticket_is_admitted_while_its_lost_trip_is_being_reopened(run_cluster,
         await_saga(shop)
         shop.edge.kill()
         restore_cluster(cluster, shop.directory / "backup")
-        crash = {"SEATGRID_CRASH_AT": "booking_restored"}
-        shop.edge.spawn("edge", "--config", shop.edge.config, env=crash)
-        assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
+        run_until(shop, "booking_restored")
         # As if another edge were still repairing the trip.
         shop.db.query("UPDATE cluster_history SET lease_until = lease_until + 3600000")
         shop.edge.start()

@@ -12,9 +12,14 @@ from harness.waitlist import SoldOut
 
 
 @pytest.fixture(scope="module", params=["sqlite", "postgres"])
-def shop(request, run_shop):
-    edges = 2 if request.param == "postgres" else 1
-    with run_shop(request.param, edges=edges, payments=SANDBOX) as shop:
+def backend(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def shop(backend, run_shop):
+    edges = 2 if backend == "postgres" else 1
+    with run_shop(backend, edges=edges, payments=SANDBOX) as shop:
         yield shop
 
 

@@ -1,4 +1,4 @@
-"""Upgrades three nodes and the edge from release 88ac380 while buyers pay and cancel.
+"""Upgrades three nodes and the edge from an earlier release while buyers pay and cancel.
 
 It needs that binary, so it runs only when named:
 
@@ -17,14 +17,14 @@ import httpx
 import pytest
 
 from harness.client import ok
-from harness.processes import BINARY, Edge, free_port
-from harness.provider import localstripe_server
+from harness.processes import BINARY, Edge, free_port, seatgrid
 from harness.shop import Shop, User
 from harness.three_nodes import ThreeNodes
 from harness.tickets import standing_show
 from harness.waiting import until, until_equal
 
 OLD = os.environ["SEATGRID_OLD"]
+HAS_BREAKING_MIGRATION = " 0.1." in seatgrid("--version", program=OLD).stdout
 CLUSTER_VERSION = 4
 BUYERS = 3
 PAUSE_S = 1
@@ -105,12 +105,6 @@ def audit(shop: Shop, shows: list[dict], sales: list[Sale]) -> None:
     print(f"{len(sales)} sales, of which {len(sales) - kept} were refunded")
 
 
-@pytest.fixture(scope="module")
-def stripe_url():
-    with localstripe_server() as url:
-        yield url
-
-
 @pytest.fixture
 def old_shop(backend, new_database, stripe_url, tmp_path_factory, monkeypatch):
     directory = tmp_path_factory.mktemp("shop")
@@ -143,8 +137,11 @@ def test_an_upgrade_under_load_loses_nothing(old_shop):
             cluster.run_node(number, BINARY)
             cluster.await_ready()
         until_equal(cluster.versions, {CLUSTER_VERSION})
-        early = shop.run("edge", "--listen", f"127.0.0.1:{free_port()}", status=None)
-        assert "stop all edge processes of earlier releases" in early.stderr
+        if HAS_BREAKING_MIGRATION:
+            early = shop.run("edge", "--listen", f"127.0.0.1:{free_port()}", status=None)
+            assert "stop all edge processes of earlier releases" in early.stderr
+        else:
+            shop.run("saga", "list")  # Migrates while the old edge keeps selling.
         await_sales()
         reserved, paying = (reserve(shop.user(), shows[0]) for _ in range(2))
         paying.begin_payment()
@@ -161,6 +158,7 @@ def test_an_upgrade_under_load_loses_nothing(old_shop):
     audit(shop, shows, sales)
 
 
+@pytest.mark.skipif(not HAS_BREAKING_MIGRATION, reason="the old edge may keep running")
 @pytest.mark.parametrize("backend", ["postgres"])
 def test_an_old_edge_that_was_frozen_during_the_migration_cannot_sell(old_shop):
     shop = old_shop

@@ -9,6 +9,18 @@ from harness.order import await_saga
 from harness.waiting import DEADLINE_S
 
 
+def await_abort(shop):
+    """Also ends the dead process's leases on jobs, which would only make the test wait."""
+    assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
+    shop.db.query("UPDATE jobs SET run_at = 0 WHERE lease IS NOT NULL")
+
+
+def run_until(shop, point):
+    """Starts `shop.edge`, whose background work must take it to the crash point."""
+    shop.edge.spawn("edge", "--config", shop.edge.config, env={"SEATGRID_CRASH_AT": point})
+    await_abort(shop)
+
+
 @contextmanager
 def stopped_at(shop, point):
     """The body must take `shop.edge` to the crash point. No edge process runs afterwards."""
@@ -17,7 +29,7 @@ def stopped_at(shop, point):
     shop.edge.restart(SEATGRID_CRASH_AT=point)
     with suppress(httpx.TransportError):
         yield
-    assert shop.edge.process.wait(DEADLINE_S) == -signal.SIGABRT
+    await_abort(shop)
 
 
 def recover(shop):

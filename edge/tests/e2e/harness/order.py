@@ -96,8 +96,10 @@ class Order:
 def await_idle(shop, except_kind=""):
     """Waits until no job is running or due soon. Jobs for the end of a payment window remain."""
     soon_ms = int(time.time() + 45) * 1000
-    sql = "SELECT * FROM jobs WHERE state = 'pending' AND run_at < ? AND kind <> ?"
-    until_equal(lambda: shop.db.query(sql, soon_ms, except_kind), [])
+    sql = f"SELECT * FROM jobs WHERE state = 'pending' AND run_at < {soon_ms}"
+    # Connecting costs more than the query.
+    with shop.db.connect() as db:
+        until_equal(lambda: [dict(it) for it in db.execute(sql) if it["kind"] != except_kind], [])
 
 
 def await_saga(shop):

@@ -15,10 +15,18 @@ __all__ = ["BINARY", "ENVIRONMENT", "Cluster", "Edge", "Server", "free_port", "s
 
 # A release build here saves CPU; only the edge needs a debug build.
 NODE_BINARY = os.environ.get("SEATGRID_NODE", BINARY)
+SLOW_HEARTBEATS = {
+    "heartbeat_ms": 100,
+    "election_timeout_min_ms": 300,
+    "election_timeout_max_ms": 400,
+}
 
 
 class Cluster(cluster.Cluster):
     """One node, because elections between debug builds are unreliable on a loaded machine."""
+
+    # With the default heartbeat interval, an idle debug node takes a twentieth of a core.
+    defaults = cluster.Cluster.defaults | {"raft": SLOW_HEARTBEATS}
 
     def __init__(self, directory):
         super().__init__(directory, program=NODE_BINARY)

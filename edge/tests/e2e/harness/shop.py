@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from urllib.parse import quote
 
+from harness import crash_coverage
 from harness.client import Client, ok, unique
 from harness.orgs import Org
 from harness.processes import Edge, seatgrid
@@ -175,6 +176,7 @@ class Shop:
             edge.kill()
         self.mail.close()
         self.sms.close()
+        crash_coverage.record(self.logs())
         assert "panicked" not in self.logs()
 
     def logs(self):

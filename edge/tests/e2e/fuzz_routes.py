@@ -1,4 +1,7 @@
-"""Generated requests cause no 5xx, and every response matches /openapi.json."""
+"""Generated requests cause no 5xx, and every response matches /openapi.json.
+
+It runs only when named: edge/tests/e2e/run BINARY fuzz_routes.py
+"""
 
 import os
 import re
