@@ -12,6 +12,9 @@ jobs:
   test:
     uses: ./.github/workflows/ci.yml
 
+  sweep:
+    uses: ./.github/workflows/sweep.yml
+
   archive:
     strategy:
       matrix:
@@ -35,7 +38,7 @@ jobs:
           if-no-files-found: error
 
   draft:
-    needs: [test, archive]
+    needs: [test, sweep, archive]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -1,0 +1,80 @@
+# Runs named steps for .ci/run and .ci/sweep. The step NAME is the function step_NAME.
+# shellcheck shell=bash
+
+seatgrid=$PWD/target/debug/seatgrid
+cache=${SEATGRID_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/seatgrid}
+PATH=$PWD/target/node/bin:$PATH
+
+# Tests that run only a sample of their cases take another one with each commit.
+export SEATGRID_SAMPLE=${SEATGRID_SAMPLE:-$((16#$(git rev-parse HEAD | cut -c1-7)))}
+export PROPTEST_RNG_SEED=${PROPTEST_RNG_SEED:-$SEATGRID_SAMPLE}
+
+# Installs what most suites need.
+install_peers() {
+  command -v micromamba >/dev/null ||
+    { echo "error: install micromamba, which provides Helm, SeaweedFS and grpcurl" >&2; exit 1; }
+  .ci/apt '/usr/lib/postgresql/*/bin/initdb:postgresql'
+  python3 -c 'import ensurepip' 2>/dev/null || .ci/apt '/usr/lib/python3*/ensurepip:python3-venv'
+  # Debian's Node.js is too old.
+  node -e 'process.exit(Symbol.asyncDispose && parseInt(process.versions.node) >= 20 ? 0 : 1)' \
+    2>/dev/null || micromamba create -qy -p "$PWD/target/node" -c conda-forge 'nodejs>=22'
+}
+
+# Handles --list, and rejects arguments that are not in the array `steps`.
+begin() {
+  if [[ ${1:-} == --list ]]; then printf '%s\n' "${steps[@]}"; exit; fi
+  for name in "$@"; do
+    printf '%s\n' "${steps[@]}" | grep -xF -- "$name" >/dev/null ||
+      { echo "error: there is no step '$name'; the steps are ${steps[*]}" >&2; exit 2; }
+  done
+  mkdir -p target/ci
+  logs=$(mktemp -d "$PWD/target/ci/${0##*/}.XXXXXX")
+  : >"$logs/results"
+  echo "SEATGRID_SAMPLE=$SEATGRID_SAMPLE"
+}
+
+# Runs steps in order and records their results. A failure does not stop the later ones. Never call
+# this in a condition, where bash would ignore failing commands inside the steps.
+run() {
+  local name started status result
+  for name in "$@"; do
+    printf '\n== %s (after %d s)\n' "$name" "$SECONDS"
+    started=$SECONDS result=passed
+    set +e
+    (set -e; "step_${name//-/_}")
+    status=$?
+    set -e
+    ((status == 0)) || result=FAILED
+    printf '%-16s %5d s  %s\n' "$name" $((SECONDS - started)) "$result" >>"$logs/results"
+  done
+}
+
+# Runs steps two at a time, and prints the output of each when it ends.
+run_side_by_side() {
+  local workers=()
+  for _ in 1 2; do
+    for name in "$@"; do
+      mkdir "$logs/$name" 2>/dev/null || continue
+      echo "started $name; its output is in $logs/$name"
+      run "$name" >"$logs/$name/output" 2>&1
+      flock "$logs" cat "$logs/$name/output"
+    done &
+    workers+=($!)
+  done
+  for worker in "${workers[@]}"; do wait "$worker"; done
+}
+
+has_passed() { grep -q "^$1 .* passed$" "$logs/results"; }
+
+# Adds a line to the summary.
+note() { echo "$*" >>"$logs/results"; }
+
+# Prints the time and result of each step, and exits with 1 unless the named steps have passed.
+finish() {
+  local failed=()
+  printf '\n== summary\n%s\n%-16s %5d s\n' "$(cat "$logs/results")" total "$SECONDS"
+  for name in "$@"; do has_passed "$name" || failed+=("$name"); done
+  ((${#failed[@]})) || exit 0
+  echo "repeat with: SEATGRID_SAMPLE=$SEATGRID_SAMPLE .ci/${0##*/} ${failed[*]}"
+  exit 1
+}
