@@ -267,8 +267,14 @@ impl Rig {
         self.handle.audit(mark).await.unwrap()
     }
 
+    /// Polls without backoff, because some conditions advance the clock with each call.
     pub(crate) async fn wait_for(&self, what: &str, mut holds: impl AsyncFnMut(&Self) -> bool) {
-        testkit::until(what, async || holds(self).await).await;
+        let until_it_holds = async {
+            while !holds(self).await {
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+        };
+        assert!(tokio::time::timeout(DEADLINE, until_it_holds).await.is_ok(), "timed out: {what}");
     }
 }
 

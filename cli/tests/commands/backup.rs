@@ -17,7 +17,7 @@ const SHARDS: u32 = 2;
 
 /// Small files, and timeouts for debug builds on a busy machine.
 const SETTINGS: &str = "[storage]\nsegment_mib = 2\n[raft]\nheartbeat_ms = 100\n\
-                        election_timeout_min_ms = 500\nelection_timeout_max_ms = 1000";
+                        election_timeout_min_ms = 500\nelection_timeout_max_ms = 1000\n";
 
 const TRIPS: [&str; 4] = ["a", "load-1", "load-2", "load-3"];
 
