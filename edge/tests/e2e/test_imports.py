@@ -3,10 +3,10 @@
 import pytest
 
 from harness.client import invalid, ok, refused
+from harness.crashes import await_abort
 from harness.fleet import Fleet, archive, day, feed
 from harness.order import Order
 from harness.shop import PRICES
-from harness.waiting import until
 
 TRIPS = {
     "early": [("Aach", "08:00"), ("Bern", "09:00"), ("Celle", "10:00")],
@@ -182,7 +182,7 @@ def test_import_is_completed_after_a_crash(new_shop):
     upload = ok(fleet.upload(archive(FILES)), 201)
     fleet.preview(upload)
     ok(fleet.staff.post(f"operator/imports/{upload['id']}/apply"), 202)
-    until(lambda: shop.edge.process.poll() is not None)
+    await_abort(shop)
     shop.db.query("UPDATE imports SET leased_until = 0")
     shop.edge.start()
     fleet.await_import(upload, "applied")

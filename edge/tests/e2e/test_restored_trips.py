@@ -377,12 +377,14 @@ def test_a_crash_after_reseating_does_not_displace_the_other_client(run_cluster,
         show = shop.show()
         cluster.cli("backup", "create", shop.directory / "backup")
         sale = Sale(shop, show, "1A")
-        await_followed(shop)
+        # With further trips, the repair of one of them could reach the crash point first.
+        await_followed(shop, [show])
         await_saga(shop)
         shop.edge.kill()
         restore_cluster(cluster, shop.directory / "backup")
         sell_without_the_edge(shop, sale.trip.id, "1A")
         run_until(shop, "sale_resumed")
+        assert len(cluster.cli("holds", sale.trip.id)["holds"]) == 2
         shop.db.query("UPDATE cluster_history SET lease_until = 0")
         shop.edge.start()
         await_reconciled(shop)

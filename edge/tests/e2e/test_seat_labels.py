@@ -168,6 +168,7 @@ def test_a_trip_without_geometry_gets_that_of_its_vehicle(shop: Shop) -> None:
         lambda: shop.db.query("SELECT terms FROM shows WHERE id = ?", trip["id"]),
         lambda rows: not json.loads(rows[0]["terms"]).get("geometry_id"),
     )
+    await_saga(shop)
     shop.edge.restart()
     until_equal(lambda: labels(purchase), ["Row C, seat A"])
     await_saga(shop)

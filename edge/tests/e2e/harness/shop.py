@@ -166,7 +166,8 @@ class Shop:
             # A second rendering of every PDF would slow all tests down, and reminders update
             # bookings while tests compare them.
             "notifications": {"attach_tickets": False, "reminder_hours": 0},
-            "saga": {"retry_delay_ms": 100},
+            # The leases of a killed edge must end before a test's deadline does.
+            "saga": {"retry_delay_ms": 100, "step_timeout_ms": 24_000},
             "email": {"from": "shop@example.com", "smtp_url": self.mail.url, "per_second": 1000},
             "sms": twilio | {"api_url": self.sms.url, "per_second": 1000},
         }
