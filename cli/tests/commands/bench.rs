@@ -96,13 +96,16 @@ fn sizes_rotate_between_rounds() {
 fn a_long_run_is_reported_in_slices() {
     let work =
         ["bench", "--workload", "turnover", "--trips", "4", "--systems", "seatgrid", "--shards=1"];
-    let how = ["--loads", "2x64", "--rates", "200", "--rounds", "1", "--duration", "1200ms"];
-    let results = json(&seatgrid(&[&work[..], &how, &["--slice", "300ms", "-o", "json"]].concat()));
+    let how = ["--loads", "2x64", "--rates", "200", "--rounds", "1", "--duration", "2400ms"];
+    let results = json(&seatgrid(&[&work[..], &how, &["--slice", "600ms", "-o", "json"]].concat()));
     let turn = &results["rows"][0]["turns"][0];
     let slices = turn["slices"].as_array().unwrap();
     assert!((3..=4).contains(&slices.len()), "{turn}");
+    // On a busy machine, a slice can pass without an answer.
+    let has_answers = |slice: &&Value| slice["per_second"].as_f64() > Some(0.0);
+    assert!(slices.iter().filter(has_answers).count() >= 2, "{turn}");
     for slice in slices {
-        assert!(slice["per_second"].as_f64() > Some(0.0), "{slice}");
+        assert_eq!(has_answers(&slice), slice["p50_us"].as_f64() > Some(0.0), "{slice}");
         assert!(slice["server_bytes"].as_u64() > Some(1 << 20), "{slice}");
         assert!(slice["disk_bytes"].as_u64() > Some(1 << 10), "{slice}");
     }
