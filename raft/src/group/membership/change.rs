@@ -180,7 +180,9 @@ impl<M: Machine> Replica<M> {
             return Ok(MembershipStep::Committing);
         }
         let learners = &target.learners - &target.voters;
-        if current.voter_sets == [target.voters.clone()] && current.learners == learners {
+        let is_reached =
+            current.voter_sets == [target.voters.clone()] && current.learners == learners;
+        if is_reached && target.voters.contains(&self.node_id()) {
             return Ok(self.confirm_done(current.log_index));
         }
         let links = self.inner.links.upgrade().ok_or(MembershipError::Stopped)?;

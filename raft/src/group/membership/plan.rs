@@ -45,6 +45,8 @@ pub(super) struct Planner<'a> {
 impl Planner<'_> {
     pub(super) fn next(&self) -> Result<Action, MembershipError> {
         match &self.current.voter_sets[..] {
+            // A node may campaign until it knows that the entry which demotes it is committed.
+            [voters] if !voters.contains(&self.leader) => Ok(self.transfer_to(voters)),
             [voters] => self.advance(voters),
             [old, .., new] => self.leave_joint(old, new),
             [] => Ok(Action::Wait(MembershipStep::Committing)),
@@ -97,14 +99,17 @@ impl Planner<'_> {
             return Err(MembershipError::NoQuorum { down: self.down(voters) });
         }
         if !voters.contains(&self.leader) {
-            let ready = voters.iter().copied().filter(|&node| self.is_current(node));
-            let lag = |node: &u64| self.peers.get(node).map(|peer| peer.lag_entries);
-            let wait = Action::Wait(MembershipStep::Committing);
-            return Ok(ready.min_by_key(lag).map_or(wait, Action::Transfer));
+            return Ok(self.transfer_to(voters));
         }
         let members = &self.current.voters() | &self.current.learners;
         let nodes = voters | &(&members & &self.target.nodes());
         Ok(Action::Append { voter_sets: vec![voters.clone()], nodes })
+    }
+
+    fn transfer_to(&self, voters: &Nodes) -> Action {
+        let ready = voters.iter().copied().filter(|&node| self.is_current(node));
+        let lag = |node: &u64| self.peers.get(node).map(|peer| peer.lag_entries);
+        ready.min_by_key(lag).map_or(Action::Wait(MembershipStep::Committing), Action::Transfer)
     }
 
     /// Whether `node` has a replica that can be added as a learner.
@@ -211,6 +216,13 @@ mod tests {
         let all: BTreeMap<_, _> = all.collect();
         let peers = all.into_iter().filter_map(|(node, peer)| Some((node, peer?))).collect();
         Planner { leader: 1, current: &current, target: &target, peers }.next()
+    }
+
+    #[test]
+    fn a_learner_that_was_elected_hands_over_to_a_voter() {
+        for target in ["1235", "234", "234+1"] {
+            assert_eq!(plan("234+15", target, &[(2, None)]), Ok(Action::Transfer(3)), "{target}");
+        }
     }
 
     #[test]
