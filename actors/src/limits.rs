@@ -144,6 +144,10 @@ pub const FORGET_STEP_BYTES: usize = 8 << 20;
 /// Pause between eviction rounds, so that their commands can commit.
 pub const FORGET_PAUSE_MS: u64 = 1_000;
 
+/// Seats, or places that are taken, from which work on a whole trip takes milliseconds. The other
+/// shards on its thread then move to another one.
+pub(crate) const LARGE_TRIP_PLACES: usize = 2_000;
+
 /// Trips scanned for passivation per tick.
 pub const PASSIVATION_STEP: usize = 512;
 

@@ -4,10 +4,12 @@
 //! |---|---|
 //! | `archive.json` | the cluster and its history id |
 //! | `log/shard-N/FIRST-LAST-TIME` | a [segment](crate::segments) |
+//! | `log/metadata/TIME` | the cluster's metadata, stored whenever it has changed |
 //! | `end.json` | each shard's last index, written after its segments; reveals lost last segments |
 //!
 //! A prefix with one archive for each history has them in `history-ID/`.
 
+use bytes::Bytes;
 use proto::pb;
 use serde::{Deserialize, Serialize};
 
@@ -15,12 +17,13 @@ use crate::key::Key;
 use crate::manifest::Backup;
 use crate::objects::Objects;
 use crate::segments::{self, Continuation, Gap, Segment};
-use crate::store::Store;
+use crate::store::{File, Store};
 use crate::{Error, document};
 
 pub(crate) const DESCRIPTION: &str = "archive.json";
 pub(crate) const END: &str = "end.json";
 
+const METADATA_PREFIX: &str = "log/metadata/";
 const HISTORY_PREFIX: &str = "history-";
 
 /// Releases without history ids skip 2³² indexes in a restore, which a gap of this size reveals.
@@ -192,6 +195,21 @@ impl Archive {
         Ok(segments::list(&self.objects.store, shard).await?.0)
     }
 
+    /// Stores a copy of the metadata that was read at this time.
+    pub async fn put_metadata(&self, time_ms: u64, content: Vec<u8>) -> Result<(), Error> {
+        self.objects.put(&metadata_name(time_ms), content).await.map(drop)
+    }
+
+    /// The times of the copies of the metadata, ascending.
+    pub async fn metadata_times(&self) -> Result<Vec<u64>, Error> {
+        Ok(metadata_files(&self.objects.store).await?.iter().map(|it| it.0).collect())
+    }
+
+    /// Reads the copy with one of [`Archive::metadata_times`].
+    pub async fn metadata(&self, time_ms: u64) -> Result<Bytes, Error> {
+        self.objects.get(&metadata_name(time_ms)).await
+    }
+
     /// What follows each shard of a backup.
     pub async fn continuations(&self, backup: &Backup) -> Result<Vec<Continuation>, Error> {
         let (mut all, mut absent) = (Vec::new(), Vec::new());
@@ -239,4 +257,17 @@ impl Archive {
         let source_text = format!("another cluster with the same id: {evidence}");
         Error::Foreign { location: self.objects.store.location.clone(), source_text }
     }
+}
+
+fn metadata_name(time_ms: u64) -> String {
+    format!("{METADATA_PREFIX}{time_ms:020}")
+}
+
+/// The copies of the metadata with their times, oldest first.
+pub(crate) async fn metadata_files(store: &Store) -> Result<Vec<(u64, File)>, Error> {
+    let parse = |file: File| Some((file.name.strip_prefix(METADATA_PREFIX)?.parse().ok()?, file));
+    let mut files =
+        Vec::from_iter(store.list(METADATA_PREFIX).await?.into_iter().filter_map(parse));
+    files.sort_unstable_by_key(|(time_ms, _)| *time_ms);
+    Ok(files)
 }

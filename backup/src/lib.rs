@@ -9,6 +9,7 @@ pub mod key;
 pub mod listing;
 pub mod manifest;
 pub mod objects;
+pub mod prune;
 pub mod segments;
 pub mod store;
 

@@ -1,6 +1,7 @@
 //! Finds the backups and archives below a prefix. It needs no key, and reads no data objects.
 
 use std::collections::BTreeMap;
+use std::panic::AssertUnwindSafe;
 
 use futures::{StreamExt as _, stream};
 use serde::Serialize;
@@ -42,6 +43,12 @@ pub struct Entry {
     pub time_ms: Option<u64>,
     /// The stored size of its data.
     pub bytes: Option<u64>,
+    /// `None` if it is unreadable. Never used across a panic; this keeps the entry unwind safe.
+    #[serde(skip)]
+    pub(crate) store: Option<AssertUnwindSafe<Store>>,
+    /// The last entry of each shard in a backup.
+    #[serde(skip)]
+    pub(crate) last_indexes: Vec<u64>,
 }
 
 /// Whether all objects exist. Their contents are not checked.
@@ -125,6 +132,7 @@ impl Entry {
             problem,
             id: Some(document.id.clone()),
             encrypted: Some(document.is_encrypted),
+            store: Some(AssertUnwindSafe(store.clone())),
             ..Self::default()
         }
     }
@@ -165,6 +173,7 @@ async fn read_backup(store: &Store, started_ms: u64) -> Result<Entry, Error> {
         cluster_id: Some(manifest.cluster_id.clone()),
         history: Some(manifest.history),
         time_ms: Some(manifest.time_ms()),
+        last_indexes: manifest.shards.iter().map(|copy| copy.last_index).collect(),
         bytes,
         ..Entry::new(store, &document, missing.map(|name| format!("{name} is missing")))
     })

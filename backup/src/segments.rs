@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::Error;
 use crate::manifest::ShardManifest;
-use crate::store::Store;
+use crate::store::{File, Store};
 
 /// Consecutive entries of one shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,6 +29,15 @@ impl Segment {
 
     pub fn name(self, shard: u32) -> String {
         format!("log/shard-{shard}/{:020}-{:020}-{}", self.first, self.last, self.time_ms)
+    }
+
+    /// The segments of a shard by their first index, with their objects.
+    pub(crate) async fn files(store: &Store, shard: u32) -> Result<Vec<(Self, File)>, Error> {
+        let prefix = format!("log/shard-{shard}/");
+        let parse = |file: File| Some((Self::parse(file.name.strip_prefix(&prefix)?)?, file));
+        let mut files = Vec::from_iter(store.list(&prefix).await?.into_iter().filter_map(parse));
+        files.sort_unstable_by_key(|(segment, _)| *segment);
+        Ok(files)
     }
 
     fn parse(file_name: &str) -> Option<Self> {
@@ -112,12 +121,8 @@ pub fn reach_ms(times_ms: impl Iterator<Item = u64>) -> u64 {
 
 /// The segments of a shard by their first index, and their size.
 pub(crate) async fn list(store: &Store, shard: u32) -> Result<(Vec<Segment>, u64), Error> {
-    let prefix = format!("log/shard-{shard}/");
-    let files = store.list(&prefix).await?;
-    let names = files.iter().filter_map(|file| file.name.strip_prefix(&prefix));
-    let mut segments = Vec::from_iter(names.filter_map(Segment::parse));
-    segments.sort_unstable();
-    Ok((segments, files.iter().map(|file| file.bytes).sum()))
+    let files = Segment::files(store, shard).await?;
+    Ok((files.iter().map(|it| it.0).collect(), files.iter().map(|it| it.1.bytes).sum()))
 }
 
 #[cfg(test)]

@@ -65,7 +65,8 @@ impl Store {
             return Err(Error::Timeout { action, timeout });
         };
         let files = opened.map_err(|error| Error::local(action, &error))??;
-        Ok(Self { objects: Arc::new(files.with_fsync(true)), location, is_s3: false, timeout })
+        let files = files.with_fsync(true).with_automatic_cleanup(true);
+        Ok(Self { objects: Arc::new(files), location, is_s3: false, timeout })
     }
 
     /// Opens a prefix in the bucket of `builder`. This sends no request.
@@ -150,8 +151,17 @@ impl Store {
         })
     }
 
+    /// Succeeds also if the object does not exist, as in S3.
     pub async fn delete(&self, name: &str) -> Result<(), Error> {
-        self.call("delete", name, self.objects.delete(&Path::from(name))).await
+        // A listed name must not be percent-encoded, which `from` would do.
+        let path = Path::parse(name).unwrap_or_else(|_| Path::from(name));
+        let delete = async {
+            match self.objects.delete(&path).await {
+                Err(object_store::Error::NotFound { .. }) => Ok(()),
+                result => result,
+            }
+        };
+        self.call("delete", name, delete).await
     }
 
     pub fn damaged(&self, name: &str, why: &str) -> Error {

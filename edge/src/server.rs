@@ -77,14 +77,15 @@ impl Server {
         let open = |it: &Tls| CertStore::open(None, Some((&it.cert_file, &it.key_file)));
         let store = config.tls.as_ref().map(open).transpose();
         let store = store.map_err(|error| Error::invalid("edge.tls", error.to_string()))?;
-        let database = database::open(&config).await?;
+        let acceptor =
+            store.clone().map(|it| Acceptor::new(it, Protocol::Http1, Clients::Anonymous));
+        let mut listener = Listener::new(listener, acceptor);
+        let database = http::starting::serve_during(&mut listener, database::open(&config)).await?;
         let app = Layers::new(config, database, client).await?;
         gateway::history::refresh(&app).await?;
-        let acceptor = store.map(|store| {
-            let store = Arc::clone(app.certificate.get_or_init(|| store));
-            Acceptor::new(store, Protocol::Http1, Clients::Anonymous)
-        });
-        let listener = Listener::new(listener, acceptor);
+        if let Some(store) = store {
+            app.certificate.get_or_init(|| store);
+        }
         let detached = http::Detached::default();
         Ok(Self { router: http::router(&app, detached.clone())?, detached, app, listener })
     }

@@ -3,10 +3,12 @@
 //! They require the `mutants` feature, which only the harness's tests enable. Without it,
 //! [`planted`] is always `false` and the bugs are compiled out.
 
+mod fault;
 mod inventory;
 mod process;
 mod split;
 
+pub use fault::FaultMutant;
 pub use inventory::InventoryMutant;
 pub use process::{MUTANT_VARIABLE, ProcessMutant};
 pub use split::SplitMutant;

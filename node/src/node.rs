@@ -14,6 +14,7 @@ use proto::ids::TripId;
 use proto::limits::{CONNECTION_WINDOW_BYTES, FRAME_BYTES, STREAM_WINDOW_BYTES};
 use proto::pb;
 use ractor::{Actor as _, ActorCell};
+use raft::config::GROUP_STATE_BYTES;
 use raft::disk::RealDisk;
 use raft::network::grpc::PeerService;
 use raft::wal::{DEFAULT_SPARE_SEGMENTS, Wal};
@@ -29,6 +30,7 @@ use tower::layer::util::{Identity as NoLayer, Stack};
 use tracing::info;
 
 use crate::StartOptions;
+use crate::audit::periodic::Outcomes;
 use crate::bundle::recovery;
 use crate::clock::SystemClock;
 use crate::config::Config;
@@ -212,6 +214,8 @@ impl Node {
         let (raft, recovery) = RaftNode::open(raft_config.clone(), disk, transport)?;
         let version = options.max_cluster_version.unwrap_or(u32::MAX);
         let raft = raft.with_supported_version(version.clamp(1, ClusterVersion::LATEST.get()));
+        let wall_clock = Arc::clone(&clock);
+        let raft = raft.with_wall_clock(move || wall_clock.wall_ms());
         raft.set_snapshot_rate(u64::from(options.membership.snapshot_mib_per_s) << 20);
         info!(node = id, ?recovery, "opened the write-ahead log");
         let threads = ReplicationThreads::start(raft.wal().clone()).map_err(StartError::Threads)?;
@@ -240,7 +244,9 @@ impl Node {
             disk: Arc::new(DiskSpace::new(data_dir, config, &options.disk)),
             recent_flushes: Arc::default(),
             archive_retention: crate::backup::ArchiveRetention::new(config, &options),
-            audits: Arc::default(),
+            audits: Arc::new(Outcomes::load(data_dir).into()),
+            bundle_pause: Arc::default(),
+            has_caught_up: Arc::default(),
             traffic: Arc::default(),
             clock,
             faults,
@@ -413,7 +419,11 @@ pub(crate) fn raft_config(
     peers: &BTreeMap<u64, String>,
 ) -> RaftConfig {
     let mib = |value: u32| u64::from(value) << 20;
-    let segment = mib(*config.storage.segment_mib.get_ref()).min(u64::from(u32::MAX));
+    // Each shard can become a group, and their state must fit in half a segment.
+    let min_segment =
+        2 * u64::from(*config.cluster.shards.get_ref() + 2) * GROUP_STATE_BYTES as u64;
+    let segment = mib(*config.storage.segment_mib.get_ref());
+    let segment = segment.max(min_segment.next_multiple_of(mib(1))).min(u64::from(u32::MAX));
     let freed_segments = mib(*config.storage.snapshot_after_mib.get_ref()).div_ceil(segment);
     RaftConfig {
         cluster_id: config.cluster.id.clone(),

@@ -10,6 +10,13 @@ pub const MAX_RESPONSE_BYTES: usize = 32 << 20;
 /// Largest message between nodes, in bytes: a run of log entries or snapshot records.
 pub const MAX_PEER_MESSAGE_BYTES: usize = 64 << 20;
 
+/// Largest snapshot record that is sent in one message, beside up to 2 MiB of smaller ones. A trip
+/// with a million bookings can exceed it, and is then sent in fragments.
+pub const MAX_WHOLE_RECORD_BYTES: usize = MAX_PEER_MESSAGE_BYTES - (4 << 20);
+
+/// Size of those fragments, in bytes.
+pub const RECORD_FRAGMENT_BYTES: usize = 1 << 20;
+
 /// Maximum decoded size of all repeated fields in one message.
 ///
 /// A factor of eight covers realistic requests: a one-letter seat name takes 3 bytes encoded and 24

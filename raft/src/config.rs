@@ -10,6 +10,9 @@ use crate::mutant::{Mutant, planted};
 /// Maximum entries per AppendEntries request.
 pub(crate) const MAX_REQUEST_ENTRIES: u64 = 64;
 
+/// Upper bound on one group's share of the checkpoint, which must fit in half a WAL segment.
+pub const GROUP_STATE_BYTES: usize = 768;
+
 /// Raft and storage configuration of one node.
 #[derive(Clone, Debug)]
 pub struct RaftConfig {

@@ -30,11 +30,13 @@ mod types;
 pub mod wal;
 
 pub use config::RaftConfig;
+pub use group::clocks::QuorumTime;
 pub use group::membership::{
     FollowerProgress, MembershipError, MembershipStatus, MembershipStep, MembershipTarget,
 };
 pub use group::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};
 pub use group::split::SplitError;
+pub use group::stall::Stall;
 pub use group::{Replica, ReplicaStatus};
 pub use machine::{Committed, Machine, MachineFailed};
 pub use node::{OpenError, RaftNode, ReplicaOrigin};

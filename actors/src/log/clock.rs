@@ -2,18 +2,21 @@
 
 use std::sync::Arc;
 
-use mutants::{Mutant, planted};
+use mutants::{FaultMutant, Mutant, planted};
 
 use crate::ids::Timestamp;
 
-/// Smaller offsets are ignored: they may be replication latency, which would add up over elections.
-const MIN_OFFSET_MS: i64 = 2_000;
+/// Smaller differences from the clocks are ignored. Each step visits every live hold.
+const TOLERANCE_MS: u64 = 50;
 
-/// Offsets that differ by at most this agree.
-const JITTER_MS: i64 = 250;
+/// Log time that is ahead of the clocks loses one millisecond in this many.
+const SLEW_PERIOD_MS: u64 = 20;
 
-/// Time between the two entries that confirm an offset.
-const CONFIRM_AFTER_MS: u64 = 900;
+/// How far a node's own clock may be ahead of the leader that it followed and still be used.
+const MAX_OWN_LEAD_MS: u64 = 60_000;
+
+/// After a jump of more than this, irreversible work waits for as long.
+const LARGE_JUMP_MS: u64 = 3_600_000;
 
 /// A time source: system clocks in a node, virtual time in the simulator.
 pub trait Clock: Send + Sync + 'static {
@@ -29,34 +32,60 @@ pub trait Clock: Send + Sync + 'static {
     }
 }
 
+/// A time, and the monotonic reading at which it was current.
+#[derive(Clone, Copy)]
+struct Anchor {
+    unix_ms: u64,
+    monotonic_ms: u64,
+}
+
+impl Anchor {
+    fn at(self, monotonic_ms: u64) -> u64 {
+        self.unix_ms.saturating_add(monotonic_ms.saturating_sub(self.monotonic_ms))
+    }
+}
+
 /// A shard's log time, which the leader writes into each entry.
 ///
-/// A node reads the wall clock once and then follows the monotonic clock, so wall-clock jumps have
-/// no effect. Log time never falls behind an observed timestamp. A follower whose clock is far ahead
-/// of its leader's keeps that offset when elected. A delayed entry looks just like a fast clock, so
-/// an offset counts only once entries that arrived at different times agree on it.
+/// It continues from the last timestamp by the monotonic clock, and never goes back. A leader steps
+/// it forward to a time that a majority of the voters' wall clocks has reached.
 pub(crate) struct LogClock {
     clock: Arc<dyn Clock>,
-    /// Wall-clock time at `started_monotonic`.
-    started_wall: u64,
-    started_monotonic: u64,
-    /// Local time minus log time.
-    offset_ms: i64,
-    /// The smallest offset from a leader's timestamps, and the local time when it was first seen.
-    candidate: Option<(i64, u64)>,
+    /// The wall clock at startup.
+    own: Anchor,
+    running: Anchor,
+    /// The time that the clocks support; `None` until they have been compared.
+    supported: Option<Anchor>,
+    /// Whether `running` is ahead of a majority of the clocks, and therefore slowed down.
+    is_slewing: bool,
+    /// Whether an entry has come from a live leader.
+    has_followed: bool,
+    /// Whether this process has written a timestamp.
+    has_stamped: bool,
+    /// Steps that the next entry must add to live holds.
+    stepped_ms: u64,
+    /// The monotonic time of the last large jump.
+    jumped_at_ms: Option<u64>,
     /// The latest timestamp applied or issued.
     newest: Timestamp,
 }
 
 impl LogClock {
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
-        let (started_wall, started_monotonic) = (clock.wall_ms(), clock.monotonic_ms());
+        let own = Anchor { unix_ms: clock.wall_ms(), monotonic_ms: clock.monotonic_ms() };
         Self {
             clock,
-            started_wall,
-            started_monotonic,
-            offset_ms: 0,
-            candidate: None,
+            own,
+            running: match FaultMutant::StartsFromOwnClock.is_planted() {
+                true => own,
+                false => Anchor { unix_ms: 0, ..own },
+            },
+            supported: None,
+            is_slewing: false,
+            has_followed: false,
+            has_stamped: false,
+            stepped_ms: 0,
+            jumped_at_ms: None,
             newest: Timestamp::default(),
         }
     }
@@ -68,40 +97,100 @@ impl LogClock {
 
     /// Records an entry's timestamp. `live` means that it came from the current, remote leader.
     pub(crate) fn observe(&mut self, stamp: Timestamp, live: bool) {
-        self.newest = self.newest.max(stamp);
-        let own_ms = self.own_ms();
-        let ahead = own_ms.cast_signed() - stamp.as_unix_ms().cast_signed();
-        self.offset_ms = self.offset_ms.min(ahead);
+        if stamp <= self.newest {
+            return;
+        }
+        let (unix_ms, monotonic_ms) = (stamp.as_unix_ms(), self.monotonic_ms());
+        if live || unix_ms > self.running_at(monotonic_ms) {
+            self.continue_from(Anchor { unix_ms, monotonic_ms });
+        }
         if live {
-            self.candidate.get_or_insert((ahead, own_ms));
+            (self.has_followed, self.stepped_ms) = (true, 0);
         }
-        let Some((least, since_ms)) = &mut self.candidate else { return };
-        if ahead < *least - JITTER_MS {
-            *since_ms = own_ms;
-        }
-        *least = ahead.min(*least);
-        let agrees = live && ahead <= *least + JITTER_MS && own_ms - *since_ms >= CONFIRM_AFTER_MS;
-        if agrees && *least >= MIN_OFFSET_MS || planted(Mutant::TrustsDelayedEntries) {
-            self.offset_ms = *least;
-        }
+        self.newest = stamp;
     }
 
-    /// How far [`LogClock::now`] may be ahead of the previous leader's time.
-    pub(crate) fn uncertainty_ms(&self) -> u64 {
-        self.candidate.map_or(0, |(least, _)| (least - self.offset_ms).max(0).cast_unsigned())
+    /// Takes the bounds that a majority of the clocks puts on the present time.
+    pub(crate) fn follow_quorum(&mut self, earliest_ms: u64, latest_ms: u64) {
+        let monotonic_ms = self.monotonic_ms();
+        let unix_ms = match self.supported {
+            None => earliest_ms,
+            Some(known) => known.at(monotonic_ms).min(latest_ms).max(earliest_ms),
+        };
+        self.supported = Some(Anchor { unix_ms, monotonic_ms });
+        self.running = Anchor { unix_ms: self.running_at(monotonic_ms), monotonic_ms };
+        self.is_slewing = self.running.unix_ms > latest_ms.saturating_add(TOLERANCE_MS);
+    }
+
+    /// For a leader that has no other clock to compare. Jumps after startup have no effect.
+    pub(crate) fn follow_own_clock(&mut self) {
+        let monotonic_ms = self.monotonic_ms();
+        self.running = Anchor { unix_ms: self.running_at(monotonic_ms), monotonic_ms };
+        self.is_slewing = false;
+        let lead_ms = self.own.at(monotonic_ms).saturating_sub(self.running.unix_ms);
+        let is_contradicted = self.has_followed && lead_ms > MAX_OWN_LEAD_MS;
+        self.supported.get_or_insert(if is_contradicted { self.running } else { self.own });
+    }
+
+    /// Whether the clocks have been compared.
+    pub(crate) fn is_set(&self) -> bool {
+        self.supported.is_some()
+    }
+
+    /// On the leader, steps forward to the supported time.
+    pub(crate) fn catch_up(&mut self) {
+        let monotonic_ms = self.monotonic_ms();
+        let Some(unix_ms) = self.supported.map(|it| it.at(monotonic_ms)) else { return };
+        let step_ms = unix_ms.saturating_sub(self.running_at(monotonic_ms));
+        let trusts_entries = self.has_followed && planted(Mutant::TrustsDelayedEntries);
+        if step_ms <= TOLERANCE_MS || trusts_entries {
+            return;
+        }
+        // The first step after a restart is the downtime, which has its own limit.
+        if self.has_followed || self.has_stamped {
+            self.stepped_ms += step_ms;
+        }
+        self.continue_from(Anchor { unix_ms, monotonic_ms });
+    }
+
+    /// How far log time has stepped since the last entry, beyond the time that has passed.
+    pub(crate) fn take_steps_ms(&mut self) -> u64 {
+        std::mem::take(&mut self.stepped_ms)
     }
 
     /// The log time now.
     pub(crate) fn now(&self) -> Timestamp {
-        let offset_ms = if planted(Mutant::StampsByItsOwnClock) { 0 } else { self.offset_ms };
-        let now = self.own_ms().saturating_add_signed(-offset_ms);
-        Timestamp::from_unix_ms(now).max(self.newest)
+        let now_ms = match planted(Mutant::StampsByItsOwnClock) {
+            true => self.own.at(self.monotonic_ms()),
+            false => self.running_at(self.monotonic_ms()),
+        };
+        Timestamp::from_unix_ms(now_ms).max(self.newest)
+    }
+
+    /// The time up to which irreversible work is due. `None` for a while after a large jump, so
+    /// that an operator can react if the clocks are wrong.
+    pub(crate) fn trusted_now(&self) -> Option<Timestamp> {
+        let monotonic_ms = self.monotonic_ms();
+        let supported = Timestamp::from_unix_ms(self.supported?.at(monotonic_ms));
+        let is_settled = self.jumped_at_ms.is_none_or(|at| at + LARGE_JUMP_MS <= monotonic_ms);
+        is_settled.then(|| self.now().min(supported))
+    }
+
+    /// The time that this replica would stamp, less the monotonic time; 0 if it is not set.
+    pub(crate) fn origin_ms(&self) -> u64 {
+        let now = self.monotonic_ms();
+        self.supported.map_or(0, |it| it.at(now).max(self.running_at(now)).wrapping_sub(now))
     }
 
     /// Issues a timestamp for an entry. Timestamps never decrease.
     pub(crate) fn stamp(&mut self) -> Timestamp {
-        self.newest = self.now();
+        (self.newest, self.has_stamped) = (self.now(), true);
         self.newest
+    }
+
+    /// See [`Clock::wall_ms`].
+    pub(crate) fn wall_ms(&self) -> u64 {
+        self.clock.wall_ms()
     }
 
     /// The latest timestamp applied or issued.
@@ -119,8 +208,18 @@ impl LogClock {
         self.clock.monotonic_micros()
     }
 
-    fn own_ms(&self) -> u64 {
-        self.started_wall + self.clock.monotonic_ms().saturating_sub(self.started_monotonic)
+    fn running_at(&self, monotonic_ms: u64) -> u64 {
+        let periods = |ms: u64| if self.is_slewing { ms / SLEW_PERIOD_MS } else { 0 };
+        let lost_ms = periods(monotonic_ms).saturating_sub(periods(self.running.monotonic_ms));
+        self.running.at(monotonic_ms) - lost_ms
+    }
+
+    fn continue_from(&mut self, next: Anchor) {
+        let jump_ms = next.unix_ms.saturating_sub(self.running_at(next.monotonic_ms));
+        if jump_ms > LARGE_JUMP_MS && self.newest > Timestamp::default() {
+            self.jumped_at_ms = Some(next.monotonic_ms);
+        }
+        self.running = next;
     }
 }
 
@@ -150,65 +249,79 @@ mod tests {
         Timestamp::from_unix_ms(ms)
     }
 
-    #[test]
-    fn a_jump_of_the_wall_clock_changes_nothing() {
-        let time = Arc::new(ManualClock::default());
-        time.wall.store(1_000_000, Relaxed);
+    const DAY_MS: u64 = 86_400_000;
+
+    /// A restarted replica whose log ends at `last_ms`.
+    fn restarted(wall_ms: u64, last_ms: u64) -> (Arc<ManualClock>, LogClock) {
+        let time = Arc::new(ManualClock { wall: wall_ms.into(), monotonic: 0.into() });
         let mut clock = LogClock::new(time.clone());
-        assert_eq!(clock.stamp(), at(1_000_000));
-        time.wall.store(4_600_000, Relaxed);
-        time.monotonic.store(10, Relaxed);
-        assert_eq!(clock.stamp(), at(1_000_010));
-        time.wall.store(0, Relaxed);
-        assert_eq!(clock.stamp(), at(1_000_010));
+        clock.observe(at(last_ms), false);
+        (time, clock)
     }
 
-    #[test]
-    fn a_new_leader_goes_on_from_the_stamps_it_followed() {
-        // This node's wall clock is an hour ahead of the old leader's.
-        let time = Arc::new(ManualClock::default());
-        time.wall.store(3_600_000, Relaxed);
-        let mut clock = LogClock::new(time.clone());
-        // An old entry arrives during catch-up, followed by a recent one.
-        clock.observe(at(1_000), true);
-        clock.observe(at(5_000), true);
-        assert_eq!(clock.uncertainty_ms(), 3_595_000);
-        time.monotonic.store(1_000, Relaxed);
-        clock.observe(at(6_000), true);
-        time.monotonic.store(1_250, Relaxed);
-        assert_eq!((clock.stamp(), clock.uncertainty_ms()), (at(6_250), 0));
-    }
-
-    #[test]
-    fn entries_delayed_by_an_outage_do_not_set_the_clock_back() {
-        let time = Arc::new(ManualClock::default());
-        time.wall.store(20_000, Relaxed);
-        let mut clock = LogClock::new(time.clone());
-        for (elapsed, stamp) in [(0, 9_000), (1, 10_000), (2, 10_001), (3_000, 10_002)] {
-            time.monotonic.store(elapsed, Relaxed);
-            clock.observe(at(stamp), true);
+    /// A leader's next timestamp, and the step that holds are owed.
+    fn lead(clock: &mut LogClock, quorum: Option<(u64, u64)>) -> (u64, u64) {
+        match quorum {
+            Some((earliest, latest)) => clock.follow_quorum(earliest, latest),
+            None => clock.follow_own_clock(),
         }
-        assert_eq!(clock.stamp(), at(23_000));
+        clock.catch_up();
+        (clock.stamp().as_unix_ms(), clock.take_steps_ms())
     }
 
-    /// Otherwise a wall clock that is an hour slow would stop expiry for an hour.
     #[test]
-    fn log_time_goes_on_where_the_own_clock_is_behind_it() {
-        let time = Arc::new(ManualClock::default());
-        time.wall.store(1_000, Relaxed);
-        let mut clock = LogClock::new(time.clone());
-        clock.observe(at(3_600_000), false);
-        assert_eq!(clock.stamp(), at(3_600_000));
+    fn a_single_node_ignores_jumps_of_its_wall_clock() {
+        let (time, mut clock) = restarted(9_000, 1_000);
+        assert_eq!(lead(&mut clock, None), (9_000, 0));
+        time.monotonic.store(10, Relaxed);
+        for wall_ms in [DAY_MS, 0] {
+            time.wall.store(wall_ms, Relaxed);
+            assert_eq!(lead(&mut clock, None), (9_010, 0));
+        }
+    }
+
+    #[test]
+    fn without_other_clocks_a_new_leader_continues_from_the_entries_that_it_followed() {
+        let (time, mut clock) = restarted(DAY_MS, 1_000);
+        clock.observe(at(6_000), true);
         time.monotonic.store(250, Relaxed);
-        assert_eq!(clock.stamp(), at(3_600_250));
+        assert_eq!(lead(&mut clock, None), (6_250, 0));
     }
 
     #[test]
-    fn log_time_never_runs_backwards() {
-        let time = Arc::new(ManualClock::default());
-        time.wall.store(1_000, Relaxed);
-        let mut clock = LogClock::new(time);
-        clock.observe(at(9_000), false);
-        assert_eq!(clock.stamp(), at(9_000), "replayed stamps bound it from below");
+    fn delayed_entries_do_not_set_the_clock_back() {
+        let (time, mut clock) = restarted(20_000, 0);
+        for elapsed in [0, 1_000, 2_000] {
+            time.monotonic.store(elapsed, Relaxed);
+            clock.observe(at(9_000 + elapsed), true);
+        }
+        assert_eq!(lead(&mut clock, Some((22_000, 22_001))).0, 22_000);
+    }
+
+    #[test]
+    fn disagreeing_clocks_delay_a_jump_and_holds_are_owed_all_of_it() {
+        let (time, mut clock) = restarted(5, 9_000);
+        assert_eq!(lead(&mut clock, Some((5, DAY_MS))), (9_000, 0));
+        time.monotonic.store(1_000, Relaxed);
+        let now = DAY_MS + 1_000;
+        assert_eq!(lead(&mut clock, Some((now, now))), (now, DAY_MS - 9_000));
+    }
+
+    #[test]
+    fn irreversible_work_waits_after_a_long_outage() {
+        let (time, mut clock) = restarted(DAY_MS, 9_000);
+        assert_eq!(lead(&mut clock, Some((DAY_MS, DAY_MS))), (DAY_MS, 0));
+        assert_eq!(clock.trusted_now(), None);
+        time.monotonic.store(LARGE_JUMP_MS, Relaxed);
+        assert_eq!(clock.trusted_now(), Some(at(DAY_MS + LARGE_JUMP_MS)));
+    }
+
+    /// If it stood still, no hold would expire for a day.
+    #[test]
+    fn log_time_that_is_ahead_runs_slower_and_is_not_trusted() {
+        let (time, mut clock) = restarted(1_000, DAY_MS);
+        assert_eq!(lead(&mut clock, Some((1_000, 1_000))), (DAY_MS, 0));
+        time.monotonic.store(1_000, Relaxed);
+        assert_eq!((clock.stamp(), clock.trusted_now()), (at(DAY_MS + 950), Some(at(2_000))));
     }
 }

@@ -29,6 +29,13 @@ const COMMANDS: u8 = 1;
 const AUDIT: u8 = 2;
 const HEADER_BYTES: usize = 22;
 
+/// Upper bounds on the trailer without consumer group commands, and on each of those.
+const TRAILER_BYTES: usize = 64;
+pub(super) const GROUP_COMMAND_BYTES: usize = 200;
+
+/// Upper bound on what an entry with one command adds to that command.
+pub(super) const FRAMING_BYTES: usize = HEADER_BYTES + TRAILER_BYTES;
+
 /// Tagged fields of an entry. They come last because they are known only when it is sealed.
 #[derive(prost::Message)]
 struct Trailer {
@@ -96,6 +103,11 @@ impl EntryWriter {
 
     pub(crate) fn bytes(&self) -> usize {
         self.bytes.len()
+    }
+
+    /// Upper bound on the size once it is sealed.
+    pub(crate) fn sealed_bytes(&self) -> usize {
+        self.bytes.len() + TRAILER_BYTES + self.group_commands.len() * GROUP_COMMAND_BYTES
     }
 
     /// Removes the command that was added last, which takes `bytes`.

@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use ractor::ActorRef;
 use raft::snapshot::{Item, Parts, SnapshotView, SnapshotWriter};
 use raft::{Committed, Machine, MachineFailed, runtime};
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::time::Instant;
 
 use crate::feed::{self, Feed};
 use crate::ids::{LogPosition, TripId};
@@ -23,10 +25,24 @@ pub struct ShardMachine {
     actor: ActorRef<ShardMessage>,
     /// Bounds the batches queued for apply.
     permits: Arc<Semaphore>,
+    /// When the actor finished a batch, or got one while it had none.
+    progressed_at: Arc<Mutex<Instant>>,
     /// Trip records per snapshot step.
     step_records: usize,
     /// The shortest pause between two snapshot steps.
     step_pause: Duration,
+}
+
+/// Held until a batch is applied.
+pub(crate) struct ApplyPermit {
+    progressed_at: Arc<Mutex<Instant>>,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl Drop for ApplyPermit {
+    fn drop(&mut self) {
+        *self.progressed_at.lock() = Instant::now();
+    }
 }
 
 /// Shard state decoded from a snapshot.
@@ -63,6 +79,7 @@ impl ShardMachine {
         Self {
             actor,
             permits: Arc::new(Semaphore::new(MAX_BATCHES_TO_APPLY)),
+            progressed_at: Arc::new(Mutex::new(Instant::now())),
             step_records: SNAPSHOT_STEP_RECORDS,
             step_pause: Duration::ZERO,
         }
@@ -73,6 +90,10 @@ impl ShardMachine {
     #[must_use]
     pub fn with_snapshot_pause(self, step_pause: Duration) -> Self {
         Self { step_records: 1, step_pause, ..self }
+    }
+
+    fn is_idle(&self) -> bool {
+        self.permits.available_permits() == MAX_BATCHES_TO_APPLY
     }
 
     /// Sends the actor a message and waits for its answer.
@@ -94,8 +115,16 @@ impl Machine for ShardMachine {
     /// Returns without waiting for the actor: waking the log thread for each entry costs more than
     /// many holds do. If apply fails, the actor stops, and so does the node.
     async fn apply(&self, entries: Vec<Committed>) -> Result<(), MachineFailed> {
-        let permit = Arc::clone(&self.permits).acquire_owned().await.map_err(|_| gone())?;
+        if self.is_idle() {
+            *self.progressed_at.lock() = Instant::now();
+        }
+        let _permit = Arc::clone(&self.permits).acquire_owned().await.map_err(|_| gone())?;
+        let permit = ApplyPermit { progressed_at: Arc::clone(&self.progressed_at), _permit };
         self.actor.cast(ShardMessage::Apply(entries, permit)).map_err(|_| gone())
+    }
+
+    fn apply_age(&self) -> Duration {
+        if self.is_idle() { Duration::ZERO } else { self.progressed_at.lock().elapsed() }
     }
 
     async fn settle(&self) -> Result<(), MachineFailed> {

@@ -2,10 +2,9 @@
 //!
 //! Each entry carries the running total, and a trip adds the increase to its live holds when it
 //! applies its next command. An outage is a gap between the timestamps of two entries that is longer
-//! than [`MIN_OUTAGE_MS`] or spans a leader change. The latter includes any forward step between the
-//! two leaders' clocks.
+//! than [`MIN_OUTAGE_MS`] or spans a leader change or a forward step of log time.
 
-use mutants::{Mutant, planted};
+use mutants::{FaultMutant, Mutant, planted};
 
 use crate::ids::Timestamp;
 use crate::limits::MIN_OUTAGE_MS;
@@ -24,7 +23,7 @@ pub(crate) struct Outage {
 struct Mark {
     at: Timestamp,
     total_ms: u64,
-    /// Set if an earlier leader wrote it: the possible clock step since, which is exempt from the cap.
+    /// Set after a leader change or a step: the steps since, which are exempt from the cap.
     clock_step_ms: Option<u64>,
 }
 
@@ -39,9 +38,17 @@ impl Outage {
     }
 
     /// Starts a term after the last entry of the log.
-    pub(crate) fn begin_term(&mut self, (at, total_ms): (Timestamp, u64), clock_step_ms: u64) {
-        self.logged = Mark { at, total_ms, clock_step_ms: Some(clock_step_ms) };
+    pub(crate) fn begin_term(&mut self, (at, total_ms): (Timestamp, u64)) {
+        self.logged = Mark { at, total_ms, clock_step_ms: Some(0) };
         self.rejected();
+    }
+
+    /// Records that log time has stepped forward.
+    pub(crate) fn stepped(&mut self, step_ms: u64) {
+        if step_ms > 0 && !FaultMutant::SkipsStepCredit.is_planted() {
+            *self.logged.clock_step_ms.get_or_insert(0) += step_ms;
+            *self.sealed.clock_step_ms.get_or_insert(0) += step_ms;
+        }
     }
 
     /// A rejected entry does not end an outage.
@@ -74,7 +81,7 @@ mod tests {
     #[test]
     fn leader_changes_and_long_gaps_count_up_to_the_cap() {
         let mut outage = Outage { cap_ms: 60_000, ..Outage::default() };
-        outage.begin_term((at(1_000), 7), 0);
+        outage.begin_term((at(1_000), 7));
         assert_eq!(
             [1_300, 2_400, 7_400, 900_000].map(|ms| outage.total_at(at(ms))),
             [307, 307, 5_307, 65_307]
@@ -95,7 +102,8 @@ mod tests {
     #[test]
     fn a_clock_step_is_exempt_from_the_cap() {
         let mut outage = Outage { cap_ms: 60_000, ..Outage::default() };
-        outage.begin_term((at(1_000), 0), 3_600_000);
+        outage.begin_term((at(1_000), 0));
+        outage.stepped(3_600_000);
         assert_eq!(outage.total_at(at(3_601_300)), 3_600_300);
     }
 }

@@ -11,7 +11,7 @@ use crate::limits::{
     MAX_COMMAND_BYTES, MAX_ENTRIES_IN_FLIGHT, MAX_ENTRY_BYTES, MAX_ENTRY_COMMANDS,
     MAX_WAITING_BYTES, MAX_WAITING_COMMANDS, queue_limit,
 };
-use crate::log::entry::{self, EntryWriter};
+use crate::log::entry::{self, EntryWriter, FRAMING_BYTES, GROUP_COMMAND_BYTES};
 use crate::log::history::HistoryWriter;
 use crate::log::outage::Outage;
 use crate::log::rounds::Backlog;
@@ -37,6 +37,8 @@ pub(crate) struct Sequencer {
     pub(crate) outage: Outage,
     pub(crate) history: HistoryWriter,
     pub(crate) idempotency_window_ms: u64,
+    /// The largest sealed entry that the log takes.
+    pub(crate) max_payload_bytes: usize,
     /// Number of entries created.
     entries_created: u64,
     waiting: usize,
@@ -91,6 +93,7 @@ impl Sequencer {
             outage: Outage::default(),
             history: HistoryWriter::default(),
             idempotency_window_ms: 0,
+            max_payload_bytes: usize::MAX,
             entries_created: 0,
             waiting: 0,
             waiting_bytes: 0,
@@ -124,11 +127,17 @@ impl Sequencer {
         {
             return Err((waiter, Failure::Overloaded));
         }
-        let pending = self.open_entry(now_ms);
+        let limit = self.max_payload_bytes;
+        let mut pending = self.open_entry(now_ms, 0);
         let bytes = pending.entry.push(trip, command, layouts);
-        if bytes > MAX_COMMAND_BYTES {
+        if bytes > MAX_COMMAND_BYTES || bytes + FRAMING_BYTES > limit {
             pending.entry.pop(bytes);
             return Err((waiter, Failure::TooLarge));
+        }
+        if pending.entry.sealed_bytes() > limit {
+            pending.entry.pop(bytes);
+            pending = self.open_entry(now_ms, bytes);
+            pending.entry.push(trip, command, layouts);
         }
         pending.waiters.push(waiter);
         fetch_to_write(&pending.waiters);
@@ -148,7 +157,7 @@ impl Sequencer {
         }
         let token = self.next_id();
         command.token = token;
-        let commands = &mut self.open_entry(now_ms).entry.group_commands;
+        let commands = &mut self.open_entry(now_ms, GROUP_COMMAND_BYTES).entry.group_commands;
         if commands.len() >= MAX_GROUP_COMMANDS {
             return Err(Failure::Overloaded);
         }
@@ -177,9 +186,12 @@ impl Sequencer {
         self.version = self.version.max(version);
     }
 
-    fn open_entry(&mut self, now_ms: u64) -> &mut PendingEntry {
+    /// The last pending entry, or a new one if that is full or has no `room` in bytes.
+    fn open_entry(&mut self, now_ms: u64, room: usize) -> &mut PendingEntry {
         let full = self.pending.back().is_none_or(|last| {
-            last.entry.commands() >= MAX_ENTRY_COMMANDS || last.entry.bytes() >= MAX_ENTRY_BYTES
+            last.entry.commands() >= MAX_ENTRY_COMMANDS
+                || last.entry.bytes() >= MAX_ENTRY_BYTES
+                || last.entry.sealed_bytes() + room > self.max_payload_bytes
         });
         if full {
             self.begin(now_ms);
@@ -361,6 +373,25 @@ mod tests {
         assert_eq!(again(1_000 + MAX_WAIT_AGAIN_MS), Err(Failure::Overloaded));
         sequencer.next(Default::default).expect("an entry");
         push(&mut sequencer, 1_000 + MAX_WAIT_MS, true).expect("the queue is empty again");
+    }
+
+    #[test]
+    fn no_entry_exceeds_the_limit_of_the_log() {
+        let mut sequencer = Sequencer::new(1);
+        sequencer.raise_version(ClusterVersion::LATEST);
+        (sequencer.history.wanted, sequencer.idempotency_window_ms) = (u64::MAX, u64::MAX);
+        sequencer.max_payload_bytes = FRAMING_BYTES + 10;
+        assert_eq!(push(&mut sequencer, 0, true), Err(Failure::TooLarge));
+        for limit in 150..400 {
+            sequencer.max_payload_bytes = limit;
+            (0..50).for_each(|_| push(&mut sequencer, 0, true).unwrap());
+            let mut commands = 0;
+            while let Some((proposal, payload)) = sequencer.next(Default::default) {
+                assert!(payload.len() <= limit, "{} of {limit}", payload.len());
+                commands += sequencer.complete(proposal).unwrap().waiters.len();
+            }
+            assert_eq!(commands, 50);
+        }
     }
 
     #[test]

@@ -75,6 +75,7 @@ impl Shard {
             });
             return;
         }
+        let has_time = self.set_clock_for(leadership.term);
         self.propose_upgrade();
         if self.load.observe(&requests, &self.tenants) {
             self.mailbox.hot.lock().clone_from(&self.load.hot);
@@ -83,7 +84,7 @@ impl Shard {
             shedding: self.shedding(),
             now: self.now(),
             monotonic_ms,
-            may_answer: leadership.may_answer,
+            may_answer: leadership.may_answer && has_time,
             traced: spans::is_followed(),
         };
         let mut requests = requests.into_iter();
@@ -273,20 +274,26 @@ impl Shard {
             (self.applied.at, self.applied.outage_ms) = (self.now(), 0);
             self.clock.reset();
         }
-        self.clock_synced_term = 0;
+        (self.clock_synced_term, self.clock_set_term) = (0, None);
+        self.follow_peers(false);
     }
 
     /// Answers every waiting command once the replica has stopped. Later ones are redirected.
     pub(super) fn detach(&mut self) {
         self.log = None;
         self.stop_waiting();
+        self.abandon_proposals();
+    }
+
+    /// Answers the commands that wait for a log which will not complete them.
+    pub(super) fn abandon_proposals(&mut self) {
         for waiters in self.sequencer.drain_in_flight() {
             self.fail_waiters(waiters, Failure::Unknown);
         }
         self.redirect_pending(None);
     }
 
-    fn redirect_pending(&mut self, leader: Option<u64>) {
+    pub(super) fn redirect_pending(&mut self, leader: Option<u64>) {
         for waiters in self.sequencer.drain_pending() {
             self.fail_waiters(waiters, Failure::NotLeader { leader });
         }

@@ -13,6 +13,7 @@ use crate::request::Failure;
 use crate::seat_map::invariants;
 use crate::trips::audit::{Audit, Tally, share};
 use crate::trips::directory::{Cell, Slot};
+use crate::trips::trip::{is_large, long_running_if};
 
 /// The audits of a shard.
 #[derive(Default)]
@@ -89,10 +90,12 @@ impl Running {
             Slot::Passive(passive) => (passive.digest, passive.tally),
             Slot::Active(trip) => {
                 self.holds_found += trip.map().view().live_holds();
-                if let Err(violation) = invariants::check(trip.map()) {
+                let check = || (invariants::check(trip.map()), trip.map().digest());
+                let (checked, digest) = long_running_if(is_large(trip.map()), check);
+                if let Err(violation) = checked {
                     note(violations, || format!("trip {}: {violation}", cell.id));
                 }
-                (trip.map().digest(), Tally::of(trip.map()))
+                (digest, Tally::of(trip.map()))
             }
         };
         if !tally.is_conserved() {

@@ -76,7 +76,7 @@ pub struct ShardHandle {
     mailbox: Arc<Mailbox>,
     pub(super) read_limiter: Arc<ReadLimiter>,
     pub(super) signals: Arc<Signals>,
-    clock: Arc<dyn Clock>,
+    pub(super) clock: Arc<dyn Clock>,
 }
 
 impl fmt::Debug for ShardHandle {

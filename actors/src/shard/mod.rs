@@ -29,6 +29,7 @@ mod snapshot;
 mod stalled;
 mod tenants;
 mod tick;
+mod time;
 mod trace;
 mod upgrade;
 
@@ -40,7 +41,7 @@ use mutants::{Mutant, planted};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use raft::snapshot::ShardSnapshots;
 use raft::{Committed, Leadership, MachineFailed, ProposeError, ShardLog};
-use tokio::sync::{OwnedSemaphorePermit, oneshot};
+use tokio::sync::oneshot;
 
 pub use handle::{ReadFailure, ShardHandle, ShardSettings};
 pub use read::Page;
@@ -64,7 +65,7 @@ use crate::ids::{LogPosition, ShardId, Timestamp, TripId};
 use crate::limits::MAX_JOURNAL_CHANGES;
 use crate::log::clock::{Clock, LogClock};
 use crate::log::entry::{EntryReader, History};
-use crate::log::machine::Restored;
+use crate::log::machine::{ApplyPermit, Restored};
 use crate::log::rounds::Backlog;
 use crate::log::sequencer::Sequencer;
 use crate::request::{CommandRequest, Failure};
@@ -87,7 +88,7 @@ pub(crate) enum ShardMessage {
     /// Client commands and their enqueue time in monotonic milliseconds.
     Admit(Vec<CommandRequest>, u64),
     /// Committed entries and a permit that is held until they are applied.
-    Apply(Vec<Committed>, OwnedSemaphorePermit),
+    Apply(Vec<Committed>, ApplyPermit),
     /// Barrier: replies once all earlier entries are applied.
     Settle(oneshot::Sender<()>),
     /// An entry will not be applied by this leader.
@@ -115,6 +116,8 @@ pub(crate) enum ShardMessage {
     ReadStep,
     /// Sets the node's history id, and the position after which a new history starts.
     SetHistory(u64, LogPosition),
+    /// Sets log time back, in a restore.
+    SetTimeBack(Timestamp, oneshot::Sender<Result<(), String>>),
     /// Replaces the tenants.
     SetTenants(Arc<[TenantLimits]>),
     /// Proposes a consumer group command.
@@ -217,6 +220,8 @@ pub(crate) struct Shard {
     version: ClusterVersion,
     /// The last term in which the clock was synchronized with the end of the log.
     clock_synced_term: u64,
+    /// The last term for which it was compared with the clocks of the voters.
+    clock_set_term: Option<u64>,
     directory: Directory,
     sequencer: Sequencer,
     /// Empty between actor messages.
@@ -300,6 +305,7 @@ impl Actor for ShardActor {
             clock: LogClock::new(args.clock),
             version: ClusterVersion::V1,
             clock_synced_term: 0,
+            clock_set_term: None,
             directory: Directory::new(args.snapshots, Default::default()),
             sequencer,
             feed: Feed::default(),
@@ -376,6 +382,7 @@ impl Shard {
             ShardMessage::SetHistory(id, after) => {
                 (self.sequencer.history.wanted, self.sequencer.history.after) = (id, after);
             }
+            ShardMessage::SetTimeBack(to, reply) => drop(reply.send(self.set_time_back(to))),
             ShardMessage::SetTenants(tenants) => self.tenants.set(tenants),
             ShardMessage::Group(command, reply) => self.propose_group_command(command, reply),
             ShardMessage::StartAudit(reply) => self.start_audit(reply),
@@ -435,6 +442,13 @@ impl Shard {
             self.observe_last_entry(newest.ok()?);
             self.clock_synced_term = term;
         }
+        if !self.set_clock_for(term) {
+            if !self.back_off() {
+                self.redirect_pending(None);
+            }
+            return None;
+        }
+        self.sequencer.outage.stepped(self.clock.take_steps_ms());
         let (id, payload) = self.sequencer.next(|| (self.clock.stamp(), self.clock.micros()))?;
         if spans::is_followed() {
             self.trace_proposal(&payload);
@@ -458,7 +472,7 @@ impl Shard {
             history = history.max(entry.history);
         }
         self.sequencer.history.last = (history, last.0);
-        self.sequencer.outage.begin_term(last, self.clock.uncertainty_ms());
+        self.sequencer.outage.begin_term(last);
     }
 
     fn leadership(&self) -> Leadership {

@@ -1,6 +1,6 @@
 //! How long a shard keeps idempotency records and changes, and when they need a snapshot.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use tokio::sync::{Semaphore, watch};
 
@@ -44,6 +44,8 @@ impl Default for Retention {
 /// State that the actor shares with its handles.
 pub(crate) struct Signals {
     pub(super) wants_snapshot: AtomicBool,
+    /// Log time less monotonic time; 0 while it is not known.
+    pub(super) log_time_origin_ms: AtomicU64,
     pub(super) feed_end: watch::Sender<u64>,
     pub(super) feed_readers: Semaphore,
     pub(super) stalled: super::stalled::StalledParts,
@@ -53,6 +55,7 @@ impl Default for Signals {
     fn default() -> Self {
         Self {
             wants_snapshot: AtomicBool::new(false),
+            log_time_origin_ms: AtomicU64::new(0),
             feed_end: watch::Sender::new(0),
             feed_readers: Semaphore::new(FEED_READERS),
             stalled: Default::default(),

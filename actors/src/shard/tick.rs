@@ -7,12 +7,21 @@ use crate::seat_map::codec::Layouts;
 use crate::seat_map::{ClusterVersion, Command, CommandBody, Manage};
 use crate::trips::directory::Slot;
 
+/// Ticks between two readings of what the other members have reported.
+const PEER_CHECK_TICKS: u64 = 4;
+
 impl Shard {
     pub(super) fn tick(&mut self) {
         self.tick += 1;
         let leadership = self.leadership();
         self.notice_leader(leadership.leader);
-        if leadership.leads {
+        if self.tick.is_multiple_of(PEER_CHECK_TICKS) || !self.clock.is_set() {
+            self.follow_peers(leadership.leads);
+        }
+        if !leadership.leads && self.log.as_ref().is_some_and(|log| log.is_stalled()) {
+            self.abandon_proposals();
+        }
+        if leadership.leads && self.set_clock_for(leadership.term) {
             self.propose_upgrade();
             self.propose_history();
             self.expire();
@@ -78,8 +87,8 @@ impl Shard {
     /// Scans the next range of trips and unloads idle ones. The leader archives those that are due.
     fn scan_trips(&mut self, leads: bool) {
         // A backlog may already hold the commands of the previous scan.
-        let archive_until =
-            (leads && self.sequencer.waiting() < MAX_ENTRY_COMMANDS).then(|| self.now());
+        let may_archive = leads && self.sequencer.waiting() < MAX_ENTRY_COMMANDS;
+        let archive_until = self.clock.trusted_now().filter(|_| may_archive);
         let trips = self.directory.cells().len();
         let end = trips.min(self.passivation_from + PASSIVATION_STEP);
         for number in self.passivation_from..end {

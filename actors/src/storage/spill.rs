@@ -188,6 +188,13 @@ impl SpillLog {
         }
     }
 
+    /// Drops every entry, and continues at an earlier time.
+    pub(crate) fn clear(&mut self, now: Timestamp) {
+        self.now = Timestamp::MAX;
+        self.trim();
+        self.now = now;
+    }
+
     pub(crate) fn take_records(&mut self, records: &mut Vec<Changed>) {
         for queue in &mut self.queues {
             queue.seal();

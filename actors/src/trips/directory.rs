@@ -14,10 +14,11 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::collections::id_table::IdTable;
 use crate::collections::prefetch::{LINE_BYTES, fetch_whole};
 use crate::ids::TripId;
+use crate::limits::LARGE_TRIP_PLACES;
 use crate::seat_map::{Layout, LayoutDigest, SeatMap};
 use crate::storage::spill::{SharedSpill, SpillLog};
 use crate::trips::record::{self, BadRecord, Passive};
-use crate::trips::trip::{Recorded, Trip};
+use crate::trips::trip::{Recorded, Trip, long_running_if};
 
 /// A trip of the shard, active or not.
 #[repr(align(64))]
@@ -237,8 +238,9 @@ impl Directory {
     /// Returns the trip, loading it first if it is passive; `Ok(None)` if it is fenced.
     #[inline]
     pub(crate) fn activate(&mut self, number: u32) -> Result<Option<&mut Trip>, BadRecord> {
-        if let Slot::Passive(_) = self.cells[number as usize].slot {
-            self.read_back(number)?;
+        if let Slot::Passive(passive) = &self.cells[number as usize].slot {
+            let is_large = passive.tally.sold + passive.tally.blocked >= LARGE_TRIP_PLACES as u64;
+            long_running_if(is_large, || self.read_back(number))?;
         }
         match &mut self.cells[number as usize].slot {
             Slot::Active(trip) => Ok(Some(trip)),

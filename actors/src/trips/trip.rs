@@ -13,9 +13,10 @@ use raft::snapshot::Parts;
 
 use crate::collections::prefetch::{fetch, fetch_first};
 use crate::ids::{LogPosition, Timestamp};
+use crate::limits::LARGE_TRIP_PLACES;
 use crate::seat_map::{
-    Check, ClusterVersion, Command, EntrySettings, Journal, KeptPages, Outcome, PagesToWrite,
-    SeatMap, codec,
+    Check, ClusterVersion, Command, CommandBody, EntrySettings, Journal, KeptPages, Manage,
+    Outcome, PagesToWrite, SeatMap, codec,
 };
 use crate::trips::record::{self, BadRecord};
 use crate::trips::watch::Watchers;
@@ -137,11 +138,11 @@ impl Trip {
         }
         self.recorded = Recorded::No;
         self.map.configure(settings);
-        let faulty = self.faulty;
+        let (faulty, is_long) = (self.faulty, visits_all(command) && is_large(&self.map));
         self.map.with_journal(journal, |map| {
             guarded(|| {
                 assert!(!faulty, "a fault was injected");
-                Some(map.apply(at, position, command))
+                Some(long_running_if(is_long, || map.apply(at, position, command)))
             })
         })
     }
@@ -174,6 +175,27 @@ impl Trip {
     }
 }
 
+/// Whether a command can visit every seat or record of its trip.
+#[inline]
+fn visits_all(command: &Command) -> bool {
+    match command.body.manage() {
+        Some(Manage::Bundle(_) | Manage::Transfer(_)) => false,
+        Some(Manage::JoinWaitlist(_) | Manage::LeaveWaitlist(_)) => false,
+        Some(_) => true,
+        None => matches!(command.body, CommandBody::Expire | CommandBody::ExpireNow(_)),
+    }
+}
+
+pub(crate) fn is_large(map: &SeatMap) -> bool {
+    map.layout().seats().len().max(map.record_count()) >= LARGE_TRIP_PLACES
+}
+
+/// Keeps long work from delaying the other shards on this thread.
+#[inline]
+pub(crate) fn long_running_if<T>(is_long: bool, work: impl FnOnce() -> T) -> T {
+    if is_long { raft::runtime::long_running(work) } else { work() }
+}
+
 /// Runs a closure and converts a panic into an error.
 pub(crate) fn guarded<T>(run: impl FnOnce() -> T) -> Result<T, Panicked> {
     // Unwind safety: a partially updated trip is fenced and never used again.
@@ -187,6 +209,16 @@ pub(crate) fn guarded<T>(run: impl FnOnce() -> T) -> Result<T, Panicked> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn other_tasks_of_the_thread_run_during_long_work() {
+        let work = tokio::spawn(async {
+            let (sender, receiver) = std::sync::mpsc::channel();
+            tokio::spawn(async move { sender.send(()) });
+            long_running_if(true, || receiver.recv_timeout(std::time::Duration::from_secs(30)))
+        });
+        assert_eq!(work.await.unwrap(), Ok(()));
+    }
 
     #[test]
     fn a_panic_in_a_turn_is_told_and_goes_no_further() {

@@ -87,6 +87,7 @@ impl SimNode {
             (1..=self.world.nodes).map(|node_id| NodeInfo { node_id, endpoint: endpoint(node_id) });
         let view = GetTopologyResponse {
             cluster_id: "simulation".to_owned(),
+            drill: false,
             history: 0,
             shard_count: self.world.shards,
             nodes: nodes.collect(),

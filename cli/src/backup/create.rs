@@ -1,36 +1,28 @@
-//! `seatgrid backup create`: exports the shards one after the other.
+//! `seatgrid backup create`: stores the shards and the metadata as of one moment.
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use backup::document;
-use backup::manifest::{Backup, MANIFEST, METADATA, Manifest, STARTED, ShardManifest};
-use backup::objects::{CHUNK_BYTES, Objects};
-use client_sdk::ids::ShardId;
+use backup::manifest::{Backup, MANIFEST, METADATA, Manifest, STARTED};
+use backup::objects::Objects;
+use client_sdk::pb;
 use client_sdk::pb::record_backup_request::Event;
-use client_sdk::{Client, pb};
-use indicatif::ProgressBar;
-use prost::Message as _;
 
+use super::KeyArg;
 use super::cluster::Cluster;
 use super::errors::BackupError;
+use super::export::Exporter;
 use super::location::StoreArg;
 use super::summary::Summary;
-use super::{KeyArg, size_text};
 use crate::context::Context;
 use crate::escape;
 use crate::failure::{Exit, Failure};
 use crate::output::progress;
 
-/// Exports of one shard before the backup fails.
-const ATTEMPTS: u32 = 4;
-
-/// Time for the shard to elect a leader before the next attempt.
-const RETRY_DELAY: Duration = Duration::from_secs(1);
-
-/// An export begins with an audit on every replica, whose CPU cost the byte rate does not limit.
-/// A throttled backup therefore pauses for as long as the previous shard took, up to this long.
-const MAX_PAUSE: Duration = Duration::from_secs(10);
+/// How long the nodes keep their log after each report, and the interval of those.
+const KEEP_LOG_MS: u64 = 60_000;
+const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -75,12 +67,20 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         let next = if args.timestamped { "can be deleted" } else { "cannot be used again" };
         failure.prepend_hint(format!("{location} is incomplete and {next}"))
     };
-    objects.put(METADATA, metadata.into()).await.map_err(|error| incomplete(error.into()))?;
     let bar = progress(client.shard_count().into(), "{bar:30} {pos}/{len} shards  {msg}");
     let exporter = Exporter { client, objects: &objects, max_rate: args.max_rate, bar };
-    let shards = exporter.export_all(context).await;
+    let exported = keeping_log(&cluster, cipher.id(), exporter.export_all(context)).await;
     exporter.bar.finish_and_clear();
-    let manifest = Manifest::new(cluster_id, cluster.history, shards.map_err(incomplete)?);
+    let (shards, metadata_at_cut) = exported.map_err(incomplete)?;
+    let metadata = metadata_at_cut.unwrap_or_else(|| {
+        context.output.warn(
+            "a node runs an older release, so the shards are from different moments; after a \
+             restore, run `seatgrid bundle check`",
+        );
+        metadata.into()
+    });
+    objects.put(METADATA, metadata).await.map_err(|error| incomplete(error.into()))?;
+    let manifest = Manifest::new(cluster_id, cluster.history, shards);
     if !document::write_new(store, cipher, MANIFEST, &manifest).await? {
         return Err(taken("a backup"));
     }
@@ -100,81 +100,23 @@ fn completion(backup: &Backup) -> Event {
     })
 }
 
-struct Exporter<'a> {
-    client: &'a Client,
-    objects: &'a Objects,
-    max_rate: u32,
-    bar: ProgressBar,
-}
-
-impl Exporter<'_> {
-    async fn export_all(&self, context: &Context) -> Result<Vec<ShardManifest>, Failure> {
-        let (mut shards, mut pause) = (Vec::new(), Duration::ZERO);
-        for shard in 0..self.client.shard_count() {
-            tokio::time::sleep(pause).await;
-            let started = Instant::now();
-            shards.push(self.export_with_retries(context, shard).await?);
-            if self.max_rate > 0 {
-                pause = started.elapsed().min(MAX_PAUSE);
-            }
-            self.bar.inc(1);
-        }
-        Ok(shards)
-    }
-
-    async fn export_with_retries(
-        &self,
-        context: &Context,
-        shard: u32,
-    ) -> Result<ShardManifest, Failure> {
-        let mut attempt = 1;
+/// Runs `work` while the nodes keep their log. Without that, it only repeats more exports.
+async fn keeping_log<T>(cluster: &Cluster, id: &str, work: impl Future<Output = T>) -> T {
+    let report = |keep_log_ms| {
+        let running = pb::RunningBackup { id: id.to_owned(), keep_log_ms };
+        cluster.client.record_backup(Event::Running(running))
+    };
+    let keep_reporting = async {
         loop {
-            let mut copy = ShardManifest::new(shard, attempt);
-            match self.export(&mut copy).await {
-                Ok(()) => return Ok(copy),
-                Err(BackupError::Cluster(error)) if error.is_retryable() && attempt < ATTEMPTS => {}
-                Err(error) => return Err(error.into()),
-            }
-            let status = format!("the export of shard {shard} was interrupted; starting it again");
-            self.bar.suspend(|| context.output.status(&status));
-            for name in copy.log_names().chain(copy.record_names()) {
-                self.objects.store.delete(&name).await?;
-            }
-            tokio::time::sleep(RETRY_DELAY).await;
-            attempt += 1;
+            tokio::time::sleep(REPORT_INTERVAL).await;
+            let _ = report(KEEP_LOG_MS).await;
         }
-    }
-
-    async fn export(&self, copy: &mut ShardManifest) -> Result<(), BackupError> {
-        let mut export = self.client.export_shard(ShardId::new(copy.shard), self.max_rate).await?;
-        let pb::ExportHeader { snapshot_index, last_index, digest, trips, fenced_trips } =
-            *export.header();
-        (copy.snapshot_index, copy.last_index) = (snapshot_index, last_index);
-        (copy.digest, copy.trips, copy.fenced_trips) = (digest, trips, fenced_trips);
-        // Concatenated chunks decode as one.
-        let (mut log, mut records) = (Vec::new(), Vec::new());
-        loop {
-            let chunk = export.next().await?;
-            if let Some(chunk) = &chunk {
-                let pending = if chunk.entries.is_empty() { &mut records } else { &mut log };
-                pending.extend(chunk.encode_to_vec());
-                copy.last_time_ms = chunk.entries.last().map_or(copy.last_time_ms, |e| e.time_ms);
-            }
-            let min_bytes = if chunk.is_some() { CHUNK_BYTES } else { 1 };
-            if log.len() >= min_bytes {
-                let name = copy.object_name("log", copy.log_objects);
-                copy.bytes += self.objects.put(&name, std::mem::take(&mut log)).await?;
-                copy.log_objects += 1;
-            }
-            if records.len() >= min_bytes {
-                let name = copy.object_name("records", copy.record_objects);
-                copy.bytes += self.objects.put(&name, std::mem::take(&mut records)).await?;
-                copy.record_objects += 1;
-            }
-            self.bar.set_message(format!("shard {}: {}", copy.shard, size_text(copy.bytes)));
-            if chunk.is_none() {
-                return Ok(());
-            }
-        }
-    }
+    };
+    let _ = report(KEEP_LOG_MS).await;
+    let result = tokio::select! {
+        result = work => result,
+        never = keep_reporting => never,
+    };
+    let _ = report(0).await;
+    result
 }

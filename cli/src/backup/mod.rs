@@ -4,8 +4,11 @@ mod archive;
 mod cluster;
 mod create;
 mod errors;
+mod export;
 mod list;
 mod location;
+mod prune;
+mod replay;
 mod restore;
 mod summary;
 mod verify;
@@ -39,6 +42,10 @@ pub(crate) enum BackupCommand {
     Restore(restore::Args),
     /// Copy committed log entries to an archive, for point-in-time restores.
     Archive(archive::Args),
+    /// Remove old backups, and the archived log that only they need.
+    ///
+    /// The newest complete backup of each cluster always stays.
+    Prune(prune::Args),
     /// Tell the cluster that archiving has ended for good.
     ///
     /// It stops reporting the archive's age and keeping the log for it. No archive is changed.
@@ -78,6 +85,7 @@ pub(crate) async fn run(context: &Context, command: BackupCommand) -> Result<(),
         BackupCommand::Restore(args) => restore::run(context, args).await,
         BackupCommand::Archive(args) => archive::run(context, args).await,
         BackupCommand::List(args) => list::run(context, args).await,
+        BackupCommand::Prune(args) => prune::run(context, args).await,
         BackupCommand::ForgetArchives => {
             Cluster::connect(context).await?.record(Event::ForgetArchives(true)).await?;
             let message = "the cluster no longer expects an archiver";
@@ -97,6 +105,15 @@ fn time_text(unix_ms: u64) -> String {
     let time =
         i64::try_from(unix_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
     time.map_or_else(|| format!("{unix_ms} ms"), |time| format!("{time:.3}"))
+}
+
+fn now_ms() -> u64 {
+    crate::value::unix_ms(jiff::Timestamp::now())
+}
+
+/// Whether a log time is ahead of this machine's clock by more than ordinary clock skew.
+fn is_in_future(unix_ms: u64) -> bool {
+    unix_ms > now_ms() + 60_000
 }
 
 fn size_text(bytes: u64) -> String {

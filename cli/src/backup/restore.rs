@@ -2,25 +2,26 @@
 
 use std::path::PathBuf;
 
-use backup::archive::Archive;
-use backup::key::Key;
 use backup::manifest::{Backup, METADATA, ShardManifest};
-use backup::segments::{Continuation, reach_ms};
 use futures::TryStreamExt as _;
 use indicatif::ProgressBar;
-use node::backup::{Replay, Restore, RestoreError};
+use node::backup::{Restore, RestoreError};
 use prost::Message as _;
 use serde::Serialize;
 
 use super::location::StoreArg;
+use super::replay::{Plan, Target, target};
 use super::verify::BYTES_BAR;
-use super::{KeyArg, time_text};
+use super::{KeyArg, is_in_future, now_ms, time_text};
 use crate::commands::node::{read_config, read_options};
 use crate::commands::unsafe_recover::FenceArg;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::output::{Show, progress, table, table_text};
 use crate::{escape, value};
+
+/// How long restoring all nodes may take. An earlier time to go back to is a typing error.
+const MAX_RESTORE_MS: u64 = 86_400_000;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -40,31 +41,20 @@ pub(crate) struct Args {
     to: Option<Target>,
     /// The log archive, if it is not in the same place as the backup.
     #[arg(long, value_name = "SOURCE", requires = "to")]
-    archive: Option<PathBuf>,
+    pub(super) archive: Option<PathBuf>,
+    /// Set log time that is in the future back to this time, which should be the present. Bookings
+    /// stay; the change feed and the idempotency records of ended commands are dropped.
+    #[arg(long, value_name = "TIME")]
+    set_time_back: Option<jiff::Timestamp>,
+    /// Mark the new cluster as a drill. Only edges with `edge.drill = true` use it.
+    #[arg(long)]
+    drill: bool,
     #[command(flatten)]
     key: KeyArg,
     #[command(flatten)]
-    store: StoreArg,
+    pub(super) store: StoreArg,
     #[command(flatten)]
     fence: FenceArg,
-}
-
-/// Where the replay of an archive ends.
-#[derive(Clone, Copy, Debug)]
-enum Target {
-    /// After the last entry with at most this log time.
-    Time(u64),
-    /// At the end of each shard's archive.
-    Latest,
-}
-
-fn target(text: &str) -> Result<Target, String> {
-    if text == "latest" {
-        return Ok(Target::Latest);
-    }
-    let expected = "expected `latest` or a time such as 2030-01-07T09:30:00Z";
-    let time: jiff::Timestamp = text.parse().map_err(|_| expected)?;
-    Ok(Target::Time(value::unix_ms(time)))
 }
 
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
@@ -87,15 +77,26 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         Some(target) => Some(Plan::new(&backup, target, &args, key.as_ref()).await?),
         None => None,
     };
-    let metadata = backup.objects.get(METADATA).await?;
+    let back_to_ms = args.set_time_back.map(value::unix_ms);
+    let now = time_text(now_ms());
+    if back_to_ms.is_some_and(|ms| is_in_future(ms) || ms + MAX_RESTORE_MS < now_ms()) {
+        let failure = Failure::usage("--set-time-back must be within the last 24 hours");
+        return Err(failure.hint(format!("use the present time, {now}, on every node")));
+    }
+    let mut metadata = backup.objects.get(METADATA).await?.into();
+    if let Some(plan) = &plan {
+        metadata = plan.metadata(&backup, metadata, context.output).await?;
+    }
     let restore = Restore::begin(&config, &options, args.id, &args.data_dir)?;
-    let restore = restore.after_fence(args.fence.after_fence);
+    let restore = restore.after_fence(args.fence.after_fence).drill(args.drill);
     let copies = backup.manifest.shards.iter().filter(|copy| restore.hosts(copy.shard));
     let bar = progress(copies.clone().map(|copy| copy.bytes).sum(), BYTES_BAR);
     let restored = async {
         let mut shards = Vec::new();
         for copy in copies {
-            shards.push(restore_shard(&restore, &backup, copy, plan.as_ref(), &bar).await?);
+            shards.push(
+                restore_shard(&restore, &backup, copy, plan.as_ref(), back_to_ms, &bar).await?,
+            );
         }
         Ok::<_, Failure>(shards)
     };
@@ -103,72 +104,13 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     bar.finish_and_clear();
     let shards = shards?;
     restore.finish(&metadata)?;
+    if shards.iter().any(|shard| is_in_future(shard.time_ms)) {
+        context.output.warn(&format!(
+            "log time is ahead of this machine's clock; to correct it, restore every node into an \
+             empty directory with `--set-time-back {now}`"
+        ));
+    }
     context.print(&Report { backup: backup.objects.cipher.id().to_owned(), node: args.id, shards })
-}
-
-/// The part of an archive to replay.
-struct Plan {
-    archive: Archive,
-    /// Indexed by shard id.
-    continuations: Vec<Continuation>,
-    until_ms: u64,
-}
-
-impl Plan {
-    /// Checks all shards, also those of other nodes, so that every node refuses the same times.
-    async fn new(
-        backup: &Backup,
-        target: Target,
-        args: &Args,
-        key: Option<&Key>,
-    ) -> Result<Self, Failure> {
-        let refused = |message: String| Failure::with_exit(Exit::Refused, message);
-        if let Target::Time(time_ms) = target
-            && time_ms < backup.time_ms()
-        {
-            let (time, earliest) = (time_text(time_ms), time_text(backup.time_ms()));
-            let message = format!("cannot restore to {time}: the backup is from {earliest}");
-            return Err(refused(message).hint("use an earlier backup"));
-        }
-        let archive = args.store.archive_of(backup, args.archive.as_deref(), key).await?;
-        let archive = archive
-            .ok_or_else(|| backup::Error::NoArchive(backup.objects.store.location.clone()))?;
-        let continuations = archive.continuations(backup).await?;
-        let until_ms = match target {
-            Target::Time(time_ms) => time_ms,
-            Target::Latest => u64::MAX,
-        };
-        let reach_ms = reach_ms(continuations.iter().map(|shard| shard.time_ms));
-        let mut short = continuations.iter().filter(|shard| shard.time_ms <= until_ms);
-        let (why, other) = match (short.find_map(|shard| shard.gap), target) {
-            (Some(gap), _) => (gap.text(), "use a later backup"),
-            (None, Target::Time(time_ms)) if time_ms > reach_ms => {
-                ("the archive ends before it".to_owned(), "use `--to latest`")
-            }
-            (None, _) => return Ok(Self { archive, continuations, until_ms }),
-        };
-        let hint = if reach_ms >= backup.time_ms() {
-            format!("{other}, or a time up to {}", time_text(reach_ms))
-        } else {
-            format!("{other}, or omit --to")
-        };
-        Err(refused(format!("cannot restore to that time: {why}")).hint(hint))
-    }
-
-    async fn replay(&self, shard: u32, replay: &mut Replay<'_>) -> Result<(), Failure> {
-        let segments = &self.continuations[shard as usize].segments;
-        let mut chunks = self.archive.objects.chunks(segments.iter().map(|it| it.name(shard)));
-        while let Some(chunk) = chunks.try_next().await? {
-            let mut entries = self.archive.entries_after(shard, replay.last(), chunk.entries)?;
-            let later = entries.iter().position(|entry| entry.time_ms > self.until_ms);
-            entries.truncate(later.unwrap_or(entries.len()));
-            replay.apply(entries).await?;
-            if later.is_some() {
-                break;
-            }
-        }
-        Ok(())
-    }
 }
 
 async fn restore_shard(
@@ -176,6 +118,7 @@ async fn restore_shard(
     backup: &Backup,
     copy: &ShardManifest,
     plan: Option<&Plan>,
+    back_to_ms: Option<u64>,
     bar: &ProgressBar,
 ) -> Result<RestoredShard, Failure> {
     let shard = copy.shard;
@@ -206,6 +149,9 @@ async fn restore_shard(
     if let Some(plan) = plan {
         bar.set_message(format!("archive of shard {shard}"));
         plan.replay(shard, &mut replay).await?;
+    }
+    if let Some(unix_ms) = back_to_ms {
+        replay.set_time_back(unix_ms).await?;
     }
     let (index, time_ms, trips) = (replay.last().index, replay.time_ms(), replay.trips().await);
     replay.finish(backup.objects.cipher.id()).await?;

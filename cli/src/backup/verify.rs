@@ -53,6 +53,13 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
                 read_archive(archive, copy.shard, &continuations[number], last).await?;
             }
         }
+        if let Some(archive) = &archive {
+            for time_ms in archive.metadata_times().await? {
+                if time_ms >= backup.time_ms() {
+                    archive.metadata(time_ms).await?;
+                }
+            }
+        }
         Ok::<_, Failure>(())
     };
     let read = read.await;

@@ -219,7 +219,15 @@ pub(crate) async fn run(context: &Context, command: BundleCommand) -> Result<(),
             target.send(context, None, ReleaseBundle::new(&target.trip, target.bundle)).await
         }
         BundleCommand::Cancel(target) => {
-            target.send(context, None, CancelBundle::new(&target.trip, target.bundle)).await
+            match target.send(context, None, CancelBundle::new(&target.trip, target.bundle)).await {
+                Err(failure) if failure.has_code(Code::NotSupported) => {
+                    let client = context.client().await?;
+                    let found = client.get_bundle(&target.trip, target.bundle).await;
+                    let cancelled = bundle_check::cancel_parts(&client, found.or(Err(failure))?);
+                    context.print(&BundleView::new(cancelled.await?, false))
+                }
+                result => result,
+            }
         }
         BundleCommand::Show(target) => {
             match context.client().await?.get_bundle(&target.trip, target.bundle).await {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::{self, HoldState};
-use client_sdk::{Client, Error};
+use client_sdk::{Cancel, Client, Error};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use proto::limits::MAX_PAGE_SIZE;
 use serde::Serialize;
@@ -64,13 +64,7 @@ impl Show for Report {
 
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let client = context.client().await?;
-    let request = pb::ListHoldsRequest {
-        trip_prefix: args.prefix.unwrap_or_default(),
-        states: vec![HoldState::Confirmed.into()],
-        page_size: MAX_PAGE_SIZE,
-        ..Default::default()
-    };
-    let mut bookings = std::pin::pin!(client.list_holds(request));
+    let mut bookings = std::pin::pin!(client.list_holds(all_bookings(args.prefix)));
     let mut bundles = BTreeMap::new();
     while let Some(part) = bookings.try_next().await? {
         if !part.bundle_trip_id.is_empty() && part.granted_at_ms >= value::unix_ms(args.since) {
@@ -84,6 +78,34 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let report = Report { checked, partial: found.into_iter().flatten().collect() };
     context.print(&report)?;
     if report.partial.is_empty() { Ok(()) } else { Err(Failure::silent(Exit::Failed)) }
+}
+
+fn all_bookings(prefix: Option<String>) -> pb::ListHoldsRequest {
+    pb::ListHoldsRequest {
+        trip_prefix: prefix.unwrap_or_default(),
+        states: vec![HoldState::Confirmed.into()],
+        page_size: MAX_PAGE_SIZE,
+        ..Default::default()
+    }
+}
+
+/// Cancels a bundle whose lead part is lost. Only that lists the trips, so all are searched.
+pub(super) async fn cancel_parts(
+    client: &Client,
+    mut bundle: pb::Bundle,
+) -> Result<pb::Bundle, Error> {
+    let id = HoldId::from_slice(&bundle.bundle_id)?;
+    let mut bookings = std::pin::pin!(client.list_holds(all_bookings(None)));
+    while let Some(mut part) = bookings.try_next().await? {
+        if part.hold_id == bundle.bundle_id && part.bundle_trip_id == bundle.lead_trip_id {
+            client.cancel(Cancel::all(&TripId::new(&part.trip_id)?, id)).await?;
+            part.set_state(HoldState::Cancelled);
+            bundle.parts.retain(|known| known.trip_id != part.trip_id);
+            bundle.parts.push(part);
+        }
+    }
+    bundle.set_state(HoldState::Cancelled);
+    Ok(bundle)
 }
 
 /// `None` if every part is confirmed or cancelled.

@@ -12,6 +12,9 @@ use crate::value;
 /// A disk is not judged by fewer writes. An idle node can have only one slow write at startup.
 const MIN_FLUSHES: u64 = 5;
 
+/// Log time that is further from the clocks moves sale windows noticeably.
+const MAX_LOG_TIME_OFFSET: Duration = Duration::from_secs(5);
+
 /// The limits above which a measurement is a finding.
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub(crate) struct Limits {
@@ -58,6 +61,8 @@ pub(crate) enum Kind {
     BackupAge,
     ArchiveAge,
     ArchiveGap,
+    Stalled,
+    LogTime,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -87,6 +92,8 @@ impl Finding {
             | Kind::UnderReplicated
             | Kind::OtherHistory
             | Kind::NoMetadataLeader
+            | Kind::Stalled
+            | Kind::LogTime
             | Kind::DiskFull => Severity::Error,
             _ => Severity::Warning,
         };
@@ -108,6 +115,8 @@ impl Health {
     /// Every problem, the most serious first.
     pub(crate) fn findings(&self, limits: Limits) -> Vec<Finding> {
         let mut findings = self.audit_alarms();
+        findings.extend(self.responses().filter_map(|(node, status)| stall(node, status)));
+        findings.extend(self.log_time(limits.max_clock_skew));
         findings.extend(self.of_shards(Kind::NoLeader, Self::missing_leader));
         findings.extend(self.unreachable_nodes());
         findings.extend(self.other_histories());
@@ -180,6 +189,7 @@ impl Health {
             let why = match self.replica(node, shard.shard) {
                 None if self.is_down(node) => "is down",
                 None => "has no replica",
+                Some(replica) if !replica.stall.is_empty() => "is stalled",
                 Some(replica) if replica.catching_up => "is catching up",
                 Some(replica) if replica.has_live_leader == Some(false) => "has lost the leader",
                 Some(_) => return None,
@@ -216,6 +226,31 @@ impl Health {
         Some(Finding { shards, ..Finding::of_node(Kind::Lag, node, &problem, hint) })
     }
 
+    /// Reports the shards whose leader has a log time that the clocks contradict.
+    fn log_time(&self, max_skew: Duration) -> Option<Finding> {
+        let offset = |shard: &pb::ShardInfo| {
+            let ms = self.replica(shard.leader, shard.shard)?.log_time_offset_ms;
+            let is_far =
+                Duration::from_millis(ms.unsigned_abs()) > MAX_LOG_TIME_OFFSET.max(max_skew);
+            is_far.then_some((u64::from(shard.shard), ms))
+        };
+        let (shards, offsets): (_, Vec<i64>) =
+            self.topology.shards.iter().filter_map(offset).unzip();
+        let worst_ms = offsets.into_iter().max_by_key(|ms| ms.unsigned_abs())?;
+        let (direction, hint) = match worst_ms > 0 {
+            true => (
+                "ahead of",
+                "check the clocks; if they are right, see \"Clocks\" in docs/OPERATIONS.md",
+            ),
+            false => {
+                ("behind", "correct the clocks and start all nodes; a single node needs a restart")
+            }
+        };
+        let by = indicatif::HumanDuration(Duration::from_millis(worst_ms.unsigned_abs()));
+        let problem = format!("log time is {by} {direction} the clocks");
+        Some(Finding::of_shards(Kind::LogTime, shards, &problem, hint))
+    }
+
     /// Compares each clock with the median, and allows for the round trips of both requests.
     fn clock_skew(&self, max: Duration) -> Vec<Finding> {
         let mut clocks: Vec<_> = self.clocks.values().collect();
@@ -227,12 +262,21 @@ impl Health {
             let direction = if clock.unix_ms > median.unix_ms { "ahead of" } else { "behind" };
             let problem = format!("clock is {skew_ms} ms {direction} the other nodes'");
             let hint =
-                "run NTP on every node; hold deadlines and sale windows follow the leader's clock";
+                "run NTP on every node; log time is right only while a majority of the clocks is";
             let finding = Finding::of_node(Kind::ClockSkew, node, &problem, hint);
             (Duration::from_millis(certain_ms) > max).then_some(finding)
         });
         skewed.collect()
     }
+}
+
+fn stall(node: u64, status: &pb::GetStatusResponse) -> Option<Finding> {
+    let stalled = || status.replicas.iter().filter(|replica| !replica.stall.is_empty());
+    let problem = format!("stalled: {}", stalled().next()?.stall);
+    let hint =
+        "stop no other node; repair this one's disk, or see `seatgrid member replace --help`";
+    let shards = stalled().map(|replica| replica.shard.into()).collect();
+    Some(Finding { shards, ..Finding::of_node(Kind::Stalled, node, &problem, hint) })
 }
 
 fn fenced_trips(node: u64, status: &pb::GetStatusResponse) -> Option<Finding> {

@@ -9,7 +9,7 @@ use proto::pb;
 use proto::pb::backup_client::BackupClient;
 use proto::pb::export_shard_response::Part;
 use proto::pb::record_backup_request::Event;
-use tonic::Streaming;
+use tonic::{Response, Status, Streaming};
 
 use crate::client::Client;
 use crate::client::call::timed;
@@ -60,7 +60,11 @@ impl Client {
         shard: ShardId,
         max_mib_per_second: u32,
     ) -> Result<ShardExport, Error> {
-        let request = pb::ExportShardRequest { shard: shard.get(), max_mib_per_second };
+        let request = pb::ExportShardRequest {
+            shard: shard.get(),
+            max_mib_per_second,
+            accepts_fragments: true,
+        };
         let call = move |node: Arc<Node>, left| async move {
             // A record can be as large as in a snapshot transfer between nodes.
             let mut backup = BackupClient::new(node.channel.clone())
@@ -111,28 +115,67 @@ impl Client {
     pub async fn export_metadata(&self) -> Result<pb::ExportMetadataResponse, Error> {
         let call = |node: Arc<Node>, left| async move {
             let request = timed(pb::ExportMetadataRequest {}, left);
-            Ok(BackupClient::new(node.channel.clone()).export_metadata(request).await?.into_inner())
+            let mut backup = BackupClient::new(node.channel.clone())
+                .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES);
+            Ok(backup.export_metadata(request).await?.into_inner())
         };
         // Any node can answer; the shard only selects the first one to ask.
         self.shared.unary_within(self.shared.options.deadline, ShardId::new(0), call).await
     }
 
-    /// Records a complete backup or an archive's progress in the cluster's metadata.
+    /// A number that changes with the seasons, tenants and credentials in the metadata.
+    pub async fn metadata_digest(&self) -> Result<u64, Error> {
+        let call = |node: Arc<Node>, left| async move {
+            let request = timed(pb::GetMetadataDigestRequest {}, left);
+            BackupClient::new(node.channel.clone()).get_metadata_digest(request).await
+        };
+        Ok(self.on_any_node(self.shared.options.deadline, call).await?.digest)
+    }
+
+    /// Appends an audit entry to every shard at a moment when no bundle is half done. Returns
+    /// `None` while a node's release does not support that.
+    pub async fn take_cut(&self) -> Result<Option<pb::TakeCutResponse>, Error> {
+        let call = |node: Arc<Node>, left| async move {
+            let mut backup = BackupClient::new(node.channel.clone())
+                .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES);
+            let is_too_old = |status: &Status| {
+                status.code() == tonic::Code::Unimplemented
+                    || pb::Problem::from_status(status).code() == pb::Code::NotSupported
+            };
+            match backup.take_cut(timed(pb::TakeCutRequest {}, left)).await {
+                Err(status) if is_too_old(&status) => Ok(Response::new(None)),
+                result => result.map(|response| response.map(Some)),
+            }
+        };
+        self.on_any_node(MESSAGE_TIMEOUT, call).await
+    }
+
+    /// Records a backup or an archive's progress in the cluster's metadata.
     pub async fn record_backup(&self, event: Event) -> Result<(), Error> {
-        let request = pb::RecordBackupRequest { event: Some(event) };
-        let mut result = Err(Error::Unavailable { message: "no node is known".to_owned() });
-        // During an upgrade, only some nodes have this call.
+        let request = &pb::RecordBackupRequest { event: Some(event) };
+        let call = |node: Arc<Node>, left| async move {
+            let request = timed(request.clone(), left);
+            BackupClient::new(node.channel.clone()).record_backup(request).await
+        };
+        self.on_any_node(self.shared.options.deadline, call).await.map(drop)
+    }
+
+    /// Tries each node once, because during an upgrade only some have the call.
+    async fn on_any_node<T, R: Future<Output = Result<Response<T>, Status>>>(
+        &self,
+        timeout: Duration,
+        call: impl Fn(Arc<Node>, Duration) -> R,
+    ) -> Result<T, Error> {
+        let mut first_error = None;
         let mut nodes = self.shared.topology.nodes();
         nodes.sort_by_cached_key(|node| node.health.is_troubled());
         for node in nodes {
-            let request = timed(request.clone(), self.shared.options.deadline);
-            let mut backup = BackupClient::new(node.channel.clone());
-            result = self.call_node(&node, backup.record_backup(request)).await.map(drop);
-            if result.is_ok() {
-                break;
+            match self.call_node_within(timeout, &node, call(node.clone(), timeout)).await {
+                Ok(response) => return Ok(response),
+                Err(error) => first_error = first_error.or(Some(error)),
             }
         }
-        result
+        Err(first_error.unwrap_or(Error::Unavailable { message: "no node is known".to_owned() }))
     }
 }
 

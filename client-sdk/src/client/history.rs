@@ -12,10 +12,16 @@ impl Client {
     /// The cluster's history id: 0 at first, and greater after each restore or unsafe recovery,
     /// which may have lost acknowledged commands. Asks all nodes and returns the greatest.
     pub async fn history(&self) -> Result<u64, Error> {
+        Ok(self.newest_topology().await?.history)
+    }
+
+    /// The view of a node that has the greatest [history id](Client::history). It also says whether
+    /// that history is a drill.
+    pub async fn newest_topology(&self) -> Result<GetTopologyResponse, Error> {
         let nodes = self.shared.topology.sources();
         let views = join_all(nodes.iter().map(|node| refresh::fetch(node))).await;
-        let ids = views.into_iter().map(|view| view.map(|view| view.history));
-        ids.max_by_key(|id| id.as_ref().ok().copied()).expect("a topology always has a node")
+        let newest = views.into_iter().max_by_key(|view| view.as_ref().ok().map(|it| it.history));
+        newest.expect("a topology always has a node")
     }
 
     /// A client with its own connections, whose calls execute only in the given

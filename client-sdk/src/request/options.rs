@@ -129,6 +129,14 @@ impl HoldWith {
         self
     }
 
+    /// Grants the hold although the sale was closed, for a paid booking that a restore has lost.
+    /// Needs cluster version 5; older nodes refuse it like any other hold.
+    #[must_use]
+    pub fn after_close(mut self, allowed: bool) -> Self {
+        set!(self.after_close = allowed);
+        self
+    }
+
     /// Lets the party change seats if none are free for the whole ride; see
     /// [`Outcome::segments`](crate::Outcome::segments). Affects only a [`HoldBest`]. Needs cluster
     /// version 4.

@@ -342,6 +342,7 @@ mod tests {
     fn view(leaders: &[(u64, u64)]) -> GetTopologyResponse {
         GetTopologyResponse {
             cluster_id: "c".into(),
+            drill: false,
             history: 0,
             shard_count: leaders.len() as u32,
             nodes: (1..=3).map(|n| NodeInfo { node_id: n, endpoint: endpoint(n) }).collect(),

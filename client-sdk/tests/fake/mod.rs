@@ -159,6 +159,7 @@ pub fn topology(endpoints: &[String], leaders: &[u64], term: u64) -> pb::GetTopo
     });
     pb::GetTopologyResponse {
         cluster_id: "test".into(),
+        drill: false,
         history: 0,
         shard_count: leaders.len() as u32,
         shards: shards.collect(),

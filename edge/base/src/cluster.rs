@@ -36,7 +36,7 @@ pub struct Gate {
     pub history: u64,
     /// When an edge first saw that history.
     pub changed_at: Option<Time>,
-    /// The cluster's history, if it is older.
+    /// The cluster's history, if it is older or a drill.
     pub refused: Option<u64>,
     /// The id of the latest reconciliation.
     pub run: String,
@@ -44,6 +44,10 @@ pub struct Gate {
     pub blocked: HashSet<TripId>,
     pub blocks_all: bool,
 }
+
+/// Why an edge does not use the cluster of a drill.
+pub const REFUSED_DRILL: &str = "the cluster was restored with --drill; connect to the live \
+    cluster, or use a copy of the database and set edge.drill";
 
 /// A list of clients by history. It only grows, because running calls borrow them.
 #[derive(Default)]
@@ -109,6 +113,9 @@ impl Cluster {
     /// Fails while a restore keeps this process from selling anything.
     pub fn ensure_ready(&self) -> Result<()> {
         let Gate { history, refused, blocked, blocks_all, .. } = &*self.gate();
+        if *refused > Some(*history) {
+            return Err(Code::UNAVAILABLE.error(REFUSED_DRILL));
+        }
         if let Some(older) = refused {
             return Err(Code::UNAVAILABLE.error(format!(
                 "the cluster has history {older}, which is older than the database's {history}; \

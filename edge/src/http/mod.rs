@@ -11,6 +11,7 @@ mod middleware;
 mod openapi;
 mod rate_limit;
 pub(crate) mod readiness;
+pub(crate) mod starting;
 mod telemetry;
 mod uploads;
 

@@ -1,5 +1,6 @@
 //! Comparison of a shard's replicas at one log index, on demand and periodically.
 
+mod alarm_file;
 pub(crate) mod periodic;
 
 use proto::pb::GetAuditResponse;

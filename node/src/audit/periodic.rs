@@ -5,6 +5,7 @@
 //! an alarm repeats the audit until it passes, also after it has lost the leadership.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -14,6 +15,7 @@ use proto::pb;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, error, info};
 
+use super::alarm_file::AlarmFile;
 use crate::state::NodeState;
 
 const TICK: Duration = Duration::from_millis(250);
@@ -37,6 +39,15 @@ pub(crate) struct Outcomes {
     pub(crate) alarms: BTreeMap<u32, pb::AuditAlarm>,
     /// By shard, when all voters last agreed, in Unix milliseconds.
     pub(crate) passed_at_ms: BTreeMap<u32, u64>,
+    file: AlarmFile,
+}
+
+impl Outcomes {
+    /// Starts with the alarms that the data directory has.
+    pub(crate) fn load(data_dir: &Path) -> Self {
+        let file = AlarmFile::of(data_dir);
+        Self { alarms: file.load(), file, ..Self::default() }
+    }
 }
 
 pub(crate) type SharedOutcomes = Mutex<Outcomes>;
@@ -60,6 +71,10 @@ pub(crate) async fn run(node: NodeState, interval: Duration) {
             if leader == node.id || has_alarm {
                 let Some(index) = start(&node, shard, leader).await else { continue };
                 compare(&node, shard, index).await;
+                let Outcomes { alarms, file, .. } = node.audits.lock().clone();
+                if has_alarm || alarms.contains_key(&shard.get()) {
+                    file.save(alarms).await;
+                }
             }
             *handled_ms = now_ms;
         }
@@ -111,7 +126,7 @@ async fn compare(node: &NodeState, shard: ShardId, index: u64) {
 }
 
 /// Waits for a replica's result. Returns `None` if the replica cannot be reached.
-async fn result(
+pub(crate) async fn result(
     node: &NodeState,
     voter: u64,
     shard: ShardId,

@@ -2,6 +2,7 @@
 //!
 //! Storing, checksumming and encrypting the copies is the job of the command line.
 
+mod cut;
 mod directory;
 mod records;
 mod replay;
@@ -9,6 +10,7 @@ mod restore;
 mod retention;
 mod service;
 
+pub use crate::metadata::changes::metadata_at;
 pub(crate) use directory::ensure_not_restoring;
 pub(crate) use records::Records;
 pub use replay::{RecordLoader, Replay};

@@ -4,6 +4,8 @@
 //! replicate without reading it. Backups include it, so a restored cluster reports a missing
 //! archiver too.
 
+use std::collections::BTreeMap;
+
 use metrics::{describe_gauge, gauge};
 use prost::Message as _;
 use proto::pb::record_backup_request::Event;
@@ -16,6 +18,9 @@ const KEY: &str = "backup/records";
 
 /// Archives that are tracked. A further one replaces the one that has not reported for longest.
 const MAX_ARCHIVES: usize = 4;
+
+/// The longest time for which one report of a running backup keeps the log.
+const MAX_RUNNING_MS: u64 = 300_000;
 
 const MAX_ID_BYTES: usize = 64;
 
@@ -30,6 +35,9 @@ pub(crate) struct Records {
     /// In the order of their last reports.
     #[prost(message, repeated, tag = "2")]
     archives: Vec<ArchiveRecord>,
+    /// By the id of a running backup, the time until which the log is kept for it.
+    #[prost(btree_map = "string, uint64", tag = "3")]
+    running: BTreeMap<String, u64>,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -39,6 +47,8 @@ struct ArchiveRecord {
     /// The log is kept for the archive until this time, in Unix milliseconds.
     #[prost(uint64, tag = "2")]
     keep_until_ms: u64,
+    #[prost(uint64, tag = "3")]
+    reported_at_ms: u64,
 }
 
 impl Records {
@@ -67,13 +77,19 @@ impl Records {
     }
 
     fn newest_archive(&self) -> Option<&pb::ArchiveProgress> {
-        self.archives.iter().map(|it| &it.progress).max_by_key(|archive| archive.time_ms)
+        self.archives.iter().map(|it| &it.progress).max_by_key(|it| (it.history, it.time_ms))
     }
 
     /// The first entry that a live archiver needs. That is its last one, which it reads again.
     pub(super) fn first_needed(&self, shard: u32, now_ms: u64) -> Option<u64> {
         let live = self.archives.iter().filter(|archive| archive.keep_until_ms > now_ms);
+        // A restore can set time back after the record was written.
+        let live = live.filter(|archive| archive.reported_at_ms <= now_ms + MAX_RUNNING_MS);
         live.filter_map(|it| Some(it.progress.shards.get(shard as usize)?.last_index)).min()
+    }
+
+    pub(super) fn has_running_backup(&self, now_ms: u64) -> bool {
+        self.running.values().any(|&until_ms| is_current(until_ms, now_ms))
     }
 
     fn apply(&mut self, event: Event, now_ms: u64) {
@@ -97,7 +113,11 @@ impl Records {
                 if self.archives.len() >= MAX_ARCHIVES {
                     self.archives.remove(0);
                 }
-                self.archives.push(ArchiveRecord { progress, keep_until_ms });
+                self.archives.push(ArchiveRecord { progress, keep_until_ms, reported_at_ms: now_ms });
+            }
+            Event::Running(pb::RunningBackup { id, keep_log_ms }) => {
+                self.running.insert(id, now_ms + keep_log_ms.min(MAX_RUNNING_MS));
+                self.running.retain(|_, until_ms| is_current(*until_ms, now_ms));
             }
             Event::ForgetArchives(true) => self.archives.clear(),
             Event::ForgetArchives(false) => {}
@@ -128,6 +148,10 @@ impl Records {
     }
 }
 
+fn is_current(until_ms: u64, now_ms: u64) -> bool {
+    (1..=2 * MAX_RUNNING_MS).contains(&until_ms.saturating_sub(now_ms))
+}
+
 /// Stores an event in the metadata group.
 pub(super) async fn record(node: &NodeState, event: Option<Event>) -> Result<(), Problem> {
     let event = event.ok_or_else(|| Problem::invalid("event", "an event is required"))?;
@@ -136,7 +160,7 @@ pub(super) async fn record(node: &NodeState, event: Option<Event>) -> Result<(),
     for _ in 0..ATTEMPTS {
         let state = node.metadata.state();
         let mut records = Records::read(&state);
-        records.apply(event.clone(), node.clock.wall_ms());
+        records.apply(event.clone(), node.now().as_unix_ms());
         let unchanged = Transaction::default().expect(KEY, state.get(KEY).cloned());
         match node.metadata.transact(unchanged.put(KEY, records.encode_to_vec().into())).await {
             Err(ProposeError::Conflict) => {}
@@ -151,7 +175,10 @@ fn validate(event: &Event, shards: usize) -> Result<(), Problem> {
     match event {
         Event::Backup(it) if it.last_indexes.len() != shards => Err(per_shard("last_indexes")),
         Event::Archive(it) if it.shards.len() != shards => Err(per_shard("shards")),
-        Event::Archive(it) if !(1..=MAX_ID_BYTES).contains(&it.id.len()) => {
+        Event::Archive(pb::ArchiveProgress { id, .. })
+        | Event::Running(pb::RunningBackup { id, .. })
+            if !(1..=MAX_ID_BYTES).contains(&id.len()) =>
+        {
             Err(Problem::invalid("id", format!("expected 1 to {MAX_ID_BYTES} bytes")))
         }
         _ => Ok(()),

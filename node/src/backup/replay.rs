@@ -9,7 +9,7 @@ use std::time::Duration;
 use actors::entry::EntryReader;
 use actors::machine::ShardMachine;
 use actors::shard::{ShardHandle, ShardSettings};
-use proto::ids::ShardId;
+use proto::ids::{ShardId, Timestamp};
 use proto::pb;
 use ractor::{Actor as _, ActorRef};
 use raft::snapshot::{Manifest, ShardSnapshots, SnapshotWriter};
@@ -45,13 +45,28 @@ pub struct RecordLoader<'a> {
     shard: u32,
     snapshots: ShardSnapshots,
     writer: SnapshotWriter,
+    /// The start of a value that was exported in fragments.
+    pending: Vec<u8>,
+}
+
+/// Returns a record once it is whole.
+pub(super) fn join_fragments(
+    pending: &mut Vec<u8>,
+    record: pb::BackupRecord,
+) -> Option<pb::BackupRecord> {
+    if !record.continues && pending.is_empty() {
+        return Some(record);
+    }
+    pending.extend_from_slice(&record.value);
+    (!record.continues)
+        .then(|| pb::BackupRecord { value: std::mem::take(pending).into(), ..record })
 }
 
 impl<'a> RecordLoader<'a> {
     pub(super) async fn new(restore: &'a Restore, shard: u32) -> Result<Self, RestoreError> {
         let snapshots = restore.raft.snapshots(shard);
         let writer = snapshots.begin().await.map_err(|e| failed(shard, e))?;
-        Ok(Self { restore, shard, snapshots, writer })
+        Ok(Self { restore, shard, snapshots, writer, pending: Vec::new() })
     }
 
     /// Writes the next records. This blocks on disk writes.
@@ -59,7 +74,8 @@ impl<'a> RecordLoader<'a> {
     /// # Errors
     /// When the records are malformed or the disk fails.
     pub fn put(&mut self, records: Vec<pb::BackupRecord>) -> Result<(), RestoreError> {
-        for pb::BackupRecord { key, value, part } in records {
+        let records = records.into_iter().filter_map(|it| join_fragments(&mut self.pending, it));
+        for pb::BackupRecord { key, value, part, .. } in records {
             let written = match part {
                 Some(number) => self.writer.put_parts(&[(number, value)]),
                 None => self.writer.put(&key, &value),
@@ -74,7 +90,7 @@ impl<'a> RecordLoader<'a> {
     /// # Errors
     /// When a record cannot be decoded or the disk fails.
     pub async fn finish(self, snapshot_index: u64) -> Result<Replay<'a>, RestoreError> {
-        let Self { restore, shard, snapshots, writer } = self;
+        let Self { restore, shard, snapshots, writer, .. } = self;
         let view = writer.commit(Manifest::default()).await.map_err(|e| failed(shard, e))?;
         let (report, failures) = mpsc::channel(1);
         let supervisor = Supervisor::spawn(None, Supervisor, report).await;
@@ -203,6 +219,20 @@ impl Replay<'_> {
             }
         };
         timeout(AUDIT_TIMEOUT, audited).await.map_err(|_| failed(self.shard, "the audit timed out"))
+    }
+
+    /// Sets log time back after the last entry; see [`ShardHandle::set_time_back`]. All nodes must
+    /// use the same time, or they do not form a cluster.
+    ///
+    /// # Errors
+    /// When a trip cannot be loaded.
+    pub async fn set_time_back(&mut self, unix_ms: u64) -> Result<(), RestoreError> {
+        let done = self.handle.set_time_back(Timestamp::from_unix_ms(unix_ms)).await;
+        if self.time_ms > unix_ms {
+            // The last entry is part of the seed that the nodes compare.
+            (self.time_ms, self.last.time_ms) = (unix_ms, unix_ms);
+        }
+        done.map_err(|why| failed(self.shard, why))
     }
 
     /// Stores the state, and creates the shard's Raft group with it.

@@ -100,6 +100,7 @@ pub struct Restore {
     /// The node that chooses the new history id.
     first_node: u64,
     after_fence: u64,
+    drill: bool,
 }
 
 impl Restore {
@@ -159,6 +160,7 @@ impl Restore {
             history: AtomicU64::new(0),
             first_node: nodes.into_keys().fold(id, u64::min),
             after_fence: 0,
+            drill: false,
         })
     }
 
@@ -166,6 +168,12 @@ impl Restore {
     #[must_use]
     pub fn after_fence(self, fence: u64) -> Self {
         Self { after_fence: fence, ..self }
+    }
+
+    /// Marks the new cluster as a drill, which live edges and nodes ignore.
+    #[must_use]
+    pub fn drill(self, drill: bool) -> Self {
+        Self { drill, ..self }
     }
 
     /// Whether the new cluster places a replica of the shard on this node.
@@ -201,7 +209,7 @@ impl Restore {
         let path = &directory.path;
         let history =
             record::restored(self.history.into_inner(), identity.node_id, self.first_node);
-        let history = pb::History { after_fence: self.after_fence, ..history };
+        let history = pb::History { after_fence: self.after_fence, drill: self.drill, ..history };
         crate::seed_metadata(path, metadata)
             .and_then(|()| map_file::save(path, &self.map))
             .and_then(|()| record::save(path, &history))
@@ -235,6 +243,7 @@ impl Restore {
         let voters = self.shards[&shard].clone();
         let mut id = Context::new(&SHA256);
         id.update(backup_id.as_bytes());
+        id.update(if self.drill { b" drill" } else { b"" });
         let (mut term, mut index) = (0, 0);
         for last in lasts {
             id.update(&last.encode_length_delimited_to_vec());

@@ -1,4 +1,4 @@
-//! Keeps the log that a live archiver has not stored yet.
+//! Keeps the log that a live archiver or a running backup has not stored yet.
 //!
 //! Every replica reads the archiver's position from the metadata, so the log is also kept across
 //! leader changes and restarts.
@@ -42,20 +42,33 @@ impl NodeState {
     pub(crate) fn archive_predates_split(&self, Shard { replica, .. }: &Shard) -> bool {
         let needed = || {
             Records::read(&self.metadata.state())
-                .first_needed(replica.shard(), self.clock.wall_ms())
+                .first_needed(replica.shard(), self.now().as_unix_ms())
         };
         replica.split_index() > 0 && needed().is_some_and(|index| index <= replica.split_index())
     }
 
+    /// The shards whose local log continues where a live archiver has stopped, ascending.
+    pub(crate) fn unarchived_shards(&self) -> Vec<u32> {
+        let (records, now_ms) = (Records::read(&self.metadata.state()), self.now().as_unix_ms());
+        let continues = |Shard { replica, .. }: &Shard| {
+            records.first_needed(replica.shard(), now_ms).is_some_and(|needed| {
+                let status = replica.status();
+                (status.purged_index..=status.applied_index).contains(&needed)
+            })
+        };
+        self.shards.local().iter().filter(|it| continues(it)).map(|it| it.replica.shard()).collect()
+    }
+
     /// The log also has the earlier entries of shards that were split off.
     fn first_kept(&self, Shard { replica, .. }: &Shard) -> Option<u64> {
-        let (records, now_ms) = (Records::read(&self.metadata.state()), self.clock.wall_ms());
+        let (records, now_ms) = (Records::read(&self.metadata.state()), self.now().as_unix_ms());
         let needed_for = |shard| {
             let last_index = replica.last_index_for(shard)?;
             records.first_needed(shard, now_ms).filter(|&index| index <= last_index)
         };
-        let (shard, needed) =
-            (replica.group(), (0..self.shards.count()).filter_map(needed_for).min()?);
+        let for_backup = records.has_running_backup(now_ms).then_some(0);
+        let needed = (0..self.shards.count()).filter_map(needed_for).chain(for_backup).min()?;
+        let shard = replica.group();
         if self.wal.stats().segments as u64 > self.archive_retention.max_segments {
             warn!(shard, "the log is not kept for the archiver: it exceeds retention.archive_mib");
             return None;

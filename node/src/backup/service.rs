@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use actors::entry::EntryReader;
 use actors::shard::ShardHandle;
-use bytes::Bytes;
 use prost::Message as _;
+use proto::limits::{MAX_WHOLE_RECORD_BYTES, RECORD_FRAGMENT_BYTES};
 use proto::pb::backup_server::{Backup, BackupServer};
 use proto::pb::export_shard_response::Part;
 use proto::pb::{self, Code, Problem};
@@ -19,8 +19,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 use tracing::{info, warn};
 
-use super::records;
-use crate::metadata::{self, Transaction};
+use super::{cut, records};
 use crate::shards::Shard;
 use crate::state::{NodeState, closed};
 
@@ -37,7 +36,7 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_WAL_GROWTH_BYTES: u64 = 8 << 30;
 
 /// How long the audit at the end of an export's log may take.
-const AUDIT_TIMEOUT: Duration = Duration::from_secs(120);
+pub(super) const AUDIT_TIMEOUT: Duration = Duration::from_secs(120);
 
 const AUDIT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -81,6 +80,7 @@ impl BackupService {
             wal: self.node.wal.clone(),
             last_index,
             max_mib_per_second: request.max_mib_per_second,
+            accepts_fragments: request.accepts_fragments,
             messages,
         };
         let (closing, shard) = (closed(self.node.closing.clone()), request.shard);
@@ -105,7 +105,14 @@ impl BackupService {
     }
 
     async fn read(&self, request: pb::ReadLogRequest) -> Result<pb::ReadLogResponse, Problem> {
-        let (replica, permit) = (self.shard(request.shard)?.replica, admit(&self.log_reads)?);
+        // A replica that has left its group may be the only one that still has these entries.
+        let local = self.node.shards.get(request.shard);
+        let replica =
+            match local.filter(|it| it.replica.status().applied_index > request.from_index) {
+                Some(local) => local.replica.clone(),
+                None => self.shard(request.shard)?.replica,
+            };
+        let permit = admit(&self.log_reads)?;
         let mut log = blocking(move || {
             let _permit = permit;
             replica.read_applied(request.from_index)
@@ -113,14 +120,6 @@ impl BackupService {
         .await?;
         add_log_times(&mut log.entries);
         Ok(log)
-    }
-
-    async fn metadata(&self) -> Result<Bytes, Problem> {
-        // An empty transaction returns once the local state has every earlier one.
-        if metadata::adopted(self.node.control.directory.map()).is_ok() {
-            self.node.metadata.transact(Transaction::default()).await?;
-        }
-        Ok(self.node.metadata.export())
     }
 }
 
@@ -147,8 +146,25 @@ impl Backup for BackupService {
         &self,
         _request: Request<pb::ExportMetadataRequest>,
     ) -> Result<Response<pb::ExportMetadataResponse>, Status> {
-        let metadata = self.metadata().await.map_err(Problem::into_status)?;
-        Ok(Response::new(pb::ExportMetadataResponse { metadata }))
+        self.node.metadata.catch_up().await.map_err(|why| Problem::from(why).into_status())?;
+        let (metadata, time_ms) = (self.node.metadata.export(), self.node.now().as_unix_ms());
+        Ok(Response::new(pb::ExportMetadataResponse { metadata, time_ms }))
+    }
+
+    async fn get_metadata_digest(
+        &self,
+        _request: Request<pb::GetMetadataDigestRequest>,
+    ) -> Result<Response<pb::GetMetadataDigestResponse>, Status> {
+        self.node.metadata.catch_up().await.map_err(|why| Problem::from(why).into_status())?;
+        let digest = self.node.metadata.state().digest();
+        Ok(Response::new(pb::GetMetadataDigestResponse { digest }))
+    }
+
+    async fn take_cut(
+        &self,
+        _request: Request<pb::TakeCutRequest>,
+    ) -> Result<Response<pb::TakeCutResponse>, Status> {
+        cut::take(&self.node).await.map(Response::new).map_err(Problem::into_status)
     }
 
     async fn record_backup(
@@ -168,6 +184,7 @@ struct ExportStream {
     /// The index of the audit entry.
     last_index: u64,
     max_mib_per_second: u32,
+    accepts_fragments: bool,
     messages: mpsc::Sender<ExportMessage>,
 }
 
@@ -187,7 +204,10 @@ impl ExportStream {
             add_log_times(&mut chunk.entries);
             let bytes = chunk.encoded_len();
             total += bytes;
-            self.send(Part::Chunk(chunk)).await?;
+            for chunk in if self.accepts_fragments { fragments(chunk) } else { vec![chunk] } {
+                export.renew();
+                self.send(Part::Chunk(chunk)).await?;
+            }
             if self.wal.stats().position.saturating_sub(wal_start) > MAX_WAL_GROWTH_BYTES {
                 return Err(unavailable("the log grows too fast for this export; raise its rate"));
             }
@@ -224,6 +244,20 @@ impl ExportStream {
     }
 }
 
+/// Divides a chunk whose last record does not fit in a message. A large record ends its chunk.
+fn fragments(mut chunk: pb::BackupChunk) -> Vec<pb::BackupChunk> {
+    let oversized = chunk.records.pop_if(|last| last.value.len() > MAX_WHOLE_RECORD_BYTES);
+    let mut chunks = vec![chunk];
+    let Some(mut rest) = oversized else { return chunks };
+    let alone = |record| pb::BackupChunk { records: vec![record], entries: Vec::new() };
+    while rest.value.len() > RECORD_FRAGMENT_BYTES {
+        let value = rest.value.split_to(RECORD_FRAGMENT_BYTES);
+        chunks.push(alone(pb::BackupRecord { value, continues: true, ..Default::default() }));
+    }
+    chunks.push(alone(rest));
+    chunks
+}
+
 fn admit(limit: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Problem> {
     Arc::clone(limit).try_acquire_owned().map_err(|_| Problem {
         retry_after_ms: BUSY_RETRY_MS,
@@ -240,12 +274,34 @@ async fn blocking<T: Send + 'static>(
     }
 }
 
-fn unavailable(why: impl Into<String>) -> Problem {
+pub(super) fn unavailable(why: impl Into<String>) -> Problem {
     Problem::new(Code::Unavailable, why)
 }
 
 fn add_log_times(entries: &mut [pb::BackupEntry]) {
     for entry in entries {
         entry.time_ms = EntryReader::new(&entry.payload).map_or(0, |read| read.at.as_unix_ms());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::limits::MAX_PEER_MESSAGE_BYTES;
+
+    use super::*;
+    use crate::backup::replay::join_fragments;
+
+    #[test]
+    fn a_record_that_exceeds_a_message_is_exported_in_fragments() {
+        let record = |repeats| pb::BackupRecord {
+            key: "key".into(),
+            value: b"0123456".repeat(repeats).into(),
+            ..Default::default()
+        };
+        let records = vec![record(1), record(MAX_PEER_MESSAGE_BYTES / 7 + 1)];
+        let chunks = fragments(pb::BackupChunk { records: records.clone(), entries: Vec::new() });
+        assert!(chunks.iter().all(|chunk| chunk.encoded_len() < MAX_PEER_MESSAGE_BYTES));
+        let (sent, mut pending) = (chunks.into_iter().flat_map(|it| it.records), Vec::new());
+        assert!(sent.filter_map(|it| join_fragments(&mut pending, it)).eq(records));
     }
 }

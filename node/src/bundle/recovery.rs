@@ -52,6 +52,7 @@ pub(crate) async fn run(node: NodeState, trips: impl Trips) {
 }
 
 async fn recover(node: &NodeState, trips: &impl Trips, (trip, bundle): Part) -> Part {
+    let _running = node.bundle_pause.coordinators.read().await;
     match coordinator::recover(trips, &trip, bundle).await {
         Ok(true) => {
             node.traffic.recovered_bundle();

@@ -95,7 +95,8 @@ impl<'a> Rebalancer<'a> {
     ) -> Result<bool, ProposeError> {
         let mut next = known.clone();
         let moved = progress::follow_leaders(&mut next, survey);
-        let removed = progress::complete_removals(&mut next, &self.control.metadata.voters());
+        let removed =
+            progress::complete_removals(&mut next, &self.control.metadata.voters(), survey);
         let revived_or_dead = self.detect_failures(&mut next, survey);
         let has_changed = next != *known;
         self.control.metadata.replace_map(known, next).await?;

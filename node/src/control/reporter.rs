@@ -24,9 +24,11 @@ pub(super) async fn run(node: NodeState, mut host: HostHandle) {
         let local = node.shards.local();
         let number = |shard: &LocalShard| shard.handle.shard().get();
         // A replica of a new group cannot start an election before it has the membership entry.
-        let recovering = local
-            .iter()
-            .filter(|shard| !shard.replica.may_vote() || shard.replica.status().voters.is_empty());
+        let recovering = local.iter().filter(|shard| {
+            !shard.replica.may_vote()
+                || shard.replica.is_stalled()
+                || shard.replica.status().voters.is_empty()
+        });
         let report = Report {
             node: node.id,
             revision,
@@ -35,6 +37,7 @@ pub(super) async fn run(node: NodeState, mut host: HostHandle) {
             recovering: recovering.map(|shard| number(shard)).collect(),
             led: local.iter().filter_map(|shard| led(&node, shard)).collect(),
             disk_full: node.disk.is_full(),
+            unarchived: node.unarchived_shards(),
             trips: totals.0,
             live_holds: totals.1,
             peer: control.directory.own_member().peer,

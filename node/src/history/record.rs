@@ -53,7 +53,10 @@ pub(crate) fn restored(previous: u64, node: u64, first: u64) -> History {
 pub(crate) fn recovered(own: &History, lost: &BTreeSet<u64>, cluster_uid: u64) -> History {
     let lost = lost.iter().map(|&node_id| LostNode { node_id, history: own.id }).collect();
     let (id, restore_id) = (next_id(own.id), own.restore_id);
-    merged(own, &History { id, restore_id, lost, cluster_uid, ..History::default() })
+    merged(
+        own,
+        &History { id, restore_id, lost, cluster_uid, drill: own.drill, ..History::default() },
+    )
 }
 
 /// `next`, with the losses and the fence limit that only `own` has.
@@ -100,6 +103,8 @@ impl Local {
         let uids = [self.cluster_uid, theirs.cluster_uid];
         if self.is_blank {
             Relation::Adopt
+        } else if theirs.drill && !own.drill {
+            Relation::Ignore
         } else if theirs.restore_id != own.restore_id || uids[0] != uids[1] && !uids.contains(&0) {
             Relation::Replaced
         } else if theirs.lost.iter().any(|it| it.node_id == self.node && own.id <= it.history) {

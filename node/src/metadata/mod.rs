@@ -2,6 +2,7 @@
 //! map and a small key-value space. Every member has a replica. Selling does not depend on it.
 
 pub(crate) mod adoption;
+pub(crate) mod changes;
 pub(crate) mod group;
 mod machine;
 mod mount;
@@ -11,6 +12,7 @@ mod state;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use actors::clock::Clock as _;
 use bytes::Bytes;
 use prost::Message as _;
 use proto::pb::{self, ClusterMap, Code, Problem};
@@ -22,6 +24,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use self::machine::MetadataMachine;
 use self::state::{Command, Entry, MapChange};
 pub(crate) use self::state::{State, Transaction};
+use crate::clock::SystemClock;
 use crate::control::directory::Directory;
 use crate::placement::map;
 
@@ -61,12 +64,20 @@ pub(crate) struct Metadata {
     machine: Arc<MetadataMachine>,
     replica: Arc<OnceLock<Replica<MetadataMachine>>>,
     directory: Arc<Directory>,
+    /// A recent log time, and when it was read.
+    log_time: Arc<parking_lot::Mutex<(u64, Instant)>>,
 }
 
 impl Metadata {
     pub(crate) fn new(directory: Arc<Directory>) -> Self {
         let machine = Arc::new(MetadataMachine::new(Arc::clone(&directory)));
-        Self { machine, replica: Arc::default(), directory }
+        let log_time = Arc::new((SystemClock::start().wall_ms(), Instant::now()).into());
+        Self { machine, replica: Arc::default(), directory, log_time }
+    }
+
+    /// Writes are dated in log time, like the entries with which they are restored.
+    pub(crate) fn set_log_time(&self, now_ms: u64) {
+        *self.log_time.lock() = (now_ms, Instant::now());
     }
 
     /// The locally applied state, which may lag.
@@ -100,7 +111,17 @@ impl Metadata {
     /// Writes to the key-value space. Like every proposal it works on any member, takes effect at
     /// most once, and returns when the local state includes it.
     pub(crate) async fn transact(&self, transaction: Transaction) -> Result<(), ProposeError> {
-        self.propose(Command::Transact(transaction)).await
+        let (log_time_ms, read_at) = *self.log_time.lock();
+        let now_ms = log_time_ms + read_at.elapsed().as_millis() as u64;
+        self.propose(Command::Transact(transaction.at(now_ms))).await
+    }
+
+    /// Returns once the local state has every earlier transaction, if the group exists.
+    pub(crate) async fn catch_up(&self) -> Result<(), ProposeError> {
+        match map::is_adopted(&self.directory.map()) {
+            true => self.transact(Transaction::default()).await,
+            false => Ok(()),
+        }
     }
 
     /// Stores `new` as the revision after `old`, unless they are equal.

@@ -6,7 +6,7 @@ use std::{fs, io};
 use bytes::Bytes;
 use prost::Message as _;
 
-use super::{Metadata, ProposeError, Transaction, group};
+use super::{Command, Metadata, ProposeError, Transaction, group};
 use crate::lifecycle::durable_file;
 
 /// Keys that record which parts of a seed are loaded, since every restored node has the seed.
@@ -56,7 +56,7 @@ impl Metadata {
                 bytes += write.encoded_len();
                 part.writes.push(write);
             }
-            match self.transact(part).await {
+            match self.propose(Command::Transact(part)).await {
                 Ok(()) | Err(ProposeError::Conflict) => {}
                 Err(error) => return Err(io::Error::other(error)),
             }

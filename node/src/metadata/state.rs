@@ -113,9 +113,9 @@ pub(crate) struct Transaction {
 #[derive(Clone, PartialEq, prost::Message)]
 pub(super) struct Pair {
     #[prost(string, tag = "1")]
-    key: String,
+    pub(super) key: String,
     #[prost(bytes = "bytes", optional, tag = "2")]
-    value: Option<Bytes>,
+    pub(super) value: Option<Bytes>,
 }
 
 impl Transaction {

@@ -21,6 +21,8 @@ pub(crate) struct Plan {
     pub(crate) has_surplus: bool,
     /// Those of these replicas whose removal is committed, as node and shard.
     pub(crate) leftovers: Vec<(u64, u32)>,
+    /// Whether such a replica stays because only it has entries that an archiver needs.
+    keeps_unarchived: bool,
     /// Shards for which no node reports a leader.
     pub(crate) leaderless: Vec<u32>,
 }
@@ -62,7 +64,12 @@ impl Plan {
             });
             plan.has_surplus |= surplus.clone().next().is_some();
             if placement.target.is_empty() && view.has_settled_on(&placement.voters) {
-                plan.leftovers.extend(surplus.map(|other| (other.node, shard)));
+                for node in surplus.map(|other| other.node) {
+                    match survey.awaiting_archiver(map, node).iter().any(|it| shards.contains(it)) {
+                        true => plan.keeps_unarchived = true,
+                        false => plan.leftovers.push((node, shard)),
+                    }
+                }
             }
         }
         plan.moves.sort_by_key(|planned| planned.from.len() - survey.down(&planned.from).len());
@@ -81,6 +88,10 @@ impl Plan {
         let mut blockers: BTreeSet<String> = blocked.map(|stuck| stuck.detail.clone()).collect();
         if !self.leaderless.is_empty() {
             blockers.insert(NO_LEADER.to_owned());
+        }
+        if self.keeps_unarchived {
+            let why = "waiting for `seatgrid backup archive` to store the log of a moved replica";
+            blockers.insert(why.to_owned());
         }
         for member in map.members.iter().filter(|member| member.state() == MemberState::Leaving) {
             let (id, replacement) = (member.node_id, member.replaced_by);

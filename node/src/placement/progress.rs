@@ -34,16 +34,21 @@ pub(crate) fn follow_leaders(map: &mut ClusterMap, survey: &Survey) -> Vec<u32> 
     finished
 }
 
-/// Removes the leaving members that no group needs any more. Returns their ids.
-pub(crate) fn complete_removals(map: &mut ClusterMap, metadata_voters: &[u64]) -> Vec<u64> {
+/// Removes the leaving members that no group or archiver needs any more. Returns their ids.
+pub(crate) fn complete_removals(
+    map: &mut ClusterMap,
+    metadata_voters: &[u64],
+    survey: &Survey,
+) -> Vec<u64> {
     let mut removed = Vec::new();
-    for member in &mut map.members {
-        let id = member.node_id;
-        if member.state() == MemberState::Leaving
+    for at in 0..map.members.len() {
+        let id = map.members[at].node_id;
+        if map.members[at].state() == MemberState::Leaving
             && !metadata_voters.contains(&id)
             && !map.placements.iter().any(|placement| map::is_assigned(placement, id))
+            && survey.awaiting_archiver(map, id).is_empty()
         {
-            *member = members::removed(id);
+            map.members[at] = members::removed(id);
             removed.push(id);
         }
     }

@@ -21,7 +21,7 @@ pub(crate) struct Report {
     /// The shards of which it runs a replica, ascending.
     #[prost(uint32, repeated, tag = "4")]
     pub(crate) hosted: Vec<u32>,
-    /// Those of them that cannot vote yet.
+    /// Those of them that cannot vote yet, or are stalled.
     #[prost(uint32, repeated, tag = "5")]
     pub(crate) recovering: Vec<u32>,
     #[prost(message, repeated, tag = "6")]
@@ -37,6 +37,9 @@ pub(crate) struct Report {
     /// Free disk space is below the reserve.
     #[prost(bool, tag = "15")]
     pub(crate) disk_full: bool,
+    /// The shards whose log on this node continues where an archiver has stopped, ascending.
+    #[prost(uint32, repeated, tag = "16")]
+    pub(crate) unarchived: Vec<u32>,
 }
 
 /// A leader's view of its shard.
@@ -100,6 +103,16 @@ impl Survey {
                 && report.hosted.binary_search(&shard).is_ok()
                 && report.recovering.binary_search(&shard).is_err()
         })
+    }
+
+    /// The shards that have moved away from `node` without entries that an archiver needs.
+    pub(crate) fn awaiting_archiver(&self, map: &ClusterMap, node: u64) -> Vec<u32> {
+        let of = |id: u64| self.reports.get(&id).map_or(&[][..], |report| &report.unarchived);
+        let voters_lack = |shard: &u32| {
+            let voters = map.placements.get(*shard as usize).map(|it| &it.voters);
+            voters.into_iter().flatten().all(|&id| of(id).binary_search(shard).is_err())
+        };
+        of(node).iter().copied().filter(voters_lack).collect()
     }
 
     /// The leader of each shard. Reports differ in age, so the newest claim wins.

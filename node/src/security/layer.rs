@@ -219,7 +219,10 @@ pub(crate) async fn guard_admin_port(
     request: axum::extract::Request,
     next: Next,
 ) -> axum::response::Response {
-    let is_probe = matches!(request.uri().path(), "/healthz" | "/readyz" | "/readyz/node");
+    let is_probe = matches!(
+        request.uri().path(),
+        "/healthz" | "/readyz" | "/readyz/node" | "/readyz/caught-up"
+    );
     if access.is_enabled && !is_probe {
         let (headers, certificate) = (credentials(request.headers()), client.certificate);
         if let Err(problem) = may_monitor(&access, &headers, certificate.as_deref()).await {

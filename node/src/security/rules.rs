@@ -183,7 +183,7 @@ pub(super) fn of(path: &str) -> Option<Rule> {
         ("Bundles", "HoldBundle" | "ExtendBundle" | "BeginBundlePayment") => needs(BOOK),
         ("Bundles", "ConfirmBundle" | "ReleaseBundle" | "CancelBundle") => needs(BOOK),
         ("Bundles", "GetBundle") => needs(READ),
-        ("Parts", "RunPart" | "GetAvailability" | "AwaitMetadata") => needs(NODE),
+        ("Parts", "RunPart" | "GetAvailability" | "AwaitMetadata" | "StepCut") => needs(NODE),
 
         ("Seasons", method) => seasons(method)?,
         ("Membership", method) => membership(method)?,
@@ -254,8 +254,9 @@ fn backup(method: &str) -> Option<Rule> {
                 .stream()
         }
         "ExportMetadata" => audited!(OPERATE, Cluster, |_: ExportMetadataRequest| String::new()),
+        "TakeCut" => audited!(OPERATE, Cluster, |_: TakeCutRequest| String::new()),
         // Log archiving calls them continuously.
-        "ReadLog" | "RecordBackup" => needs(OPERATE),
+        "ReadLog" | "RecordBackup" | "GetMetadataDigest" => needs(OPERATE),
         _ => return None,
     })
 }

@@ -45,8 +45,13 @@ impl Coordinators {
         })?;
         let closing = closed(self.leaders.node().closing.clone());
         let work = Box::pin(work(Arc::clone(&self.leaders)));
+        let pause = Arc::clone(&self.leaders.node().bundle_pause);
         let task = async move {
             let _slot = slot;
+            let _running = match priority {
+                Priority::Read => None,
+                _ => Some(pause.coordinators.read().await),
+            };
             tokio::select! {
                 result = work => Some(result),
                 () = closing => None,

@@ -112,6 +112,7 @@ impl NodeState {
         resent: bool,
     ) -> Result<pb::RunPartResponse, Problem> {
         let (trip, id) = (wire::trip_id(&request.trip_id)?, bundle::bundle_id(&request.bundle_id)?);
+        let _running = self.bundle_pause.parts.read().await;
         let Some(command) = bundle::part_command(id, &request.command)? else {
             return self.read_part(trip, id, None).await;
         };
@@ -163,6 +164,13 @@ impl Parts for Leaders {
     ) -> Result<Response<pb::GetAvailabilityResponse>, Status> {
         let call = self.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
         respond(self.route_availability(call, request.into_inner()).await)
+    }
+
+    async fn step_cut(
+        &self,
+        request: Request<pb::StepCutRequest>,
+    ) -> Result<Response<pb::StepCutResponse>, Status> {
+        respond(self.node().step_cut(request.into_inner()).await)
     }
 
     async fn await_metadata(

@@ -1,6 +1,8 @@
 //! State shared by the services.
 
+mod catch_up;
 pub mod clock;
+pub(crate) mod conditions;
 pub(crate) mod disk;
 mod leader_cache;
 pub(crate) mod peers;
@@ -10,6 +12,7 @@ mod status;
 pub(crate) mod table;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use actors::clock::Clock;
@@ -47,7 +50,10 @@ pub(crate) struct NodeState {
     pub(crate) faults: Arc<Faults>,
     pub(crate) access: Arc<crate::security::Access>,
     pub(crate) tls: crate::security::NodeTls,
+    pub(crate) bundle_pause: Arc<crate::bundle::pause::BundlePause>,
     pub(crate) started: Instant,
+    /// Set once the node has reached the leaders of its shards.
+    pub(crate) has_caught_up: Arc<AtomicBool>,
     /// Set when the node starts transferring leadership for shutdown.
     pub(crate) draining: watch::Receiver<bool>,
     /// Set when open streams must end.
@@ -65,15 +71,22 @@ impl NodeState {
         tasks.spawn(leader_cache::keep_fresh(self.clone()));
         tasks.spawn(recent_flushes::sample(self.clone()));
         tasks.spawn(disk::watch(self.clone()));
-        if options.audit.interval_s > 0 {
-            let interval = Duration::from_secs(options.audit.interval_s.into());
+        tasks.spawn(conditions::log_changes(self.clone()));
+        tasks.spawn(catch_up::watch(self.clone()));
+        let interval = match options.audit.interval_s {
+            // Only an audit clears a stored alarm.
+            0 if !self.audits.lock().alarms.is_empty() => Duration::from_secs(u32::MAX.into()),
+            seconds => Duration::from_secs(seconds.into()),
+        };
+        if !interval.is_zero() {
             tasks.spawn(periodic::run(self.clone(), interval));
         }
     }
 
-    /// The wall-clock time of the shards.
+    /// The log time of a local shard, because this node's own clock may be wrong.
     pub(crate) fn now(&self) -> Timestamp {
-        Timestamp::from_unix_ms(self.clock.wall_ms())
+        let log_time = (0..self.shards.count()).find_map(|n| self.shards.get(n)?.handle.log_time());
+        log_time.unwrap_or_else(|| Timestamp::from_unix_ms(self.clock.wall_ms()))
     }
 
     /// A client for another node, if its address is known.

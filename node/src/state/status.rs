@@ -25,6 +25,7 @@ impl NodeState {
         !*self.draining.borrow()
             && self.access.can_authenticate()
             && self.history().waits_for().is_none()
+            && self.stall().is_none()
     }
 
     fn is_led(&self, shard: ShardId) -> bool {
@@ -42,6 +43,7 @@ impl NodeState {
         pb::GetTopologyResponse {
             cluster_id: self.cluster_id.to_string(),
             history: self.history().id(),
+            drill: self.history().own().drill,
             shard_count: table.count(),
             nodes: table.routing().endpoints.iter().map(node).collect(),
             shards: match selected {
@@ -55,7 +57,7 @@ impl NodeState {
         let [certificate_expires_at_ms, ca_expires_at_ms] = self.tls.expiries_ms();
         let mut replicas = Vec::new();
         for shard in self.shards.local() {
-            let (counts, metrics) = shard.handle.measure().await.unwrap_or_default();
+            let (counts, metrics) = shard.measure().await.unwrap_or_default();
             let status = shard.replica.status();
             replicas.push(pb::ReplicaStatus {
                 shard: shard.handle.shard().get(),
@@ -75,6 +77,9 @@ impl NodeState {
                 has_live_leader: Some(shard.replica.has_live_leader()),
                 voters: status.voters.into_keys().collect(),
                 catching_up: !shard.is_serving(),
+                log_time_offset_ms: self.log_time_offset_ms(&shard),
+                apply_age_ms: millis(shard.replica.apply_age()),
+                stall: shard.replica.stall().map(|it| it.to_string()).unwrap_or_default(),
                 full_disks: if status.leadership.leads { shard.full_disks() } else { Vec::new() },
             });
         }
@@ -86,7 +91,8 @@ impl NodeState {
             history: self.history().id(),
             node_id: self.id,
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
+            uptime_ms: millis(self.started.elapsed()),
+            clock_offset_ms: self.clock_offset_ms(),
             draining: *self.draining.borrow(),
             replicas,
             log: Some(self.log()),
@@ -131,7 +137,7 @@ impl NodeState {
     pub(crate) async fn reading(&self) -> Reading {
         let (mut shards, mut totals) = (Vec::new(), self.shards.removed_totals());
         for shard in self.shards.local() {
-            if let Some((counts, measures)) = shard.handle.measure().await {
+            if let Some((counts, measures)) = shard.measure().await {
                 totals.add(&counts, &measures, shard.replica.status().snapshots_written);
                 shards.push((shard.handle.shard().get(), counts, measures));
             }
@@ -175,6 +181,11 @@ impl NodeState {
             recent_flushes: recent.flushes,
             recent_flush_us_mean: recent.mean_us,
             recent_flush_us_p99: recent.p99_us,
+            write_age_ms: millis(self.wal.write_age()),
         }
     }
+}
+
+fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }

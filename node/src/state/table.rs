@@ -3,9 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::Arc;
+use std::time::Duration;
 
+use actors::limits::MAX_COMMAND_BYTES;
 use actors::request::{Answer, CommandRequest, Failure};
-use actors::shard::ReadFailure;
+use actors::shard::{Counts, ReadFailure};
+use actors::telemetry::metrics::ShardMetrics;
 use arc_swap::{ArcSwap, ArcSwapOption};
 use parking_lot::Mutex;
 use proto::ids::{ShardId, TripId};
@@ -15,9 +18,13 @@ use raft::ShardLog as _;
 use tokio::sync::watch;
 
 use super::leader_cache::LeaderCache;
+use crate::placement::map::name_nodes;
 use crate::shards::Shard;
 use crate::telemetry::Totals;
 use crate::wire;
+
+/// How long a status report waits for the actor of a stalled replica.
+const STALLED_ACTOR_WAIT: Duration = Duration::from_millis(100);
 
 /// Where the nodes and the replicas are.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -66,9 +73,25 @@ impl Deref for LocalShard {
 impl LocalShard {
     /// Whether the replica is a voter with all the data that it has acknowledged. A learner or a
     /// replica that is being rebuilt may lack whole trips, so it must not serve even stale reads.
+    /// A stalled one falls behind without limit, and may not know the leader.
     pub(crate) fn is_serving(&self) -> bool {
         let is_voter = || self.replica.status().voters.contains_key(&self.node);
-        self.replica.leadership().leads || self.replica.may_vote() && is_voter()
+        self.replica.leadership().leads
+            || self.replica.may_vote() && !self.replica.is_stalled() && is_voter()
+    }
+
+    /// The actor's statistics, unless it has stopped or may not answer.
+    pub(super) async fn measure(&self) -> Option<(Counts, Box<ShardMetrics>)> {
+        let stalled = async {
+            while !self.replica.is_stalled() {
+                tokio::time::sleep(STALLED_ACTOR_WAIT).await;
+            }
+            tokio::time::sleep(STALLED_ACTOR_WAIT).await;
+        };
+        tokio::select! {
+            measured = self.handle.measure() => measured,
+            () = stalled => None,
+        }
     }
 
     pub(super) fn full_disks(&self) -> Vec<u64> {
@@ -335,17 +358,47 @@ impl ShardTable {
         {
             return super::disk::shed_problem(&nodes);
         }
-        match failure {
-            Failure::Stopped if self.get(shard.get()).is_none() => self.not_here(shard),
-            failure => wire::failure_problem(failure, |leader| self.hint(shard, leader)),
+        let problem = wire::failure_problem(failure, |leader| self.hint(shard, leader));
+        match (failure, self.get(shard.get())) {
+            (Failure::Stopped, None) => self.not_here(shard),
+            (Failure::TooLarge, Some(local)) => {
+                let limit = local.replica.max_payload_bytes().min(MAX_COMMAND_BYTES);
+                let message = format!(
+                    "{} of {limit} bytes: half the smallest storage.segment_mib of the shard's \
+                     nodes, and at most 16 MiB",
+                    problem.message
+                );
+                Problem { message, ..problem }
+            }
+            (Failure::Overloaded | Failure::NotLeader { leader: None }, _) => {
+                self.name_stall(shard, problem)
+            }
+            _ => problem,
         }
     }
 
     pub(crate) fn read_problem(&self, shard: ShardId, failure: ReadFailure) -> Problem {
+        let convert = |failure| wire::read_problem(failure, |leader| self.hint(shard, leader));
         match failure {
             ReadFailure::Stopped => self.failure_problem(shard, Failure::Stopped),
-            failure => wire::read_problem(failure, |leader| self.hint(shard, leader)),
+            ReadFailure::NotLeader { .. } => self.name_stall(shard, convert(failure)),
+            failure => convert(failure),
         }
+    }
+
+    /// Replaces the message of an error that is only the consequence of a stall.
+    pub(crate) fn name_stall(&self, shard: ShardId, problem: Problem) -> Problem {
+        let Some(local) = self.get(shard.get()) else { return problem };
+        let own = local.replica.is_stalled().then(|| local.replica.stall()).flatten();
+        let message = match (own, &local.replica.stalled_quorum()[..]) {
+            (Some(stall), _) => format!("node {} is stalled: {stall}", self.0.node),
+            (None, []) => return problem,
+            (None, nodes) => format!(
+                "shard {shard} has no working majority: an fsync hangs on {}",
+                name_nodes(nodes)
+            ),
+        };
+        Problem { message, ..problem }
     }
 
     /// The configured nodes that are not members.

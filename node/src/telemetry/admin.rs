@@ -1,5 +1,7 @@
 //! The admin HTTP server: liveness, readiness and metrics.
 
+use std::sync::atomic::Ordering;
+
 use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -10,30 +12,42 @@ use crate::state::NodeState;
 use crate::telemetry;
 
 /// Routes `/healthz` (liveness), `/readyz` (every shard has a leader), `/readyz/node` (this node
-/// can serve) and `/metrics` (Prometheus text).
+/// can serve), `/readyz/caught-up` (and it has caught up since its start) and `/metrics`.
 pub(crate) fn router(node: NodeState) -> Router {
     Router::new()
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
         .route("/readyz/node", get(node_ready))
+        .route("/readyz/caught-up", get(caught_up))
         .route("/metrics", get(metrics_text))
         .with_state(node)
 }
 
-async fn ready(State(node): State<NodeState>) -> (StatusCode, &'static str) {
-    readiness(node.is_ready(), "not ready: starting, draining, or a shard has no leader\n")
+async fn ready(State(node): State<NodeState>) -> (StatusCode, String) {
+    readiness(&node, node.is_ready(), "not ready: starting, draining, or a shard has no leader\n")
 }
 
-async fn node_ready(State(node): State<NodeState>) -> (StatusCode, &'static str) {
-    readiness(node.can_serve(), "not ready: starting, draining, or not in touch with any leader\n")
+async fn node_ready(State(node): State<NodeState>) -> (StatusCode, String) {
+    readiness(
+        &node,
+        node.can_serve(),
+        "not ready: starting, draining, or not in touch with any leader\n",
+    )
 }
 
-fn readiness(is_ready: bool, otherwise: &'static str) -> (StatusCode, &'static str) {
-    if is_ready {
-        (StatusCode::OK, "ready\n")
-    } else {
-        (StatusCode::SERVICE_UNAVAILABLE, otherwise)
+async fn caught_up(State(node): State<NodeState>) -> (StatusCode, String) {
+    match node.has_caught_up.load(Ordering::Relaxed) {
+        true => node_ready(State(node)).await,
+        false => readiness(&node, false, "not ready: catching up with the leaders\n"),
     }
+}
+
+fn readiness(node: &NodeState, is_ready: bool, otherwise: &str) -> (StatusCode, String) {
+    if is_ready {
+        return (StatusCode::OK, "ready\n".to_owned());
+    }
+    let why = node.stall().map_or(otherwise.to_owned(), |stall| format!("not ready: {stall}\n"));
+    (StatusCode::SERVICE_UNAVAILABLE, why)
 }
 
 /// Collects the metrics from their components at scrape time. Each scrape has its own recorder,

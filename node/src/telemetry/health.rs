@@ -4,6 +4,7 @@ use metrics::{describe_gauge, gauge};
 use proto::pb;
 
 use crate::placement::survey::Survey;
+use crate::state::conditions::largest;
 
 /// Publishes the metrics to the current recorder.
 pub(super) fn publish(status: &pb::GetStatusResponse, survey: &Survey) {
@@ -34,6 +35,22 @@ pub(super) fn publish(status: &pb::GetStatusResponse, survey: &Survey) {
     put("seatgrid_under_replicated_shards", "Shards led here with too few working voters.", short);
     let catching_up = count(&|replica| replica.catching_up);
     put("seatgrid_catching_up_replicas", "Local replicas that cannot vote yet.", catching_up);
+
+    let stalled = count(&|replica| !replica.stall.is_empty());
+    put("seatgrid_stalled_replicas", "Local replicas with an overdue fsync or apply.", stalled);
+    let seconds = |name: &'static str, help: &'static str, ms: i64| {
+        describe_gauge!(name, help);
+        gauge!(name).set(ms as f64 / 1e3);
+    };
+    let age_ms = status.log.unwrap_or_default().write_age_ms.cast_signed();
+    seconds("seatgrid_wal_write_age_seconds", "Age of the oldest unfinished write.", age_ms);
+    let age_ms = largest(status.replicas.iter().map(|it| it.apply_age_ms.cast_signed()));
+    seconds("seatgrid_apply_age_seconds", "Age of the oldest unfinished apply.", age_ms);
+    let help = "This node's clock minus that of the majority.";
+    seconds("seatgrid_clock_offset_seconds", help, status.clock_offset_ms);
+    let offset_ms = largest(status.replicas.iter().map(|it| it.log_time_offset_ms));
+    let help = "Log time minus the clocks, for the local shard that is furthest off.";
+    seconds("seatgrid_log_time_offset_seconds", help, offset_ms);
 
     let metadata = status.metadata.as_ref();
     let factor = metadata.map_or(status.replication_factor, |it| it.replication_factor);

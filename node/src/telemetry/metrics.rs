@@ -83,7 +83,7 @@ impl Reading {
     }
 
     fn audits(&self) {
-        let Outcomes { completed, alarms, passed_at_ms } = &self.audits;
+        let Outcomes { completed, alarms, passed_at_ms, .. } = &self.audits;
         counter!("seatgrid_audits_total").absolute(*completed);
         let hosted = self.status.replicas.iter().map(|replica| &replica.shard);
         for shard in hosted.chain(alarms.keys()) {

@@ -22,8 +22,10 @@ pub(crate) fn cursor(wire: Option<pb::FeedCursor>) -> Cursor {
 }
 
 pub(crate) fn batch(batch: FeedBatch, shard: ShardId, large_layouts: bool) -> pb::ReadFeedResponse {
+    let offsets = Vec::from_iter(batch.changes.iter().map(|one| one.offset));
     let changes = fill_page(batch.changes.into_iter().map(|one| change(one, shard, large_layouts)));
-    let next_offset = changes.last().map_or(batch.next_offset, |last| last.offset + 1);
+    // Offsets are not consecutive across a restore.
+    let next_offset = offsets.get(changes.len()).copied().unwrap_or(batch.next_offset);
     pb::ReadFeedResponse { changes, next_offset, end_offset: batch.end_offset }
 }
 

@@ -21,7 +21,8 @@ pub(crate) fn query(
     };
     let id = trip.clone();
     let read = move |map: &SeatMap, shard| {
-        let plan = map.preview(&update).map_err(|refusal| refusal_problem(&refusal, None, true))?;
+        let plan = raft::runtime::long_running(|| map.preview(&update));
+        let plan = plan.map_err(|refusal| refusal_problem(&refusal, None, true))?;
         Ok(page(map, &id, shard, plan, Pager { next: skip, total: 0, bytes: 0 }))
     };
     Ok(Query { trip, stale: false, read })

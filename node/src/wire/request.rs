@@ -117,6 +117,7 @@ macro_rules! hold_options {
         options.fare_class = $request.fare_class;
         options.cheapest_class = $request.cheapest_class;
         options.override_rules = $request.override_rules;
+        options.after_close = $request.after_close;
         options
     }};
 }

@@ -116,7 +116,12 @@ impl Export {
                 Item::Record(key, value) => (key, value, None),
             };
             bytes += key.len() + value.len();
-            chunk.records.push(pb::BackupRecord { key: key.into(), value: value.into(), part });
+            chunk.records.push(pb::BackupRecord {
+                key: key.into(),
+                value: value.into(),
+                part,
+                continues: false,
+            });
         }
         Ok((!chunk.records.is_empty()).then_some(chunk))
     }

@@ -78,6 +78,8 @@ pub(crate) struct HeartbeatTicker<M: Machine> {
 struct Ticked<M: Machine> {
     replica: Replica<M>,
     check_quorum: CheckQuorum,
+    /// The last tick at which it did not lead.
+    followed_at: Instant,
     timers_paused: bool,
     /// The randomized wait between the end of the granted lease and a campaign, once drawn.
     election_timeout: Option<Duration>,
@@ -143,6 +145,7 @@ impl<M: Machine> HeartbeatTicker<M> {
         replicas.extend(added.take().into_iter().flatten().map(|replica| Ticked {
             replica,
             check_quorum: CheckQuorum::default(),
+            followed_at: Instant::now(),
             timers_paused: false,
             election_timeout: None,
             trigger: None,
@@ -163,10 +166,17 @@ impl<M: Machine> HeartbeatTicker<M> {
 impl<M: Machine> Ticked<M> {
     fn tick(&mut self, tick: &mut Tick<'_>) {
         self.replica.follow_membership();
+        self.replica.check_stall(tick.now - self.followed_at);
         let (leadership, timeout) = (self.replica.leadership(), tick.config.election_timeout_max);
         let may_send =
             self.check_quorum.allows_heartbeats(&self.replica, leadership, timeout, tick.now);
-        let is_fine = if leadership.leads { may_send } else { self.follows(tick.config) };
+        let is_fine = if leadership.leads {
+            may_send
+        } else {
+            self.followed_at = tick.now;
+            // A stalled replica does not campaign.
+            self.follows(tick.config) || self.replica.is_stalled()
+        };
         if is_fine != self.timers_paused {
             self.timers_paused = is_fine;
             self.replica.raft().runtime_config().tick(!is_fine);

@@ -1,5 +1,6 @@
 //! The handle to this node's replica of one Raft group.
 
+pub(crate) mod clocks;
 pub(crate) mod epoch;
 pub(crate) mod membership;
 mod proposals;
@@ -7,6 +8,7 @@ pub(crate) mod recovery;
 pub(crate) mod shard_log;
 pub(crate) mod shards;
 pub(crate) mod split;
+pub(crate) mod stall;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -32,8 +34,9 @@ use crate::group::recovery::RecoveryState;
 use crate::group::shard_log::{Leadership, ShardLog, Stopped};
 use crate::group::shards::GroupShards;
 use crate::log::store::LogStore;
-use crate::machine::{Machine, StateMachine};
+use crate::machine::{Machine, Machines, StateMachine};
 use crate::network::client::{GroupNetwork, Links};
+use crate::network::probe::Sample;
 use crate::network::thrifty_replication::ThriftyQuorum;
 use crate::network::version::BASE_VERSION;
 use crate::snapshot::ShardSnapshots;
@@ -92,6 +95,8 @@ struct Inner {
     /// The term in which a leadership transfer began. Lease reads are disabled in that term.
     handing_over: AtomicU64,
     recovery: RecoveryState,
+    machines: Machines,
+    stall: stall::StallState,
     /// Empty unless this node is one of them.
     initial_voters: BTreeSet<u64>,
     member_links: Mutex<MemberLinks>,
@@ -110,6 +115,7 @@ pub(crate) struct ReplicaParts {
     pub(crate) member_links: MemberLinks,
     pub(crate) shards: Arc<GroupShards>,
     pub(crate) initial_voters: BTreeSet<u64>,
+    pub(crate) machines: Machines,
     pub(crate) may_vote: bool,
     pub(crate) startup_lease: StartupLease,
     pub(crate) supported_version: u32,
@@ -145,6 +151,8 @@ impl<M: Machine> Replica<M> {
             fence: parts.network.fence,
             handing_over: AtomicU64::new(0),
             recovery: RecoveryState::new(parts.may_vote),
+            machines: parts.machines,
+            stall: stall::StallState::default(),
             initial_voters: parts.initial_voters,
             member_links: Mutex::new(parts.member_links),
             heartbeats: HeartbeatState::new(),
@@ -204,6 +212,11 @@ impl<M: Machine> Replica<M> {
 
     pub(crate) fn initial_voters(&self) -> &BTreeSet<u64> {
         &self.inner.initial_voters
+    }
+
+    /// A peer's recent response to a probe.
+    fn sample_of(&self, peer: u64) -> Option<Sample> {
+        self.inner.links.upgrade()?.existing(peer)?.sample()
     }
 
     /// How long a peer may be silent before it is presumed gone.
@@ -288,6 +301,7 @@ impl<M: Machine> Replica<M> {
         let metrics = self.inner.raft.metrics().borrow_watched().clone();
         let role = match (&metrics.running_state, metrics.state) {
             (Err(_), _) | (_, ServerState::Shutdown) => "stopped",
+            _ if self.inner.stall.has_left(metrics.vote.leader_id.term) => "follower",
             (_, ServerState::Leader) => "leader",
             (_, ServerState::Candidate) => "candidate",
             (_, ServerState::Follower) => "follower",
@@ -339,7 +353,10 @@ impl<M: Machine> Replica<M> {
                 matched: matched.copied().flatten().map_or(0, |id| id.index),
                 answers: heard
                     .and_then(|heard| heard.as_ref())
-                    .is_some_and(|heard| now < heard.into_inner() + self.inner.lease),
+                    .is_some_and(|heard| now < heard.into_inner() + self.inner.lease)
+                    && self
+                        .sample_of(node)
+                        .is_none_or(|it| it.write_age() < stall::SUCCESSOR_LIMIT),
             }
         };
         let others = voters.filter(|&node| node != self.inner.node_id);

@@ -9,6 +9,7 @@ use openraft::ServerState;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::{ClientWriteError, ForwardReason};
 
+use super::clocks::QuorumTime;
 use super::shard_log::{Leadership, OnFailure, ProposeError, ShardLog, Stopped};
 use super::{Inner, Replica, is_confirmed};
 use crate::log::range;
@@ -29,11 +30,16 @@ pub(super) struct Proposal {
 }
 
 impl Inner {
+    /// The largest entry that fits into the WAL segments of every member.
+    pub(super) fn max_entry_bytes(&self) -> usize {
+        self.member_links.lock().entry_limits().fold(self.shards.wal.record_limit(), usize::min)
+    }
+
     /// Takes the oldest proposals that fit into one entry.
     fn next_proposals(&self) -> Option<(u64, Vec<Part>, Vec<OnFailure>)> {
         let mut outbox = self.outbox.lock();
         let term = outbox.first()?.term;
-        let (limit, mut bytes) = (self.shards.wal.record_limit().min(MAX_SHARED_BYTES), 0);
+        let (limit, mut bytes) = (self.max_entry_bytes().min(MAX_SHARED_BYTES), 0);
         let fitting = outbox.iter().enumerate().take_while(|&(at, next)| {
             bytes += next.part.payload.len() + PART_OVERHEAD_BYTES;
             // The positions of a shard's commands must differ, so it has one part per entry.
@@ -110,6 +116,9 @@ impl<M: Machine> ShardLog for Replica<M> {
         if !self.shards().contains(&self.shard) {
             return Leadership::default();
         }
+        if self.inner.stall.has_left(term) {
+            return Leadership { term, ..Leadership::default() };
+        }
         let leads = metrics.state == ServerState::Leader
             && metrics.vote.committed
             && metrics.vote.leader_id.node_id == self.inner.node_id
@@ -130,6 +139,18 @@ impl<M: Machine> ShardLog for Replica<M> {
             may_answer: has_lease && caught_up && !handing_over,
             handing_over,
         }
+    }
+
+    fn quorum_time(&self, own_ms: u64) -> QuorumTime {
+        self.read_clocks(own_ms)
+    }
+
+    fn max_payload_bytes(&self) -> usize {
+        self.inner.max_entry_bytes().saturating_sub(PART_OVERHEAD_BYTES)
+    }
+
+    fn is_stalled(&self) -> bool {
+        Self::is_stalled(self)
     }
 
     fn supported_version(&self) -> u32 {

@@ -5,6 +5,8 @@ use std::fmt;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 
+use super::clocks::QuorumTime;
+
 /// Why a proposal was not applied by this leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProposeError {
@@ -88,6 +90,21 @@ pub trait ShardLog: Send + Sync + 'static {
 
     /// Completes when [`ShardLog::leadership`] may have changed since this call.
     fn leadership_moves(&self) -> BoxFuture<'static, ()>;
+
+    /// Compares this node's wall clock, in Unix milliseconds, with those of the other voters.
+    fn quorum_time(&self, _own_ms: u64) -> QuorumTime {
+        QuorumTime::Unsupported
+    }
+
+    /// The largest payload that every member can store.
+    fn max_payload_bytes(&self) -> usize {
+        usize::MAX
+    }
+
+    /// Whether the replica cannot write or apply, so that its proposals may never complete.
+    fn is_stalled(&self) -> bool {
+        false
+    }
 
     /// On the leader, the highest cluster version that every member supports.
     fn supported_version(&self) -> u32 {

@@ -10,6 +10,7 @@ use tokio::sync::oneshot;
 
 use super::Replica;
 use super::shard_log::ShardLog as _;
+use crate::config::GROUP_STATE_BYTES;
 use crate::log::shared::SharedEntry;
 use crate::log::{codec, range};
 use crate::machine::Machine;
@@ -29,6 +30,9 @@ pub enum SplitError {
     /// Another split or a membership change is running.
     #[error("another split or a membership change is running")]
     Busy,
+    /// Every WAL segment begins with the state of all groups, and has no room for another.
+    #[error("the WAL segments are too small for another group; see storage.segment_mib")]
+    SegmentsTooSmall,
 }
 
 /// A split that a leader has proposed.
@@ -129,6 +133,10 @@ impl<M: Machine> Replica<M> {
         }
         if at == self.group() || !self.shards().contains(&at) {
             return Err(SplitError::NoBoundary);
+        }
+        let groups = self.inner.shards.wal.groups().len() + 1;
+        if groups * GROUP_STATE_BYTES > self.inner.max_entry_bytes() {
+            return Err(SplitError::SegmentsTooSmall);
         }
         Ok(*splitting.insert(Proposed { term: leadership.term, at }))
     }

@@ -19,7 +19,7 @@ use crate::log::codec;
 use crate::log::shared::payload_for;
 use crate::mutant::{Mutant, planted};
 use crate::types::{Entry, EntryPayload, LogId, Membership, TypeConfig, Vote};
-use crate::wal::{FlushFailed, GroupId, Op, Wal};
+use crate::wal::{FlushFailed, GroupId, MAX_QUEUED_BYTES, MAX_RECORD_BYTES, Op, Wal};
 
 /// Slots of a group's metadata in the write-ahead log.
 pub(crate) mod slot {
@@ -39,6 +39,8 @@ pub(crate) mod slot {
     pub(crate) const SOLE_VOTER: u8 = 5;
     /// The shards that share the log; see [`crate::log::range`].
     pub(crate) const RANGE: u8 = 6;
+    /// The latest unsafe recovery; see [`crate::log::forced`].
+    pub(crate) const FORCED: u8 = 7;
     /// The index of a restored state, as a little-endian `u64`, and its id. See
     /// [`crate::backup::Seed`].
     pub(crate) const SEED: u8 = 16;
@@ -46,6 +48,13 @@ pub(crate) mod slot {
 
 /// Maximum bytes read for one replication request.
 const MAX_READ_BYTES: usize = 8 << 20;
+
+/// Queued bytes at which an append waits for the disk, because a full WAL queue stops the replica.
+/// The rest of the queue is for the groups that append at the same moment.
+const APPEND_QUEUE_BYTES: usize = MAX_QUEUED_BYTES / 8;
+
+const _: () = assert!(MAX_READ_BYTES + MAX_RECORD_BYTES < proto::limits::MAX_PEER_MESSAGE_BYTES);
+const _: () = assert!(MAX_RECORD_BYTES < APPEND_QUEUE_BYTES);
 
 /// Number of trailing entries searched for the last entry of a previous leader.
 const TAIL_SEARCH_ENTRIES: u64 = 64;
@@ -318,9 +327,16 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let begins = entries.peek().map_or(0, |e| e.log_id.index);
         let fresh = begins > 1 && self.wal.next_index(self.group).is_none_or(|next| next == 0);
         let begin = fresh.then(|| Op::PurgeTo { index: begins - 1 });
-        let entries =
-            entries.map(|e| Op::Entry { index: e.log_id.index, data: codec::encode_entry(&e) });
-        let ops = begin.into_iter().chain(mark).chain(entries).collect();
+        let (mut ops, mut bytes) = (Vec::from_iter(begin.into_iter().chain(mark)), 0);
+        for entry in entries {
+            let data = codec::encode_entry(&entry);
+            while self.wal.queued_bytes() + bytes + data.len() > APPEND_QUEUE_BYTES {
+                self.durable(std::mem::take(&mut ops)).await?;
+                bytes = 0;
+            }
+            bytes += data.len();
+            ops.push(Op::Entry { index: entry.log_id.index, data });
+        }
         let done = move |result: Result<(), _>| {
             callback.io_completed(result.map_err(io::Error::other));
         };

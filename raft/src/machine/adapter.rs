@@ -3,11 +3,13 @@
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use futures::{Stream, StreamExt as _};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::type_config::alias::SnapshotOf;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 
 use super::erased::ErasedMachine;
 use super::snapshots::{GroupSnapshot, OpenSnapshot, last_of};
@@ -40,11 +42,18 @@ pub(crate) struct Machines {
     machines: Arc<[Arc<dyn ErasedMachine>]>,
     pub(super) shards: Arc<GroupShards>,
     pub(super) state: Arc<Mutex<AppliedState>>,
+    /// When the running fork began. The group applies nothing until it ends.
+    forking_since: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Machines {
     pub(super) fn get(&self, shard: u32) -> &dyn ErasedMachine {
         &*self.machines[(shard - self.shards.ids().start) as usize]
+    }
+
+    pub(crate) fn apply_age(&self) -> Duration {
+        let fork = self.forking_since.lock().map_or(Duration::ZERO, |at| at.elapsed());
+        self.shards.ids().map(|shard| self.get(shard).apply_age()).fold(fork, Duration::max)
     }
 
     async fn settle(&self) -> io::Result<()> {
@@ -57,7 +66,7 @@ impl Machines {
 
 /// Adapts the [`Machine`]s of a group and their snapshot stores to openraft.
 pub(crate) struct StateMachine {
-    pub(super) machines: Machines,
+    pub(crate) machines: Machines,
     /// One per shard.
     batches: Vec<Batch>,
 }
@@ -77,7 +86,8 @@ impl StateMachine {
     pub(crate) fn new<M: Machine>(machines: Vec<Arc<M>>, shards: Arc<GroupShards>) -> Self {
         let batches = vec![Batch::default(); machines.len()];
         let machines = machines.into_iter().map(|it| it as Arc<dyn ErasedMachine>).collect();
-        Self { machines: Machines { machines, shards, state: Arc::default() }, batches }
+        let (state, forking_since) = Default::default();
+        Self { machines: Machines { machines, shards, state, forking_since }, batches }
     }
 
     /// Starts from the newest snapshots. `is_loaded` means that the machines have that state.
@@ -162,8 +172,10 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                         if let Some(at) = shared.split_at {
                             let earlier = || self.machines.state.lock().membership.clone();
                             let members = membership.clone().unwrap_or_else(earlier);
+                            *self.machines.forking_since.lock() = Some(Instant::now());
                             Box::pin(self.machines.fork(at, entry.log_id, members.membership()))
                                 .await?;
+                            *self.machines.forking_since.lock() = None;
                         }
                     }
                 }

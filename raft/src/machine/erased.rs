@@ -1,5 +1,7 @@
 //! Erases the machine's type, so that openraft is compiled once for all machines.
 
+use std::time::Duration;
+
 use futures::future::BoxFuture;
 
 use super::{Committed, Machine, MachineFailed};
@@ -10,6 +12,7 @@ type Call<'a, T> = BoxFuture<'a, Result<T, MachineFailed>>;
 /// The object-safe form of [`Machine`].
 pub(super) trait ErasedMachine: Send + Sync {
     fn apply(&self, entries: Vec<Committed>) -> Call<'_, ()>;
+    fn apply_age(&self) -> Duration;
     fn settle(&self) -> Call<'_, ()>;
     fn write_snapshot(&self, writer: SnapshotWriter) -> Call<'_, SnapshotWriter>;
     fn snapshot_done(&self, committed: bool);
@@ -19,6 +22,10 @@ pub(super) trait ErasedMachine: Send + Sync {
 impl<M: Machine> ErasedMachine for M {
     fn apply(&self, entries: Vec<Committed>) -> Call<'_, ()> {
         Box::pin(Machine::apply(self, entries))
+    }
+
+    fn apply_age(&self) -> Duration {
+        Machine::apply_age(self)
     }
 
     fn settle(&self) -> Call<'_, ()> {

@@ -13,6 +13,7 @@ use tracing::info;
 use super::adapter::Machines;
 use super::snapshots::manifest_at;
 use crate::log::codec;
+use crate::log::forced::Forced;
 use crate::log::store::begin_after;
 use crate::mutant::SplitMutant;
 use crate::types::{LogId, Membership};
@@ -34,7 +35,8 @@ impl Machines {
             last.index = 1;
         }
         let ids = self.shards.ids();
-        let ops = begin_after(last, last.leader_id.term + SKIPPED_TERMS, membership);
+        let mut ops = begin_after(last, last.leader_id.term + SKIPPED_TERMS, membership);
+        ops.extend(Forced::inherit(&self.shards.wal, ids.start, last, membership));
         if at <= ids.start || at >= ids.end {
             if SplitMutant::ForksAgainOnReplay.is_planted()
                 && let Some(&split) =

@@ -7,8 +7,9 @@ mod snapshots;
 
 use std::fmt;
 use std::future::Future;
+use std::time::Duration;
 
-pub(crate) use adapter::StateMachine;
+pub(crate) use adapter::{Machines, StateMachine};
 use bytes::Bytes;
 pub(crate) use snapshots::{GroupSnapshot, OpenSnapshot, manifest_at, oldest_manifest};
 
@@ -46,6 +47,11 @@ pub trait Machine: Send + Sync + 'static {
         &self,
         entries: Vec<Committed>,
     ) -> impl Future<Output = Result<(), MachineFailed>> + Send;
+
+    /// How long accepted entries have been waiting without any of them being applied.
+    fn apply_age(&self) -> Duration {
+        Duration::ZERO
+    }
 
     /// Waits until all accepted entries are applied.
     fn settle(&self) -> impl Future<Output = Result<(), MachineFailed>> + Send;

@@ -218,6 +218,7 @@ impl PeerClient {
             end: false,
             heartbeat: self.sends_heartbeats,
             renewals: Vec::new(),
+            probe: false,
         }
     }
 }
@@ -281,7 +282,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
                 session = self.link.open_within(CONNECT_WAIT).await;
             }
             let Some(session) = session else {
-                let why = format!("{} is not connected", self.link.addr());
+                let why = format!("{} is not connected, or its disk hangs", self.link.addr());
                 return Err(unreachable(&LinkError(why)));
             };
             let input = futures::stream::iter(first).chain(input);

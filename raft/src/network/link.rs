@@ -14,14 +14,18 @@ use parking_lot::Mutex;
 use proto::pb;
 use proto::pb::replicate_response::Result as Answer;
 use tokio::sync::{Notify, broadcast, mpsc, watch};
+use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tracing::{debug, info, warn};
 
+use super::links::Links;
+use super::probe::{PROBE_INTERVAL, Probes, Sample};
 use super::round_trip::RoundTripMonitor;
 use super::version::{self, BASE_VERSION, PROTOCOL};
-use super::{Inbound, LINK_QUEUE_FRAMES, Transport};
+use super::{Inbound, LINK_QUEUE_FRAMES, SESSION_QUEUE_FRAMES, Transport};
 use crate::election::fast_failover::Disconnect;
 use crate::election::lease::LeaseGrants;
+use crate::group::stall::HUNG_LIMIT;
 use crate::mutant::{Mutant, planted};
 use crate::wal::GroupId;
 
@@ -32,9 +36,6 @@ const RECONNECT_PAUSE: Duration = Duration::from_millis(20);
 /// Unanswered renewal requests that are remembered. An older one would grant an expired lease.
 const MAX_PENDING_RENEWALS: usize = 16;
 
-/// Answers to one session. Unbounded: it holds at most one per request in flight.
-type Answers = mpsc::UnboundedSender<pb::ReplicateResponse>;
-
 /// The stream to one peer.
 #[derive(Debug)]
 pub struct Link {
@@ -44,6 +45,10 @@ pub struct Link {
     /// Longer round trips cause a warning.
     max_round_trip: Option<Duration>,
     next_session: AtomicU64,
+    /// Provides the envelope of probes.
+    links: Weak<Links>,
+    /// The peer's last reported entry limit, or 0. It still applies while the peer is down.
+    max_entry_bytes: AtomicU64,
     connection: Mutex<Option<Connection>>,
     /// Notified on connect.
     came_up: Notify,
@@ -55,7 +60,8 @@ pub struct Link {
 #[derive(Debug)]
 struct Connection {
     out: mpsc::Sender<pb::ReplicateRequest>,
-    sessions: BTreeMap<u64, Answers>,
+    sessions: BTreeMap<u64, mpsc::Sender<pb::ReplicateResponse>>,
+    probes: Probes,
     /// The peer's supported cluster version. Kept per connection, because the peer may be
     /// downgraded while it is disconnected.
     supported_version: u32,
@@ -83,6 +89,10 @@ struct PendingRenewals {
 }
 
 impl Connection {
+    fn is_hung(&self) -> bool {
+        self.probes.latest().is_some_and(|sample| sample.write_age() >= HUNG_LIMIT)
+    }
+
     /// Records the granted renewals, if `response` answers a renewal request.
     fn record_renewals(&mut self, peer: u64, response: &pb::ReplicateResponse) {
         let is_answered = |it: &mut PendingRenewals| it.session == response.session;
@@ -101,7 +111,7 @@ pub struct Session {
     link: Arc<Link>,
     number: u64,
     out: mpsc::Sender<pb::ReplicateRequest>,
-    answers: mpsc::UnboundedReceiver<pb::ReplicateResponse>,
+    answers: mpsc::Receiver<pb::ReplicateResponse>,
 }
 
 impl Link {
@@ -113,6 +123,7 @@ impl Link {
         max_round_trip: Option<Duration>,
         transport: Arc<dyn Transport>,
         disconnects: broadcast::Sender<Disconnect>,
+        links: Weak<Links>,
     ) -> Arc<Self> {
         let link = Arc::new(Self {
             node_id,
@@ -120,6 +131,8 @@ impl Link {
             addr: watch::Sender::new(addr.to_owned()),
             max_round_trip,
             next_session: AtomicU64::new(1),
+            links,
+            max_entry_bytes: AtomicU64::new(0),
             connection: Mutex::new(None),
             came_up: Notify::new(),
             disconnects,
@@ -140,12 +153,12 @@ impl Link {
         }
     }
 
-    /// Opens a session, or `None` while the peer cannot be reached.
+    /// Opens a session, or `None` while the peer cannot be reached or its disk hangs.
     pub fn open(self: &Arc<Self>) -> Option<Session> {
         let mut connection = self.connection.lock();
-        let connection = connection.as_mut()?;
+        let connection = connection.as_mut().filter(|it| !it.is_hung())?;
         let number = self.next_session.fetch_add(1, Ordering::Relaxed);
-        let (tx, answers) = mpsc::unbounded_channel();
+        let (tx, answers) = mpsc::channel(SESSION_QUEUE_FRAMES);
         connection.sessions.insert(number, tx);
         Some(Session { link: Arc::clone(self), number, out: connection.out.clone(), answers })
     }
@@ -195,11 +208,39 @@ impl Link {
         }
     }
 
+    /// The peer's latest response to a probe, if it is recent.
+    pub(crate) fn sample(&self) -> Option<Sample> {
+        self.connection.lock().as_ref()?.probes.latest()
+    }
+
+    /// The largest entry that the peer can store, if it has reported that.
+    pub(crate) fn max_entry_bytes(&self) -> Option<usize> {
+        usize::try_from(self.max_entry_bytes.load(Ordering::Relaxed)).ok().filter(|&it| it > 0)
+    }
+
+    fn send_probe(&self) {
+        let envelope = self.links.upgrade().map(|links| links.envelope(self.peer, 0));
+        let mut connection = self.connection.lock();
+        let Some(connection) = connection.as_mut() else { return };
+        let session = self.next_session.fetch_add(1, Ordering::Relaxed);
+        let frame = pb::ReplicateRequest {
+            envelope,
+            session,
+            end: true,
+            probe: true,
+            ..Default::default()
+        };
+        if connection.out.try_send(frame).is_ok() {
+            connection.probes.sent(session);
+        }
+    }
+
     fn connected(&self, out: mpsc::Sender<pb::ReplicateRequest>) {
         info!(peer = self.peer, addr = self.addr(), "connected to peer");
         *self.connection.lock() = Some(Connection {
             out,
             sessions: BTreeMap::new(),
+            probes: Probes::default(),
             supported_version: BASE_VERSION,
             round_trips: RoundTripMonitor::default(),
             renews_leases: false,
@@ -226,9 +267,17 @@ impl Link {
             connection.renews_leases = response.renews_leases;
         }
         connection.record_renewals(self.peer, &response);
-        if let Some(session) = connection.sessions.get(&response.session) {
-            // The session may already have been dropped.
-            let _ = session.send(response);
+        connection.probes.received(&response);
+        if let Some(status) = response.status {
+            self.max_entry_bytes.store(status.max_entry_bytes, Ordering::Relaxed);
+            if connection.is_hung() {
+                connection.sessions.clear();
+            }
+        }
+        let number = response.session;
+        // A peer that answers more requests than it was sent ends the session.
+        if connection.sessions.get(&number).is_some_and(|it| it.try_send(response).is_err()) {
+            connection.sessions.remove(&number);
         }
     }
 
@@ -270,12 +319,21 @@ async fn connect(link: &Weak<Link>, addr: &str, transport: &dyn Transport) -> St
             if let Some(link) = link.upgrade() {
                 link.connected(out);
             }
+            // A task of its own, so that a response does not also poll its timer.
+            let mut probing = JoinSet::new();
+            probing.spawn(keep_probing(link.clone()));
             pass_answers(link, inbound).await
         }
         Err(error) => {
             debug!(addr, %error, "peer is unreachable");
             error.0
         }
+    }
+}
+
+async fn keep_probing(link: Weak<Link>) {
+    while link.upgrade().map(|link| link.send_probe()).is_some() {
+        tokio::time::sleep(PROBE_INTERVAL).await;
     }
 }
 

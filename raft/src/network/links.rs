@@ -107,16 +107,19 @@ impl Links {
         futures::future::join_all(calls).await.into_iter().flatten().collect()
     }
 
+    /// The link to `peer`, if a group has that member.
+    pub(crate) fn existing(&self, peer: u64) -> Option<Arc<Link>> {
+        self.peers.lock().links.get(&peer).and_then(Weak::upgrade)
+    }
+
     /// The cluster version that `peer` reported on its current connection, or 1.
     pub(crate) fn supported_version(&self, peer: u64) -> u32 {
-        let link = self.peers.lock().links.get(&peer).and_then(Weak::upgrade);
-        link.map_or(BASE_VERSION, |link| link.supported_version())
+        self.existing(peer).map_or(BASE_VERSION, |link| link.supported_version())
     }
 
     /// Asks `peer` to renew the leases of groups that this node leads.
     pub(crate) fn renew_leases(&self, peer: u64, renewals: Vec<Renewal>) {
-        let link = self.peers.lock().links.get(&peer).and_then(Weak::upgrade);
-        if let Some(link) = link {
+        if let Some(link) = self.existing(peer) {
             link.renew_leases(self.envelope(peer, 0), renewals);
         }
     }
@@ -136,7 +139,7 @@ impl Links {
     }
 
     /// The link to `peer`. A new one dials `fallback` if the address book has no entry.
-    pub(crate) fn link(&self, peer: u64, fallback: &str) -> Arc<Link> {
+    pub(crate) fn link(self: &Arc<Self>, peer: u64, fallback: &str) -> Arc<Link> {
         let mut peers = self.peers.lock();
         if let Some(link) = peers.links.get(&peer).and_then(Weak::upgrade) {
             return link;
@@ -148,6 +151,7 @@ impl Links {
             self.settings.max_round_trip,
             Arc::clone(&self.transport),
             self.disconnects.clone(),
+            Arc::downgrade(self),
         );
         peers.links.retain(|_, link| link.strong_count() > 0);
         peers.links.insert(peer, Arc::downgrade(&link));

@@ -19,6 +19,7 @@ pub(crate) mod match_probe;
 pub mod peer;
 #[cfg(test)]
 mod peer_tests;
+pub(crate) mod probe;
 mod round_trip;
 pub(crate) mod settings;
 mod snapshot_receiver;
@@ -36,6 +37,13 @@ use tokio::sync::mpsc;
 
 /// Capacity of the send queue per peer, in frames.
 pub const LINK_QUEUE_FRAMES: usize = 1_024;
+
+/// Unanswered requests of one session, and their bytes, at which a leader stops sending.
+const SESSION_WINDOW_REQUESTS: usize = 256;
+const SESSION_WINDOW_BYTES: usize = 16 << 20;
+
+/// Capacity of a session's queues on both sides. A held commit index can follow a full window.
+const SESSION_QUEUE_FRAMES: usize = SESSION_WINDOW_REQUESTS + 2;
 
 /// Why a call to a peer failed. Whether it had an effect is unknown.
 #[derive(Clone, Debug)]

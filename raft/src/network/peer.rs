@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::ops::Range;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -14,14 +14,19 @@ use openraft::raft::{StreamAppendError, TransferLeaderRequest, VoteRequest, Vote
 use openraft::type_config::TypeConfigExt as _;
 use parking_lot::{Mutex, RwLock};
 use proto::pb;
+use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
-use tokio_stream::wrappers::{ReceiverStream, UnboundedReceiverStream};
+use tokio_stream::wrappers::ReceiverStream;
 use tracing::error;
 
+use super::probe::WallClock;
 use super::settings::{PeerSettings, check_nodes};
 use super::version::{self, BASE_VERSION, PROTOCOL};
-use super::{Inbound, LINK_QUEUE_FRAMES, LinkError, heartbeat_ack, snapshot_receiver};
+use super::{
+    Inbound, LINK_QUEUE_FRAMES, LinkError, SESSION_QUEUE_FRAMES, heartbeat_ack, snapshot_receiver,
+};
+use crate::config::millis;
 use crate::group::Replica;
 use crate::group::shard_log::Stopped;
 use crate::log::codec;
@@ -45,6 +50,7 @@ pub struct PeerHandler<M: Machine> {
     supported_version: AtomicU32,
     /// When an incompatible peer was last logged.
     incompatible_logged_at: Mutex<Option<Instant>>,
+    pub(crate) wall_clock: OnceLock<WallClock>,
 }
 
 impl<M: Machine> PeerHandler<M> {
@@ -67,6 +73,7 @@ impl<M: Machine> PeerHandler<M> {
             closing,
             supported_version: AtomicU32::new(BASE_VERSION),
             incompatible_logged_at: Mutex::default(),
+            wall_clock: OnceLock::new(),
         })
     }
 
@@ -140,6 +147,20 @@ impl<M: Machine> PeerHandler<M> {
         pb::ReplicateResponse { session: frame.session, renewed, ..Default::default() }
     }
 
+    fn answer_probe(&self, frame: &pb::ReplicateRequest) -> pb::ReplicateResponse {
+        if let Err(error) = self.check(frame.envelope.as_ref()) {
+            return refusal(frame.session, error);
+        }
+        let groups = self.groups.read();
+        let wal = groups.values().next().map(|replica| &replica.group_shards().wal);
+        let status = Some(pb::PeerStatus {
+            wall_clock_ms: self.wall_clock.get().map_or(0, |clock| clock.0()),
+            write_age_ms: wal.map_or(0, |wal| millis(wal.write_age())),
+            max_entry_bytes: wal.map_or(0, |wal| wal.record_limit() as u64),
+        });
+        pb::ReplicateResponse { session: frame.session, status, ..Default::default() }
+    }
+
     fn log_incompatible(&self, peer: u64, error: &LinkError) {
         let mut logged_at = self.incompatible_logged_at.lock();
         if logged_at.is_none_or(|at| at.elapsed() >= INCOMPATIBLE_LOG_INTERVAL) {
@@ -161,6 +182,7 @@ impl<M: Machine> PeerHandler<M> {
             supported_cluster_version: handler.supported_version(),
             election_timeout_ms: handler.settings.election_timeout_ms,
             renews_leases: true,
+            answers_probes: true,
             ..response
         };
         ReceiverStream::new(out).map(add_node_info).boxed()
@@ -182,6 +204,10 @@ impl<M: Machine> PeerHandler<M> {
             };
             let Some(Ok(frame)) = frame else { return };
             let session = frame.session;
+            if frame.probe {
+                // If the receiver is gone, the stream is about to end.
+                let _ = answers.send(self.answer_probe(&frame)).await;
+            }
             if frame.end {
                 sessions.remove(&session);
                 continue;
@@ -209,12 +235,8 @@ impl<M: Machine> PeerHandler<M> {
                     }
                 },
             };
-            let request = read_request(frame).map_err(|error| LinkError(error.to_string()));
-            let admit = |it: AppendRequest| serving.replica.admit_leader(it.vote).map(|()| it);
-            match request.and_then(admit) {
-                // A session whose replica has gone ends by itself.
-                Ok(request) => drop(serving.requests.send(request)),
-                Err(error) => refuse(&answers, session, error).await,
+            if let Err(error) = serving.pass(frame) {
+                refuse(&answers, session, error).await;
             }
         }
     }
@@ -343,7 +365,29 @@ impl<M: Machine> PeerHandler<M> {
 /// A session that is open.
 struct InboundSession<M: Machine> {
     replica: Replica<M>,
-    requests: mpsc::UnboundedSender<AppendRequest>,
+    requests: mpsc::Sender<AppendRequest>,
+}
+
+impl<M: Machine> InboundSession<M> {
+    /// Queues a request for openraft.
+    fn pass(&self, frame: pb::ReplicateRequest) -> Result<(), LinkError> {
+        // The entry may have been proposed before this node joined.
+        let limit = self.replica.group_shards().wal.record_limit();
+        if let Some(bytes) = frame.entries.iter().map(Bytes::len).find(|&bytes| bytes > limit) {
+            return Err(LinkError(format!(
+                "an entry of {bytes} bytes exceeds this node's limit of {limit}; start it with an \
+                 empty data directory and the storage.segment_mib of its peers"
+            )));
+        }
+        let request = read_request(frame).map_err(|error| LinkError(error.to_string()))?;
+        self.replica.admit_leader(request.vote)?;
+        match self.requests.try_send(request) {
+            // Leaders of earlier releases have no window.
+            Err(TrySendError::Full(_)) => Err(LinkError("too many entries await the disk".into())),
+            // A session whose replica has gone ends by itself.
+            Ok(()) | Err(TrySendError::Closed(_)) => Ok(()),
+        }
+    }
 }
 
 async fn refuse(answers: &mpsc::Sender<pb::ReplicateResponse>, session: u64, error: LinkError) {
@@ -363,12 +407,11 @@ fn start_session<M: Machine>(
     session: u64,
     heartbeat: Option<Vote>,
     answers: mpsc::Sender<pb::ReplicateResponse>,
-) -> mpsc::UnboundedSender<AppendRequest> {
-    // Unbounded: it grows while this replica's disk stalls and the leader keeps sending.
-    let (requests, stream) = mpsc::unbounded_channel();
+) -> mpsc::Sender<AppendRequest> {
+    let (requests, stream) = mpsc::channel(SESSION_QUEUE_FRAMES);
     tokio::spawn(async move {
         let (received_at, granted_at) = (TypeConfig::now(), Instant::now());
-        let results = replica.raft().stream_append(UnboundedReceiverStream::new(stream));
+        let results = replica.raft().stream_append(ReceiverStream::new(stream));
         let mut results = std::pin::pin!(results);
         loop {
             let result = match heartbeat {

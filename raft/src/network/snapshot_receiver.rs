@@ -2,6 +2,7 @@
 
 use futures::StreamExt as _;
 use proto::pb;
+use proto::pb::install_snapshot_request::Part;
 
 use super::{Inbound, LinkError};
 use crate::group::Replica;
@@ -52,10 +53,20 @@ async fn receive_records(
     writer: &mut SnapshotWriter,
     failed: impl Fn(SnapshotError) -> LinkError,
 ) -> Result<(), LinkError> {
+    let mut fragments = Vec::new();
     while let Some(part) = parts.next().await.transpose()? {
-        let Some(pb::install_snapshot_request::Part::Records(records)) = part.part else {
-            return Err(LinkError("expected snapshot records".into()));
+        let mut records = match part.part {
+            Some(Part::Records(records)) => records,
+            Some(Part::Fragment(bytes)) => {
+                fragments.push(bytes);
+                continue;
+            }
+            _ => return Err(LinkError("expected snapshot records".into())),
         };
+        if let Some(first) = records.records.first_mut().filter(|_| !fragments.is_empty()) {
+            fragments.push(first.value.clone());
+            first.value = std::mem::take(&mut fragments).concat().into();
+        }
         for record in &records.records {
             let put = match record.part {
                 Some(number) => writer.put_parts(&[(number, &record.value)]),
@@ -68,4 +79,41 @@ async fn receive_records(
         }
     }
     Err(LinkError("the snapshot stream ended early".into()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use prost::Message as _;
+    use proto::limits::MAX_PEER_MESSAGE_BYTES;
+    use tokio_stream::wrappers::ReceiverStream;
+
+    use super::*;
+    use crate::network::snapshot_sender::send_snapshot;
+    use crate::snapshot::SnapshotStore;
+
+    #[tokio::test]
+    async fn a_record_that_exceeds_a_message_is_sent_in_fragments() {
+        let dir = tempfile::tempdir().unwrap();
+        let (store, _) = SnapshotStore::open(dir.path()).unwrap();
+        let [from, to] = [0, 1].map(|shard| store.shard(shard, |_| true).unwrap());
+        let large = b"0123456".repeat(MAX_PEER_MESSAGE_BYTES / 7 + 1);
+        let records = [(b"a", &b"before"[..]), (b"b", &large), (b"c", b"after")];
+        let mut writer = from.begin().await.unwrap();
+        records.iter().for_each(|(key, value)| writer.put(*key, value).unwrap());
+        let views = vec![writer.commit(Manifest::default()).await.unwrap()];
+
+        let snapshot = GroupSnapshot { range: range::of(0..1), views };
+        let (sent, _pins) =
+            send_snapshot(pb::Envelope::default(), Vote::new(1, 1), snapshot, Arc::default());
+        let parts = ReceiverStream::new(sent).skip(1);
+        let parts = parts.inspect(|part| assert!(part.encoded_len() < MAX_PEER_MESSAGE_BYTES));
+        let (mut parts, mut writer) = (parts.map(Ok).boxed(), to.begin().await.unwrap());
+        receive_records(&mut parts, &mut writer, |e| LinkError(e.to_string())).await.unwrap();
+        writer.commit(Manifest::default()).await.unwrap();
+        for (key, value) in records {
+            assert!(to.get(key).unwrap().unwrap().0 == value);
+        }
+    }
 }

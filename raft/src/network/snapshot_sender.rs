@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use prost::Message as _;
-use proto::limits::MAX_DECODED_LIST_BYTES;
+use proto::limits::{MAX_DECODED_LIST_BYTES, MAX_WHOLE_RECORD_BYTES, RECORD_FRAGMENT_BYTES};
 use proto::pb;
 use proto::pb::install_snapshot_request::Part;
 use tokio::sync::mpsc;
@@ -46,7 +46,8 @@ pub(super) fn send_snapshot(
     let header = Part::Header(header(envelope, vote, &snapshot));
     let pins = Vec::from_iter(snapshot.views.into_iter().map(SnapshotView::pin));
     let shards = pins.iter().rev().map(|pin| pin.view().records()).collect();
-    let (mut all, renewed) = (std::iter::once(header).chain(Parts { shards }), pins.clone());
+    let (mut all, renewed) =
+        (std::iter::once(header).chain(Parts { shards, oversized: None }), pins.clone());
     tokio::spawn(async move {
         while let Ok((Some(part), rest)) = runtime::blocking(move || (all.next(), all)).await {
             all = rest;
@@ -72,6 +73,8 @@ pub(super) fn send_snapshot(
 struct Parts {
     /// The shards that remain, in reverse order.
     shards: Vec<ViewIter>,
+    /// The rest of a record that is sent in fragments.
+    oversized: Option<pb::SnapshotRecord>,
 }
 
 impl Iterator for Parts {
@@ -80,10 +83,19 @@ impl Iterator for Parts {
     fn next(&mut self) -> Option<Part> {
         let records = self.shards.last_mut()?;
         let (mut part, mut bytes) = (pb::SnapshotRecords::default(), 0);
+        let is_long = |rest: &&mut pb::SnapshotRecord| rest.value.len() > RECORD_FRAGMENT_BYTES;
+        if let Some(rest) = self.oversized.as_mut().filter(is_long) {
+            return Some(Part::Fragment(rest.value.split_to(RECORD_FRAGMENT_BYTES)));
+        }
+        part.records.extend(self.oversized.take());
         while bytes < SNAPSHOT_PART_BYTES {
             match records.next() {
                 Some(Ok(item)) => {
                     let record = to_wire(item);
+                    if record.value.len() > MAX_WHOLE_RECORD_BYTES {
+                        self.oversized = Some(record);
+                        break;
+                    }
                     bytes += RECORD_BYTES + record.key.len() + record.value.len();
                     part.records.push(record);
                 }

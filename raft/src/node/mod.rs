@@ -24,6 +24,7 @@ use crate::machine::Machine;
 use crate::network::Transport;
 use crate::network::client::Links;
 use crate::network::peer::PeerHandler;
+use crate::network::probe::WallClock;
 use crate::network::settings::PeerSettings;
 use crate::snapshot::{MemSnapshots, ShardSnapshots, SnapshotError, SnapshotStore};
 use crate::wal::{Drive, FlushFailed, GroupId, Options, QUARANTINED, Recovery, Wal, WalError};
@@ -227,6 +228,13 @@ impl<M: Machine> RaftNode<M> {
     #[must_use]
     pub fn with_supported_version(self, version: u32) -> Self {
         self.handler.set_supported_version(version);
+        self
+    }
+
+    /// Reports this wall clock, in Unix milliseconds, to the peers; see [`crate::QuorumTime`].
+    #[must_use]
+    pub fn with_wall_clock(self, now_ms: impl Fn() -> u64 + Send + Sync + 'static) -> Self {
+        self.handler.wall_clock.get_or_init(|| WallClock(Arc::new(now_ms)));
         self
     }
 

@@ -147,6 +147,7 @@ impl<M: Machine> RaftNode<M> {
             member_links: self.connect(&initial_voters),
             shards,
             initial_voters,
+            machines: state_machine.machines.clone(),
             may_vote,
             startup_lease,
             supported_version: self.handler.supported_version(),

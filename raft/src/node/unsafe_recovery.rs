@@ -16,16 +16,13 @@ use proto::pb::GroupRange;
 use super::{OpenError, RaftNode};
 use crate::group::epoch::{epoch_of, first_term_of};
 use crate::group::recovery::RecoveryMarker;
+use crate::log::forced::{self, Forced};
 use crate::log::store::{LogStore, slot};
 use crate::log::{codec, range};
 use crate::machine::{Machine, oldest_manifest};
 use crate::snapshot::ShardSnapshots;
-use crate::types::{Entry, EntryPayload, LogId, Membership, Vote, log_id};
+use crate::types::{LogId, Membership, log_id};
 use crate::wal::{GroupId, Op};
-
-/// Set in the leader id of a forced entry. The id then differs from that of every entry that a
-/// leader wrote, while the survivors' logs keep their order.
-const FORCED_NODE_BIT: u64 = 1 << 63;
 
 /// The operator's choice for one group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -135,7 +132,7 @@ impl<M: Machine> RaftNode<M> {
         let (epoch, id, mut ops) = match (plan.action, &plan.stored) {
             (RecoveryAction::Force, Some((last, _))) => {
                 let (leader, index) = (last.leader_id, last.index);
-                let id = log_id(leader.term, leader.node_id | FORCED_NODE_BIT, index + 1);
+                let id = forced::id_after(*last);
                 let is_behind = log.last_log_id().map_err(|e| unreadable(group, &e))? < Some(*last);
                 // A crash came between installing a snapshot and purging the log.
                 let purge = [
@@ -156,8 +153,6 @@ impl<M: Machine> RaftNode<M> {
             (RecoveryAction::Discard, _) => return marker.remove_blocking(snapshots),
             _ => return Ok(()),
         };
-        let payload = EntryPayload::Membership(plan.new_membership());
-        let vote = codec::encode_vote(&Vote::new(first_term_of(epoch), 0));
         let is_new = plan.action == RecoveryAction::Recreate;
         ops.extend(range::write(
             &self.wal,
@@ -165,12 +160,10 @@ impl<M: Machine> RaftNode<M> {
         ));
         // The entry goes last, because a plan that finds it has nothing left to do.
         ops.extend([
-            Op::Meta { slot: slot::VOTE, data: vote },
+            Forced::record(&self.wal, group, epoch, &plan.voters - &plan.new_voters),
+            forced::first_vote(epoch),
             RecoveryMarker::intact(),
-            Op::Entry {
-                index: id.index,
-                data: codec::encode_entry(&Entry { log_id: id, payload }),
-            },
+            forced::membership_entry(id, plan.new_membership()),
         ]);
         Ok(self.wal.submit_wait(group, ops)?)
     }

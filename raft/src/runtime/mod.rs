@@ -10,12 +10,14 @@ mod watch;
 use std::cell::RefCell;
 use std::convert::Infallible;
 use std::future::Future;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use openraft::impls::TokioRuntime;
 use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _, TryRng};
+use tokio::runtime::{Builder, Handle, RuntimeFlavor};
 
 #[allow(deprecated)]
 pub use crate::deprecated::Chance;
@@ -66,7 +68,23 @@ pub async fn blocking<T: Send + 'static>(
         LOW_PRIORITY.with(|()| ());
         work()
     };
-    tokio::task::spawn_blocking(work).await
+    // After `long_running`, any blocking thread of the runtime can become a worker, and a thread
+    // cannot raise its priority again.
+    static POOL: LazyLock<Option<tokio::runtime::Runtime>> =
+        LazyLock::new(|| Builder::new_current_thread().thread_name("storage").build().ok());
+    match POOL.as_ref().filter(|_| has_workers()) {
+        Some(pool) => pool.spawn_blocking(work).await,
+        None => tokio::task::spawn_blocking(work).await,
+    }
+}
+
+/// Runs work that occupies this thread for long, while another thread takes over its tasks.
+pub fn long_running<T>(work: impl FnOnce() -> T) -> T {
+    if has_workers() { tokio::task::block_in_place(work) } else { work() }
+}
+
+fn has_workers() -> bool {
+    Handle::try_current().is_ok_and(|it| it.runtime_flavor() == RuntimeFlavor::MultiThread)
 }
 
 /// A random number generator that is seeded in simulation mode and system-backed otherwise.

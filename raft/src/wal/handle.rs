@@ -22,6 +22,7 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
+use std::time::Duration;
 use tokio::runtime::Runtime;
 
 /// A write-ahead log shared by many groups. Dropping the last clone closes it.
@@ -253,6 +254,12 @@ impl Wal {
     /// submits fail with [`Refusal::Busy`](super::Refusal::Busy).
     pub fn queued_bytes(&self) -> usize {
         self.inner.shared.queued_bytes()
+    }
+
+    /// The age of the oldest write that is not durable yet; zero if there is none.
+    pub fn write_age(&self) -> Duration {
+        let state = self.inner.shared.state.lock();
+        state.flushing_since.or(state.queued_at).map_or(Duration::ZERO, |at| at.elapsed())
     }
 
     /// Largest payload of an entry or value in this log.

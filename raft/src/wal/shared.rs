@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 /// A callback that runs once when the log fails.
 pub(super) type OnFailure = Box<dyn FnOnce(Arc<WalError>) + Send>;
@@ -54,6 +55,10 @@ pub(super) struct State {
     /// The segments that hold records.
     pub(super) segments: BTreeMap<u64, Arc<Segment>>,
     pub(super) queue: Vec<Submission>,
+    /// When the oldest submission in the queue arrived.
+    pub(super) queued_at: Option<Instant>,
+    /// The same for those that are being flushed.
+    pub(super) flushing_since: Option<Instant>,
     /// The error that permanently stopped the log, if any.
     pub(super) failure: Option<Arc<WalError>>,
     pub(super) on_failure: Vec<OnFailure>,
@@ -78,6 +83,8 @@ impl Shared {
             index,
             segments: segments.iter().map(|segment| (segment.sequence, segment.clone())).collect(),
             queue: Vec::new(),
+            queued_at: None,
+            flushing_since: None,
             failure: None,
             on_failure: Vec::new(),
             closing: false,
@@ -140,6 +147,7 @@ impl Shared {
             true => (Box::new(|_| {}), Some(done)),
             false => (done, None),
         };
+        state.queued_at.get_or_insert_with(Instant::now);
         state.queue.push(Submission { group, work, first_serial, bytes, done });
         // The writer can be asleep only if the queue was empty.
         let (wakes, hosted, parked) = (state.queue.len() == 1, state.hosted, state.parked);

@@ -98,6 +98,7 @@ impl Writer {
     pub(super) fn step(&mut self) -> bool {
         let mut state = self.shared.state.lock();
         let queue = std::mem::take(&mut state.queue);
+        state.flushing_since = state.queued_at.take();
         let failure = state.failure.clone();
         drop(state);
         if queue.is_empty() {
@@ -106,17 +107,12 @@ impl Writer {
         let mut queue = queue.into_iter();
         if let Some(failure) = failure {
             self.fail_pending(&failure, queue);
-            return true;
-        }
-        while let Some(submission) = queue.next() {
-            if let Err(error) = self.put(submission) {
-                self.stop(error, queue);
-                return true;
-            }
-        }
-        if let Err(error) = guarded(|| self.flush()) {
+        } else if let Err(error) =
+            queue.try_for_each(|it| self.put(it)).and_then(|()| guarded(|| self.flush()))
+        {
             self.stop(error, queue);
         }
+        self.shared.state.lock().flushing_since = None;
         true
     }
 

@@ -49,7 +49,7 @@ pub(super) fn check(
     }
     check_ttl(map, request.ttl_ms)?;
     let terms = &map.terms;
-    if is_closed(map, at, request.legs, request.options.after_departure) {
+    if is_closed(map, at, request.legs, request.options) {
         return Err(Refusal::SaleClosed);
     }
     if terms.sale_opens_at > at {
@@ -68,10 +68,10 @@ pub(super) fn check(
 
 /// Whether the sale of a ride has ended for good.
 #[inline]
-pub(super) fn is_closed(map: &SeatMap, at: Timestamp, legs: Legs, after_departure: bool) -> bool {
-    map.closed
+pub(super) fn is_closed(map: &SeatMap, at: Timestamp, legs: Legs, options: &HoldOptions) -> bool {
+    map.closed && (map.cancelled || !options.after_close)
         || map.terms.sale_closes_at <= at
-        || map.policy.close_at_departure && !after_departure && has_departed(map, at, legs)
+        || map.policy.close_at_departure && !options.after_departure && has_departed(map, at, legs)
 }
 
 /// Refuses another hold, booking or block on a trip that has [`MAX_RECORDS`].
@@ -182,5 +182,6 @@ pub(super) fn kept_options(request: &GrantRequest<'_>, class: Option<String>) ->
         options.fare_class = class;
     }
     (options.cheapest_class, options.override_rules, options.split_seats) = (false, false, false);
+    options.after_close = false;
     options
 }

@@ -41,6 +41,7 @@ mod sales;
 mod seating;
 mod segments;
 mod selection;
+mod set_time_back;
 mod shortage;
 mod split_ride;
 mod status;

@@ -4,7 +4,7 @@ use proto::ids::{SeatNo, Timestamp, ZoneNo};
 
 use super::channel::Access;
 use super::grant;
-use crate::seat_map::model::Refusal;
+use crate::seat_map::model::{HoldOptions, Refusal};
 use crate::seat_map::state::SeatMap;
 
 /// The places that one seller can hold from the first stop to the last.
@@ -36,7 +36,7 @@ impl SeatMap {
         Ok(WholeTripAvailability {
             unavailable,
             by_zone: zones.map(|zone| access.available(zone, legs)).collect(),
-            is_closed: grant::is_closed(self, at, legs, false),
+            is_closed: grant::is_closed(self, at, legs, HoldOptions::NONE),
         })
     }
 }

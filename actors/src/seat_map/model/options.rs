@@ -49,6 +49,9 @@ pub struct HoldOptions {
     /// Set by the seat map for a segment of a split booking.
     #[prost(message, optional, boxed, tag = "10")]
     pub(crate) split: Option<Box<Split>>,
+    /// Grants the hold after `CloseSales`, unless the trip is cancelled. It is not kept.
+    #[prost(bool, tag = "11")]
+    pub after_close: bool,
 }
 
 impl HoldOptions {
@@ -63,6 +66,7 @@ impl HoldOptions {
         split_seats: false,
         bundle: None,
         split: None,
+        after_close: false,
     };
 
     /// Whether no field is set.
@@ -79,6 +83,7 @@ impl HoldOptions {
             split_seats,
             bundle,
             split,
+            after_close,
         } = self;
         fare_class.is_empty()
             && reference.is_empty()
@@ -87,6 +92,7 @@ impl HoldOptions {
             && !(*after_departure || *cheapest_class || *override_rules || *split_seats)
             && bundle.is_none()
             && split.is_none()
+            && !*after_close
     }
 
     /// Whether it names a fare class or asks for the cheapest.
@@ -113,9 +119,12 @@ impl HoldOptions {
             split_seats,
             bundle,
             split: _,
+            after_close,
         } = self;
         let has_flag = *after_departure || *override_rules || *split_seats;
-        if has_flag || self.wants_class() || bundle.is_some() {
+        if *after_close {
+            ClusterVersion::V5
+        } else if has_flag || self.wants_class() || bundle.is_some() {
             ClusterVersion::V4
         } else if channel.is_empty() && *entitlements == 0 {
             ClusterVersion::V2

@@ -16,8 +16,10 @@ impl ClusterVersion {
     pub const V3: Self = Self(3);
     /// Stop identity, consent to losses in updates, bounded apply and self-contained changes.
     pub const V4: Self = Self(4);
+    /// Holds after a sale was closed.
+    pub const V5: Self = Self(5);
     /// The highest version that this build supports.
-    pub const LATEST: Self = Self::V4;
+    pub const LATEST: Self = Self::V5;
 
     /// Returns `None` if this build does not support the version.
     pub fn new(number: u32) -> Option<Self> {

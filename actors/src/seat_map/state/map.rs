@@ -176,6 +176,11 @@ impl SeatMap {
         self.settings.version >= ClusterVersion::V4
     }
 
+    /// The number of live holds, bookings and blocks.
+    pub(crate) fn record_count(&self) -> usize {
+        self.registry.record_count()
+    }
+
     /// The current layout.
     #[inline]
     pub fn layout(&self) -> &Layout {

@@ -126,6 +126,12 @@ impl Waitlist {
         self.wake_at.is_some_and(|wake_at| wake_at <= at)
     }
 
+    /// Moves later times back to `to`, and schedules a scan of every entry.
+    pub(crate) fn set_time_back(&mut self, to: Timestamp) {
+        self.entries.iter_mut().for_each(|entry| entry.joined_at = entry.joined_at.min(to));
+        (self.demand, self.wake_at) = (None, Some(to.plus_ms(1)));
+    }
+
     pub(crate) fn mark_scanned(&mut self) {
         self.needs_scan = false;
         if let Some(demand) = &mut self.demand {

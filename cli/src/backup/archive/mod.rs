@@ -3,6 +3,7 @@
 //! The archive is the only state, so the command resumes after a crash. It reads committed entries
 //! by index, so leader changes do not affect it.
 
+mod metadata;
 mod progress;
 mod shard;
 
@@ -19,6 +20,7 @@ use serde::Serialize;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
+use self::metadata::MetadataArchiver;
 use self::progress::Reporter;
 use self::shard::{ShardArchiver, Work};
 use super::cluster::Cluster;
@@ -122,7 +124,9 @@ async fn archive_history(
         shards: vec![pb::ArchivedRange::default(); source.shards as usize],
         time_ms: 0,
     });
-    let mut archiver = Archiver { context, archive: &archive, shards, ends: Vec::new(), progress };
+    let metadata = MetadataArchiver::new(client, &archive);
+    let mut archiver =
+        Archiver { context, archive: &archive, shards, metadata, ends: Vec::new(), progress };
     let mut reporter = Reporter::new(cluster, reports, context.output);
     archiver.publish();
     if !keep_log.is_zero() {
@@ -161,6 +165,7 @@ struct Archiver<'a> {
     context: &'a Context,
     archive: &'a Archive,
     shards: Vec<ShardArchiver<'a>>,
+    metadata: MetadataArchiver<'a>,
     /// The last indexes that this process has recorded in the archive.
     ends: Vec<u64>,
     progress: watch::Sender<pb::ArchiveProgress>,
@@ -208,6 +213,10 @@ impl Archiver<'_> {
             && let Err(error) = self.record_end().await
         {
             round.errors.push(error.into());
+        }
+        // After the shards, so that the copy is at least as new as their entries.
+        if round.has_progress {
+            round.errors.extend(self.metadata.catch_up(self.context.output).await.err());
         }
         self.publish();
         let report = self.take_report();

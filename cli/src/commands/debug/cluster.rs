@@ -70,15 +70,15 @@ fn topology(topology: &pb::GetTopologyResponse) -> Value {
 fn status(status: &pb::GetStatusResponse) -> Value {
     let mut value = pick!(status; node_id version history uptime_ms draining resident_bytes
         wall_clock_ms replication_factor non_members certificate_expires_at_ms ca_expires_at_ms
-        last_backup_at_ms last_archive_at_ms archive_needs_backup);
+        last_backup_at_ms last_archive_at_ms archive_needs_backup clock_offset_ms);
     let replicas = status.replicas.iter().map(|it| {
         pick!(it; shard role leader term last_log_index applied_index snapshot_index purged_index
             trips active_trips live_holds fenced_trips cluster_version has_live_leader voters
-            catching_up full_disks)
+            catching_up full_disks log_time_offset_ms apply_age_ms stall)
     });
     let log = status.log.map(|it| {
         pick!(it; flushes appended_bytes segments flush_us_mean flush_us_max recent_flushes
-            recent_flush_us_mean recent_flush_us_p99)
+            recent_flush_us_mean recent_flush_us_p99 write_age_ms)
     });
     let disk = status.disk.map(|it| pick!(it; total_bytes available_bytes reserve_bytes low full));
     let metadata = status.metadata.as_ref().map(|it| pick!(it; leader voters catching_up revision));

@@ -89,7 +89,10 @@ impl Tail {
         while self.remaining > 0
             && !self.has_caught_up(|shard| feed.offsets().get(&ShardId::new(shard)).copied())
         {
-            self.print(&feed.next().await?)?;
+            // The offsets also move without a change, for example past those that a restore skips.
+            if let Ok(batch) = tokio::time::timeout(PROGRESS_INTERVAL, feed.next()).await {
+                self.print(&batch?)?;
+            }
         }
         Ok(())
     }

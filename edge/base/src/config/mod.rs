@@ -51,6 +51,8 @@ pub struct Config {
     pub cluster: ClusterAccess,
     /// Serves the inventory API without the shop.
     pub gateway_only: bool,
+    /// Accepts a cluster that was restored for a drill. The database must be a copy.
+    pub drill: bool,
     #[doc(hidden)]
     pub tls: Option<Tls>,
     public_url: Option<String>,
@@ -112,6 +114,7 @@ impl Default for Config {
             endpoints: Vec::new(),
             cluster: ClusterAccess::default(),
             gateway_only: false,
+            drill: false,
             tls: None,
             public_url: None,
             time_zone: "UTC".into(),

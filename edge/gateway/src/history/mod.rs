@@ -11,8 +11,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
-use base::cluster::Gate;
-use base::error::Result;
+use base::cluster::{Gate, REFUSED_DRILL};
+use base::error::{Code, Result};
 use base::ids;
 use base::store::{Store, row, sql};
 use base::time::Time;
@@ -89,15 +89,26 @@ pub async fn refresh(app: &App) -> Result<()> {
     let stored = Stored::read(&app.store).await?;
     let known = stored.history.cast_unsigned();
     // Readiness reports an unreachable cluster.
-    let reported = timeout(CLUSTER_TIMEOUT, Box::pin(app.cluster.client.history())).await;
-    let reported = reported.ok().and_then(Result::ok).unwrap_or(known);
-    if reported > known {
+    let reported = timeout(CLUSTER_TIMEOUT, read(app)).await;
+    let (reported, is_usable) = reported.ok().and_then(Result::ok).unwrap_or((known, true));
+    if reported > known && is_usable {
         begin(app, &stored, reported, "the cluster has a new history").await?;
     } else if stored.heartbeat < app.history.heartbeat() {
         begin(app, &stored, known, "the database was restored").await?;
     }
     app.history.heartbeat.store(stored.heartbeat, Ordering::SeqCst);
-    load(app, (reported < known).then_some(reported)).await
+    load(app, (reported < known || reported > known && !is_usable).then_some(reported)).await
+}
+
+/// The cluster's history id, and whether this edge may store it.
+async fn read(app: &App) -> Result<(u64, bool)> {
+    let view = Box::pin(app.cluster.client.newest_topology()).await?;
+    Ok((view.history, !view.drill || app.config.drill))
+}
+
+async fn read_usable(app: &App) -> Result<u64> {
+    let (history, is_usable) = read(app).await?;
+    is_usable.then_some(history).ok_or_else(|| Code::CONFLICT.error(REFUSED_DRILL))
 }
 
 /// Begins a reconciliation with the cluster's present history, even if that is an older one.
@@ -105,7 +116,7 @@ pub async fn refresh(app: &App) -> Result<()> {
 pub async fn accept(app: &App) -> Result<()> {
     let _refreshing = app.history.refreshing.lock().await;
     let stored = Stored::read(&app.store).await?;
-    let history = Box::pin(app.cluster.client.history()).await?;
+    let history = read_usable(app).await?;
     begin(app, &stored, history, "an operator has reported a restore").await?;
     load(app, None).await
 }
@@ -114,7 +125,7 @@ pub async fn accept(app: &App) -> Result<()> {
 #[base::boxed]
 pub async fn preview(app: &App) -> Result<Option<String>> {
     let known = Stored::read(&app.store).await?.history.cast_unsigned();
-    let reported = Box::pin(app.cluster.client.history()).await?;
+    let reported = read_usable(app).await?;
     let age = if reported > known { "a new" } else { "an older" };
     Ok((reported != known).then(|| {
         format!(

@@ -119,6 +119,7 @@ impl HoldRequest {
                     reference: self.reference.unwrap_or_default(),
                     channel: self.channel.unwrap_or_default(),
                     after_departure: self.after_departure,
+                    after_close: false,
                     fare_class: self.fare_class.unwrap_or_default(),
                     cheapest_class: self.cheapest_class,
                     override_rules: self.override_rules,

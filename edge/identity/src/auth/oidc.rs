@@ -20,6 +20,9 @@ use crate::accounts::users;
 /// Invalid tokens need no account, so each reason for refusing them is logged only this often.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
+const UNREADABLE: &str = "it is malformed, or alg is none of RS256, RS384, RS512, PS256, PS384, \
+    PS512, ES256, ES384 and EdDSA";
+
 pub(super) struct Oidc {
     config: config::Oidc,
     store: Store,
@@ -59,10 +62,16 @@ impl Oidc {
         Ok(Self { config: config.clone(), store: store.clone(), keys, logged_at: Mutex::default() })
     }
 
-    /// `None` for a token that is malformed or the edge's own.
+    /// `None` for a token that is not a JWT or is the edge's own.
     pub(super) async fn verify(&self, token: &str) -> Result<Option<Principal>> {
         // The unverified issuer only selects the verifier.
-        let Ok(unverified) = dangerous::insecure_decode::<Value>(token) else { return Ok(None) };
+        let Ok(unverified) = dangerous::insecure_decode::<Value>(token) else {
+            // An unknown algorithm makes the whole header unreadable.
+            return match token.split('.').count() {
+                3 => Err(self.refuse(UNREADABLE)),
+                _ => Ok(None),
+            };
+        };
         match unverified.claims["iss"].as_str() {
             Some(issuer) if issuer == self.config.issuer => {}
             Some(signing::ISSUER) => return Ok(None),

@@ -312,6 +312,11 @@ impl<'a, T: Trips> Bundle<'a, T> {
             Err(why) if !is_refusal(&why) => return Err(unknown(why)),
             lead => results.push((self.lead_trip.clone(), lead)),
         }
+        results.extend(self.lost_lead.clone().map(|why| (self.lead_trip.clone(), Err(why))));
+        // A trip that is gone may have been archived after its ride.
+        if let Some(lost) = first_error(&results, |why| why.code() != Code::TripNotFound) {
+            return Err(incomplete(lost));
+        }
         self.describe(results).await.map_err(unknown)
     }
 
@@ -470,6 +475,14 @@ fn all_succeeded(results: Results) -> Result<Results, Problem> {
 
 fn at(trip: &TripId, problem: Problem) -> Problem {
     Problem { trip_id: trip.to_string(), ..problem }
+}
+
+fn incomplete(Problem { trip_id, .. }: Problem) -> Problem {
+    let message = format!(
+        "the bundle is confirmed only in part, because its places on trip {trip_id} are lost; \
+         hold them again, or cancel the bundle"
+    );
+    Problem { trip_id, ..Problem::new(Code::HoldLost, message) }
 }
 
 /// Other errors promise that nothing was executed, which no longer holds after the first step.

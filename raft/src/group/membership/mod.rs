@@ -95,15 +95,20 @@ impl MembershipStatus {
 /// notices when its leader exits.
 #[derive(Debug, Default)]
 pub(crate) struct MemberLinks {
-    /// The log id of the membership that `_links` belongs to.
+    /// The log id of the membership that `links` belongs to.
     at: Option<LogId>,
-    _links: Vec<Arc<Link>>,
+    links: Vec<Arc<Link>>,
 }
 
 impl MemberLinks {
     /// Links to keep until the membership is known.
     pub(crate) fn initial(links: Vec<Arc<Link>>) -> Self {
-        Self { at: None, _links: links }
+        Self { at: None, links }
+    }
+
+    /// The largest entry that each member has reported it can store.
+    pub(super) fn entry_limits(&self) -> impl Iterator<Item = usize> {
+        self.links.iter().filter_map(|link| link.max_entry_bytes())
     }
 }
 
@@ -128,8 +133,8 @@ impl<M: Machine> Replica<M> {
         let Some(links) = inner.links.upgrade() else { return };
         self.unless_stopping(|| {
             let others = stored.nodes().filter(|(id, _)| **id != inner.node_id);
-            let _links = others.map(|(&id, node)| links.link(id, &node.addr)).collect();
-            *inner.member_links.lock() = MemberLinks { at: *stored.log_id(), _links };
+            let links = others.map(|(&id, node)| links.link(id, &node.addr)).collect();
+            *inner.member_links.lock() = MemberLinks { at: *stored.log_id(), links };
             inner.thrifty_quorum.select(inner.group, inner.node_id, stored.get_joint_config());
             inner.log.set_sole_voter(stored.voter_ids().eq([inner.node_id]));
         });

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use bytes::Bytes;
 use futures::{Stream, StreamExt as _};
 use openraft::raft::StreamAppendError;
 use tokio::time::Instant;
@@ -10,6 +11,7 @@ use super::{PeerClient, RpcError, broken};
 use crate::mutant::{Mutant, planted};
 use crate::network::commit_piggyback::CommitPiggyback;
 use crate::network::link::Session;
+use crate::network::{SESSION_WINDOW_BYTES, SESSION_WINDOW_REQUESTS};
 use crate::types::{AppendRequest, AppendResult};
 
 /// The state of one AppendEntries session.
@@ -20,8 +22,9 @@ pub(super) struct AppendStream<'s, S> {
     piggyback: CommitPiggyback,
     /// `input` is not polled before this time; see [`super::ThriftyQuorum`].
     delayed_until: Option<Instant>,
-    /// The term and send time of each request in flight, oldest first.
-    waiting: VecDeque<(u64, Instant)>,
+    /// The term, send time and size of each request in flight, oldest first.
+    waiting: VecDeque<(u64, Instant, usize)>,
+    waiting_bytes: usize,
     /// No more requests follow.
     drained: bool,
     failed: bool,
@@ -42,6 +45,7 @@ impl<'s, S: Stream<Item = AppendRequest> + Unpin> AppendStream<'s, S> {
             input,
             delayed_until: None,
             waiting: VecDeque::new(),
+            waiting_bytes: 0,
             drained,
             failed: false,
         }
@@ -64,10 +68,13 @@ impl<'s, S: Stream<Item = AppendRequest> + Unpin> AppendStream<'s, S> {
                 return None;
             }
             let (held_until, delayed) = (self.piggyback.until(), self.delayed_until.is_some());
+            let has_room = self.waiting.len() < SESSION_WINDOW_REQUESTS
+                && self.waiting_bytes < SESSION_WINDOW_BYTES;
             tokio::select! {
                 biased;
                 answer = self.session.answer() => {
-                    let result = self.client.handle_response(answer, self.waiting.pop_front());
+                    let sent = self.waiting.pop_front().inspect(|sent| self.waiting_bytes -= sent.2);
+                    let result = self.client.handle_response(answer, sent.map(|it| (it.0, it.1)));
                     self.failed = !matches!(result, Ok(Ok(_)));
                     if let Some(sent) = &mut self.client.last_heartbeat {
                         sent.is_matched = matches!(&result, Ok(Ok(has)) if *has == sent.prev);
@@ -77,7 +84,7 @@ impl<'s, S: Stream<Item = AppendRequest> + Unpin> AppendStream<'s, S> {
                 () = self.client.delay_timer.until(self.delayed_until), if delayed => {
                     self.delayed_until = None;
                 }
-                request = self.input.next(), if !self.drained && !delayed => match request {
+                next = self.input.next(), if has_room && !self.drained && !delayed => match next {
                     None => self.drained = true,
                     Some(request) => {
                         let PeerClient { quorum, target, latency, .. } = &*self.client;
@@ -113,8 +120,11 @@ impl<'s, S: Stream<Item = AppendRequest> + Unpin> AppendStream<'s, S> {
     async fn send(&mut self, request: AppendRequest) -> Result<(), Result<AppendResult, RpcError>> {
         let last = request.entries.last().filter(|_| planted(Mutant::TakesSentForStored));
         let stored = last.map(|last| last.log_id);
-        self.waiting.push_back((request.vote.leader_id.term, Instant::now()));
-        if self.session.send(self.client.frame(request)).await {
+        let (term, frame) = (request.vote.leader_id.term, self.client.frame(request));
+        let bytes = frame.entries.iter().map(Bytes::len).sum();
+        self.waiting.push_back((term, Instant::now(), bytes));
+        self.waiting_bytes += bytes;
+        if self.session.send(frame).await {
             return stored.map_or(Ok(()), |last| Err(Ok(Ok(Some(last)))));
         }
         self.failed = true;

@@ -28,8 +28,15 @@ async fn wait_for_version(replica: &Replica<impl Machine>, version: u32) {
 
 /// Sends one heartbeat on a new link. Returns the result and the version that the link recorded.
 async fn heartbeat(transport: impl Transport, addr: &str, envelope: pb::Envelope) -> (Answer, u32) {
-    let link =
-        Link::start(2, envelope.to, addr, None, Arc::new(transport), broadcast::Sender::new(1));
+    let link = Link::start(
+        2,
+        envelope.to,
+        addr,
+        None,
+        Arc::new(transport),
+        broadcast::Sender::new(1),
+        Default::default(),
+    );
     let mut session = link.open_within(Duration::from_secs(30)).await.unwrap();
     assert_eq!(link.supported_version(), 1, "nothing is reported yet");
     let vote = Some(pb::RaftVote { term: 9, node_id: 2, committed: true });

@@ -10,14 +10,14 @@ use base::{crash, ids};
 use client_sdk::ids::{HoldId, Legs};
 use client_sdk::pb::{self, HoldState, LatePolicy};
 use client_sdk::{
-    Block, Cancel, Confirm, Hold, HoldBest, HoldQuantity, HoldWith, LeaveWaitlist, Swap, TripView,
+    Cancel, Confirm, Hold, HoldBest, HoldQuantity, HoldWith, LeaveWaitlist, Swap, TripView,
     new_command_id,
 };
 
 use super::findings::Findings;
 use super::obstacles::{Obstacles, Places, without};
 use super::target::Target;
-use super::trip::{Trip, refusal};
+use super::trip::{Trip, refusal, unless_closed};
 use crate::catalog::shows::Show;
 use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::tickets;
@@ -27,6 +27,8 @@ pub(super) struct Rebooking<'a> {
     pub(super) target: &'a Target,
     pub(super) obstacles: Obstacles<'a>,
     pub(super) findings: &'a mut Findings,
+    /// Whether the sale has been closed since the restore.
+    pub(super) is_closed: bool,
 }
 
 impl Rebooking<'_> {
@@ -66,21 +68,17 @@ impl Rebooking<'_> {
             let Some(places) = self.missing(booking, &read).await? else { continue };
             let has_places = match booking.is_split() {
                 true => self.clear_segments(booking, &places, sold_at(booking), &read).await?,
-                false => self.book(booking, &places, sold_at(booking), read.closed).await?,
+                false => self.book(booking, &places, sold_at(booking)).await?,
             };
             if !has_places {
                 unseated.push((booking, places));
             }
         }
-        // A closed sale grants no hold.
-        if read.closed {
-            return Ok(());
-        }
         unseated.sort_by_key(|(booking, _)| rank(booking));
         for (booking, places) in unseated {
             self.reseat(booking, &places).await?;
         }
-        for booking in unpaid {
+        for booking in unpaid.into_iter().filter(|_| !self.is_closed) {
             if let Some(places) = self.missing(booking, &read).await? {
                 self.reserve(booking, &places, read.rules.unwrap_or_default()).await?;
             }
@@ -150,16 +148,7 @@ impl Rebooking<'_> {
     }
 
     /// Returns whether the booking has its places.
-    async fn book(
-        &mut self,
-        booking: &Booking,
-        places: &Places,
-        sold_at: u64,
-        is_closed: bool,
-    ) -> Result<bool> {
-        if is_closed {
-            return self.block(booking, places, sold_at).await;
-        }
+    async fn book(&mut self, booking: &Booking, places: &Places, sold_at: u64) -> Result<bool> {
         let hold = self.hold(booking, places, None)?;
         if self.grant(booking, hold.clone()).await?.is_none() {
             return Ok(true);
@@ -168,8 +157,8 @@ impl Rebooking<'_> {
         Ok(self.grant(booking, hold).await?.is_none())
     }
 
-    /// The seats of a split booking cannot be held by name. This frees them for `split.rs`, or
-    /// blocks them if the sale is closed. Returns whether that has succeeded.
+    /// The seats of a split booking cannot be held by name. This frees them for `split.rs`.
+    /// Returns whether that has succeeded.
     async fn clear_segments(
         &mut self,
         booking: &Booking,
@@ -180,32 +169,10 @@ impl Rebooking<'_> {
         let Some(segments) = segments(booking, whole, read) else { return Ok(false) };
         let mut has_all = true;
         for places in &segments {
-            if read.closed {
-                has_all &= self.block(booking, places, sold_at).await?;
-            } else {
-                self.obstacles.clear(places, sold_at, self.findings).await?;
-                has_all &= self.obstacles.are_free(places).await?;
-            }
+            self.obstacles.clear(places, sold_at, self.findings).await?;
+            has_all &= self.obstacles.are_free(places).await?;
         }
         Ok(has_all)
-    }
-
-    /// A closed sale grants no hold, so a block keeps the places for the tickets.
-    async fn block(&mut self, booking: &Booking, places: &Places, sold_at: u64) -> Result<bool> {
-        let trip = self.trip;
-        let starts_here = |legs: &pb::Legs| legs.from == u32::from(places.legs.from());
-        if booking.status != BookingStatus::Confirmed
-            || blocked_legs(trip, booking).await?.iter().any(starts_here)
-        {
-            return Ok(true);
-        }
-        self.obstacles.clear(places, sold_at, self.findings).await?;
-        let block = match places.seats.is_empty() {
-            true => Block::quantity(trip.id, &places.zone, places.quantity),
-            false => Block::seats(trip.id, &places.seats),
-        };
-        let block = Block { legs: Some(places.legs), ..block.reason(block_reason(booking)) };
-        Ok(refusal(trip.call(|client| client.block(block)).await)?.is_none())
     }
 
     /// Books other seats, in the zone of the dearest ticket.
@@ -243,7 +210,8 @@ impl Rebooking<'_> {
     /// Holds the places, and confirms them if they are paid. Returns the refusal, if any.
     async fn grant(&self, booking: &Booking, hold: HoldWith) -> Result<Option<Error>> {
         let (trip, id) = (self.trip, booking.hold());
-        let hold = in_class(hold, booking, &self.target.definition.trip);
+        let hold =
+            in_class(hold, booking, &self.target.definition.trip).after_close(self.is_closed);
         let send = |hold: HoldWith| {
             trip.thawed(move |batch| match booking.is_unpaid() {
                 true => batch.hold(hold),
@@ -258,7 +226,7 @@ impl Rebooking<'_> {
         }
         crash::point("booking_restored");
         record_fence(trip, booking).await?;
-        Ok(refused)
+        if self.is_closed { unless_closed(refused) } else { Ok(refused) }
     }
 }
 
@@ -352,19 +320,4 @@ pub(super) async fn payment_times(trip: Trip<'_>, show: &Show) -> Result<HashMap
         LEFT JOIN payments p ON p.id = b.payment_id WHERE b.show_id = $1";
     let rows: Vec<(String, i64)> = sql!(select, show.id).all(&trip.app.store.reader).await?;
     rows.into_iter().map(|(id, at)| Ok((id.parse()?, at))).collect()
-}
-
-/// Whether blocks keep places for the whole booking.
-pub(super) async fn has_block(trip: Trip<'_>, booking: &Booking) -> Result<bool> {
-    Ok(blocked_legs(trip, booking).await?.len() > booking.seat_changes.len())
-}
-
-async fn blocked_legs(trip: Trip<'_>, booking: &Booking) -> Result<Vec<pb::Legs>> {
-    let blocks = trip.call(|client| client.list_blocks(trip.id)).await?;
-    let own = blocks.iter().filter(|block| block.reason == block_reason(booking));
-    Ok(own.map(|block| block.legs.unwrap_or_default()).collect())
-}
-
-fn block_reason(booking: &Booking) -> String {
-    format!("paid booking {}, lost in a restore", booking.id)
 }

@@ -17,7 +17,7 @@ use gateway::history::blocked;
 
 use super::findings::Findings;
 use super::obstacles::Obstacles;
-use super::rebook::{self, Rebooking};
+use super::rebook::Rebooking;
 use super::split;
 use super::target::{Decision, Evidence, Target};
 use super::trip::{self, Trip, refusal};
@@ -224,12 +224,21 @@ impl Repair<'_> {
         let paid = Vec::from_iter(live.iter().copied().filter(|row| !row.is_unpaid()));
         let obstacles = Obstacles::new(trip, &paid);
         // A change of layout can move any booking.
-        if trip.definition().await?.layout == target.definition.layout {
+        let present = trip.definition().await?;
+        if present.layout == target.definition.layout {
             let lacking = self.compare().await?.lacking;
             let lacking: HashSet<HoldId> = lacking.iter().map(|row| row.id).collect();
             live.retain(|row| lacking.contains(&row.id));
         }
-        Rebooking { trip, target, obstacles, findings: self.findings }.run(&self.show, &live).await
+        Rebooking {
+            trip,
+            target,
+            obstacles,
+            findings: self.findings,
+            is_closed: present.trip.closed && !present.trip.cancelled,
+        }
+        .run(&self.show, &live)
+        .await
     }
 
     /// This thaws the trip, so the parties that have left its waitlist must have been removed.
@@ -248,8 +257,8 @@ impl Repair<'_> {
         split::rebook(self.trip, (&self.show, rules), lost, &obstacles, self.findings).await
     }
 
-    /// A backup is not atomic across shards, so a bundle may lack parts, and trips are repaired one
-    /// by one. An unconfirmed part is therefore released, and its booking gets a plain hold.
+    /// After a restore to a point in time a bundle may lack parts, and trips are repaired one by
+    /// one. An unconfirmed part is therefore released, and its booking gets a plain hold.
     async fn leave_bundle(&self, booking: &mut Booking) -> Result<()> {
         if !booking.is_bundled() {
             return Ok(());
@@ -289,8 +298,6 @@ impl Repair<'_> {
                     false => "has other seats in the cluster; tickets updated",
                 },
             ));
-        } else if rebook::has_block(self.trip, &booking).await? {
-            self.findings.unresolved(line("the sale is closed; a block keeps its places"));
         } else if !booking.ride.is_over(Time::now()) {
             self.give_up(&booking).await?;
         }

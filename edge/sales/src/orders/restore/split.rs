@@ -14,7 +14,7 @@ use super::obstacles::{Obstacles, Places, contains};
 use super::rebook::{
     confirm, in_class, legs_of, other_seats, payment_times, record_fence, segments,
 };
-use super::trip::{Trip, refusal};
+use super::trip::{Trip, refusal, unless_closed};
 use crate::catalog::shows::Show;
 use crate::orders::bookings::Booking;
 
@@ -31,8 +31,7 @@ pub(super) async fn rebook(
     findings: &mut Findings,
 ) -> Result<()> {
     let read = trip.read(TripView::with_seats()).await?;
-    // Blocks keep the seats on a closed trip.
-    if read.closed {
+    if read.cancelled {
         return Ok(());
     }
     let paid_at = payment_times(trip, show).await?;
@@ -92,6 +91,7 @@ impl LostRide {
             read.seats.iter().filter(is_own).fold(0, |all, seat| all | seat.attributes);
         let hold = in_class(hold, &booking, read).entitlements(attributes & rules.entitlements);
         let hold = hold.split_seats(true).after_departure(true).override_rules(true);
+        let hold = hold.after_close(read.closed);
         Ok(Some(Self { booking, segments, hold }))
     }
 
@@ -105,7 +105,7 @@ impl LostRide {
                 sql!("UPDATE bookings SET hold_id = $2 WHERE id = $1", self.booking.id, next);
             update.execute(&trip.app.store.writer).await?;
         }
-        if refusal(held)?.is_none() {
+        if unless_closed(refusal(held)?)?.is_none() {
             crash::point("split_held");
             refusal(trip.call(|client| client.confirm(confirm(trip, id))).await)?;
         }

@@ -282,6 +282,15 @@ pub(super) fn refusal<T>(result: Result<T>) -> Result<Option<Error>> {
     }
 }
 
+/// Fails if a cluster below version 5 has refused to restore a booking after its sale closed. The
+/// repair is then repeated, and succeeds after the upgrade.
+pub(super) fn unless_closed(refused: Option<Error>) -> Result<Option<Error>> {
+    match refused {
+        Some(it) if it.is(pb::Code::SaleClosed) || it.is(pb::Code::NotSupported) => Err(it),
+        refused => Ok(refused),
+    }
+}
+
 /// An outage, missing permissions, overload or a concurrent change.
 fn is_temporary(error: &Error) -> bool {
     matches!(error.status(), 401 | 403 | 423 | 429 | 500..)

@@ -1,0 +1,87 @@
+//! Keeps the shard's log time in line with the clocks of its voters, and sets it back offline.
+
+use std::sync::atomic::Ordering;
+
+use raft::QuorumTime;
+
+use super::{Shard, ShardHandle, ShardMessage};
+use crate::ids::Timestamp;
+use crate::seat_map::invariants;
+use crate::trips::directory::{Load, Slot};
+use crate::trips::trip::Recorded;
+
+impl ShardHandle {
+    /// The shard's log time on this replica; `None` until it has been compared with the clocks.
+    #[must_use]
+    pub fn log_time(&self) -> Option<Timestamp> {
+        let origin_ms = self.signals.log_time_origin_ms.load(Ordering::Relaxed);
+        let now_ms = origin_ms.wrapping_add(self.clock.monotonic_ms());
+        (origin_ms != 0).then(|| Timestamp::from_unix_ms(now_ms))
+    }
+
+    /// Sets log time back to `to`, if it is later. Only for a shard without a log, in a restore.
+    ///
+    /// Bookings and blocks stay, and live holds keep their remaining time. The feed and the
+    /// idempotency records of ended commands are dropped.
+    ///
+    /// # Errors
+    /// When a trip cannot be loaded. The state must then be discarded.
+    pub async fn set_time_back(&self, to: Timestamp) -> Result<(), String> {
+        let done = self.request(|reply| ShardMessage::SetTimeBack(to, reply)).await;
+        done.unwrap_or_else(|| Err("the shard's actor has stopped".to_owned()))
+    }
+}
+
+impl Shard {
+    /// Reads the clocks and the size limits that the other members have reported.
+    pub(super) fn follow_peers(&mut self, leads: bool) {
+        let Some(log) = &self.log else { return };
+        self.sequencer.max_payload_bytes = log.max_payload_bytes();
+        match log.quorum_time(self.clock.wall_ms()) {
+            QuorumTime::Between(earliest, latest) => self.clock.follow_quorum(earliest, latest),
+            QuorumTime::Unsupported if leads => self.clock.follow_own_clock(),
+            _ => {}
+        }
+        if leads {
+            self.clock.catch_up();
+        }
+        self.signals.log_time_origin_ms.store(self.clock.origin_ms(), Ordering::Relaxed);
+    }
+
+    /// Prepares the clock for leading in `term`. Returns false while the time is not known.
+    pub(super) fn set_clock_for(&mut self, term: u64) -> bool {
+        if self.clock_set_term != Some(term) {
+            self.follow_peers(true);
+            self.clock_set_term = self.clock.is_set().then_some(term);
+        }
+        self.clock_set_term.is_some()
+    }
+
+    pub(super) fn set_time_back(&mut self, to: Timestamp) -> Result<(), String> {
+        let (from, outage_ms) = (self.applied.at, self.applied.outage_ms);
+        if self.log.is_some() {
+            return Err("log time cannot be set back while the replica runs".to_owned());
+        }
+        if from <= to {
+            return Ok(());
+        }
+        for number in (0..).take(self.directory.cells().len()) {
+            if matches!(self.directory.cells()[number as usize].slot, Slot::Vacant) {
+                continue;
+            }
+            let Some(trip) = self.directory.activate(number).map_err(|bad| bad.0)? else {
+                continue;
+            };
+            let had = Load::of(trip.map());
+            trip.recorded = Recorded::No;
+            trip.map_mut().set_time_back(from, to, outage_ms);
+            invariants::check(trip.map()).map_err(|violation| violation.to_string())?;
+            let has = Load::of(trip.map());
+            self.directory.load_changed(had, has);
+        }
+        self.applied.at = to;
+        self.feed.skip_to(self.feed.end_offset(), to);
+        self.directory.spill.lock().clear(to);
+        Ok(())
+    }
+}

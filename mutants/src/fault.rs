@@ -1,0 +1,58 @@
+//! Planted bugs in the handling of wrong clocks and hung disks, for the simulator.
+
+use std::cell::Cell;
+
+thread_local! {
+    static PLANTED: Cell<Option<FaultMutant>> = const { Cell::new(None) };
+}
+
+/// A bug that lets one faulty node harm the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FaultMutant {
+    /// Log time follows the clock that is furthest ahead.
+    TrustsFastestClock,
+    /// Log time waits for the clock that is furthest behind.
+    TrustsSlowestClock,
+    /// A leader starts from its own clock and compares it with the others only later.
+    StartsFromOwnClock,
+    /// A forward step of log time is not added to live holds.
+    SkipsStepCredit,
+    /// A leader whose disk hangs does not step down.
+    LeadsWhileStalled,
+}
+
+impl FaultMutant {
+    /// Every bug.
+    pub const ALL: &'static [Self] = &[
+        Self::TrustsFastestClock,
+        Self::TrustsSlowestClock,
+        Self::StartsFromOwnClock,
+        Self::SkipsStepCredit,
+        Self::LeadsWhileStalled,
+    ];
+
+    /// Its name on the command line.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::TrustsFastestClock => "trusts-fastest-clock",
+            Self::TrustsSlowestClock => "trusts-slowest-clock",
+            Self::StartsFromOwnClock => "starts-from-own-clock",
+            Self::SkipsStepCredit => "skips-step-credit",
+            Self::LeadsWhileStalled => "leads-while-stalled",
+        }
+    }
+
+    /// Plants the bug on this thread.
+    pub fn plant(self) {
+        PLANTED.set(Some(self));
+    }
+
+    /// Whether this thread has the bug. Always `false` without the `mutants` feature.
+    #[inline]
+    #[must_use]
+    pub fn is_planted(self) -> bool {
+        cfg!(feature = "mutants") && PLANTED.get() == Some(self)
+    }
+}

@@ -1,0 +1,38 @@
+//! Keeps audit alarms across restarts.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use proto::pb::AuditAlarm;
+use tracing::error;
+
+use crate::lifecycle::durable_file;
+
+#[derive(prost::Message)]
+struct Alarms {
+    #[prost(btree_map = "uint32, message", tag = "1")]
+    by_shard: BTreeMap<u32, AuditAlarm>,
+}
+
+/// A failure is only logged, because the next audit raises a lost alarm again.
+#[derive(Clone, Default)]
+pub(super) struct AlarmFile(PathBuf);
+
+impl AlarmFile {
+    pub(super) fn of(data_dir: &Path) -> Self {
+        Self(data_dir.join("AUDIT_ALARMS"))
+    }
+
+    pub(super) fn load(&self) -> BTreeMap<u32, AuditAlarm> {
+        let read = durable_file::read_message::<Alarms>(&self.0);
+        let read = read.inspect_err(|error| error!(%error, "cannot read the audit alarms"));
+        read.ok().flatten().unwrap_or_default().by_shard
+    }
+
+    pub(super) async fn save(self, by_shard: BTreeMap<u32, AuditAlarm>) {
+        let write = move || durable_file::write_message(&self.0, &Alarms { by_shard });
+        if let Ok(Err(error)) = raft::runtime::blocking(write).await {
+            error!(%error, "cannot store the audit alarms");
+        }
+    }
+}

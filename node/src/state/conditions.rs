@@ -1,0 +1,81 @@
+//! Measures stalls and clock offsets, and logs when they begin and end.
+
+use std::time::Duration;
+
+use raft::{QuorumTime, ShardLog as _, Stall};
+use tracing::{info, warn};
+
+use super::NodeState;
+use super::table::LocalShard;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Smaller offsets are not logged.
+const MAX_OFFSET_MS: u64 = 5_000;
+
+impl NodeState {
+    /// Why a local replica makes no progress.
+    pub(crate) fn stall(&self) -> Option<Stall> {
+        self.shards.groups().iter().find_map(|shard| shard.replica.stall())
+    }
+
+    /// How far this node's clock is ahead of a majority of the voters, in the worst group.
+    pub(super) fn clock_offset_ms(&self) -> i64 {
+        let own_ms = self.clock.wall_ms();
+        largest(self.shards.groups().iter().map(|it| difference(own_ms, corrected(it, own_ms))))
+    }
+
+    /// How far a shard's log time is ahead of the clocks of its voters.
+    pub(super) fn log_time_offset_ms(&self, shard: &LocalShard) -> i64 {
+        let now_ms = corrected(shard, self.clock.wall_ms());
+        shard.handle.log_time().map_or(0, |time| difference(time.as_unix_ms(), now_ms))
+    }
+}
+
+/// This node's clock, unless a majority of the shard's voters contradicts it.
+fn corrected(shard: &LocalShard, own_ms: u64) -> u64 {
+    match shard.replica.quorum_time(own_ms) {
+        QuorumTime::Between(earliest_ms, latest_ms) => own_ms.min(latest_ms).max(earliest_ms),
+        _ => own_ms,
+    }
+}
+
+fn difference(ms: u64, other_ms: u64) -> i64 {
+    ms.wrapping_sub(other_ms).cast_signed()
+}
+
+/// The offset that is furthest from zero.
+pub(crate) fn largest(offsets_ms: impl Iterator<Item = i64>) -> i64 {
+    offsets_ms.max_by_key(|ms| ms.unsigned_abs()).unwrap_or(0)
+}
+
+/// Never returns.
+pub(super) async fn log_changes(node: NodeState) {
+    let change =
+        |state: &mut bool, now: bool| (std::mem::replace(state, now) != now).then_some(now);
+    let (mut is_stalled, mut is_clock_wrong, mut is_time_wrong) = (false, false, false);
+    loop {
+        node.metadata.set_log_time(node.now().as_unix_ms());
+        tokio::time::sleep(POLL_INTERVAL).await;
+        let stall = node.stall();
+        match change(&mut is_stalled, stall.is_some()).map(|_| stall) {
+            Some(Some(stall)) => warn!(%stall, "this node is stalled; check its disk"),
+            Some(None) => info!("this node is no longer stalled"),
+            None => {}
+        }
+        let offset_ms = node.clock_offset_ms();
+        match change(&mut is_clock_wrong, offset_ms.unsigned_abs() > MAX_OFFSET_MS) {
+            Some(true) => warn!(offset_ms, "this node's clock differs from the majority; run NTP"),
+            Some(false) => info!("no majority contradicts this node's clock any more"),
+            None => {}
+        }
+        let offset_ms = largest(node.shards.groups().iter().map(|it| node.log_time_offset_ms(it)));
+        match change(&mut is_time_wrong, offset_ms.unsigned_abs() > MAX_OFFSET_MS) {
+            Some(true) => {
+                warn!(offset_ms, "log time differs from the clocks; see `seatgrid cluster health`")
+            }
+            Some(false) => info!("log time matches the clocks again"),
+            None => {}
+        }
+    }
+}
