@@ -5,9 +5,11 @@ use std::ops::Range;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use mutants::InventoryMutant;
+use mutants::{FaultMutant, InventoryMutant};
 use raft::mutant::{Mutant, SplitMutant};
-use seatgrid_chaos::sim::run::{simulate_inventory_mutant, simulate_split_mutant};
+use seatgrid_chaos::sim::run::{
+    simulate_fault_mutant, simulate_inventory_mutant, simulate_split_mutant,
+};
 use seatgrid_chaos::sim::{INVENTORY_SEEDS, Plan, Report, RunMode, simulate};
 
 use super::exit;
@@ -44,6 +46,8 @@ enum Bug {
     Seeded(Mutant),
     /// Tested with one scripted scenario instead of seeds.
     Split(SplitMutant),
+    /// Likewise.
+    Fault(FaultMutant),
     /// Tested with the seeds of [`INVENTORY_SEEDS`].
     Inventory(InventoryMutant),
 }
@@ -55,12 +59,14 @@ impl Bug {
             .copied()
             .map(Self::Seeded)
             .chain(SplitMutant::ALL.iter().copied().map(Self::Split))
+            .chain(FaultMutant::ALL.iter().copied().map(Self::Fault))
             .chain(InventoryMutant::ALL.iter().copied().map(Self::Inventory))
     }
 
     fn name(self) -> &'static str {
         match self {
             Self::Seeded(it) => it.name(),
+            Self::Fault(it) => it.name(),
             Self::Split(it) => it.name(),
             Self::Inventory(it) => it.name(),
         }
@@ -140,6 +146,7 @@ fn test_mutant(bug: Bug, args: &Args) -> MutantResult {
             let seeds = seed_of(mutant).filter(|_| args.known).into_iter().chain(seeds);
             first_violation(bug, seeds.map(|seed| simulate(&plan(seed), RunMode::UntilViolated)))
         }
+        Bug::Fault(mutant) => first_violation(bug, [simulate_fault_mutant(mutant)]),
         Bug::Split(mutant) => first_violation(bug, [simulate_split_mutant(mutant)]),
         Bug::Inventory(mutant) => {
             let Range { start, end } = INVENTORY_SEEDS;

@@ -1,8 +1,9 @@
 //! In true time, a hold lasts as long as it was granted for, plus the outages during its life.
 //!
 //! A life is measured from the first send of the request to the first apply of the entry that
-//! expires the hold. Holds are exempt while a monotonic clock drifts, and when log time jumps by
-//! more than a shard compensates. So are holds from before cluster version 3.
+//! expires the hold. Holds are exempt while a monotonic clock drifts, and when a majority of wrong
+//! clocks makes log time jump by more than a shard compensates. So are holds from before cluster
+//! version 3.
 
 use std::collections::BTreeMap;
 

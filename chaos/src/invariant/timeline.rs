@@ -33,7 +33,16 @@ pub(crate) struct Timeline {
     outage_from_ms: Option<u64>,
     /// The time of the first clock fault. Its offset is never corrected.
     clocks_wrong_from_ms: Option<u64>,
-    /// Periods in which a monotonic clock drifted, or log time jumped by more than is compensated.
+    /// The time from which the wrong clocks may be a majority of a group.
+    majority_wrong_from_ms: Option<u64>,
+    /// What fast monotonic clocks have gained, by the start of their drift.
+    gains_ms: Vec<(u64, u64)>,
+    /// Periods from a start or a drift to the next comparison of all clocks. The last may be open.
+    uncompared: Vec<Range<u64>>,
+    /// The end of the latest start or drift.
+    unknown_until_ms: u64,
+    /// Periods in which a monotonic clock drifted, or a majority of wrong clocks made log time jump
+    /// by more than is compensated.
     unmeasurable: Vec<Range<u64>>,
 }
 
@@ -47,7 +56,7 @@ impl Timeline {
         if index <= latest.0 {
             return;
         }
-        if at.ms_since(latest.1) > MAX_COMPENSATED_GAP_MS {
+        if at.ms_since(latest.1) > MAX_COMPENSATED_GAP_MS && self.majority_wrong_from_ms.is_some() {
             self.unmeasurable.push(now_ms..now_ms + 1);
         }
         *latest = (index, at);
@@ -64,13 +73,34 @@ impl Timeline {
         self.outages.extend(from_ms.map(|from_ms| from_ms..now_ms));
     }
 
-    pub(crate) fn clock_jumped(&mut self, now_ms: u64) {
+    pub(crate) fn clock_is_wrong(&mut self, now_ms: u64, is_majority: bool) {
         self.clocks_wrong_from_ms.get_or_insert(now_ms);
+        if is_majority {
+            self.majority_wrong_from_ms.get_or_insert(now_ms);
+        }
     }
 
-    pub(crate) fn clock_drifts(&mut self, period: Range<u64>) {
-        self.clock_jumped(period.start);
+    pub(crate) fn clock_drifts(&mut self, period: Range<u64>, gain_ms: u64) {
+        self.gains_ms.push((period.start, gain_ms));
+        self.time_is_unknown(period.clone());
         self.unmeasurable.push(period);
+    }
+
+    /// Records that a replica cannot continue from an earlier time, because it starts or drifts.
+    pub(crate) fn time_is_unknown(&mut self, period: Range<u64>) {
+        self.unknown_until_ms = self.unknown_until_ms.max(period.end);
+        if self.uncompared.last().is_none_or(|last| last.end < u64::MAX) {
+            self.uncompared.push(period.start..u64::MAX);
+        }
+    }
+
+    /// Records that all nodes were connected throughout `period`.
+    pub(crate) fn clocks_compared(&mut self, period: Range<u64>) {
+        if let Some(last) = self.uncompared.last_mut()
+            && self.unknown_until_ms <= period.start
+        {
+            last.end = last.end.min(period.end);
+        }
     }
 
     /// When a command was first sent; `None` for shard maintenance.
@@ -82,8 +112,19 @@ impl Timeline {
         self.applied_ms.get(&(position.index().get(), at)).copied()
     }
 
-    pub(super) fn clocks_were_right_until(&self, ms: u64) -> bool {
-        self.clocks_wrong_from_ms.is_none_or(|from_ms| ms < from_ms)
+    pub(super) fn majority_was_right_until(&self, ms: u64) -> bool {
+        self.majority_wrong_from_ms.is_none_or(|from_ms| ms < from_ms)
+    }
+
+    /// Whether a leader may have had to choose between a right and a wrong clock during `period`.
+    pub(super) fn was_ambiguous(&self, period: Range<u64>) -> bool {
+        self.clocks_wrong_from_ms.is_some_and(|from_ms| from_ms <= period.end)
+            && self.uncompared.iter().any(|it| it.start <= period.end && period.start < it.end)
+    }
+
+    /// The most that fast monotonic clocks have gained by `ms`.
+    pub(super) fn gained_until(&self, ms: u64) -> u64 {
+        self.gains_ms.iter().filter(|(from_ms, _)| *from_ms <= ms).map(|(_, gain)| gain).sum()
     }
 
     /// Whether the cluster could measure the length of `period`.

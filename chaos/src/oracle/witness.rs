@@ -1,6 +1,7 @@
 //! Wraps a replica's state machine and reports applied entries to the oracle.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use actors::ids::ShardId;
 use actors::machine::ShardMachine;
@@ -38,6 +39,10 @@ impl Machine for Witness {
             }
         }
         self.machine.apply(entries).await
+    }
+
+    fn apply_age(&self) -> Duration {
+        self.machine.apply_age()
     }
 
     async fn settle(&self) -> Result<(), MachineFailed> {

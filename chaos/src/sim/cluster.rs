@@ -1,6 +1,6 @@
 //! Starts, stops and inspects simulated nodes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raft::ShardLog as _;
 
@@ -16,6 +16,8 @@ pub struct Cluster {
     pub machines: BTreeMap<u64, Hardware>,
     /// The processes that run.
     pub running: BTreeMap<u64, Process>,
+    /// The nodes whose clock has ever been wrong.
+    pub(super) wrong_clocks: BTreeSet<u64>,
     damaged: Option<Damaged>,
     lives: u64,
 }
@@ -39,7 +41,14 @@ impl Cluster {
     pub fn new(world: World, rng: &mut SeededRng) -> Self {
         let machine = |node| (node, Hardware::new(node, &world, rng.fork("machine")));
         let machines = (1..=world.nodes).map(machine).collect();
-        Self { world, machines, running: BTreeMap::new(), damaged: None, lives: 0 }
+        Self {
+            world,
+            machines,
+            running: BTreeMap::new(),
+            wrong_clocks: BTreeSet::new(),
+            damaged: None,
+            lives: 0,
+        }
     }
 
     /// Starts a node's process.
@@ -90,7 +99,7 @@ impl Cluster {
     }
 
     /// The most running nodes with which certainly no shard has a quorum.
-    fn most_without_quorum(&self) -> u64 {
+    pub(super) fn most_without_quorum(&self) -> u64 {
         if self.world.placement.is_partial() { MIN_VOTERS / 2 } else { self.world.nodes / 2 }
     }
 

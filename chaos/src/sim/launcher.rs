@@ -36,6 +36,7 @@ pub(super) struct Launcher {
 impl Launcher {
     pub(super) async fn spawn_actor(&self, shard: u32, first_proposal: u64) -> ShardHandle {
         let Self { world, raft, number, .. } = self;
+        world.oracle.note_time(|timeline, now_ms| timeline.time_is_unknown(now_ms..now_ms));
         let settings = ShardSettings {
             shard: ShardId::new(shard),
             clock: self.clock.clone(),

@@ -31,6 +31,7 @@ mod timing;
 pub mod trace;
 pub mod transport;
 mod variant;
+mod wrong_clocks;
 
 pub use plan::Plan;
 pub use recording::Recording;

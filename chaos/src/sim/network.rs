@@ -220,6 +220,15 @@ impl<E: Clone> Network<E> {
         self.link(from, to).cut
     }
 
+    /// Whether all `nodes` run, and no link delays or loses messages.
+    pub(super) fn is_healthy(&self, nodes: u64) -> bool {
+        let state = self.state.lock();
+        state.up.len() as u64 == nodes
+            && state.paused.is_empty()
+            && (state.conditions.delay_max_ms, state.conditions.lost) == (1, 0)
+            && state.links.values().all(|it| !it.cut && it.clogged_ms + it.lost + it.each_ms == 0)
+    }
+
     /// Breaks every stream between two nodes.
     pub fn reset(&self, a: u64, b: u64) {
         let mut state = self.state.lock();

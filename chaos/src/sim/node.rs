@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use actors::clock::Clock as _;
 use actors::shard::{ShardHandle, ShardScheduler};
 use ractor::{Actor as _, ActorCell};
 use raft::disk::{Fault, MemDisk, PowerCut};
@@ -258,6 +259,8 @@ impl Process {
             hardware.trees.clone(),
         )?;
         let raft = raft.with_supported_version(world.variant.version(world.trace.now_ms()).get());
+        let clock = Arc::clone(&hardware.clock);
+        let raft = raft.with_wall_clock(move || clock.wall_ms());
         let (records, torn) = (recovery.records, recovery.torn_bytes);
         world.trace.line(format_args!("node {node} starts: {records} records, {torn} bytes torn"));
         if let Some(why) = &recovery.damage {

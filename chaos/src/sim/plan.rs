@@ -171,11 +171,7 @@ impl Plan {
         let buyers = buyers.collect();
         let gap = rng.between(300, 6_000);
         // Swarm testing: each seed omits some faults, because one fault can mask another.
-        let mut liked =
-            ALL_FAULTS.iter().copied().filter(|_| rng.per_mille(600)).collect::<Vec<_>>();
-        if Scenario::needs_right_clocks(seed) {
-            liked.retain(|fault| !matches!(fault, Fault::ClockJump | Fault::ClockRate));
-        }
+        let liked = ALL_FAULTS.iter().copied().filter(|_| rng.per_mille(600)).collect::<Vec<_>>();
         let faults = faults.unwrap_or(&liked);
         let timing = SeededRng::new(seed).fork("timing").pick(&HEARTBEATS_MS).copied();
         let plan = Self {

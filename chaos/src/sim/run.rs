@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use actors::ids::ShardId;
 use actors::seat_map::{ClusterVersion, CommandBody, HoldQuantity, Span, ZoneRef};
-use mutants::InventoryMutant;
+use mutants::{FaultMutant, InventoryMutant};
 use parking_lot::Mutex;
 use proto::ids::{BuyerId, ZoneNo};
 use raft::mutant::SplitMutant;
@@ -25,7 +25,7 @@ use super::rng::SeededRng;
 use super::scenario::{Scenario, membership, splits};
 use super::trace::Trace;
 use super::transport::Network;
-use super::{final_state, network};
+use super::{final_state, network, wrong_clocks};
 use crate::invariant::Observation;
 use crate::oracle::{Explained, Oracle};
 use crate::workload::{
@@ -99,6 +99,20 @@ pub fn simulate_scenario(plan: &Plan, scenario: Scenario) -> Report {
 pub fn simulate_split_mutant(mutant: SplitMutant) -> Report {
     let plan = Plan::lasting(splits::SEED, 0);
     simulate_with(&plan, RunMode::UntilViolated, Some(Scenario::Splits), move || mutant.plant()).0
+}
+
+/// Runs the scenario for a planted bug in clock or disk handling, until the first violation.
+///
+/// # Panics
+/// If the thread cannot be spawned.
+#[must_use]
+pub fn simulate_fault_mutant(mutant: FaultMutant) -> Report {
+    let scenario = match mutant {
+        FaultMutant::LeadsWhileStalled => Scenario::HungDisk,
+        _ => Scenario::WrongClock,
+    };
+    let plan = Plan { nodes: 3, shards: 1, ..Plan::lasting(11, 0) };
+    simulate_with(&plan, RunMode::UntilViolated, Some(scenario), move || mutant.plant()).0
 }
 
 /// Simulates one of the [`super::INVENTORY_SEEDS`] with a planted bug, until the first violation.
@@ -219,6 +233,10 @@ struct Simulation {
 
 impl Simulation {
     async fn run(&mut self) {
+        if let Some((node, offset_ms)) = self.world.variant.wrong_clock {
+            self.nemesis.cluster.jump_clock(node, offset_ms);
+        }
+        tokio::spawn(wrong_clocks::watch_comparisons(self.world.clone()));
         for node in 1..=self.plan.nodes {
             if self.nemesis.cluster.start(node).await.is_err() {
                 return self.world.oracle.stuck(&format!("node {node} failed to start"));

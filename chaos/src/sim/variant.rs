@@ -34,7 +34,7 @@ pub(super) fn has_shared_log(seed: u64) -> bool {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Variant {
     seed: u64,
-    /// Processes that start before this time support only cluster version 1 or 3.
+    /// Processes that start before this time support only cluster version 1, 3 or 4.
     pub(super) upgrade_at_ms: Option<u64>,
     /// Whether shards begin on three of the nodes and move between all of them.
     pub(super) has_moves: bool,
@@ -48,6 +48,10 @@ pub(crate) struct Variant {
     pub(crate) has_short_feed: bool,
     /// The shortest and longest pause of a snapshot after each trip.
     pub(super) snapshot_pause_ms: (u64, u64),
+    /// Whether clock faults may hit a majority, which only the time invariants need not survive.
+    pub(super) breaks_any_clock: bool,
+    /// A node whose clock is wrong from the start, and its offset in milliseconds.
+    pub(super) wrong_clock: Option<(u64, i64)>,
 }
 
 impl Variant {
@@ -72,6 +76,12 @@ impl Variant {
             } else {
                 (0, plan.storage.snapshot_step_ms)
             },
+            breaks_any_clock: rng.per_mille(125),
+            wrong_clock: (rng.per_mille(250) && !plan.events.is_empty()).then(|| {
+                // From seconds to years.
+                let ms = 1 << rng.between(11, 36);
+                (rng.between(1, plan.nodes), if rng.per_mille(500) { ms } else { -ms })
+            }),
         }
     }
 
@@ -83,6 +93,7 @@ impl Variant {
     /// The highest cluster version of a process that starts now.
     pub(super) fn version(self, now_ms: u64) -> ClusterVersion {
         match self.upgrade_at_ms {
+            Some(at_ms) if now_ms < at_ms && self.seed.is_multiple_of(3) => ClusterVersion::V4,
             Some(at_ms) if now_ms < at_ms && self.seed.is_multiple_of(2) => ClusterVersion::V3,
             Some(at_ms) if now_ms < at_ms => ClusterVersion::V1,
             _ => ClusterVersion::LATEST,

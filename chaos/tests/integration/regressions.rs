@@ -74,3 +74,9 @@ fn overwritten_snapshot() {
 fn split_after_a_move() {
     assert_shrunk_plan_passes(include_str!("../fixtures/split-after-a-move.toml"));
 }
+
+/// A new leader continued from entries that had reached it late, so log time fell behind.
+#[test]
+fn delayed_entries() {
+    assert_shrunk_plan_passes(include_str!("../fixtures/delayed-entries.toml"));
+}

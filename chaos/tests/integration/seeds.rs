@@ -72,6 +72,16 @@ fn a_majority_outage_keeps_log_time_and_holds() {
 }
 
 #[test]
+fn a_leader_with_a_wrong_clock_keeps_log_time_and_holds() {
+    assert_scenario_passes(Scenario::WrongClock);
+}
+
+#[test]
+fn a_leader_with_a_hung_disk_steps_down() {
+    assert_scenario_passes(Scenario::HungDisk);
+}
+
+#[test]
 fn late_retries_are_not_executed_again_with_little_memory() {
     assert_scenario_passes(Scenario::RetriesWithLittleMemory);
 }

@@ -6,7 +6,6 @@ use super::{Nemesis, OUTAGE_MS, Task};
 
 impl Nemesis {
     pub(super) async fn inject_machine_fault(&mut self, fault: Fault, ms: u64) -> Option<String> {
-        let nodes = self.cluster.world.nodes;
         match fault {
             Fault::Kill => {
                 let node = self.leader_or_any()?;
@@ -35,23 +34,26 @@ impl Nemesis {
                 Some(String::new())
             }
             Fault::ClockJump => {
-                let node = self.rng.between(1, nodes);
+                let node = self.clock_victim();
                 let jump = self.rng.below(7_200_000).cast_signed() - 3_600_000;
-                self.cluster.machines.get(&node)?.clock.jump(jump);
-                self.cluster.world.oracle.note_time(|timeline, now| timeline.clock_jumped(now));
+                self.cluster.jump_clock(node, jump);
                 Some(format!("{node}: {jump} ms"))
             }
             Fault::ClockRate => {
-                let node = self.rng.between(1, nodes);
+                let node = self.clock_victim();
                 let rate = self.rng.between(500, 3_000);
-                self.cluster.machines.get(&node)?.clock.run_at(rate);
-                let oracle = &self.cluster.world.oracle;
-                oracle.note_time(|timeline, now| timeline.clock_drifts(now..now + ms));
+                self.cluster.drift_clock(node, rate, ms);
                 self.plan(ms, Task::HealClock(node));
                 Some(format!("{node}: {rate} per mille"))
             }
             _ => None,
         }
+    }
+
+    fn clock_victim(&mut self) -> u64 {
+        let world = &self.cluster.world;
+        let node = self.rng.between(1, world.nodes);
+        if world.variant.breaks_any_clock { node } else { self.cluster.within_minority(node) }
     }
 
     /// Cuts the power of all machines.

@@ -3,6 +3,7 @@
 //! Random faults overlap, so no deadline can be put on an election among them. A scenario has the
 //! cluster to itself, and requires that the default settings elect a leader and keep it.
 
+mod bad_node;
 mod bundles;
 mod failover;
 pub(super) mod membership;
@@ -61,6 +62,10 @@ pub enum Scenario {
     /// The coordinator of a bundle stops after each step, and a leader is killed. It needs the plan
     /// of one of the [`INVENTORY_SEEDS`].
     BundleSteps,
+    /// A node whose clock is ahead or behind leads after a step, a restart and an outage.
+    WrongClock,
+    /// The disks of a minority hang, including that of a leader.
+    HungDisk,
 }
 
 impl Scenario {
@@ -74,22 +79,19 @@ impl Scenario {
             1 => slow(500, 100),
             2 => Some(Self::LowerTimeoutsThenIsolate),
             3 => Some(Self::IsolateThenLowerTimeouts),
+            4 if seed % 24 == 16 => Some(Self::HungDisk),
             4 => slow(500, 0),
+            5 if seed % 24 == 17 => Some(Self::WrongClock),
             5 => slow(1, 100),
             6 => slow(seed % 499, seed % 101),
             // A rush takes as long to simulate as several other seeds.
             9 if seed % 96 == 21 => Some(Self::RetriesAfterRush),
             9 => Some(Self::RetriesWithLittleMemory),
             11 if has_shared_log(seed) => Some(Self::Splits),
+            11 if seed % 48 < 24 => Some(Self::WrongClock),
+            11 => Some(Self::HungDisk),
             _ => None,
         }
-    }
-
-    /// Whether a seed omits clock faults, so that log time can be compared with true time after its
-    /// outage. Half of the seeds with an outage do.
-    pub(super) fn needs_right_clocks(seed: u64) -> bool {
-        matches!(Self::of(seed), Some(Self::ClusterOutage | Self::MajorityOutage))
-            && seed % 24 >= 12
     }
 
     /// Runs the scenario on a healthy cluster. The caller heals the cluster afterwards.
@@ -109,6 +111,8 @@ impl Scenario {
             Self::MajorityOutage => outage::run(nemesis, script(), world.nodes / 2 + 1).await,
             Self::RetriesWithLittleMemory => retries::with_little_memory(nemesis, script()).await,
             Self::BundleSteps => bundles::run(nemesis, script()).await,
+            Self::WrongClock => bad_node::wrong_clock(nemesis, script()).await,
+            Self::HungDisk => bad_node::hung_disk(nemesis, script()).await,
             Self::Splits => splits::run(nemesis, script()).await,
             Self::RetriesAfterRush => retries::after_rush(nemesis, script()).await,
         };

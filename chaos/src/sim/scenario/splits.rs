@@ -21,6 +21,8 @@ pub(in crate::sim) const SEED: u64 = 23;
 /// One more than there are scripts that split.
 pub(in crate::sim) const SHARDS: u32 = 5;
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
+/// Less than a leader keeps its role with a hung disk.
+const BEFORE_STEP_DOWN: Duration = Duration::from_millis(1_500);
 
 pub(super) async fn run(nemesis: &mut Nemesis, client: Script) -> Result<(), String> {
     let world = &mut nemesis.cluster.world;
@@ -61,7 +63,8 @@ impl Splits<'_> {
     }
 
     /// The followers fork and sell while the leader, whose disk hangs, still has its lease and logs
-    /// commands behind the split. The wall clocks go back, which log time must not follow.
+    /// commands behind the split. It then steps down, so that the parent sells too. The wall clocks
+    /// go back, which log time must not follow.
     async fn leader_forks_last(&mut self) -> Result<(), String> {
         let (at, trip) = self.begin("the leader forks last").await?;
         self.move_clocks(-60_000);
@@ -69,9 +72,11 @@ impl Splits<'_> {
         let actor = cluster.running[&1].shards[at as usize].0.clone();
         cluster.machines[&1].spindle.hang();
         cluster.world.begin_split(at);
-        self.steps.observe().await;
+        self.steps.observe_for(BEFORE_STEP_DOWN).await;
         let late = tokio::spawn(async move { actor.start_audit().await });
         self.steps.observe().await;
+        self.steps.wait("the parent has a new leader", |it| it.leader(0) > Some(1)).await?;
+        self.client.open(0).await?;
         self.move_clocks(60_000);
         self.finish(&trip).await?;
         self.steps.wait("an entry behind the split is redirected", |_| late.is_finished()).await?;
@@ -193,10 +198,8 @@ impl Splits<'_> {
         self.steps.0.cluster.world.network.reset(1, node);
     }
 
-    fn move_clocks(&self, ms: i64) {
-        let cluster = &self.steps.0.cluster;
-        cluster.machines.values().for_each(|machine| machine.clock.jump(ms));
-        cluster.world.oracle.note_time(|timeline, now| timeline.clock_jumped(now));
+    fn move_clocks(&mut self, ms: i64) {
+        (1..=3).for_each(|node| self.steps.0.cluster.jump_clock(node, ms));
     }
 
     fn cut_power(&mut self) {

@@ -67,7 +67,11 @@ impl Steps<'_> {
 
     /// Lets time pass, and samples the replicas even if they apply nothing.
     pub(super) async fn observe(&mut self) {
-        let end = Instant::now() + OBSERVATION;
+        self.observe_for(OBSERVATION).await;
+    }
+
+    pub(super) async fn observe_for(&mut self, time: Duration) {
+        let end = Instant::now() + time;
         while Instant::now() < end {
             self.0.work_until(Instant::now() + 10 * POLL_INTERVAL).await;
             let world = &self.0.cluster.world;
