@@ -3,13 +3,22 @@
 mod archiver;
 mod bundles;
 mod completeness;
+mod cut;
+mod log_time;
+mod metadata;
+mod moves;
+mod prune;
+mod restored;
 
 use std::fs;
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 
+use client_sdk::{Client, Options};
 use serde_json::Value;
-use testkit::Process;
 use testkit::blocking::until;
+use testkit::{DEADLINE, Process};
 
 use crate::scratch::Scratch;
 
@@ -65,6 +74,25 @@ impl Site {
         text
     }
 
+    /// The standard error of a command that must succeed.
+    fn warnings(&self, line: &str) -> String {
+        self.refuse(line, 0, "")
+    }
+
+    async fn client(&self) -> Client {
+        let endpoint = format!("http://127.0.0.1:{}", self.scratch.ports.first);
+        Client::connect([endpoint], Options::default().deadline(DEADLINE)).await.unwrap()
+    }
+
+    /// A gauge of the first node.
+    fn gauge(&self, name: &str) -> f64 {
+        let mut admin = TcpStream::connect(("127.0.0.1", self.scratch.ports.first + 200)).unwrap();
+        admin.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
+        let (mut text, prefix) = (String::new(), format!("seatgrid_{name} "));
+        admin.read_to_string(&mut text).unwrap();
+        text.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap().parse().unwrap()
+    }
+
     fn restore(&self, id: u16, arguments: &str) -> Value {
         self.run(&format!("backup restore {arguments} --id {id} --data-dir {id}"))
     }
@@ -78,6 +106,20 @@ impl Site {
 
     fn is_taken(&self, trip: &str, seat: &str) -> bool {
         !self.run(&format!("seat explain {trip} {seat}"))["owners"].as_array().unwrap().is_empty()
+    }
+
+    fn seasons(&self) -> Value {
+        column(&self.run("season list")["seasons"], "season")
+    }
+
+    /// Reads the feed to its end.
+    fn feed(&self, flags: &str) -> String {
+        let line = format!("feed tail --no-follow --timeout 30s {flags}");
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let code = Process::logged(&mut self.scratch.command(&line), log.path()).exit_code(&line);
+        let text = fs::read_to_string(log.path()).unwrap();
+        assert_eq!(code, Some(0), "{text}");
+        text
     }
 
     /// Compares the replicas and returns the digest of each shard.
@@ -95,6 +137,10 @@ impl Site {
     fn location(&self, name: &str) -> String {
         self.scratch.path(name).display().to_string()
     }
+}
+
+fn column(entries: &Value, field: &str) -> Value {
+    entries.as_array().unwrap().iter().map(|entry| entry[field].clone()).collect()
 }
 
 fn digests(report: &Value) -> Vec<Value> {
@@ -125,7 +171,7 @@ fn a_backup_under_load_restores_into_another_cluster() {
     let lost = old.book("a", "4A");
     drop((load, old_nodes));
     assert_eq!(backup["trips"], TRIPS.len());
-    assert!(backup["shards"][0]["record_objects"] == 1 && backup["shards"][0]["log_objects"] == 1);
+    assert!(backup["shards"][0]["record_objects"] == 1 && backup["shards"][0]["log_objects"] == 2);
     assert_eq!(old.run("backup verify copy")["id"], backup["id"]);
 
     let new = Site::new("new", &[7, 8, 9]);
@@ -246,7 +292,7 @@ fn bad_backups_and_destinations_are_refused() {
     };
     damage("manifest.json", &remove, "is incomplete");
     damage("manifest.json", &replace("\"format\": 1", "\"format\": 2"), "has format 2");
-    damage("manifest.json", &replace("\"log_objects\": 1", "\"log_objects\": 0"), "is damaged");
+    damage("manifest.json", &replace("\"log_objects\": 2", "\"log_objects\": 0"), "is damaged");
     assert!(!site.scratch.path("new").exists());
     let flip = |path: &Path, mut bytes: Vec<u8>| {
         bytes[10] ^= 1;

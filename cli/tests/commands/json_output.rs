@@ -84,6 +84,7 @@ backup create copy
 backup archive copy
 backup verify copy
 backup list copy
+backup prune copy --keep 1
 backup forget-archives
 backup restore copy --config nodes.toml --id 1 --data-dir restored
 cluster transfer-leader 0

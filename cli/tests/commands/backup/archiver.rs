@@ -1,8 +1,7 @@
 //! A running archiver across restores, snapshots and permanent errors.
 
 use std::fs::{self, File};
-use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
+use std::io::Write as _;
 use std::path::PathBuf;
 
 use rustix::process::{Pid, Signal, WaitOptions, waitpid};
@@ -53,15 +52,6 @@ impl Running {
 }
 
 const FAST: &str = "--interval 100ms";
-
-/// A gauge of the first node.
-fn gauge(site: &Site, name: &str) -> u64 {
-    let mut admin = TcpStream::connect(("127.0.0.1", site.scratch.ports.first + 200)).unwrap();
-    admin.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
-    let (mut text, prefix) = (String::new(), format!("seatgrid_{name} "));
-    admin.read_to_string(&mut text).unwrap();
-    text.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap().parse().unwrap()
-}
 
 /// A `backup create mixed` that is frozen before it has asked for the last shard.
 fn frozen_backup(site: &Site) -> Running {
@@ -114,10 +104,10 @@ fn backups_and_archives_that_run_over_a_restore_do_not_mix_histories() {
         assert_eq!(shards[0]["trips"].as_u64().unwrap() + shards[1]["trips"].as_u64().unwrap(), 5);
     }
 
-    until("the new archive", || gauge(&site, "last_archive_timestamp_seconds") > 0);
-    assert_eq!(gauge(&site, "archive_needs_backup"), 1);
+    until("the new archive", || site.gauge("last_archive_timestamp_seconds") > 0.0);
+    assert_eq!(site.gauge("archive_needs_backup"), 1.0);
     let history = site.run("backup create new")["history"].clone();
-    assert_eq!(gauge(&site, "archive_needs_backup"), 0);
+    assert_eq!(site.gauge("archive_needs_backup"), 0.0);
     assert_eq!(site.run("backup list all")["archives"][1]["history"], history);
     site.run("backup verify new --archive all");
     let restore = "backup restore --to latest --id 1 --data-dir none";
@@ -138,7 +128,7 @@ fn the_log_is_kept_across_a_leader_change_and_an_unsafe_recovery_ends_the_archiv
     snapshot_twice(&site, 2);
     assert_eq!(site.run("backup archive slow")["gaps"], json!([]));
     site.run("backup verify copy --archive slow");
-    assert_eq!(gauge(&site, "last_backup_timestamp_seconds"), time_ms / 1_000);
+    assert_eq!(site.gauge("last_backup_timestamp_seconds"), (time_ms / 1_000) as f64);
 
     // The first node lags behind the archive, and is the only survivor.
     let archiver = Running::archiver(&site, "fast", FAST);
@@ -167,9 +157,9 @@ fn the_log_is_not_kept_beyond_its_limit() {
     let _nodes = site.start_all();
     snapshot_twice(&site, 1);
     site.refuse("backup archive entries", 1, "the nodes had purged them");
-    assert_eq!(gauge(&site, "archive_needs_backup"), 1);
+    assert_eq!(site.gauge("archive_needs_backup"), 1.0);
     site.run("backup forget-archives");
-    assert_eq!(gauge(&site, "last_archive_timestamp_seconds"), 0);
+    assert_eq!(site.gauge("last_archive_timestamp_seconds"), 0.0);
 }
 
 #[test]

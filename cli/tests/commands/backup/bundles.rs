@@ -61,8 +61,8 @@ impl Site {
     }
 }
 
-/// Shards are copied at different moments, so each part can be from another step of a confirm. The
-/// test runs single steps to put the source into such states.
+/// After a restore to a point in time, each part can be from another step of a confirm. The test
+/// runs single steps to put the source into such states.
 #[test]
 fn classes_seasons_and_bundles_survive_and_partial_bundles_are_settled_or_reported() {
     use BundleAction::{Commit, Confirm, Pin};
@@ -119,6 +119,7 @@ fn classes_seasons_and_bundles_survive_and_partial_bundles_are_settled_or_report
         new.run(&format!("bundle confirm load-3 {} --late refuse", id(row)));
         assert_eq!(new.part_states(row), ["confirmed"; 3]);
     }
+    new.refuse(&format!("bundle confirm load-3 {}", id(8)), 4, "confirmed only in part");
     new.run(&format!("bundle cancel load-3 {}", id(8)));
     assert_eq!(new.run(CHECK), json!({ "checked": 6, "partial": [] }));
 
@@ -127,4 +128,28 @@ fn classes_seasons_and_bundles_survive_and_partial_bundles_are_settled_or_report
     let lost = &new.scratch.json(CHECK, 1)["partial"][0];
     assert_eq!(lost["unconfirmed"], json!({ "load-3": "missing" }));
     assert_eq!(new.run("bundle check --since 2999-01-01T00:00:00Z")["checked"], 0);
+}
+
+/// A trip that is opened again lacks its part, as if it was restored to a time before the hold.
+#[test]
+fn a_bundle_that_has_lost_any_part_is_not_confirmed_and_can_be_cancelled() {
+    let (site, _nodes) = Site::source(&[1]);
+    site.book("load-1", "9A");
+    for (row, lost) in [(1, TRIPS[1]), (2, TRIPS[2])] {
+        let bundle = |command: &str| format!("bundle {command} load-1 {}", id(row));
+        site.hold_bundle(row, "10m");
+        site.run(&bundle("confirm"));
+        site.run(&format!("trip delete {lost} --force"));
+        site.run(&format!("trip open {lost} --layout samples/layouts/coach-50.json"));
+        let report = site.scratch.json(CHECK, 1);
+        assert_eq!(report["partial"][0]["unconfirmed"], json!({ lost: "missing" }));
+        site.refuse(&bundle("confirm"), 4, &format!("its places on trip {lost} are lost"));
+
+        for _ in 0..2 {
+            assert_eq!(site.run(&bundle("cancel"))["state"], "cancelled");
+        }
+        assert!(TRIPS.iter().all(|trip| !site.is_taken(trip, &format!("{row}A"))));
+        assert_eq!(site.run(CHECK)["partial"], json!([]));
+    }
+    assert!(site.is_taken("load-1", "9A"));
 }

@@ -3,13 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::{Site, files};
-
-fn column(entries: &Value, field: &str) -> Value {
-    entries.as_array().unwrap().iter().map(|entry| entry[field].clone()).collect()
-}
+use super::{Site, column, files};
 
 #[test]
 fn an_archive_that_lacks_any_segment_is_incomplete() {

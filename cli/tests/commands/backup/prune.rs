@@ -1,0 +1,84 @@
+//! What `backup prune` removes, and that the rest can still be restored.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::PathBuf;
+
+use serde_json::json;
+
+use super::{Site, column, files};
+
+/// Creates `all/1` to `all/3`. A booking, a season and a run of the archiver follow each.
+fn back_up_three_times(site: &Site, archive: &str, flags: &str) {
+    for number in 1..=3 {
+        site.run(&format!("backup create all/{number} {flags}"));
+        site.book("a", &format!("{number}A"));
+        site.run(&format!("season set s{number} --trips a"));
+        site.run(&format!("backup archive {archive} {flags}"));
+    }
+}
+
+fn stored(site: &Site, dir: &str) -> BTreeSet<PathBuf> {
+    files(site.scratch.path(dir)).into_iter().collect()
+}
+
+#[test]
+fn the_newest_complete_backup_and_the_log_that_it_needs_stay() {
+    let (old, _nodes) = Site::source(&[1]);
+    back_up_three_times(&old, "all/entries", "");
+    fs::remove_file(old.scratch.path("all/3/manifest.json")).unwrap();
+    let before = stored(&old, "all");
+    old.refuse("backup prune all", 2, "--keep");
+    old.refuse("backup prune all --keep 0", 2, "--keep");
+    for policy in ["--keep 2", "--keep 1 --keep-within 1d"] {
+        assert_eq!(old.run(&format!("backup prune all {policy}"))["removed"], json!([]));
+    }
+
+    let prune = "backup prune all --keep-within 0s";
+    let plan = old.run(&format!("{prune} --dry-run"));
+    assert_eq!(column(&plan["removed"], "location"), json!(["all/1", "all/entries"]));
+    assert_eq!(column(&plan["kept"], "location"), json!(["all/2", "all/3"]));
+    assert_eq!(stored(&old, "all"), before);
+    assert_eq!(old.run(prune)["removed"], plan["removed"]);
+    let objects = [0, 1].map(|at| plan["removed"][at]["objects"].as_u64().unwrap() as usize);
+    assert_eq!(stored(&old, "all").len(), before.len() - objects[0] - objects[1]);
+    assert!(!old.scratch.path("all/1").exists());
+    assert_eq!(old.run(prune)["removed"], json!([]));
+
+    old.book("a", "4A");
+    assert_eq!(old.run("backup archive all/entries")["gaps"], json!([]));
+    old.run("backup verify all/2 --archive all/entries");
+    let (new, all) = (Site::new("new", &[7]), old.location("all"));
+    new.restore(7, &format!("{all}/2 --archive {all}/entries --to latest"));
+    let _node = new.start(7);
+    assert_eq!(new.digests(), old.digests());
+    assert_eq!(new.seasons(), json!(["s1", "s2", "s3"]));
+}
+
+#[test]
+fn a_separate_archive_is_pruned_without_a_key_unless_another_backup_may_need_it() {
+    let (site, _nodes) = Site::source(&[1]);
+    site.run("backup keygen key");
+    back_up_three_times(&site, "entries", "--key-file key");
+    let (prune, before) = ("backup prune all --keep 1 --archive entries", stored(&site, "entries"));
+    site.refuse("backup prune all --keep 1 --archive samples", 3, "no log archive");
+
+    let [inside, outside] = ["all/1", "elsewhere"].map(|name| site.scratch.path(name));
+    fs::rename(&inside, &outside).unwrap();
+    site.refuse("backup prune all --keep 1 --archive .", 2, "may need that archive's log");
+    fs::rename(&outside, &inside).unwrap();
+    fs::write(inside.join("manifest.json"), "{").unwrap();
+    fs::write(site.scratch.path("all/2/notes.txt"), "").unwrap();
+    let report = site.run(prune);
+    assert!(report["warnings"].to_string().contains("an unknown backup may need it"), "{report}");
+    assert_eq!(stored(&site, "entries"), before);
+    assert_eq!(files(site.scratch.path("all/2")), [site.scratch.path("all/2/notes.txt")]);
+
+    // A backup after the archive's end needs none of it, but the archiver must be able to resume.
+    fs::remove_dir_all(inside).unwrap();
+    site.run("backup create all/4 --key-file key");
+    assert_eq!(column(&site.run(prune)["removed"], "location"), json!(["all/3", "entries"]));
+    assert_eq!(stored(&site, "entries/log/shard-0").len(), 1);
+    assert_eq!(site.run("backup archive entries --key-file key")["gaps"], json!([]));
+    site.run("backup verify all/4 --archive entries --key-file key");
+}
