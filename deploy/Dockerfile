@@ -8,9 +8,11 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     && install -s target/dist/seatgrid /usr/local/bin/
 
 FROM debian:bookworm-slim
-# The edge needs root certificates for payments and e-mail. curl is for health checks.
+# The edge needs root certificates for payments and e-mail, and fonts for the names on tickets.
+# curl is for health checks.
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends ca-certificates curl \
+    && apt-get install -y --no-install-recommends \
+       ca-certificates curl fonts-noto-cjk fonts-noto-core \
     && rm -rf /var/lib/apt/lists/* \
     && useradd --uid 10001 --user-group --create-home --home-dir /var/lib/seatgrid seatgrid
 COPY --from=build /usr/local/bin/seatgrid /usr/local/bin/

@@ -84,6 +84,29 @@ tests:
           - {labels: '{alertname="SeatgridLatencyHigh", job="bad"}', value: 1}
           - {labels: '{alertname="SeatgridCommandErrors", job="bad"}', value: 1}
 
+  - name: stalls and clocks
+    interval: 1m
+    input_series:
+      - {series: 'seatgrid_stalled_replicas{job="bad"}', values: 0x8 8 8}
+      - {series: 'seatgrid_stalled_replicas{job="brief"}', values: 0x9 8}
+      - {series: 'seatgrid_clock_offset_seconds{job="ahead"}', values: 6x10}
+      - {series: 'seatgrid_clock_offset_seconds{job="behind"}', values: -6x10}
+      - {series: 'seatgrid_clock_offset_seconds{job="good"}', values: 5x10}
+      - {series: 'seatgrid_clock_offset_seconds{job="brief"}', values: 0x7 60x2}
+      - {series: 'seatgrid_log_time_offset_seconds{job="ahead"}', values: 6x10}
+      - {series: 'seatgrid_log_time_offset_seconds{job="behind"}', values: -6x10}
+      - {series: 'seatgrid_log_time_offset_seconds{job="good"}', values: 5x10}
+      - {series: 'seatgrid_log_time_offset_seconds{job="brief"}', values: 0x7 60x2}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="SeatgridNodeStalled", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridClockOffset", job="ahead"}', value: 1}
+          - {labels: '{alertname="SeatgridClockOffset", job="behind"}', value: 1}
+          - {labels: '{alertname="SeatgridLogTimeOffset", job="ahead"}', value: 1}
+          - {labels: '{alertname="SeatgridLogTimeOffset", job="behind"}', value: 1}
+
   - name: certificates that expire in 15, 13 and 2 days
     interval: 1m
     input_series:

@@ -9,6 +9,7 @@ tests:
       - {series: 'seatgrid_last_backup_timestamp_seconds{job="new"}', values: _x4 0x24}
       - {series: 'seatgrid_last_backup_timestamp_seconds{job="28h"}', values: 1x28}
       - {series: 'seatgrid_last_backup_timestamp_seconds{job="26h"}', values: 7200x28}
+      - {series: 'seatgrid_last_backup_timestamp_seconds{job="future"}', values: 2592000x28}
       - {series: 'seatgrid_rebalance_paused{job="bad"}', values: 0x26 1 1}
       - {series: 'seatgrid_rebalance_paused{job="good"}', values: 0x27 1}
     promql_expr_test:
@@ -17,4 +18,5 @@ tests:
         exp_samples:
           - {labels: '{alertname="SeatgridBackupMissing", job="never"}', value: 1}
           - {labels: '{alertname="SeatgridBackupOld", job="28h"}', value: 1}
+          - {labels: '{alertname="SeatgridBackupOld", job="future"}', value: 1}
           - {labels: '{alertname="SeatgridRepairsPaused", job="bad"}', value: 1}

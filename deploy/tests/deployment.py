@@ -77,7 +77,8 @@ class Deployment:
 
     def start_edge(self, *flags: str) -> None:
         self.start("edge", SEATGRID, "edge", *flags)
-        until(lambda: http(f"{SHOP}/healthz"))
+        # /healthz already answers during the migrations.
+        until(lambda: http(f"{SHOP}/metrics"))
 
     def cli(self, *words: object) -> str:
         return run(SEATGRID, "--timeout=30s", "-ojson", *words, env=self.env, cwd=self.directory)

@@ -1,6 +1,7 @@
 """Each alert about nodes fires from its cause. Run with `.ci/deploy BINARY --alert-causes`."""
 
 import shutil
+from pathlib import Path
 
 from deployment import Deployment
 from harness import ROOT, SEATGRID, run
@@ -87,6 +88,35 @@ def test_slow_fsyncs_under_load(site: Deployment) -> None:
     with site.monitor().fires("SlowDisk", "LatencyHigh", "CommandErrors", "Overloaded"):
         delay = "--trace=fdatasync", "--inject=fdatasync:delay_enter=800ms"
         site.start("strace", "strace", "-f", *delay, "-p", site.processes["node-1"].pid)
+
+
+def test_a_disk_hangs(site: Deployment) -> None:
+    site.start_cluster(3)
+    site.cli("trip", "open", "hall", "--layout", HALL)
+    start_load(site, "--mode=open", "--rate=5")
+    alerts = site.monitor()
+    with alerts.fires("NodeStalled"):
+        delay = "--trace=fdatasync", "--inject=fdatasync:delay_enter=600s"
+        site.start("strace", "strace", "-f", *delay, "-p", site.processes["node-3"].pid)
+    site.kill("strace")
+    alerts.await_inactive("NodeStalled")
+
+
+def test_one_clock_and_then_a_majority_is_ahead(site: Deployment) -> None:
+    [library] = Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")
+    ahead = "env", f"LD_PRELOAD={library}", "FAKETIME=+30d", "FAKETIME_DONT_FAKE_MONOTONIC=1"
+    site.start_cluster(3)
+    alerts = site.monitor()
+    with alerts.fires("ClockOffset"):
+        site.kill("node-3")
+        site.start_node(3, wrapper=ahead)
+    with alerts.fires("LogTimeOffset"):
+        site.kill("node-1", "node-2")
+        site.start_node(2, wrapper=ahead)
+        site.cli("hold", "coach-101", "1A")
+        site.kill("node-2", "node-3")
+        site.start_nodes()
+    alerts.await_inactive("ClockOffset")
 
 
 def test_memory_use_nears_the_limit(site: Deployment) -> None:

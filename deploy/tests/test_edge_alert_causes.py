@@ -148,7 +148,10 @@ def test_a_restore_loses_a_booking_and_the_old_cluster_returns(site: Deployment)
         site.start_edge("--gateway-only")
     with alerts.fires("BookingsLostInRestore"):
         site.kill("edge")
-        site.cli("sale", "close", "coach-101")
+        # Another client buys every seat that the booking could get.
+        for _ in range(6):
+            held = json.loads(site.cli("hold", "coach-101", "--best=8"))
+            site.cli("confirm", "coach-101", held["hold"])
         site.start_edge()
     alerts.await_inactive("TripsBlockedAfterRestore")
     with alerts.fires("ClusterHistoryRefused"):

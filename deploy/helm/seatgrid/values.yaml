@@ -36,8 +36,10 @@ node:
   # Nodes have consecutive ids. See docs/INSTALL.md before changing these in a running cluster.
   replicas: 3
   firstId: 1
-  # Time for a restarted node to catch up before an update stops the next one.
+  # After a restarted node has caught up, an update waits this long before it stops the next one.
   minReadySeconds: 30
+  # `helm upgrade` cannot change these, because a StatefulSet's claim template is immutable. See
+  # "Larger volumes" in docs/INSTALL.md.
   storage:
     size: 20Gi
     # Default: the cluster's default class. fsync latency determines the latency of holds.
@@ -51,6 +53,9 @@ node:
   nodeSelector: {}
   tolerations: []
   env: []
+  # Further entries of the pod's volumes and the container's volumeMounts.
+  extraVolumes: []
+  extraVolumeMounts: []
   # Further sections of cluster.toml, such as [raft] or [retention].
   extraConfig: ""
 
@@ -80,6 +85,9 @@ edge:
   tolerations: []
   # SEATGRID_EDGE__* variables, for example Stripe's keys from a secret.
   env: []
+  # Tickets use the fonts that are mounted below /usr/local/share/fonts; see docs/TICKETS.md.
+  extraVolumes: []
+  extraVolumeMounts: []
   # Further keys of the [edge] section, such as payments.provider = "stripe".
   extraConfig: ""
   ingress:
@@ -97,7 +105,7 @@ edge:
 
 backup:
   # s3://BUCKET/PREFIX, or a directory below /var/lib/seatgrid/backups with existingClaim. Nothing is
-  # backed up without it, and nothing is ever deleted from it.
+  # backed up without it. The chart deletes nothing; see `seatgrid backup prune`.
   destination: ""
   # In UTC. The alerts expect a backup every day.
   schedule: "30 2 * * *"
@@ -119,6 +127,8 @@ backup:
   nodeSelector: {}
   tolerations: []
   env: []
+  extraVolumes: []
+  extraVolumeMounts: []
 
 tracing:
   # An OTLP/gRPC collector, such as http://otel-collector:4317.

@@ -54,6 +54,28 @@ groups:
         annotations:
           summary: "The p99 fsync latency of {{ $labels.instance }} is above 100 ms"
           runbook_url: docs/OPERATIONS.md#slow-disk
+      # An fsync that never finishes is not in the latency histogram.
+      - alert: SeatgridNodeStalled
+        expr: seatgrid_stalled_replicas > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write or apply its log"
+          runbook_url: docs/OPERATIONS.md#stalled-nodes
+      - alert: SeatgridClockOffset
+        expr: abs(seatgrid_clock_offset_seconds) > 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is more than 5 s from the majority's"
+          runbook_url: docs/OPERATIONS.md#clocks
+      - alert: SeatgridLogTimeOffset
+        expr: max by (job) (abs(seatgrid_log_time_offset_seconds)) > 5
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The log time of {{ $labels.job }} is more than 5 s from its clocks"
+          runbook_url: docs/OPERATIONS.md#clocks
       - alert: SeatgridMemoryHigh
         expr: seatgrid_resident_bytes / (seatgrid_memory_limit_bytes > 0) > 0.8
         for: 5m
@@ -175,15 +197,16 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has never been backed up"
           runbook_url: docs/OPERATIONS.md#backup-or-archive-too-old
+      # A time in the future counts as old, because it would hide missing backups until then.
       - alert: SeatgridBackupOld
-        expr: time() - max by (job) (seatgrid_last_backup_timestamp_seconds > 0) > 26 * 3600
+        expr: abs(time() - max by (job) (seatgrid_last_backup_timestamp_seconds > 0)) > 26 * 3600
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The last backup of {{ $labels.job }} is older than 26 hours"
           runbook_url: docs/OPERATIONS.md#backup-or-archive-too-old
       - alert: SeatgridArchiveOld
-        expr: time() - max by (job) (seatgrid_last_archive_timestamp_seconds > 0) > 5 * 60
+        expr: abs(time() - max by (job) (seatgrid_last_archive_timestamp_seconds > 0)) > 5 * 60
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -36,6 +36,9 @@ containers:
       {{- if $backup.existingClaim }}
       - {name: backups, mountPath: /var/lib/seatgrid/backups}
       {{- end }}
+      {{- range $backup.extraVolumeMounts }}
+      - {{ toJson . }}
+      {{- end }}
 volumes:
   {{- if $root.Values.tls.enabled }}
   {{- include "seatgrid.tlsVolume" (list $root "backup") | nindent 2 }}
@@ -47,6 +50,9 @@ volumes:
   {{- with $backup.existingClaim }}
   - name: backups
     persistentVolumeClaim: {claimName: {{ quote . }}}
+  {{- end }}
+  {{- range $backup.extraVolumes }}
+  - {{ toJson . }}
   {{- end }}
 {{- end }}
 

@@ -89,6 +89,7 @@ spec:
             {{- end }}
           ports:
             - {name: http, containerPort: 8080}
+          # This path also answers during database migrations, however long they take.
           startupProbe:
             httpGet: {path: /healthz, port: http}
             periodSeconds: 2
@@ -110,11 +111,17 @@ spec:
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /etc/seatgrid/tls, readOnly: true}
             {{- end }}
+            {{- range .Values.edge.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ $name }}}
         {{- if .Values.tls.enabled }}
         {{- include "seatgrid.tlsVolume" (list . "edge") | nindent 8 }}
+        {{- end }}
+        {{- range .Values.edge.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
 {{- with .Values.edge.ingress }}
 {{- if .host }}

@@ -113,8 +113,10 @@ spec:
             httpGet: {path: /healthz, port: admin, scheme: {{ $scheme }}}
             timeoutSeconds: 5
             failureThreshold: 6
+          # An update or eviction stops the next node only after this one has caught up. As a startup
+          # probe, this path would restart nodes that are waiting for a quorum.
           readinessProbe:
-            httpGet: {path: /readyz/node, port: admin, scheme: {{ $scheme }}}
+            httpGet: {path: /readyz/caught-up, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 2
             timeoutSeconds: 2
           resources: {{ toJson .Values.node.resources }}
@@ -124,11 +126,17 @@ spec:
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /etc/seatgrid/tls, readOnly: true}
             {{- end }}
+            {{- range .Values.node.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ $name }}}
         {{- if .Values.tls.enabled }}
         {{- include "seatgrid.tlsVolume" (list . "node") | nindent 8 }}
+        {{- end }}
+        {{- range .Values.node.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}

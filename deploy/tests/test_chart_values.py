@@ -1,0 +1,74 @@
+"""The chart's probes and volumes. These need no private network, and .ci/chart also runs them."""
+
+import ssl
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from chart import CHART, render
+from harness import ROOT, until
+from testkit.cluster import Cluster
+from testkit.web import http
+
+NODES = "StatefulSet", "sg-node"
+
+
+def test_an_update_waits_for_catch_up_but_a_start_does_not() -> None:
+    objects = render("node.replicas=3")
+    nodes = objects[NODES]["spec"]
+    [container] = nodes["template"]["spec"]["containers"]
+    assert container["readinessProbe"]["httpGet"]["path"] == "/readyz/caught-up"
+    # No node is ready before a quorum has started and can resolve its peers.
+    assert nodes["podManagementPolicy"] == "Parallel"
+    assert objects["Service", nodes["serviceName"]]["spec"]["publishNotReadyAddresses"]
+    for probe in ["startupProbe", "livenessProbe"]:
+        assert container[probe]["httpGet"]["path"] == "/healthz"
+
+
+def test_the_readiness_probe_passes_after_a_first_start_and_a_full_restart(tmp_path: Path) -> None:
+    [container] = render("tls.auth=true")[NODES]["spec"]["template"]["spec"]["containers"]
+    path = container["readinessProbe"]["httpGet"]["path"]
+    with closing(Cluster(tmp_path, 3, shards=2)) as cluster:
+        cluster.configure(secure=True)
+        # The kubelet has no credentials.
+        tls = ssl.create_default_context(cafile=tmp_path / "certs/ca.crt")
+        urls = [f"https://{cluster.address(n, 'admin')}{path}" for n in cluster.nodes]
+        for _ in range(2):
+            cluster.start_nodes()
+            until(lambda: [http(url, tls=tls) for url in urls])
+            cluster.stop()
+
+
+def test_the_steps_for_larger_volumes_name_the_claims_and_restart_no_pod() -> None:
+    before, after = render("node.storage.size=20Gi"), render("node.storage.size=40Gi")
+    [claim] = after[NODES]["spec"].pop("volumeClaimTemplates")
+    del before[NODES]["spec"]["volumeClaimTemplates"]
+    assert claim["spec"]["resources"]["requests"] == {"storage": "40Gi"}
+    assert before == after
+
+    steps = (ROOT / "docs/INSTALL.md").read_text().split("### Larger volumes")[1].split("\n##")[0]
+    assert f"pvc/{claim['metadata']['name']}-sg-node-{{1,2,3}}" in steps
+    assert "delete statefulset sg-node --cascade=orphan" in steps
+    assert "--set node.storage.size=40Gi" in steps
+    assert '"Larger volumes"' in (CHART / "values.yaml").read_text()
+
+
+@pytest.mark.parametrize(
+    ("section", "workload"),
+    [
+        ("node", NODES),
+        ("edge", ("Deployment", "sg-edge")),
+        ("backup", ("Deployment", "sg-archiver")),
+    ],
+)
+def test_extra_volumes_are_mounted(section: str, workload: tuple[str, str]) -> None:
+    volume, mount = f"{section}.extraVolumes[0]", f"{section}.extraVolumeMounts[0]"
+    objects = render(
+        f"backup.destination=s3://backups,{volume}.name=fonts,{volume}.configMap.name=brand,"
+        f"{mount}.name=fonts,{mount}.mountPath=/usr/local/share/fonts"
+    )
+    pod = objects[workload]["spec"]["template"]["spec"]
+    [container] = pod["containers"]
+    assert {"name": "fonts", "configMap": {"name": "brand"}} in pod["volumes"]
+    assert {"name": "fonts", "mountPath": "/usr/local/share/fonts"} in container["volumeMounts"]
