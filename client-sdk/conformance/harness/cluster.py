@@ -53,5 +53,5 @@ class Cluster(cluster.Cluster):
         except ProblemError:
             return False
         return len(replicas) == SHARDS and all(
-            it.has_live_leader and not it.catching_up and it.cluster_version >= 4 for it in replicas
+            it.has_live_leader and not it.catching_up and it.cluster_version >= 5 for it in replicas
         )

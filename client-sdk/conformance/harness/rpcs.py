@@ -10,7 +10,7 @@ def _names(**methods):
 #: RPCs without a case, by reason.
 EXEMPT = {
     "It changes nothing.": _names(
-        Backup="ExportShard ReadLog ExportMetadata",
+        Backup="ExportShard ReadLog ExportMetadata GetMetadataDigest",
         Bundles="GetBundle",
         Changes="Watch",
         Cluster="GetTopology GetStatus GetAudit",
@@ -26,7 +26,7 @@ EXEMPT = {
     ),
     "Only nodes call it.": _names(
         Control="DescribeCluster RegisterNode ProposeMetadata OpenLink",
-        Parts="RunPart GetAvailability AwaitMetadata",
+        Parts="RunPart GetAvailability AwaitMetadata StepCut",
         Peer="Replicate Vote HandOver Recall InstallSnapshot",
     ),
     "It carries the requests of other RPCs, whose cases run over it.": _names(Inventory="Pipeline"),
@@ -36,6 +36,7 @@ EXEMPT = {
         Security="RevokeToken RevokeCertificate CreateTenant UpdateTenant DeleteTenant",
     ),
     "Administration in the Rust SDK only. It has no id, so a retry executes again.": _names(
+        Backup="TakeCut",
         Cluster="TransferLeader SnapshotNow StartAudit",
         Faults="OrderFault EndFault ExpireNow",
         Security="CreateToken",

@@ -25,7 +25,7 @@ from harness.waiting import until, until_equal
 
 OLD = os.environ["SEATGRID_OLD"]
 HAS_BREAKING_MIGRATION = " 0.1." in seatgrid("--version", program=OLD).stdout
-CLUSTER_VERSION = 4
+CLUSTER_VERSION = 5
 BUYERS = 3
 PAUSE_S = 1
 SETTINGS = {"payments": {"provider": "sandbox"}, "stripe": None, "saga": {"step_timeout_ms": 5000}}
