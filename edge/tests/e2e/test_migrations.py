@@ -9,11 +9,12 @@ from pathlib import Path
 
 import psycopg
 
-from harness.client import refused
+from harness.client import ok, refused
 from harness.tickets import Purchase, standing_show
 from harness.waiting import until
 
 EDGE = Path(__file__).parents[2]
+MIGRATION_LOCK = int.from_bytes(b"seatgrid")
 SANDBOX = {"payments": {"provider": "sandbox"}}
 
 
@@ -87,6 +88,21 @@ def test_a_breaking_migration_is_refused_while_the_database_is_in_use(
     assert "tickets" not in database.tables()
     sqlite_shop.run("saga", "list", env=env)
     assert "tickets" in database.tables()
+
+
+def test_probes_are_answered_while_a_migration_waits_for_its_lock(new_shop, new_database):
+    edge, empty = new_shop().edge, new_database("postgres")
+    edge.kill()
+    with psycopg.connect(empty.url) as other_edge:
+        other_edge.execute("SELECT pg_advisory_xact_lock(%s)", [MIGRATION_LOCK])
+        edge.spawn("edge", "--config", edge.config, env={"SEATGRID_EDGE__DATABASE_URL": empty.url})
+        edge.await_port(edge.port)
+        ok(edge.public.get("/healthz"))
+        for path in ("/readyz", "shows"):
+            refused(edge.public.get(path), 503, "UNAVAILABLE")
+        assert not empty.tables()
+    until(lambda: edge.public.get("/readyz").is_success)
+    ok(edge.public.get("shows"))
 
 
 def test_migrations_that_drop_or_rename_are_marked_as_breaking():

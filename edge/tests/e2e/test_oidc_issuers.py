@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519
 
 from harness.accounts import confirm, token_after
 from harness.client import invalid, ok, refused, unauthorized
@@ -76,6 +77,25 @@ def test_fractional_times_pass_and_refusals_are_logged(new_shop: NewShop, issuer
         token = issuer.token(**claims)
         unauthorized(shop.public.bearer(token).get("auth/me"))
         assert token not in until(shop.logs, lambda logs, reason=reason: reason in logs)
+
+
+def test_an_unknown_algorithm_is_logged_with_those_that_work(
+    new_shop: NewShop, issuer: Issuer
+) -> None:
+    rsa = ["RS384", "RS512", "PS256", "PS384", "PS512"]
+    issuer.keys |= dict.fromkeys(rsa, issuer.keys["RS256"]) | {
+        "ES384": ec.generate_private_key(ec.SECP384R1()),
+        "ES512": ec.generate_private_key(ec.SECP521R1()),
+        "EdDSA": ed25519.Ed25519PrivateKey.generate(),
+    }
+    issuer.published = list(issuer.keys)
+    shop, token = new_shop(oidc=issuer.settings), issuer.token("ES512")
+    unauthorized(shop.public.bearer(token).get("auth/me"))
+    [line] = until(lambda: [it for it in shop.logs().splitlines() if "alg is none of" in it])
+    assert token not in line
+    for algorithm in issuer.keys.keys() - {"ES512"}:
+        assert algorithm in line
+        sign_in(shop, issuer.token(algorithm))
 
 
 def test_known_keys_do_not_wait_for_a_hanging_issuer(new_shop: NewShop, issuer: Issuer) -> None:

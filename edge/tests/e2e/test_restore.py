@@ -213,6 +213,42 @@ def test_nothing_is_sold_before_reconciliation_or_in_an_older_history(
         second.assert_booked()
 
 
+def test_only_an_edge_with_the_drill_setting_uses_a_drill(run_cluster, run_shop, tmp_path):
+    with run_cluster() as cluster, run_shop(cluster=cluster) as shop:
+        show, buyer = shop.show(), shop.user()
+        cluster.cli("backup", "create", tmp_path / "backup")
+        order = Order(shop, show).buy()
+        await_idle(shop)
+        stored = partial(shop.db.query, "SELECT history FROM cluster_history")
+        live = stored()
+        restore_cluster(cluster, tmp_path / "backup", "--drill")
+        until_equal(lambda: shop.edge.metric("cluster_history_refused"), 1)
+        assert buyer.reserve(show, "1A").status_code >= 503
+        shop.edge.restart()
+        until(lambda: "edge.drill" in shop.public.get("/readyz").text)
+        assert "edge.drill" in shop.run("saga", "reconcile", "--after-restore", status=None).stderr
+        assert cluster.cli("holds", show["trip_id"])["holds"] == []
+
+        shop.edge.kill()
+        copy = tmp_path / "copy.db"
+        copy_sqlite(shop.db.path, copy)
+        shutil.copy(f"{shop.db.path}.key", f"{copy}.key")
+        shop.edge.start(SEATGRID_EDGE__DRILL="true", SEATGRID_EDGE__DATABASE_URL=f"sqlite://{copy}")
+        await_reconciled(shop)
+        assert len(cluster.cli("holds", show["trip_id"])["holds"]) == 1
+
+        shop.edge.kill()
+        cluster.stop()
+        shutil.rmtree(cluster.directory / "node-1")
+        shutil.move(tmp_path / "lost", cluster.directory / "node-1")
+        cluster.start()
+        shop.edge.start()
+        until(lambda: shop.public.get("/readyz").is_success)
+        order.assert_booked()
+        Order(shop, show, seat="2A").buy()
+        assert stored() == live
+
+
 def test_a_second_restore_may_bring_back_a_trip_that_was_reopened(run_cluster, run_shop, tmp_path):
     with run_cluster() as cluster, run_shop(cluster=cluster) as shop:
         cluster.cli("backup", "create", tmp_path / "older")

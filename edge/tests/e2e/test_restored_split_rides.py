@@ -47,14 +47,14 @@ def restore(shop, backup):
 def test_split_rides_come_back_off_sale_and_through_crashes(run_cluster, run_shop, tmp_path):
     with run_cluster() as cluster, run_shop(cluster=cluster) as shop:
         rides = closed, frozen, ended, awaited = [SplitRide(shop) for _ in range(4)]
-        blocked, unpaid = SplitRide(shop), SplitRide(shop)
+        closed_later, unpaid = SplitRide(shop), SplitRide(shop)
         hold, left, waiting = awaited.trip.hold("1A", from_stop=0, to_stop=1), uuid4(), uuid4()
         cluster.cli("waitlist", "join", awaited.trip.id, "--legs=0..1", "--id", left)
         cluster.cli("waitlist", "join", frozen.trip.id, "--id", waiting)
         cluster.cli("backup", "create", tmp_path / "backup")
         cluster.cli("waitlist", "leave", awaited.trip.id, left)
         ok(awaited.trip.command(hold, "release"))
-        for ride in (*rides, blocked):
+        for ride in (*rides, closed_later):
             ride.reserve().pay()
         unpaid.reserve()
         ok(closed.trip.post("sale", action="close"))
@@ -63,7 +63,7 @@ def test_split_rides_come_back_off_sale_and_through_crashes(run_cluster, run_sho
         ok(ended.trip.post("update", rules=rules))
         before = [ride.definition() for ride in rides]
         restore(shop, tmp_path / "backup")
-        for ride in (blocked, unpaid):
+        for ride in (closed_later, unpaid):
             cluster.cli("sale", "close", ride.trip.id)
 
         for point in ("sale_thawed", "split_held"):
@@ -77,8 +77,10 @@ def test_split_rides_come_back_off_sale_and_through_crashes(run_cluster, run_sho
         # The thaw has not offered the channel's seat to this party.
         entries = cluster.cli("waitlist", "list", frozen.trip.id)["entries"]
         assert len(entries) == 1
-        statuses = [ride.order.bookings()[0]["status"] for ride in (blocked, unpaid)]
-        assert statuses == ["confirmed", "cancelled"]
-        assert blocked.trip.taken(from_stop=0, to_stop=1)["1A"] == "blocked"
-        assert blocked.trip.taken(from_stop=1, to_stop=2)["1B"] == "blocked"
-        assert shop.edge.metric("restore_findings_total", outcome="refunded") == 0
+        closed_later.assert_booked()
+        manifest = ok(closed_later.trip.get("manifest"))["bookings"]
+        assert closed_later.order.bookings()[0]["hold_id"] in {row["hold_id"] for row in manifest}
+        assert closed_later.definition()["closed"]
+        assert unpaid.order.bookings()[0]["status"] == "cancelled"
+        for outcome in ("refunded", "unresolved"):
+            assert shop.edge.metric("restore_findings_total", outcome=outcome) == 0

@@ -289,18 +289,35 @@ def changes_made_since_the_restore_are_kept(shop: Shop) -> Steps:
     show, closed, deleted = shop.show(), shop.show(), shop.show()
     swapped, refunded = Sale(shop, show, "1A"), Sale(shop, deleted, "1A")
     yield
-    sale, blocked = Sale(shop, show, "2A"), Sale(shop, closed, "1A")
+    sale, lost = Sale(shop, show, "2A"), Sale(shop, closed, "1A")
     yield
     shop.cluster.cli("swap", sale.trip.id, swapped.id, "--give=1A", "--take=5A")
     shop.cluster.cli("hold", sale.trip.id, "2A")
     shop.cluster.cli("sale", "freeze", sale.trip.id)
-    shop.cluster.cli("sale", "close", blocked.trip.id)
+    shop.cluster.cli("sale", "close", lost.trip.id)
     shop.cluster.cli("trip", "delete", refunded.trip.id, "--force")
     yield
     sale.assert_kept()
     assert (swapped.read()["seats"], definition(shop, show)["frozen"]) == (["5A"], True)
-    assert (refunded.read()["status"], blocked.trip.taken()) == ("cancelled", {"1A": "blocked"})
-    ok(shop.gateway.post("check-ins", code=blocked.issued[0]))
+    assert refunded.read()["status"] == "cancelled"
+    lost.assert_kept()
+    assert [row["hold_id"] for row in ok(lost.trip.get("manifest"))["bookings"]] == [lost.id]
+    assert lost.trip.post("holds", seats=["2A"]).json()["error"]["code"] == "SALE_CLOSED"
+    ok(shop.gateway.post("check-ins", code=lost.issued[0]))
+
+
+def a_closed_sale_gives_other_seats_and_standing_places(shop: Shop) -> Steps:
+    shows = seated, standing = shop.show(), standing_show(shop, 2)
+    yield
+    moved, kept = Sale(shop, seated, "1A"), Sale(shop, standing, zone="Floor", quantity=2)
+    yield
+    sell_without_the_edge(shop, moved.trip.id, "1A")
+    for show in shows:
+        shop.cluster.cli("sale", "close", show["trip_id"])
+    yield
+    kept.assert_kept()
+    assert moved.read()["seats"] == moved.trip.lookup(moved.hold)["seats"] != ["1A"]
+    assert all(definition(shop, show)["closed"] for show in shows)
 
 
 def advance(situations: list[Steps]) -> None:
@@ -357,6 +374,7 @@ def test_reconciliation_continues_after_crashes_and_other_clients_changes(run_cl
             a_seat_sold_again_by_another_client_is_replaced_or_refunded,
             the_earlier_payment_gets_the_last_place,
             changes_made_since_the_restore_are_kept,
+            a_closed_sale_gives_other_seats_and_standing_places,
         )
         for edge in shop.edges:
             edge.kill()

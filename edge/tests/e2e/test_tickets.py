@@ -2,6 +2,7 @@
 
 import re
 import signal
+import subprocess
 import sys
 from contextlib import suppress
 from pathlib import Path
@@ -17,6 +18,7 @@ from harness.receivers import body_of
 from harness.shop import REPLACEMENT, stops
 from harness.tickets import Purchase, fonts_of, org_show, pdf_of, scan, standing_show, text_of
 from harness.waiting import DEADLINE_S, from_now, until, until_equal
+from testkit.processes import ROOT
 
 sys.path.append(str(Path(__file__).resolve().parents[3] / "benches/soak"))
 from seaweed import s3_server
@@ -137,6 +139,18 @@ def test_other_scripts_use_the_fallback_fonts_and_a_missing_glyph_is_logged(new_
     assert "missing glyph" not in shop.logs()
     assert scan(Purchase(shop, show, "1B", user=shop.user(full_name="李" * 200)).pdf())
     assert re.search(r"missing glyph.*U\+674E.*Hani", shop.logs())
+
+
+def test_the_fonts_of_the_image_print_chinese_thai_and_hindi_names(shop):
+    packages = re.findall(r"fonts-[\w-]+", (ROOT / "deploy/Dockerfile").read_text())
+    files = subprocess.check_output(["dpkg", "--listfiles", *packages], text=True).split()
+    name = "李明 สมชาย राहुल"
+    pdf = Purchase(shop, shop.show(), "1A", user=shop.user(full_name=name)).pdf()
+    assert all(word in text_of(pdf) for word in name.split())
+    # A CJK font's name also has its region and encoding.
+    used = {re.sub("jp|-Identity-H", "", font) for font in fonts_of(pdf) - {"DejaVuSans"}}
+    assert len(used) == 3
+    assert used <= {Path(file).stem for file in files}
 
 
 @pytest.mark.parametrize(

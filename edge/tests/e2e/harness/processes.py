@@ -6,6 +6,7 @@ import tomli_w
 from prometheus_client.parser import text_string_to_metric_families
 
 from harness.client import Client
+from harness.waiting import until
 from testkit import cluster
 from testkit.ports import free_port
 from testkit.processes import BINARY, ENVIRONMENT, Server
@@ -65,8 +66,9 @@ class Edge(Server):
     def start(self, **env):
         self.spawn("edge", "--config", self.config, env=env)
         self.await_port(self.port)
-        # The port opens before the migrations have run.
-        assert self.public.get("/healthz").is_success
+        # During the migrations /healthz is answered too, but without a request id.
+        health = until(lambda: self.public.get("/healthz"), lambda it: "X-Request-Id" in it.headers)
+        assert health.is_success
 
     def restart(self, **env):
         self.kill()

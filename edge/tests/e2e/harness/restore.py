@@ -12,14 +12,14 @@ from harness.shop import Shop, Trip
 from harness.waiting import DEADLINE_S, until, until_equal
 
 
-def restore_cluster(cluster: Cluster, backup: Path, **options: object) -> None:
+def restore_cluster(cluster: Cluster, backup: Path, *arguments: str, **options: object) -> None:
     """Keeps the replaced data in `lost`, beside the backup."""
     cluster.stop()
     data, lost = cluster.directory / "node-1", backup.with_name("lost")
     shutil.rmtree(lost, ignore_errors=True)
     shutil.move(data, lost)
-    config = cluster.directory / "cluster.toml"
-    seatgrid("backup", "restore", backup, "--config", config, "--id", 1, "--data-dir", data)
+    node = "--config", cluster.directory / "cluster.toml", "--id", 1, "--data-dir", data
+    seatgrid("backup", "restore", backup, *node, *arguments)
     cluster.start(secure=bool(cluster.credentials), **options)
 
 
