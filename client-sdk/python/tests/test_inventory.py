@@ -100,6 +100,19 @@ def test_blocks_channels_and_the_sale_state(client, trip):
     assert refusal(client.hold, trip, "3A").code is Code.TRIP_FROZEN
 
 
+def test_a_closed_sale_grants_only_holds_with_after_close(client, name):
+    layout = Layout.grid(2)
+    client.open_trip(name, replace(layout, zones=[*layout.zones, sg.Zone("Floor", capacity=2)]))
+    client.set_sale(name, sg.SaleAction.CLOSE)
+    for hold, *what in (
+        (client.hold, "1A"),
+        (client.hold_best, 1),
+        (client.hold_quantity, "Floor", 1),
+    ):
+        assert refusal(hold, name, *what).code is Code.SALE_CLOSED
+        client.confirm(hold(name, *what, after_close=True))
+
+
 def test_a_booking_follows_its_trip(client, trip):
     booking = client.confirm(client.hold(trip, "12A", buyer="ada", reference="o-1"))
     booking = client.transfer(client.swap(booking, "12A", "12B"), "bob")

@@ -48,9 +48,10 @@ export async function joinWaitlist(
   options?: CallOptions,
 ): Promise<Joined> {
   const { id, value } = wireHoldBest(request, newId);
-  if (value.splitSeats || value.overrideRules) {
-    const option = value.splitSeats ? "splitSeats" : "overrideRules";
-    throw new RefusedError("NOT_SUPPORTED", `a waitlist entry cannot have ${option}`);
+  for (const option of ["splitSeats", "overrideRules", "afterClose"] as const) {
+    if (value[option]) {
+      throw new RefusedError("NOT_SUPPORTED", `a waitlist entry cannot have ${option}`);
+    }
   }
   const rpc = {
     shard: dispatcher.shardOf(value.tripId),

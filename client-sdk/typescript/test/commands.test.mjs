@@ -113,6 +113,21 @@ test("blocks, channels and the sale state restrict holds", async () => {
   await assert.rejects(client.hold({ tripId, seats: ["1A"] }), { code: "TRIP_FROZEN" });
 });
 
+test("a closed sale grants only holds with afterClose", async () => {
+  const tripId = await openTrip();
+  await client.setSale({ tripId, action: "CLOSE" });
+  for (const [method, places] of [
+    ["hold", { seats: ["1A"] }],
+    ["holdBest", { quantity: 1 }],
+    ["holdQuantity", { zone: "Standing", quantity: 1 }],
+  ]) {
+    await assert.rejects(client[method]({ tripId, ...places }), { code: "SALE_CLOSED" });
+    await client.confirm(await client[method]({ tripId, ...places, afterClose: true }));
+  }
+  const party = { tripId, quantity: 1, afterClose: true };
+  await assert.rejects(client.joinWaitlist(party), { code: "NOT_SUPPORTED" });
+});
+
 test("a trip is moved to a smaller vehicle, cancelled and deleted", async () => {
   const tripId = await openTrip();
   const held = await client.hold({ tripId, seats: ["3B"] });

@@ -121,6 +121,7 @@ const update = {
 const newHold = {
   ...named("tripId", "holdId", "buyerId", "ttlMs", "reference", "channel", "fromStop", "toStop"),
   afterDeparture: flag,
+  afterClose: flag,
   fareClass: converted,
   cheapestClass: flag,
   overrideRules: flag,

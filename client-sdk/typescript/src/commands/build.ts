@@ -238,6 +238,7 @@ function setHoldFields(
   wire.reference = wireText("reference", request.reference);
   wire.channel = wireText("channel", request.channel);
   wire.afterDeparture = request.afterDeparture ?? false;
+  wire.afterClose = request.afterClose ?? false;
   wire.fareClass = wireText("fareClass", request.fareClass);
   wire.cheapestClass = request.cheapestClass ?? false;
   wire.overrideRules = request.overrideRules ?? false;

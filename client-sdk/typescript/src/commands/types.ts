@@ -41,6 +41,11 @@ export interface NewHold {
   channel?: string;
   /** Exempts a hold, but not a waitlist entry, from `closeAtDeparture`. Needs cluster version 4. */
   afterDeparture?: boolean;
+  /**
+   * Grants a hold although `setSale` has closed the sale, for a paid booking that a restore has
+   * lost. Needs cluster version 5; older nodes refuse it like any other hold.
+   */
+  afterClose?: boolean;
   /** The class that the places count against. The fields from here on need cluster version 4. */
   fareClass?: string;
   /** Takes the cheapest class that is open on all legs. */

@@ -42,6 +42,7 @@ def hold(
     reference: str = "",
     channel: str = "",
     after_departure: bool = False,
+    after_close: bool = False,
     fare_class: str = "",
     cheapest_class: bool = False,
     override_rules: bool = False,
@@ -55,6 +56,9 @@ def hold(
 
     The places count against `fare_class`, or with `cheapest_class` against the cheapest one that is
     open. `override_rules` skips the selection rules, and the class's limit and sale window.
+
+    `after_close` grants the hold although `set_sale` has closed the sale, for a paid booking that a
+    restore has lost. It needs cluster version 5; older nodes refuse it like any other hold.
     """
     key = id_or_new("hold_id", hold_id)
     request = pb.HoldRequest(
@@ -69,6 +73,7 @@ def hold(
         reference=reference,
         channel=channel,
         after_departure=after_departure,
+        after_close=after_close,
         fare_class=fare_class,
         cheapest_class=cheapest_class,
         override_rules=override_rules,
@@ -96,6 +101,7 @@ def hold_best(
     reference: str = "",
     channel: str = "",
     after_departure: bool = False,
+    after_close: bool = False,
     fare_class: str = "",
     cheapest_class: bool = False,
     override_rules: bool = False,
@@ -125,6 +131,7 @@ def hold_best(
         reference=reference,
         channel=channel,
         after_departure=after_departure,
+        after_close=after_close,
         fare_class=fare_class,
         cheapest_class=cheapest_class,
         override_rules=override_rules,
@@ -147,6 +154,7 @@ def hold_quantity(
     reference: str = "",
     channel: str = "",
     after_departure: bool = False,
+    after_close: bool = False,
     fare_class: str = "",
     cheapest_class: bool = False,
     override_rules: bool = False,
@@ -167,6 +175,7 @@ def hold_quantity(
         reference=reference,
         channel=channel,
         after_departure=after_departure,
+        after_close=after_close,
         fare_class=fare_class,
         cheapest_class=cheapest_class,
         override_rules=override_rules,
