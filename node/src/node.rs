@@ -379,6 +379,13 @@ impl Node {
         shard.handle.inject_panic(trip.clone()).await
     }
 
+    /// The log of the shards, for tests that block it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn wal(&self) -> &Wal {
+        self.raft.wal()
+    }
+
     /// Transfers leadership, lets in-flight calls finish and stops. All acknowledged commands are
     /// on disk.
     pub async fn drain_and_stop(self) {
@@ -492,18 +499,34 @@ fn client_services(state: &NodeState) -> Result<Router<ClientLayers>, StartError
 
 #[cfg(test)]
 mod tests {
+    use raft::disk::MemDisk;
+    use raft::wal::{Drive, Options};
+
     use super::*;
+
+    fn configured(shards: u32, storage: &str) -> RaftConfig {
+        let cluster = testkit::cluster_section("a", shards, [(1, [1, 2, 3])]);
+        let text = format!("{cluster}[storage]\n{storage}");
+        let config = Config::parse(Path::new("cluster.toml"), &text).unwrap();
+        raft_config(&config, 1, Path::new("data"), &config.peers())
+    }
+
+    /// 680 shards are the most that 1 MiB has room for.
+    #[test]
+    fn the_smallest_segment_setting_has_room_for_a_group_per_shard() {
+        for shards in [1, 680, 681, 682, 1_363, 2_046, proto::ring::MAX_SHARDS] {
+            let segment_bytes = configured(shards, "segment_mib = 1").wal_segment_bytes;
+            assert_eq!(segment_bytes == 1 << 20, shards <= 680);
+            let options = Options { segment_bytes, drive: Drive::ByHand, ..Options::default() };
+            let (wal, _) = Wal::open(Arc::new(MemDisk::new()), Path::new("wal"), options).unwrap();
+            assert!(shards as usize * GROUP_STATE_BYTES <= wal.record_limit(), "{shards}");
+            assert_eq!(configured(shards, "segment_mib = 1024").wal_segment_bytes, 1 << 30);
+        }
+    }
 
     #[test]
     fn segments_freed_by_a_snapshot_are_kept_as_spares() {
-        let spare = |storage: &str| {
-            let node =
-                "id = 1\nclient = \"127.0.0.1:1\"\npeer = \"127.0.0.1:2\"\nadmin = \"127.0.0.1:3\"";
-            let text =
-                format!("[cluster]\nid = \"a\"\n[[cluster.nodes]]\n{node}\n[storage]\n{storage}");
-            let config = Config::parse(Path::new("cluster.toml"), &text).unwrap();
-            raft_config(&config, 1, Path::new("data"), &config.peers()).wal_spare_segments
-        };
+        let spare = |storage| configured(1, storage).wal_spare_segments;
         assert_eq!(spare("segment_mib = 64\nsnapshot_after_mib = 512"), 8 + DEFAULT_SPARE_SEGMENTS);
         assert_eq!(spare("segment_mib = 64\nsnapshot_after_mib = 65"), 2 + DEFAULT_SPARE_SEGMENTS);
     }

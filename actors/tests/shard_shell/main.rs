@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod leadership;
+mod long_commands;
 mod overload;
 mod reads;
 mod rig;

@@ -49,6 +49,12 @@ pub(crate) struct InstantLog {
     pub(crate) newest: parking_lot::Mutex<Bytes>,
 }
 
+impl InstantLog {
+    pub(crate) fn is_applying(&self) -> bool {
+        !self.machine.apply_age().is_zero()
+    }
+}
+
 impl ShardLog for InstantLog {
     fn propose(
         &self,

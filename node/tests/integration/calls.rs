@@ -10,7 +10,8 @@ use proto::pb::{self, Code};
 pub(crate) use proto::pb::{
     bundles_client::BundlesClient as Bundles, feed_client::FeedClient as Feed,
     inventory_client::InventoryClient as Inventory,
-    management_client::ManagementClient as Management, parts_client::PartsClient as Parts,
+    management_client::ManagementClient as Management,
+    membership_client::MembershipClient as Membership, parts_client::PartsClient as Parts,
     seasons_client::SeasonsClient as Seasons, waitlist_client::WaitlistClient as Waitlist,
 };
 use testkit::DEADLINE;

@@ -35,6 +35,11 @@ impl DerefMut for Cluster {
 }
 
 impl Cluster {
+    /// Configures nodes with three shards, without starting them.
+    pub(crate) fn prepare(nodes: u16) -> Self {
+        Self(Nodes::new(nodes, 3))
+    }
+
     /// Starts three nodes.
     pub(crate) async fn start() -> Self {
         Self::with_settings("").await
@@ -46,7 +51,7 @@ impl Cluster {
     }
 
     pub(crate) async fn with_options(settings: &str, options: StartOptions) -> Self {
-        let mut cluster = Self(Nodes::new(3, 3));
+        let mut cluster = Self::prepare(3);
         cluster.configure(settings);
         cluster.options = options;
         cluster.start_all().await;
@@ -95,6 +100,38 @@ impl Cluster {
         let mut answer = String::new();
         stream.read_to_string(&mut answer).await.unwrap();
         answer
+    }
+
+    pub(crate) async fn passes_probe(&self, id: u64, path: &str) -> bool {
+        self.admin_get(id, path).await.starts_with("HTTP/1.1 200")
+    }
+
+    /// The value of a metric that has one series.
+    pub(crate) async fn metric(&self, id: u64, name: &str) -> f64 {
+        let text = self.admin_get(id, "/metrics").await;
+        let line = text.lines().find(|line| line.starts_with(name)).unwrap();
+        line.rsplit(' ').next().unwrap().parse().unwrap()
+    }
+
+    pub(crate) async fn status(&self, id: u64) -> pb::GetStatusResponse {
+        let mut client = self.cluster_client(id).await;
+        client.get_status(pb::GetStatusRequest {}).await.unwrap().into_inner()
+    }
+
+    /// Transfers the leadership of each shard to a node.
+    pub(crate) async fn make_leader(&self, to_node: u64) {
+        for shard in 0..3 {
+            let poller = Poller::new(DEADLINE);
+            let leads = |it: &pb::ReplicaStatus| it.shard == shard && it.role == "leader";
+            while !self.status(to_node).await.replicas.iter().any(leads) {
+                let mut results = Vec::new();
+                for id in self.running() {
+                    let request = pb::TransferLeaderRequest { shard, to_node };
+                    results.push(self.cluster_client(id).await.transfer_leader(request).await);
+                }
+                poller.pause(format!("node {to_node} does not lead {shard}: {results:?}")).await;
+            }
+        }
     }
 
     pub(crate) async fn channel(&self, id: u64) -> Channel {

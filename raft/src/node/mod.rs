@@ -300,6 +300,8 @@ impl<M: Machine> RaftNode<M> {
 }
 
 #[cfg(test)]
+mod fault_tests;
+#[cfg(test)]
 pub(crate) mod test_cluster;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -159,3 +159,19 @@ impl SegmentLayout {
         self.half()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_largest_record_fits_beside_the_largest_checkpoint_at_every_setting() {
+        for mib in 1..=1_024 {
+            let layout = SegmentLayout { segment_bytes: mib << 20 };
+            let record = RECORD_HEADER_BYTES + padded(layout.record_limit());
+            let batch = whole_sectors(BATCH_HEADER_BYTES + layout.checkpoint_limit() + record);
+            assert!(layout.is_valid() && SEGMENT_HEADER_BYTES + batch <= layout.end(), "{mib}");
+            assert!((511 << 10..=MAX_RECORD_BYTES).contains(&layout.record_limit()), "{mib}");
+        }
+    }
+}

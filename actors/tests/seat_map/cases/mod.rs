@@ -1,5 +1,6 @@
-//! Scenarios for the rules of cluster versions 3 and 4.
+//! Scenarios for the rules of cluster versions 3 to 5.
 
+mod after_close;
 mod channels;
 mod encodings;
 mod guards;

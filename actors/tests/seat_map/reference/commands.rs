@@ -52,6 +52,11 @@ pub(crate) struct Step {
 }
 
 impl Step {
+    /// Replaces the drawn command with the end of the sale, which is otherwise rare.
+    pub(crate) fn close_sales(&mut self) {
+        self.instead = Some(CommandBody::CloseSales);
+    }
+
     /// The command to send: the drawn one made to fit, or one that was sent before.
     pub(crate) fn command(
         &self,
@@ -112,6 +117,7 @@ impl Step {
         if version >= ClusterVersion::V4 && self.luck >> 19 & 7 == 0 {
             options = after_departure(options);
         }
+        options.after_close = version >= ClusterVersion::V5 && self.luck >> 17 & 3 != 0;
         if version >= ClusterVersion::V3
             && (is_known || self.luck >> 28 == 0)
             && let Ok(body) = command.body.clone().with_options(options)
@@ -223,6 +229,8 @@ pub(crate) fn step() -> impl Strategy<Value = Step> {
     let spill = Just(CommandBody::Forget { before: Timestamp::MAX });
     let instead = option::weighted(0.25, prop_oneof![5 => manage().prop_map_into(), 1 => spill]);
     let outage_ms = prop_oneof![9 => Just(0), 1 => 1..60_000_u64];
+    // Unboxed, their value trees overflow the stack of a test thread in a debug build.
+    let (command, instead) = (command.boxed(), instead.boxed());
     let v3 = (instead, select(all_options().to_vec()), outage_ms);
     (after_ms, prop::bool::weighted(0.1), any::<(u32, bool)>(), command, v3).prop_map(
         |(after_ms, restart, (luck, without_id), drawn, (instead, options, outage_ms))| Step {

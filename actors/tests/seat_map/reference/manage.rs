@@ -48,7 +48,7 @@ impl Model {
     }
 
     fn cancel_trip(&mut self) {
-        self.closed = true;
+        (self.closed, self.cancelled) = (true, true);
         for at in 0..self.items.len() {
             self.revoke(at);
             self.items[at].lost = true;

@@ -22,6 +22,11 @@ pub(crate) fn all_options() -> [HoldOptions; 4] {
     })
 }
 
+pub(crate) fn after_close(mut options: HoldOptions, is_set: bool) -> HoldOptions {
+    options.after_close = is_set;
+    options
+}
+
 pub(crate) fn after_departure(mut options: HoldOptions) -> HoldOptions {
     options.after_departure = true;
     options
@@ -32,7 +37,8 @@ pub(crate) fn options_of(body: &CommandBody) -> HoldOptions {
         let with = body.base().clone().with_options(options.clone());
         with.and_then(|with| with.with_conditions(body.conditions().clone())).as_ref() == Ok(body)
     };
-    all_options().into_iter().chain(all_options().map(after_departure)).find(has).unwrap()
+    let all = all_options().into_iter().chain(all_options().map(after_departure));
+    all.flat_map(|options| [options.clone(), after_close(options, true)]).find(has).unwrap()
 }
 
 pub(crate) fn manage() -> impl Strategy<Value = Manage> {

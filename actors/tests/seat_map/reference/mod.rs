@@ -147,8 +147,14 @@ fn check_alternatives(map: &SeatMap, command: &Command, outcome: &Outcome) {
 }
 
 /// Applies the first `v1_steps` under cluster version 1, the rest of the first `old_steps` under
-/// version 3, and all others under version 4.
-fn run(setting: &Setting, steps: &[Step], v1_steps: usize, old_steps: usize) {
+/// version 3, and all others under `newest`.
+fn run(
+    setting: &Setting,
+    steps: &[Step],
+    v1_steps: usize,
+    old_steps: usize,
+    newest: ClusterVersion,
+) {
     let open = Arc::new(setting.open());
     let first = LogPosition::new(LogIndex::new(1), 0);
     let opened_by = commands::command_id(0);
@@ -160,7 +166,7 @@ fn run(setting: &Setting, steps: &[Step], v1_steps: usize, old_steps: usize) {
     let mut model = Model::new(Arc::clone(&open));
     let mut consumer = (old_steps == 0).then(Consumer::default);
     if let Some(consumer) = &mut consumer {
-        map.configure(ClusterVersion::V4.into());
+        map.configure(newest.into());
         consume(consumer, &mut map, |_| ());
     }
     let mut at = start;
@@ -175,7 +181,7 @@ fn run(setting: &Setting, steps: &[Step], v1_steps: usize, old_steps: usize) {
         model.v3 = sent.len() >= v1_steps;
         if model.v3 {
             model.v4 = sent.len() >= old_steps;
-            settings.version = if model.v4 { ClusterVersion::V4 } else { ClusterVersion::V3 };
+            settings.version = if model.v4 { newest } else { ClusterVersion::V3 };
             settings.idempotency_window_ms = limits::REMEMBER_MS;
             settings.outage_ms += step.outage_ms;
             model.credit_outage(step.outage_ms);
@@ -245,7 +251,7 @@ proptest! {
         setting in setting(),
         steps in prop::collection::vec(step(), 1..40),
     ) {
-        run(&setting, &steps, usize::MAX, usize::MAX);
+        run(&setting, &steps, usize::MAX, usize::MAX, ClusterVersion::V1);
     }
 
     #[test]
@@ -254,7 +260,7 @@ proptest! {
         steps in prop::collection::vec(step(), 1..60),
         v1_steps in prop_oneof![Just(0), 0..20_usize],
     ) {
-        run(&setting, &steps, v1_steps, usize::MAX);
+        run(&setting, &steps, v1_steps, usize::MAX, ClusterVersion::V3);
     }
 
     #[test]
@@ -263,7 +269,17 @@ proptest! {
         steps in prop::collection::vec(prop_oneof![3 => step(), 1 => waitlist_step()], 1..60),
         old_steps in prop_oneof![3 => Just(0), 1 => 0..30_usize],
     ) {
-        run(&setting, &steps, old_steps / 3, old_steps);
+        run(&setting, &steps, old_steps / 3, old_steps, ClusterVersion::V4);
+    }
+
+    #[test]
+    fn version_5_matches_the_model_after_the_sale_has_closed(
+        setting in setting(),
+        mut steps in prop::collection::vec(prop_oneof![5 => step(), 1 => waitlist_step()], 10..30),
+        closes_at in 0..10_usize,
+    ) {
+        steps[closes_at].close_sales();
+        run(&setting, &steps, 0, 0, ClusterVersion::V5);
     }
 
     #[test]
@@ -280,6 +296,6 @@ proptest! {
         steps in prop::collection::vec(waitlist_step(), 1..50),
         old_steps in prop_oneof![Just(0), Just(usize::MAX)],
     ) {
-        run(&setting, &steps, 0, old_steps);
+        run(&setting, &steps, 0, old_steps, ClusterVersion::V4);
     }
 }

@@ -12,7 +12,7 @@ use super::access::require;
 use super::choice;
 use super::dedup::Answer;
 use super::item::{Item, grant_of};
-use super::manage_commands::options_of;
+use super::manage_commands::{after_close, options_of};
 use super::rules::{check_quantity, check_ttl, numbers, part_of, resolved};
 use super::waitlist::Entry;
 
@@ -41,6 +41,7 @@ pub(crate) struct Model {
     pub(crate) removed: bool,
     pub(crate) frozen: bool,
     pub(crate) closed: bool,
+    pub(crate) cancelled: bool,
     pub(crate) at: Timestamp,
     pub(crate) pos: LogPosition,
 }
@@ -64,6 +65,7 @@ impl Model {
             removed: false,
             frozen: false,
             closed: false,
+            cancelled: false,
             at: Timestamp::default(),
             pos: LogPosition::default(),
         }
@@ -401,7 +403,7 @@ impl Model {
             finished_at: None,
             made_by: None,
             answers: Vec::new(),
-            options: self.options.clone(),
+            options: after_close(self.options.clone(), false),
             layout: Arc::clone(&self.open.layout),
             has_stops: true,
             lost: false,

@@ -57,7 +57,8 @@ impl Model {
         self.check_stops(legs)?;
         let departed = self.open.stops[usize::from(legs.from())].departs_at <= Some(self.at);
         check_ttl(ttl_ms, rules.ttl_min_ms, rules.ttl_max_ms)?;
-        if self.closed
+        if self.cancelled
+            || self.closed && !self.options.after_close
             || departed && self.policy.close_at_departure && !self.options.after_departure
             || rules.sale_closes_at.is_some_and(|closes| self.at >= closes)
         {

@@ -42,6 +42,7 @@ const EXPECTED: &str = "
     o      Membership.AddMember Membership.UpdateMember Membership.RemoveMember Membership.Rebalance
     o      Membership.SplitGroups
     o      Backup.ExportShard Backup.ReadLog Backup.ExportMetadata Backup.RecordBackup
+    o      Backup.GetMetadataDigest Backup.TakeCut
     o      Security.CreateToken Security.ListTokens Security.RevokeToken Security.ListAuditLog
     o      Security.RevokeCertificate Security.ListRevokedCertificates Security.ListTenants
     o      Security.CreateTenant Security.UpdateTenant Security.DeleteTenant

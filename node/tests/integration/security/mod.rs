@@ -1,5 +1,6 @@
 //! Clusters with TLS and access control.
 
+mod after_close;
 mod bundles;
 mod credentials;
 mod matrix;
