@@ -22,7 +22,8 @@ const CONCURRENT_DELETES: usize = 8;
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Policy {
-    /// The newest complete backups of each cluster id.
+    /// The newest complete backups of each history of each cluster id. Times of different histories
+    /// cannot be compared: one may be a drill, or have had its time set back.
     pub count: NonZeroUsize,
     /// All backups up to this age.
     pub age_ms: u64,
@@ -41,10 +42,11 @@ impl Policy {
         let is_within = |it: &Entry, ms| it.time_ms > Some(self.now_ms.saturating_sub(ms));
         let mut clusters: BTreeMap<_, Vec<&Entry>> = BTreeMap::new();
         for backup in backups.iter().filter(|it| it.state == State::Complete) {
-            clusters.entry(&backup.cluster_id).or_default().push(backup);
+            clusters.entry((&backup.cluster_id, backup.history)).or_default().push(backup);
         }
         let is_superseded = |old: &Entry| {
-            clusters.get(&old.cluster_id).into_iter().flatten().any(|it| it.time_ms > old.time_ms)
+            let mut all = clusters.values().flatten();
+            all.any(|it| it.cluster_id == old.cluster_id && it.time_ms > old.time_ms)
         };
         let mut kept = Vec::from_iter(backups.iter().filter(|it| {
             let may_be_needed = is_within(it, RUNNING_MS) || !is_superseded(it);
@@ -53,9 +55,6 @@ impl Policy {
         for mut complete in clusters.into_values() {
             complete.sort_by_key(|it| (Reverse(it.time_ms), &it.id));
             complete.dedup_by_key(|it| it.id.clone());
-            kept.extend(complete.iter().take(self.count.get()));
-            // After log time was set back, the newest backups do not have the latest times.
-            complete.sort_by_key(|it| Reverse(it.history));
             kept.extend(complete.iter().take(self.count.get()));
         }
         kept.into_iter().map(|it| it.id.clone()).collect()
@@ -219,9 +218,10 @@ mod tests {
     }
 
     #[test]
-    fn a_link_or_a_backup_dated_in_the_future_displaces_no_other() {
-        let (old, new) = (("a", "x", 0, 1, Complete), ("b", "x", 5, 90, Complete));
+    fn a_link_or_a_backup_of_another_history_displaces_no_other() {
+        let (old, new) = (("a", "x", 5, 1, Complete), ("b", "x", 5, 90, Complete));
         assert_eq!(kept(2, 0, &[old, new, new]), "ab");
         assert_eq!(kept(1, 0, &[old, new, ("c", "x", 0, 120, Complete)]), "bc");
+        assert_eq!(kept(1, 0, &[old, new, ("d", "x", 9, 95, Complete)]), "bd");
     }
 }

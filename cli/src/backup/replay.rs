@@ -5,7 +5,7 @@ use backup::key::Key;
 use backup::manifest::Backup;
 use backup::segments::{Continuation, reach_ms};
 use futures::TryStreamExt as _;
-use node::backup::{Replay, metadata_at};
+use node::backup::{Replay, metadata_at, metadata_index};
 
 use super::restore::Args;
 use super::{is_in_future, now_ms, time_text};
@@ -96,6 +96,11 @@ impl Plan {
         Ok(())
     }
 
+    /// The latest log time that any shard reaches.
+    pub(super) fn end_ms(&self) -> u64 {
+        self.continuations.iter().map(|it| it.time_ms.min(self.until_ms)).max().unwrap_or(0)
+    }
+
     /// Entries after a jump into the future may really be older than the target.
     fn check_end(&self, shard: u32, last_ms: u64, next_ms: u64) -> Result<(), Failure> {
         if self.until_ms <= last_ms || is_in_future(last_ms) || !is_in_future(next_ms) {
@@ -120,8 +125,12 @@ impl Plan {
     ) -> Result<Vec<u8>, Failure> {
         let times = self.archive.metadata_times().await?;
         let (earlier, later) = times.split_at(times.partition_point(|&ms| ms <= self.until_ms));
-        if let Some(&time_ms) = earlier.last().filter(|&&ms| ms >= backup.time_ms()) {
-            metadata = self.archive.metadata(time_ms).await?.into();
+        let mut exact_until_ms = backup.time_ms();
+        if let Some(&time_ms) = earlier.last() {
+            let copy = self.archive.metadata(time_ms).await?;
+            if metadata_index(&copy) > metadata_index(&metadata) {
+                (metadata, exact_until_ms) = (copy.into(), time_ms);
+            }
         }
         let mut lacks_changes = false;
         // The last copy only shows whether anything has changed since.
@@ -134,7 +143,10 @@ impl Plan {
         if times.is_empty() {
             output.warn(&format!("the archive has no metadata; repeat all later {next}"));
         } else if lacks_changes {
-            output.warn(&format!("the metadata has changed since that time; repeat the {next}"));
+            output.warn(&format!(
+                "the metadata has changed since that time; check and repeat the {next}, from {} on",
+                time_text(exact_until_ms)
+            ));
         }
         Ok(metadata)
     }

@@ -83,6 +83,10 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         let failure = Failure::usage("--set-time-back must be within the last 24 hours");
         return Err(failure.hint(format!("use the present time, {now}, on every node")));
     }
+    if back_to_ms.is_some() && plan.as_ref().map_or(backup.time_ms(), Plan::end_ms) <= now_ms() {
+        let failure = Failure::with_exit(Exit::Refused, "log time is not ahead on any shard");
+        return Err(failure.hint("restore every node without --set-time-back"));
+    }
     let mut metadata = backup.objects.get(METADATA).await?.into();
     if let Some(plan) = &plan {
         metadata = plan.metadata(&backup, metadata, context.output).await?;

@@ -55,9 +55,7 @@ pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         }
         if let Some(archive) = &archive {
             for time_ms in archive.metadata_times().await? {
-                if time_ms >= backup.time_ms() {
-                    archive.metadata(time_ms).await?;
-                }
+                archive.metadata(time_ms).await?;
             }
         }
         Ok::<_, Failure>(())

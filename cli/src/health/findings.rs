@@ -255,8 +255,9 @@ impl Health {
     fn clock_skew(&self, max: Duration) -> Vec<Finding> {
         let mut clocks: Vec<_> = self.clocks.values().collect();
         clocks.sort_by_key(|clock| clock.unix_ms);
-        let Some(median) = clocks.get(clocks.len() / 2) else { return Vec::new() };
         let skewed = self.clocks.iter().filter_map(|(&node, clock)| {
+            // Without a majority, either side may be wrong.
+            let median = medians(&clocks).max_by_key(|it| it.unix_ms.abs_diff(clock.unix_ms))?;
             let skew_ms = clock.unix_ms.abs_diff(median.unix_ms);
             let certain_ms = skew_ms.saturating_sub(clock.uncertainty_ms + median.uncertainty_ms);
             let direction = if clock.unix_ms > median.unix_ms { "ahead of" } else { "behind" };
@@ -268,6 +269,11 @@ impl Health {
         });
         skewed.collect()
     }
+}
+
+/// The middle element, or the middle two.
+pub(super) fn medians<T>(sorted: &[T]) -> impl Iterator<Item = &T> {
+    sorted.iter().take(sorted.len() / 2 + 1).skip(sorted.len().saturating_sub(1) / 2)
 }
 
 fn stall(node: u64, status: &pb::GetStatusResponse) -> Option<Finding> {
@@ -403,6 +409,8 @@ pub(super) mod tests {
         let clocks = [(10_000, 1), (10_002, 1), (12_000, 1_900), (7_002, 1)];
         health.clocks = (1..).zip(clocks.map(clock)).collect();
         assert_eq!(messages(&health), ["node 4: clock is 3000 ms behind the other nodes'"]);
+        health.clocks.retain(|node, _| [1, 4].contains(node));
+        assert_eq!(messages(&health).len(), 2, "of two clocks, either may be wrong");
     }
 
     #[test]

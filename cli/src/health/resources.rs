@@ -32,11 +32,11 @@ impl Health {
         let mut clocks = Vec::from_iter(self.responses().map(|(_, it)| it.wall_clock_ms));
         clocks.retain(|&ms| ms > 0);
         clocks.sort_unstable();
-        let now_ms = clocks.get(clocks.len() / 2).copied().unwrap_or(0);
         let too_old = |what: &str, at_ms: u64, max: Option<Duration>, default| {
             let max = max.or((at_ms > 0).then_some(default)).filter(|max| !max.is_zero())?;
             // A time far in the future would hide missing backups until then.
-            let age = Duration::from_millis(now_ms.abs_diff(at_ms));
+            let ages_ms = super::findings::medians(&clocks).map(|now_ms| now_ms.abs_diff(at_ms));
+            let age = Duration::from_millis(ages_ms.min().unwrap_or(0));
             match at_ms {
                 0 => Some(format!("no {what} is recorded")),
                 _ => (age > max).then(|| format!("the last {what} was at {}", unix_ms_text(at_ms))),

@@ -60,7 +60,7 @@ impl Processes {
         format!("{SETTINGS}[membership]\n{}\n", self.membership)
     }
 
-    /// The client, peer and admin ports of a node. Ids go up to 5.
+    /// The client, peer and admin ports of a node. Ids go up to 10, or 5 with an offset.
     fn ports(&self, id: u16) -> [u16; 3] {
         [0, 1, 2].map(|n| self.ports.all().start + self.port_offset + 3 * (id - 1) + n)
     }

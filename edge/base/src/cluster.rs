@@ -47,7 +47,7 @@ pub struct Gate {
 
 /// Why an edge does not use the cluster of a drill.
 pub const REFUSED_DRILL: &str = "the cluster was restored with --drill; connect to the live \
-    cluster, or use a copy of the database and set edge.drill";
+    cluster and restart this edge, or use a copy of the database and set edge.drill";
 
 /// A list of clients by history. It only grows, because running calls borrow them.
 #[derive(Default)]

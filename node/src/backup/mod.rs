@@ -11,6 +11,7 @@ mod retention;
 mod service;
 
 pub use crate::metadata::changes::metadata_at;
+pub use crate::metadata::seed::metadata_index;
 pub(crate) use directory::ensure_not_restoring;
 pub(crate) use records::Records;
 pub use replay::{RecordLoader, Replay};

@@ -113,7 +113,11 @@ impl Records {
                 if self.archives.len() >= MAX_ARCHIVES {
                     self.archives.remove(0);
                 }
-                self.archives.push(ArchiveRecord { progress, keep_until_ms, reported_at_ms: now_ms });
+                self.archives.push(ArchiveRecord {
+                    progress,
+                    keep_until_ms,
+                    reported_at_ms: now_ms,
+                });
             }
             Event::Running(pb::RunningBackup { id, keep_log_ms }) => {
                 self.running.insert(id, now_ms + keep_log_ms.min(MAX_RUNNING_MS));

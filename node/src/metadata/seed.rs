@@ -12,11 +12,23 @@ use crate::lifecycle::durable_file;
 /// Keys that record which parts of a seed are loaded, since every restored node has the seed.
 const LOADED_PREFIX: &str = "seed/";
 
+/// Has that prefix, so that an export never has the index of an earlier history.
+const INDEX_KEY: &str = "seed/index";
+
 /// Size at which a part ends.
 const PART_BYTES: usize = 128 << 10;
 
 fn path(data_dir: &Path) -> PathBuf {
     data_dir.join(group::DIRECTORY).join("SEED")
+}
+
+/// The log index at which metadata was exported; 0 if its release does not say. Within one history,
+/// it orders exports whatever the clocks showed.
+#[must_use]
+pub fn metadata_index(exported: &[u8]) -> u64 {
+    let writes = Transaction::decode(exported).unwrap_or_default().writes;
+    let value = writes.into_iter().find(|it| it.key == INDEX_KEY).and_then(|it| it.value);
+    value.and_then(|it| u64::decode(it).ok()).unwrap_or(0)
 }
 
 /// Stores exported metadata in the data directory of a cluster that has not started yet.
@@ -35,7 +47,7 @@ impl Metadata {
         let state = self.state();
         let values = state.scan("").filter(|(key, _)| !key.starts_with(LOADED_PREFIX));
         let all = values.fold(Transaction::default(), |all, (key, it)| all.put(key, it.clone()));
-        all.encode_to_vec().into()
+        all.put(INDEX_KEY, state.index.encode_to_vec().into()).encode_to_vec().into()
     }
 
     /// Writes the seed of a restored data directory to the group, and deletes it.

@@ -22,26 +22,23 @@ impl NodeState {
     /// How far this node's clock is ahead of a majority of the voters, in the worst group.
     pub(super) fn clock_offset_ms(&self) -> i64 {
         let own_ms = self.clock.wall_ms();
-        largest(self.shards.groups().iter().map(|it| difference(own_ms, corrected(it, own_ms))))
+        largest(self.shards.groups().iter().map(|it| offset_ms(it, own_ms, own_ms)))
     }
 
     /// How far a shard's log time is ahead of the clocks of its voters.
     pub(super) fn log_time_offset_ms(&self, shard: &LocalShard) -> i64 {
-        let now_ms = corrected(shard, self.clock.wall_ms());
-        shard.handle.log_time().map_or(0, |time| difference(time.as_unix_ms(), now_ms))
+        let Some(time_ms) = shard.handle.log_time().map(|it| it.as_unix_ms()) else { return 0 };
+        offset_ms(shard, time_ms, self.clock.wall_ms())
     }
 }
 
-/// This node's clock, unless a majority of the shard's voters contradicts it.
-fn corrected(shard: &LocalShard, own_ms: u64) -> u64 {
-    match shard.replica.quorum_time(own_ms) {
-        QuorumTime::Between(earliest_ms, latest_ms) => own_ms.min(latest_ms).max(earliest_ms),
+/// How far `time_ms` is beyond what the clocks of the shard's voters allow.
+fn offset_ms(shard: &LocalShard, time_ms: u64, own_ms: u64) -> i64 {
+    let nearest_ms = match shard.replica.quorum_time(own_ms) {
+        QuorumTime::Between(earliest_ms, latest_ms) => time_ms.min(latest_ms).max(earliest_ms),
         _ => own_ms,
-    }
-}
-
-fn difference(ms: u64, other_ms: u64) -> i64 {
-    ms.wrapping_sub(other_ms).cast_signed()
+    };
+    time_ms.wrapping_sub(nearest_ms).cast_signed()
 }
 
 /// The offset that is furthest from zero.

@@ -57,6 +57,7 @@ impl Routing {
 pub(crate) struct LocalShard {
     shard: Shard,
     node: u64,
+    routing: Arc<ArcSwap<Routing>>,
     removed: watch::Sender<bool>,
     /// The nodes whose full disks make the shard reject new holds.
     full_disks: Mutex<Vec<u64>>,
@@ -77,7 +78,17 @@ impl LocalShard {
     pub(crate) fn is_serving(&self) -> bool {
         let is_voter = || self.replica.status().voters.contains_key(&self.node);
         self.replica.leadership().leads
-            || self.replica.may_vote() && !self.replica.is_stalled() && is_voter()
+            || self.replica.may_vote()
+                && !self.replica.is_stalled()
+                && is_voter()
+                && !self.has_left()
+    }
+
+    /// A replica that has moved away may stay for an archiver, and never learns of its removal.
+    fn has_left(&self) -> bool {
+        let routing = self.routing.load();
+        let holders = routing.placement.get(self.replica.shard() as usize);
+        holders.is_some_and(|it| !it.contains(&self.node)) && !self.replica.has_live_leader()
     }
 
     /// The actor's statistics, unless it has stopped or may not answer.
@@ -143,7 +154,7 @@ struct Inner {
     node: u64,
     /// Indexed by shard id.
     local: Box<[ArcSwapOption<LocalShard>]>,
-    routing: ArcSwap<Routing>,
+    routing: Arc<ArcSwap<Routing>>,
     cache: LeaderCache,
     /// The counters of removed shards, so that the node's totals never decrease.
     removed_totals: Mutex<Totals>,
@@ -155,7 +166,7 @@ impl ShardTable {
         Self(Arc::new(Inner {
             node,
             local: (0..shard_count).map(|_| ArcSwapOption::empty()).collect(),
-            routing: ArcSwap::from_pointee(routing),
+            routing: Arc::new(ArcSwap::from_pointee(routing)),
             cache: LeaderCache::default(),
             removed_totals: Mutex::default(),
         }))
@@ -183,6 +194,7 @@ impl ShardTable {
         let local = LocalShard {
             shard,
             node: self.0.node,
+            routing: Arc::clone(&self.0.routing),
             removed: watch::Sender::new(false),
             full_disks: Mutex::default(),
         };

@@ -40,6 +40,9 @@ impl<'a> MetadataArchiver<'a> {
         if digest != self.digest {
             let copy = self.client.export_metadata().await?;
             let time_ms = if copy.time_ms > 0 { copy.time_ms } else { crate::backup::now_ms() };
+            // The newest copy must sort last, even if the nodes' log times differ.
+            let previous_ms = self.archive.metadata_times().await?.pop().unwrap_or(0);
+            let time_ms = time_ms.max(previous_ms + 1);
             self.archive.put_metadata(time_ms, copy.metadata.into()).await?;
             self.digest = digest;
         }

@@ -92,6 +92,7 @@ fn log_time_that_is_ahead_is_reported_and_set_back_with_all_bookings() {
     for wrong in [now + HOUR, now - 25 * HOUR] {
         old.refuse(&restore(&format!("after --set-time-back {wrong}")), 2, "last 24 hours");
     }
+    old.refuse(&restore(&format!("before --set-time-back {}", now - HOUR)), 4, "not ahead");
     assert!(old.warnings(&restore("after")).contains("log time is ahead"));
 
     for (backup, ids) in [("before", &[7][..]), ("after", &[7, 8, 9])] {
