@@ -20,12 +20,12 @@ const KNOWN: &[(Mutant, u64)] = &[
     (Mutant::CutsTheLogAtDamage, 2),
     (Mutant::VotesWithoutMemory, 2),
     (Mutant::AsksTooFew, 10),
-    (Mutant::IgnoresOldStamps, 11),
+    (Mutant::IgnoresOldStamps, 10),
     (Mutant::ListensToADeposedLeader, 10),
     (Mutant::IgnoresFollowerTimeouts, 2),
-    (Mutant::VotesDespiteRenewals, 7),
+    (Mutant::VotesDespiteRenewals, 13),
     (Mutant::ShortensLeaseOnRestart, 3),
-    (Mutant::ReadsLaterSpills, 33),
+    (Mutant::ReadsLaterSpills, 9),
     (Mutant::TrustsDelayedEntries, 5),
     (Mutant::RepeatsFeedOnReplay, 3),
     (Mutant::RecoversFromInitialVoters, 10),
@@ -35,7 +35,7 @@ const KNOWN: &[(Mutant, u64)] = &[
     (Mutant::RemovalKeepsTheMarker, 10),
 ];
 
-/// The seed that detects every inventory mutant.
+/// The seed that detects most inventory mutants.
 pub(super) const KNOWN_INVENTORY: u64 = 1_000_002;
 
 /// The seed known to detect `mutant`.

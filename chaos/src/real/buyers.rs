@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::MissedTickBehavior;
 
 use super::history::{History, Record};
-use super::plan::Plan;
+use super::plan::{Hardware, Plan};
 use super::purchase::Purchase;
 use super::trips::open;
 use crate::sim::rng::SeededRng;
@@ -56,9 +56,21 @@ impl Buyers {
     /// # Errors
     /// If the cluster does not answer.
     pub async fn start(plan: &Plan, endpoints: &[String], prefix: &str) -> Result<Self, Error> {
+        Self::start_on(plan, Hardware::default(), endpoints, prefix).await
+    }
+
+    pub(super) async fn start_on(
+        plan: &Plan,
+        hardware: Hardware,
+        endpoints: &[String],
+        prefix: &str,
+    ) -> Result<Self, Error> {
         let mut services = Vec::new();
         for _ in 0..SERVICES {
-            let options = Options::default().deadline(DEADLINE);
+            let mut options = Options::default().deadline(DEADLINE);
+            if hardware.attempt_timeout_ms > 0 {
+                options.attempt_timeout = Duration::from_millis(hardware.attempt_timeout_ms);
+            }
             services.push(Client::connect(endpoints, options).await?);
         }
         let trips: Vec<TripId> = (1..=plan.trips)

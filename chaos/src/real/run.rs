@@ -97,7 +97,7 @@ pub async fn run_on(
         Site::Own { .. } => String::new(),
         Site::Staging { .. } => format!("chaos-{}-", new_hold_id()),
     };
-    let buyers = Buyers::start(plan, &cluster.endpoints(), &prefix).await;
+    let buyers = Buyers::start_on(plan, hardware, &cluster.endpoints(), &prefix).await;
     let buyers = buyers.map_err(io::Error::other)?;
     let watchers = Watchers::start(&cluster.endpoints(), buyers.trips()).await;
     let watchers = watchers.map_err(io::Error::other)?;

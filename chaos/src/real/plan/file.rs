@@ -63,6 +63,7 @@ struct LoadFile {
     buyers: Option<Spanned<u64>>,
     arrivals_per_s: Option<Spanned<u64>>,
     min_holds_per_s: Option<Spanned<u64>>,
+    attempt_timeout_ms: Option<Spanned<u64>>,
 }
 
 #[derive(Deserialize)]
@@ -169,7 +170,9 @@ impl File {
         }
         let fsync_delay_ms =
             within(cluster.fsync_delay_ms.as_ref(), "cluster.fsync_delay_ms", 0, 0..=1_000)?;
-        Ok(PlanFile { plan, hardware: Hardware { fsync_delay_ms } })
+        let attempt_timeout_ms =
+            within(load.attempt_timeout_ms.as_ref(), "load.attempt_timeout_ms", 0, 50..=3_000)?;
+        Ok(PlanFile { plan, hardware: Hardware { fsync_delay_ms, attempt_timeout_ms } })
     }
 }
 

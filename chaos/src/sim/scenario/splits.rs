@@ -19,7 +19,7 @@ use crate::sim::timing::Timing;
 /// A seed that selects this scenario.
 pub(in crate::sim) const SEED: u64 = 23;
 /// One more than there are scripts that split.
-pub(in crate::sim) const SHARDS: u32 = 5;
+pub(in crate::sim) const SHARDS: u32 = 6;
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(20);
 /// Less than a leader keeps its role with a hung disk.
 const BEFORE_STEP_DOWN: Duration = Duration::from_millis(1_500);
@@ -38,7 +38,8 @@ pub(super) async fn run(nemesis: &mut Nemesis, client: Script) -> Result<(), Str
     splits.leader_forks_last().await?;
     splits.follower_learns_of_the_child_first().await?;
     splits.followers_get_the_parents_snapshot().await?;
-    splits.power_cut_during_the_fork().await
+    splits.power_cut_during_the_fork().await?;
+    splits.disk_of_the_leader_hangs().await
 }
 
 struct Splits<'a> {
@@ -63,20 +64,19 @@ impl Splits<'_> {
     }
 
     /// The followers fork and sell while the leader, whose disk hangs, still has its lease and logs
-    /// commands behind the split. It then steps down, so that the parent sells too. The wall clocks
-    /// go back, which log time must not follow.
+    /// commands behind the split. The wall clocks go back, which log time must not follow.
     async fn leader_forks_last(&mut self) -> Result<(), String> {
         let (at, trip) = self.begin("the leader forks last").await?;
         self.move_clocks(-60_000);
+        // The nodes learn of each other's clocks.
+        self.steps.observe().await;
         let cluster = &self.steps.0.cluster;
         let actor = cluster.running[&1].shards[at as usize].0.clone();
         cluster.machines[&1].spindle.hang();
         cluster.world.begin_split(at);
-        self.steps.observe_for(BEFORE_STEP_DOWN).await;
+        self.steps.observe_for(BEFORE_STEP_DOWN / 2).await;
         let late = tokio::spawn(async move { actor.start_audit().await });
-        self.steps.observe().await;
-        self.steps.wait("the parent has a new leader", |it| it.leader(0) > Some(1)).await?;
-        self.client.open(0).await?;
+        self.steps.observe_for(BEFORE_STEP_DOWN / 2).await;
         self.move_clocks(60_000);
         self.finish(&trip).await?;
         self.steps.wait("an entry behind the split is redirected", |_| late.is_finished()).await?;
@@ -157,6 +157,18 @@ impl Splits<'_> {
         let before = generation();
         self.steps.wait("the leader has stored the shard", |_| generation() > before).await?;
         self.cut_power();
+        self.finish(&trip).await
+    }
+
+    /// Both groups must sell before the disk returns.
+    async fn disk_of_the_leader_hangs(&mut self) -> Result<(), String> {
+        let (at, trip) = self.begin("the leader's disk hangs").await?;
+        let cluster = &self.steps.0.cluster;
+        cluster.machines[&1].spindle.hang();
+        cluster.world.begin_split(at);
+        self.steps.wait("the parent has a new leader", |it| it.leader(0) > Some(1)).await?;
+        self.client.open(0).await?;
+        self.client.execute(&trip, hold(1, 1_000)).await?;
         self.finish(&trip).await
     }
 
