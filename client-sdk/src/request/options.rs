@@ -137,6 +137,14 @@ impl HoldWith {
         self
     }
 
+    /// Grants the hold although its buyer then exceeds the trip's limit per buyer, for places that
+    /// replace others. Needs cluster version 5.
+    #[must_use]
+    pub fn override_buyer_limit(mut self, allowed: bool) -> Self {
+        set!(self.override_buyer_limit = allowed);
+        self
+    }
+
     /// Lets the party change seats if none are free for the whole ride; see
     /// [`Outcome::segments`](crate::Outcome::segments). Affects only a [`HoldBest`]. Needs cluster
     /// version 4.

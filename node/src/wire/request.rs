@@ -118,6 +118,7 @@ macro_rules! hold_options {
         options.cheapest_class = $request.cheapest_class;
         options.override_rules = $request.override_rules;
         options.after_close = $request.after_close;
+        options.override_buyer_limit = $request.override_buyer_limit;
         options
     }};
 }

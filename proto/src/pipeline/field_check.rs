@@ -25,7 +25,7 @@ check_fields! {
     // `SeatHold` and `HoldEnd`.
     HoldRequest { trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms } prost_only {
         seats, reference, channel, entitlements, from_stop, to_stop, after_departure, fare_class,
-        cheapest_class, override_rules, after_close
+        cheapest_class, override_rules, after_close, override_buyer_limit
     };
     ConfirmRequest { trip_id, hold_id, command_id, fence, late };
     ReleaseRequest { trip_id, hold_id, command_id };

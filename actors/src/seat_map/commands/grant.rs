@@ -62,7 +62,10 @@ pub(super) fn check(
         let max = terms.max_seats_per_hold;
         return Err(Refusal::MaxPerHoldExceeded { requested: request.quantity, max });
     }
-    check_buyer(map, request.buyer, request.quantity)?;
+    match check_buyer(map, request.buyer, request.quantity) {
+        Err(Refusal::MaxPerBuyerExceeded { .. }) if request.options.override_buyer_limit => {}
+        checked => checked?,
+    }
     check_records(map)
 }
 
@@ -182,6 +185,6 @@ pub(super) fn kept_options(request: &GrantRequest<'_>, class: Option<String>) ->
         options.fare_class = class;
     }
     (options.cheapest_class, options.override_rules, options.split_seats) = (false, false, false);
-    options.after_close = false;
+    (options.after_close, options.override_buyer_limit) = (false, false);
     options
 }

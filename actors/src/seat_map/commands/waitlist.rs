@@ -38,7 +38,8 @@ pub(super) fn check_join(
         return Ok(Admission::Known);
     }
     let HoldOptions { override_rules, after_close, split_seats, bundle, split, .. } = &join.options;
-    if *override_rules || *after_close || *split_seats || bundle.is_some() || split.is_some() {
+    let overrides = *override_rules || *after_close || join.options.override_buyer_limit;
+    if overrides || *split_seats || bundle.is_some() || split.is_some() {
         let cause = "a waiting party cannot override rules, ask for split seats or join a bundle";
         return Err(RejectionCode::NotSupported.because(cause));
     }

@@ -52,6 +52,9 @@ pub struct HoldOptions {
     /// Grants the hold after `CloseSales`, unless the trip is cancelled. It is not kept.
     #[prost(bool, tag = "11")]
     pub after_close: bool,
+    /// Grants the hold although its buyer then has more places than allowed. It is not kept.
+    #[prost(bool, tag = "12")]
+    pub override_buyer_limit: bool,
 }
 
 impl HoldOptions {
@@ -67,6 +70,7 @@ impl HoldOptions {
         bundle: None,
         split: None,
         after_close: false,
+        override_buyer_limit: false,
     };
 
     /// Whether no field is set.
@@ -84,6 +88,7 @@ impl HoldOptions {
             bundle,
             split,
             after_close,
+            override_buyer_limit,
         } = self;
         fare_class.is_empty()
             && reference.is_empty()
@@ -92,7 +97,7 @@ impl HoldOptions {
             && !(*after_departure || *cheapest_class || *override_rules || *split_seats)
             && bundle.is_none()
             && split.is_none()
-            && !*after_close
+            && !(*after_close || *override_buyer_limit)
     }
 
     /// Whether it names a fare class or asks for the cheapest.
@@ -120,9 +125,10 @@ impl HoldOptions {
             bundle,
             split: _,
             after_close,
+            override_buyer_limit,
         } = self;
         let has_flag = *after_departure || *override_rules || *split_seats;
-        if *after_close {
+        if *after_close || *override_buyer_limit {
             ClusterVersion::V5
         } else if has_flag || self.wants_class() || bundle.is_some() {
             ClusterVersion::V4

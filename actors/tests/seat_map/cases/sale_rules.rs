@@ -95,6 +95,23 @@ fn a_booking_changes_its_buyer_after_the_sale_has_closed() {
 }
 
 #[test]
+fn places_beyond_the_buyer_limit_are_granted_on_request_and_count() {
+    for places in ["2A", "1"] {
+        let mut trip = Trip::coach();
+        trip.settings.version = ClusterVersion::V5;
+        trip.ok(rules(|rules, _| rules.max_seats_per_buyer = 2));
+        let old = trip.book(hold("1A 1B"));
+        trip.refuses(hold(places), "MAX_PER_BUYER_EXCEEDED");
+        let replacement = with(hold(places), |options| options.override_buyer_limit = true);
+        assert_eq!(replacement.min_version(), ClusterVersion::V5);
+        trip.book(replacement);
+        trip.ok(cancel(old, ""));
+        trip.refuses(hold("3A 3B"), "MAX_PER_BUYER_EXCEEDED");
+        trip.ok(hold("3A"));
+    }
+}
+
+#[test]
 fn holds_are_listed_by_buyer_reference_state_and_leg_in_pages() {
     let mut trip = Trip::coach();
     let seated = trip.book(hold_on("1A", 0, 1));

@@ -14,7 +14,7 @@ use proto::ids::{Timestamp, ZoneNo};
 use seatgrid_actors::seat_map::*;
 
 use super::fit::{fit, with_conditions};
-use super::manage_commands::{after_departure, all_options, manage};
+use super::manage_commands::{after_departure, all_options, manage, overriding};
 
 /// When the trip is opened, in log time.
 pub(crate) const START_MS: u64 = 1_000_000;
@@ -117,7 +117,9 @@ impl Step {
         if version >= ClusterVersion::V4 && self.luck >> 19 & 7 == 0 {
             options = after_departure(options);
         }
-        options.after_close = version >= ClusterVersion::V5 && self.luck >> 17 & 3 != 0;
+        if version >= ClusterVersion::V5 {
+            options = overriding(options, [self.luck >> 17 & 3 != 0, self.luck >> 15 & 3 == 0]);
+        }
         if version >= ClusterVersion::V3
             && (is_known || self.luck >> 28 == 0)
             && let Ok(body) = command.body.clone().with_options(options)

@@ -22,8 +22,8 @@ pub(crate) fn all_options() -> [HoldOptions; 4] {
     })
 }
 
-pub(crate) fn after_close(mut options: HoldOptions, is_set: bool) -> HoldOptions {
-    options.after_close = is_set;
+pub(crate) fn overriding(mut options: HoldOptions, flags: [bool; 2]) -> HoldOptions {
+    [options.after_close, options.override_buyer_limit] = flags;
     options
 }
 
@@ -38,7 +38,8 @@ pub(crate) fn options_of(body: &CommandBody) -> HoldOptions {
         with.and_then(|with| with.with_conditions(body.conditions().clone())).as_ref() == Ok(body)
     };
     let all = all_options().into_iter().chain(all_options().map(after_departure));
-    all.flat_map(|options| [options.clone(), after_close(options, true)]).find(has).unwrap()
+    let flags = [[false, false], [true, false], [false, true], [true, true]];
+    all.flat_map(|options| flags.map(|it| overriding(options.clone(), it))).find(has).unwrap()
 }
 
 pub(crate) fn manage() -> impl Strategy<Value = Manage> {

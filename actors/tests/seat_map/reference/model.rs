@@ -12,7 +12,7 @@ use super::access::require;
 use super::choice;
 use super::dedup::Answer;
 use super::item::{Item, grant_of};
-use super::manage_commands::{after_close, options_of};
+use super::manage_commands::{options_of, overriding};
 use super::rules::{check_quantity, check_ttl, numbers, part_of, resolved};
 use super::waitlist::Entry;
 
@@ -403,7 +403,7 @@ impl Model {
             finished_at: None,
             made_by: None,
             answers: Vec::new(),
-            options: after_close(self.options.clone(), false),
+            options: overriding(self.options.clone(), [false; 2]),
             layout: Arc::clone(&self.open.layout),
             has_stops: true,
             lost: false,

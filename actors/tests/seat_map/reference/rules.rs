@@ -75,7 +75,9 @@ impl Model {
         if quantity > max {
             return Err(Refusal::MaxPerHoldExceeded { requested: quantity, max });
         }
-        self.check_buyer(buyer, quantity)?;
+        if !self.options.override_buyer_limit || buyer.is_anonymous() {
+            self.check_buyer(buyer, quantity)?;
+        }
         self.check_channel_exists()
     }
 

@@ -120,6 +120,7 @@ impl HoldRequest {
                     channel: self.channel.unwrap_or_default(),
                     after_departure: self.after_departure,
                     after_close: false,
+                    override_buyer_limit: false,
                     fare_class: self.fare_class.unwrap_or_default(),
                     cheapest_class: self.cheapest_class,
                     override_rules: self.override_rules,
