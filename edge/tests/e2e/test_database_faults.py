@@ -11,7 +11,7 @@ import psycopg
 import pytest
 
 from harness.client import ok, refused, unique
-from harness.database_proxies import SilentProxy, pgbouncer
+from harness.database_proxies import SettingsDroppingProxy, SilentProxy, pgbouncer
 from harness.fleet import STOPS
 from harness.processes import BINARY, free_port
 from harness.shop import LAYOUT
@@ -188,6 +188,37 @@ def test_the_default_isolation_level_does_not_matter(new_shop, postgres, level):
         until(lambda: len(shop.db.query(waiting)) >= 2)
     ok(in_transaction.result())
     ok(single_statement.result())
+
+
+def test_transactions_have_their_limits_in_a_session_without_settings(new_shop, postgres):
+    shop = new_shop("postgres")
+    shop.edge.kill()
+    # This level behaves like the edge's own, so single statements are not disturbed.
+    postgres.query(
+        f"ALTER DATABASE \"{shop.db.name}\" SET default_transaction_isolation = 'read uncommitted'"
+    )
+    shop.db.script(
+        """CREATE TABLE seen (name TEXT, settings TEXT);
+        CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+            INSERT INTO seen VALUES (TG_TABLE_NAME, concat_ws(', ',
+                current_setting('statement_timeout'), current_setting('lock_timeout'),
+                current_setting('transaction_isolation')));
+            RETURN NULL;
+        END $$;
+        CREATE TRIGGER published AFTER UPDATE ON catalog_clock EXECUTE FUNCTION see();
+        CREATE TRIGGER purged AFTER DELETE ON created_records EXECUTE FUNCTION see();
+        DELETE FROM schedules"""
+    )
+    with SettingsDroppingProxy(shop.db) as proxy:
+        shop.edge.start(SEATGRID_EDGE__DATABASE_URL=proxy.url)
+        shop.show()
+        until_equal(
+            partial(shop.db.query, "SELECT DISTINCT name, settings FROM seen ORDER BY name"),
+            [
+                {"name": "catalog_clock", "settings": "9s, 6s, read committed"},
+                {"name": "created_records", "settings": "1h, 6s, read committed"},
+            ],
+        )
 
 
 def test_the_smallest_pool_sells_through_pgbouncer(new_shop):

@@ -10,6 +10,7 @@ from pathlib import Path
 import psycopg
 
 from harness.client import ok, refused
+from harness.database_proxies import RecordingProxy
 from harness.tickets import Purchase, standing_show
 from harness.waiting import until
 
@@ -39,6 +40,23 @@ def test_an_edge_runs_and_restarts_after_a_later_release_adds_columns(new_shop, 
         assert "cached plan" not in shop.logs()
     shop.edge.restart()
     Purchase(shop, show, user=user, quantity=1)
+
+
+def test_an_added_column_is_in_no_result(new_shop):
+    # Behind PgBouncer, a prepared statement whose result has changed keeps failing.
+    shop = new_shop("postgres", **SANDBOX)
+    shop.edge.kill()
+    for table in shop.db.tables():
+        shop.db.query(f"ALTER TABLE {table} ADD COLUMN added_later TEXT")
+    with RecordingProxy(shop.db) as proxy:
+        shop.edge.start(SEATGRID_EDGE__DATABASE_URL=proxy.url)
+        purchase = Purchase(shop, standing_show(shop, 10), quantity=1)
+        purchase.refund()
+        ok(purchase.user.get("bookings/pending"))
+        for path in ("orgs", "shows", "operator/routes", "operator/orders"):
+            ok(shop.shared_org.owner.get(path))
+        assert proxy.has_replied("password_hash")
+        assert not proxy.has_replied("added_later")
 
 
 def test_a_column_added_to_an_open_sqlite_file_is_ignored(new_shop):

@@ -7,7 +7,7 @@ use sqlx::any::AnyRow;
 use super::{Job, JobKind, JobState};
 use crate::error::{Error, Result};
 use crate::ids;
-use crate::store::{Store, columns, sql};
+use crate::store::{Row, Store, columns, sql};
 use crate::time::Time;
 
 /// Every write does nothing if another worker has taken the job over.
@@ -21,6 +21,12 @@ impl sqlx::FromRow<'_, AnyRow> for Lease {
     fn from_row(row: &AnyRow) -> sqlx::Result<Self> {
         let (token, payload) = (columns::get(row, "lease")?, columns::get(row, "payload")?);
         Ok(Self { job: Job::from_row(row)?, token, payload })
+    }
+}
+
+impl Row for Lease {
+    fn columns() -> Vec<&'static str> {
+        [Job::columns(), vec!["lease", "payload"]].concat()
     }
 }
 

@@ -125,13 +125,20 @@ macro_rules! text_enum {
     };
 }
 
-/// Implements `FromRow` for a struct whose fields are named like its columns.
+/// Implements `Row` for a struct whose fields are named like its columns. In a statement that
+/// returns the struct, `*` stands for all of these fields.
 #[macro_export]
 macro_rules! row {
     ($type:ty: $($field:ident),* $(,)?) => {
         impl sqlx::FromRow<'_, sqlx::any::AnyRow> for $type {
             fn from_row(row: &sqlx::any::AnyRow) -> sqlx::Result<Self> {
                 Ok(Self { $($field: $crate::store::columns::get(row, stringify!($field))?,)* })
+            }
+        }
+
+        impl $crate::store::Row for $type {
+            fn columns() -> Vec<&'static str> {
+                vec![$(stringify!($field)),*]
             }
         }
     };

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
+use sqlx::postgres::{PgDatabaseError, PgSeverity};
 use sqlx::sqlite::SqliteError;
 
 use super::text_enum;
@@ -26,11 +27,12 @@ pub enum Fault {
     Storage,
     Denied,
     Pooler,
+    Misconfigured,
 }
 text_enum!(Fault);
 
 impl Fault {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Timeout,
         Self::Connection,
         Self::Locked,
@@ -40,6 +42,7 @@ impl Fault {
         Self::Storage,
         Self::Denied,
         Self::Pooler,
+        Self::Misconfigured,
     ];
 
     pub fn of(error: &Error) -> Option<Self> {
@@ -62,6 +65,7 @@ impl Fault {
             Self::Storage => "the database cannot read or write its files",
             Self::Denied => "the database denies access",
             Self::Pooler => "the database's connection pooler is misconfigured",
+            Self::Misconfigured => "a setting of the database or of a table prevents the statement",
         };
         Code::UNAVAILABLE.error(message).detail(DETAIL, self.to_string()).caused_by(cause)
     }
@@ -81,7 +85,10 @@ impl Fault {
             Database(cause) if cause.message().starts_with("unsupported startup parameter") => {
                 Some(Self::Pooler)
             }
-            Database(cause) => Self::from_sqlstate(&cause.code()?),
+            Database(cause) => {
+                let severity = cause.try_downcast_ref::<PgDatabaseError>()?.severity();
+                Self::from_sqlstate(&cause.code()?, severity == PgSeverity::Fatal)
+            }
             _ => None,
         }
     }
@@ -99,16 +106,20 @@ impl Fault {
         })
     }
 
-    fn from_sqlstate(code: &str) -> Option<Self> {
+    fn from_sqlstate(code: &str, ends_session: bool) -> Option<Self> {
         Some(match code.split_at_checked(2)? {
             ("25", "006") => Self::ReadOnly,
             ("53", "100") => Self::DiskFull,
-            // A deadlock or a lock timeout.
-            ("40", _) | ("55", "P03") => Self::Locked,
+            // A deadlock, a lock timeout or an object in use.
+            ("40", _) | ("55", "P03" | "006") => Self::Locked,
+            // The database does not accept connections.
+            ("55", _) if ends_session => Self::Connection,
+            // For example, a published table has no replica identity.
+            ("55", _) => Self::Misconfigured,
             // Insufficient resources or a statement timeout.
             ("53", _) | ("57", "014") => Self::Busy,
             // Includes a shutdown and the timeout of an idle transaction.
-            ("08" | "55" | "57", _) | ("25", "P03" | "P04") => Self::Connection,
+            ("08" | "57", _) | ("25", "P03" | "P04") => Self::Connection,
             // An I/O error or corruption.
             ("58", _) | ("XX", "001" | "002") => Self::Storage,
             // A wrong password, an unknown database or a missing privilege.

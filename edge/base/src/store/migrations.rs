@@ -18,6 +18,8 @@ pub type Migration = (&'static str, &'static str);
 
 /// Starts the name of a migration after which earlier releases must not run.
 const BREAKING: &str = "breaking: ";
+/// Starts a line of a script that SQLite reads as a comment, and that PostgreSQL runs.
+const POSTGRES_ONLY: &str = "-- PostgreSQL only: ";
 /// "seatgrid" in ASCII.
 const ADVISORY_LOCK: i64 = 0x7365_6174_6772_6964;
 const RETRY_DELAY: Duration = Duration::from_millis(500);
@@ -118,7 +120,9 @@ async fn apply(pool: &Pool, migrations: &[Migration]) -> Result<()> {
     let applied = count_applied(&mut tx, migrations).await?;
     for (version, &(name, script)) in (1_i64..).zip(migrations).skip(applied) {
         let started = Instant::now();
-        if let Err(mut error) = Statement::script(script).slow().execute(&mut *tx).await {
+        let text =
+            if tx.is_sqlite() { script.to_owned() } else { script.replace(POSTGRES_ONLY, "") };
+        if let Err(mut error) = Statement::script(text).slow().execute(&mut *tx).await {
             error.message = format!("migration {version} failed: {}", error.message);
             return Err(error);
         }

@@ -15,6 +15,7 @@ mod statement;
 mod table;
 mod transaction;
 mod vault;
+mod wildcards;
 
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};

@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
-use super::session::{Session, Settings};
+use super::session::{self, Session, Settings};
 use super::statement::Output;
 use super::{Fault, Statement};
 use crate::error::{Error, Result};
@@ -135,22 +135,33 @@ impl Connection {
         self.pool.settings().is_sqlite
     }
 
-    pub(super) async fn run(&mut self, mut statement: Statement) -> Result<Output> {
+    pub(super) async fn run(&mut self, statement: Statement) -> Result<Output> {
         // The database may have rolled back, and PostgreSQL would still answer COMMIT with success.
         if self.in_transaction && self.is_interrupted {
             return Err(Error::unavailable("the database", "the transaction has failed"));
         }
-        if !self.is_sqlite() {
-            if self.in_transaction {
-                statement = statement.uncached_if_wildcard();
-            }
-            if statement.is_slow && !self.is_slow {
-                self.is_slow = true;
-                let limit_ms = self.pool.settings().timeouts.maintenance.as_millis();
-                self.send(Statement::script(format!("SET statement_timeout = {limit_ms}"))).await?;
-            }
+        if statement.is_slow && !self.is_sqlite() {
+            return Box::pin(self.run_slow(statement)).await;
         }
         self.send(statement).await
+    }
+
+    /// Raises PostgreSQL's timeout only within a transaction. Outside one, a pooler can run the
+    /// statement in another session, and leave the raised timeout to other clients.
+    async fn run_slow(&mut self, statement: Statement) -> Result<Output> {
+        let timeouts = self.pool.settings().timeouts;
+        let raise = format!("SET LOCAL statement_timeout = {}", timeouts.maintenance.as_millis());
+        if self.in_transaction {
+            self.send(Statement::script(raise)).await?;
+            return self.send(statement).await;
+        }
+        self.in_transaction = true;
+        let begin = session::postgres_begin(&timeouts, timeouts.lock);
+        self.send(Statement::script(format!("{begin}; {raise}"))).await?;
+        let output = self.send(statement).await?;
+        self.send(Statement::script("COMMIT")).await?;
+        self.in_transaction = false;
+        Ok(output)
     }
 
     async fn send(&mut self, statement: Statement) -> Result<Output> {
@@ -175,11 +186,7 @@ impl Connection {
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        // A PostgreSQL session would keep its raised timeout.
-        let is_reusable = self.is_sqlite() || !self.is_slow;
-        let Some((mut session, permits)) = self.held.take().filter(|_| is_reusable) else {
-            return;
-        };
+        let Some((mut session, permits)) = self.held.take() else { return };
         if !self.in_transaction && !self.is_interrupted {
             return self.pool.put_back(session);
         }

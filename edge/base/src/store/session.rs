@@ -71,7 +71,7 @@ impl Session {
     pub(super) async fn is_usable(&mut self, timeouts: &Timeouts) -> bool {
         self.checked_at = Instant::now();
         match self.schema_version {
-            // sqlx panics if a statement returns more columns than when it was prepared.
+            // Replaces the connection after a migration, with its statements and its lock.
             Some(version) => self.read_schema_version().await.is_ok_and(|now| now == version),
             None => matches!(timeout(timeouts.ping, self.raw.ping()).await, Ok(Ok(()))),
         }
@@ -80,6 +80,17 @@ impl Session {
     async fn read_schema_version(&mut self) -> Result<i64> {
         Ok(sql!("PRAGMA schema_version").send(&mut self.raw).await?.last::<(i64,)>()?.0)
     }
+}
+
+/// A pooler can give each transaction another session, so the settings are repeated here.
+pub(super) fn postgres_begin(timeouts: &Timeouts, lock_timeout: Duration) -> String {
+    format!(
+        "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = {};
+        SET LOCAL lock_timeout = {}; SET LOCAL idle_in_transaction_session_timeout = {}",
+        timeouts.statement.as_millis(),
+        lock_timeout.as_millis(),
+        timeouts.idle_transaction.as_millis(),
+    )
 }
 
 /// These are statements because PgBouncer refuses them as startup parameters. The TCP settings let

@@ -9,7 +9,7 @@ use sqlx::{
 };
 
 use super::columns::Parameter;
-use super::{Connection, Pool};
+use super::{Connection, Pool, wildcards};
 use crate::error::Result;
 
 /// A statement with its parameters `$1`, `$2`, …. sqlx accepts only static text here.
@@ -26,7 +26,6 @@ pub struct Statement {
     text: SqlStr,
     /// `None` for a script.
     arguments: Option<AnyArguments>,
-    is_cached: bool,
     pub(super) is_slow: bool,
 }
 
@@ -36,8 +35,26 @@ pub struct Output {
     changed: u64,
 }
 
-pub trait Row: for<'r> FromRow<'r, AnyRow> {}
-impl<T: for<'r> FromRow<'r, AnyRow>> Row for T {}
+/// A type that a statement can return. `row!` implements it for a struct.
+pub trait Row: for<'r> FromRow<'r, AnyRow> {
+    /// What `*` stands for in a statement's result. Without any, the statement must name them.
+    fn columns() -> Vec<&'static str> {
+        Vec::new()
+    }
+}
+
+macro_rules! tuple_rows {
+    () => {};
+    ($first:ident $($rest:ident)*) => {
+        impl<$first, $($rest),*> Row for ($first, $($rest),*)
+        where
+            Self: for<'r> FromRow<'r, AnyRow>,
+        {
+        }
+        tuple_rows!($($rest)*);
+    };
+}
+tuple_rows!(A B C D E F G H I J K L);
 
 /// A pool or a connection. Either runs a statement within a deadline.
 pub trait Executor: Send {
@@ -59,7 +76,7 @@ impl Executor for &mut Connection {
 impl Statement {
     pub fn new(text: impl SqlSafeStr) -> Self {
         let arguments = Some(AnyArguments::default());
-        Self { text: text.into_sql_str(), arguments, is_cached: true, is_slow: false }
+        Self { text: text.into_sql_str(), arguments, is_slow: false }
     }
 
     /// Any number of statements without parameters, sent in one round trip.
@@ -78,22 +95,23 @@ impl Statement {
         Self { is_slow: true, ..self }
     }
 
-    /// PostgreSQL fails a cached `SELECT *` once its table has a new column, and sqlx can retry
-    /// that only outside a transaction. The added space avoids the copy that it cached there.
-    pub(super) fn uncached_if_wildcard(self) -> Self {
-        let text = self.text.as_str();
-        if !text.match_indices('*').any(|(at, _)| !text[..at].ends_with('(')) {
-            return self;
+    fn with_columns_of<T: Row>(self) -> Self {
+        match wildcards::expand(self.text.as_str(), T::columns) {
+            Some(text) => Self { text: AssertSqlSafe(text).into_sql_str(), ..self },
+            None => self,
         }
-        Self { text: AssertSqlSafe(format!("{text} ")).into_sql_str(), is_cached: false, ..self }
     }
 
     /// Reads to the end, because SQLite commits a `RETURNING` statement only after its last row.
     pub(super) async fn send(self, connection: &mut AnyConnection) -> Result<Output> {
         let mut results = match self.arguments {
             Some(arguments) => {
-                let query = sqlx::query_with::<Any, _>(self.text, arguments);
-                connection.fetch_many(query.persistent(self.is_cached))
+                debug_assert!(
+                    wildcards::has_fixed_columns(self.text.as_str()),
+                    "name the columns, or read into a type with Row::columns: {}",
+                    self.text.as_str()
+                );
+                connection.fetch_many(sqlx::query_with::<Any, _>(self.text, arguments))
             }
             None => connection.fetch_many(self.text),
         };
@@ -113,7 +131,7 @@ impl Statement {
     }
 
     pub async fn all<T: Row>(self, mut db: impl Executor) -> Result<Vec<T>> {
-        let rows = db.submit(self).await?.rows;
+        let rows = db.submit(self.with_columns_of::<T>()).await?.rows;
         Ok(rows.iter().map(T::from_row).collect::<sqlx::Result<_>>()?)
     }
 
@@ -122,7 +140,7 @@ impl Statement {
     }
 
     pub async fn one<T: Row>(self, mut db: impl Executor) -> Result<T> {
-        db.submit(self).await?.last()
+        db.submit(self.with_columns_of::<T>()).await?.last()
     }
 
     pub async fn count(self, db: impl Executor) -> Result<i64> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use super::{Connection, Fault, Pool, Statement, row, sql};
+use super::{Connection, Fault, Pool, Statement, row, session, sql};
 use crate::error::{Error, Result};
 
 const STATUS_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -34,14 +34,10 @@ impl Transaction {
             sql!("BEGIN IMMEDIATE").execute(&mut connection).await?;
             return Ok(Self { connection, id: None });
         }
-        // A pooler can give each transaction another session, so these are set every time.
         let begin = format!(
-            "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = {};
-            SET LOCAL idle_in_transaction_session_timeout = {};
-            SELECT txid_current() AS number, now()::text AS began_at,
+            "{}; SELECT txid_current() AS number, now()::text AS began_at,
                 pg_postmaster_start_time()::text AS server_started_at",
-            lock_timeout.as_millis(),
-            pool.settings().timeouts.idle_transaction.as_millis(),
+            session::postgres_begin(&pool.settings().timeouts, lock_timeout),
         );
         let id = Some(Statement::script(begin).one(&mut connection).await?);
         Ok(Self { connection, id })

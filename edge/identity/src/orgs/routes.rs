@@ -3,7 +3,7 @@
 use axum::extract::State;
 use base::error::{Code, Error, Result};
 use base::http::{Created, Data, Json};
-use base::store::{Transaction, columns, sql};
+use base::store::{Row, Transaction, columns, sql};
 use base::tenant::PLATFORM;
 use base::{ids, money, validate};
 use serde::{Deserialize, Serialize};
@@ -42,6 +42,12 @@ impl Membership {
 impl sqlx::FromRow<'_, sqlx::any::AnyRow> for Membership {
     fn from_row(row: &sqlx::any::AnyRow) -> sqlx::Result<Self> {
         Ok(Self::new(Org::from_row(row)?, columns::get(row, "role")?))
+    }
+}
+
+impl Row for Membership {
+    fn columns() -> Vec<&'static str> {
+        Org::columns()
     }
 }
 

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use base::config::{ClusterAccess, Config};
 use base::error::{Error, Result};
-use base::store::{Sealed, Statement, row, sql};
+use base::store::{Row, Sealed, Statement, row, sql};
 use base::time::Time;
 use client_sdk::{Client, Credentials, pb};
 use futures::FutureExt as _;
@@ -64,6 +64,12 @@ struct Record(Org, Token);
 impl sqlx::FromRow<'_, sqlx::any::AnyRow> for Record {
     fn from_row(row: &sqlx::any::AnyRow) -> sqlx::Result<Self> {
         Ok(Self(Org::from_row(row)?, Token::from_row(row)?))
+    }
+}
+
+impl Row for Record {
+    fn columns() -> Vec<&'static str> {
+        [Org::columns(), Token::columns()].concat()
     }
 }
 

@@ -43,6 +43,8 @@ impl sqlx::FromRow<'_, AnyRow> for Record {
     }
 }
 
+impl base::store::Row for Record {}
+
 impl Record {
     fn decrypt(mut self, store: &Store, table: &Table) -> Result<Value> {
         for &name in table.sealed {

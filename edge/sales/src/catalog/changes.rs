@@ -1,7 +1,7 @@
 //! Numbers the changes to shows, so that every process can follow them.
 
 use base::error::Result;
-use base::store::{Store, Transaction, columns, sql};
+use base::store::{Row, Store, Transaction, columns, sql};
 use base::time::Time;
 
 use super::shows::Show;
@@ -54,6 +54,12 @@ struct Entry(i64, Show);
 impl sqlx::FromRow<'_, sqlx::any::AnyRow> for Entry {
     fn from_row(row: &sqlx::any::AnyRow) -> sqlx::Result<Self> {
         Ok(Self(columns::get(row, "sort_key")?, Show::from_row(row)?))
+    }
+}
+
+impl Row for Entry {
+    fn columns() -> Vec<&'static str> {
+        Show::columns()
     }
 }
 

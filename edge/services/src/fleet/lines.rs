@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use std::ops::Range;
 
 use base::error::{Error, Result};
-use base::store::{Executor, columns, sql};
+use base::store::{Executor, Row, columns, sql};
 use base::time::Time;
 use base::validate;
 use client_sdk::pb;
@@ -40,6 +40,12 @@ impl sqlx::FromRow<'_, AnyRow> for Line {
             line.identify(&[]);
         }
         Ok(line)
+    }
+}
+
+impl Row for Line {
+    fn columns() -> Vec<&'static str> {
+        vec!["id", "name", "stops"]
     }
 }
 

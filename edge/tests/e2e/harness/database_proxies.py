@@ -1,11 +1,13 @@
 """What can stand between an edge and PostgreSQL: a network that goes silent, and PgBouncer."""
 
 import os
+import re
 import select
 import shutil
 import socket
 import tempfile
 import threading
+from collections import defaultdict
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -72,13 +74,47 @@ class SilentProxy(ThreadingTCPServer):
                             server.sendall(data)
                         self.triggered.set()
                         return True
-                (server if source is client else client).sendall(data)
+                if source is client:
+                    server.sendall(self._request(data))
+                else:
+                    client.sendall(self._reply(data))
         return False
+
+    def _request(self, data: bytes) -> bytes:
+        return data
+
+    def _reply(self, data: bytes) -> bytes:
+        return data
 
     def server_close(self) -> None:
         self._closed.set()
         self.shutdown()
         super().server_close()
+
+
+class RecordingProxy(SilentProxy):
+    """Keeps the server's replies, which name the columns of every result."""
+
+    def __init__(self, database: Postgres) -> None:
+        self._replies: dict[int, bytearray] = defaultdict(bytearray)
+        super().__init__(database)
+
+    def _reply(self, data: bytes) -> bytes:
+        self._replies[threading.get_ident()] += data
+        return data
+
+    def has_replied(self, text: str) -> bool:
+        return any(text.encode() in replies for replies in list(self._replies.values()))
+
+
+class SettingsDroppingProxy(SilentProxy):
+    """Drops the settings of sessions, like a pooler that has replaced its server connections."""
+
+    def _request(self, data: bytes) -> bytes:
+        # A simple query is "Q", its length in four bytes, and its text. Spaces keep the length.
+        if data[:1] != b"Q" or data[5:9] != b"SET ":
+            return data
+        return re.sub(rb"SET (?!LOCAL)[^;\0]*", lambda found: b" " * len(found[0]), data)
 
 
 @contextmanager
