@@ -1,5 +1,7 @@
 //! Checkout without an account, and the links that lead a guest back to a booking.
 
+mod link_scope;
+
 use std::time::Duration;
 
 use aws_lc_rs::constant_time::verify_slices_are_equal;
@@ -21,7 +23,10 @@ use utoipa_axum::routes;
 
 use crate::app::{App, Routes, Service};
 use crate::catalog::shows::Show;
-use crate::orders::{bookings, contacts};
+use crate::orders::bookings::{self, Booking};
+use crate::orders::contacts;
+
+pub use self::link_scope::check_link;
 
 pub(crate) const SERVICE: Service = Service { direct_routes: routes, ..Service::NONE };
 
@@ -109,8 +114,8 @@ async fn create_guest(
     let show = app.shows.published(&body.show_id).await?;
     ensure_allowed(&app.store, &show.tenant_id).await?;
     let id = guests::id(&show.tenant_id, new_command_id());
-    guests::create(&app.store, &id, &name, Some(&email)).await?;
-    start_guest_session(&app, &id).await.map(Created)
+    guests::create_online(&app.store, &id, &name, &email).await?;
+    start_guest_session(&app, &id, None).await.map(Created)
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -120,13 +125,22 @@ struct GuestLink {
     token: String,
 }
 
-/// Start a guest's session from the link in a message about a booking
+/// Start a session for one order from the link in a guest's message
 #[utoipa::path(post, path = "/api/v1/auth/guests/resume",
     responses((status = 200, body = Data<Session>)))]
 async fn resume_guest(
     State(app): State<App>,
     Json(link): Json<GuestLink>,
 ) -> Result<Data<Session>> {
+    let booking = linked_booking(&app, &link).await?;
+    let order = Some(booking.order_id().to_string());
+    let session = start_guest_session(&app, &booking.user_id, order).await?;
+    // A correction since the first check has revoked the link, but not this session.
+    linked_booking(&app, &link).await?;
+    Ok(session.into())
+}
+
+async fn linked_booking(app: &App, link: &GuestLink) -> Result<Booking> {
     let invalid = || Error::invalid("token", "is invalid or has expired");
     let is_guest = |user: &str| guests::seller(user).is_some();
     let booking = match bookings::get_if(&app.store, &link.booking_id, is_guest).await {
@@ -136,13 +150,13 @@ async fn resume_guest(
     let user = users::get(&app.store, &booking.user_id).await?;
     let email = contacts::of(&app.store, &booking).await?.or(user.email);
     let is_genuine = [email, user.phone].iter().flatten().any(|recipient| {
-        let expected = token(&app, &link.booking_id, recipient);
+        let expected = token(app, &link.booking_id, recipient);
         verify_slices_are_equal(expected.as_bytes(), link.token.as_bytes()).is_ok()
     });
     if !is_genuine || booking.ride.is_over(Time::now().minus_s(LINK_GRACE_S)) {
         return Err(invalid());
     }
-    Ok(start_guest_session(&app, &user.id).await?.into())
+    Ok(booking)
 }
 
 /// The web shop's route to a booking, for a message to `recipient`.

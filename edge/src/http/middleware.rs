@@ -16,6 +16,7 @@ use base::spans;
 use client_sdk::pb;
 use futures::StreamExt as _;
 use identity::audit::Origin;
+use identity::auth::Caller;
 use tokio::time::timeout;
 use tracing::Instrument as _;
 
@@ -116,6 +117,16 @@ impl Gateway {
         let body = timeout(time_limit, buffer(body, max_bytes))
             .await
             .map_err(|_| Code::REQUEST_TIMEOUT.error("the body did not arrive in time"))??;
+        if let Some(Caller::User(user)) = parts.extensions.get::<Caller>()
+            && user.order.is_some()
+        {
+            let user = user.clone();
+            let checked = sales::guests::check_link(&app.store, &user, route, &mut parts, &body);
+            if let Err(refusal) = checked.await {
+                // Public routes still answer, and all others return the refusal.
+                parts.extensions.insert(Caller::Anonymous(refusal));
+            }
+        }
         let user_agent = parts.headers.get(USER_AGENT).cloned();
         let origin = Origin { address, user_agent, vault: app.store.vault.clone() };
         if is_read {

@@ -96,12 +96,14 @@ def test_a_season_ticket_passes_the_waiting_room_and_the_limits(sqlite_shop):
     shows = weekly_shows(org, waiting_room=True)
     path = f"season-tickets/{new_season(org, shows)['id']}/reserve"
     ok(org.owner.put("operator/fraud", limits={"unpaid_tickets": 5}))
-    assert (
-        refused(user.post(path, seats=["1A"]), 429, "QUEUE_REQUIRED")["show_id"] == shows[0]["id"]
-    )
-    ok(user.post("queue/join", show_id=shows[0]["id"]))
-    status = partial(user.get, "queue/status", show_id=shows[0]["id"])
-    user = user.header("Queue-Token", until(lambda: ok(status())["queue_token"]))
+    passes = []
+    for show in shows:
+        missing = refused(user.post(path, seats=["1A"]), 429, "QUEUE_REQUIRED")
+        assert missing["show_id"] == show["id"]
+        ok(user.post("queue/join", show_id=show["id"]))
+        status = partial(user.get, "queue/status", show_id=show["id"])
+        passes.append(until(lambda status=status: ok(status())["queue_token"]))
+        user = user.header("Queue-Token", ",".join(passes))
     refused(user.post(path, seats=["1A", "1B"]), 409, "BUYER_LIMIT_EXCEEDED")
     assert [shop.inventory(show).taken() for show in shows] == [{}] * 3
     ok(user.header("Prefer", "respond-async").post(path, seats=["1A"]), 201)

@@ -14,6 +14,8 @@ use crate::accounts::users::Role;
 pub struct Principal {
     pub id: String,
     pub role: Role,
+    /// Set if the session was started from a guest's link, which opens only this order.
+    pub order: Option<String>,
     pub(super) session: String,
     pub(super) expires_at: Time,
 }

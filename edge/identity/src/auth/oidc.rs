@@ -97,10 +97,10 @@ impl Oidc {
         // ECDSA signatures are malleable, so only the signed part identifies the token.
         let session = ids::hash(token.rsplit_once('.').map_or(token, |(signed, _)| signed));
         let expires_at = Time::from_unix_s(claims.exp as i64);
-        sessions::record(&session, &user.id, expires_at, expires_at)
+        sessions::record(&session, &user.id, None, expires_at, expires_at)
             .execute(&self.store.writer)
             .await?;
-        Ok(Principal { id: user.id, role: user.role, session, expires_at })
+        Ok(Principal { id: user.id, role: user.role, order: None, session, expires_at })
     }
 
     fn refuse(&self, reason: &'static str) -> Error {

@@ -19,6 +19,8 @@ use crate::app::App;
 struct Access {
     sid: String,
     role: Role,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    order: Option<String>,
 }
 
 impl TokenKind for Access {
@@ -38,8 +40,8 @@ pub struct Session {
 
 pub(super) async fn verify(credentials: &Credentials, token: &str) -> Result<Principal> {
     let claims = credentials.verify::<Access>(token).await?;
-    let Access { sid, role } = claims.custom;
-    Ok(Principal { id: claims.sub, role, session: sid, expires_at: Time::from_unix_s(claims.exp) })
+    let (Access { sid, role, order }, expires_at) = (claims.custom, Time::from_unix_s(claims.exp));
+    Ok(Principal { id: claims.sub, role, order, session: sid, expires_at })
 }
 
 fn wrong_password() -> Error {
@@ -65,19 +67,20 @@ pub(super) async fn start(app: &App, user: &User) -> Result<Session> {
     // The row lock orders this against a password reset or role change, which revoke sessions.
     let mut tx = app.store.begin().await?;
     let user = users::lock_with_password(&mut tx, user).await?;
-    issue(app, tx, user.ok_or_else(wrong_password)?, ids::new()).await
+    issue(app, tx, user.ok_or_else(wrong_password)?, ids::new(), None).await
 }
 
-/// Starts a session without a password. The caller has created the guest, or verified a link.
+/// Starts a session without a password. The caller has created the guest, or verified a link
+/// to `order`.
 #[base::boxed]
-pub async fn start_guest_session(app: &App, guest: &str) -> Result<Session> {
+pub async fn start_guest_session(app: &App, guest: &str, order: Option<String>) -> Result<Session> {
     guests::seller(guest).ok_or_else(invalid_token)?;
     let mut tx = app.store.begin().await?;
     users::lock(&mut tx, guest).await?;
     // An erased guest has another login.
     let select = sql!("SELECT * FROM users WHERE id = $1 AND login = id", guest);
     let user = select.optional(&mut *tx).await?;
-    issue(app, tx, user.ok_or_else(invalid_token)?, ids::new()).await
+    issue(app, tx, user.ok_or_else(invalid_token)?, ids::new(), order).await
 }
 
 pub(super) async fn refresh(app: &App, token: &str) -> Result<Session> {
@@ -96,20 +99,29 @@ pub(super) async fn refresh(app: &App, token: &str) -> Result<Session> {
     let select = "SELECT users.* FROM users JOIN sessions ON sessions.user_id = users.id
         WHERE sessions.id = $1 AND revoked_at IS NULL";
     let user = sql!(select, session).optional(&mut *tx).await?;
-    issue(app, tx, user.ok_or_else(invalid_token)?, session).await
+    let user = user.ok_or_else(invalid_token)?;
+    let select = sql!("SELECT order_id FROM sessions WHERE id = $1", session);
+    let (order,): (Option<String>,) = select.one(&mut *tx).await?;
+    issue(app, tx, user, session, order).await
 }
 
-async fn issue(app: &App, mut tx: Transaction, user: Record, sid: String) -> Result<Session> {
+async fn issue(
+    app: &App,
+    mut tx: Transaction,
+    user: Record,
+    sid: String,
+    order: Option<String>,
+) -> Result<Session> {
     let user = user.decrypt(&app.store)?;
     let (now, expires_in) = (Time::now(), app.config.auth.access_ttl_s.get());
     let access_until = now.plus_s(expires_in);
     let refresh_until = now.plus_s(app.config.auth.refresh_ttl_s.get());
     let refresh_token = ids::secret();
-    record(&sid, &user.id, access_until, refresh_until).execute(&mut *tx).await?;
+    record(&sid, &user.id, order.as_deref(), access_until, refresh_until).execute(&mut *tx).await?;
     let insert = "INSERT INTO refresh_tokens (hash, session_id, expires_at) VALUES ($1, $2, $3)";
     sql!(insert, ids::hash(&refresh_token), sid, refresh_until).execute(&mut *tx).await?;
     tx.commit().await?;
-    let claims = Access { sid, role: user.role };
+    let claims = Access { sid, role: user.role, order };
     let access_token = app.auth.credentials.sign(&user.id, now..access_until, claims)?;
     Ok(Session { access_token, token_type: "Bearer", expires_in, refresh_token, user })
 }
@@ -132,18 +144,24 @@ pub async fn create_rehearsal_buyers(
         .await?;
     tx.commit().await?;
     let signed = rows.into_iter().map(|(sid, user, _)| {
-        let claims = Access { sid, role: Role::User };
+        let claims = Access { sid, role: Role::User, order: None };
         app.auth.credentials.sign(&user, Time::now()..until, claims).map(|token| (user, token))
     });
     signed.collect()
 }
 
 /// Creates or prolongs a session. A revoked session stays revoked.
-pub(super) fn record(id: &str, user: &str, access_until: Time, until: Time) -> Statement {
-    let upsert = "INSERT INTO sessions (id, user_id, access_expires_at, expires_at)
-        VALUES ($1, $2, $3, $4)
+pub(super) fn record(
+    id: &str,
+    user: &str,
+    order: Option<&str>,
+    access_until: Time,
+    until: Time,
+) -> Statement {
+    let upsert = "INSERT INTO sessions (id, user_id, access_expires_at, expires_at, order_id)
+        VALUES ($1, $2, $3, $4, $5)
         ON CONFLICT (id) DO UPDATE SET access_expires_at = $3, expires_at = $4";
-    sql!(upsert, id, user, access_until, until)
+    sql!(upsert, id, user, access_until, until, order)
 }
 
 pub(super) fn revoke(session: &str) -> Statement {

@@ -13,6 +13,7 @@ use utoipa::ToSchema;
 use crate::accounts::users::{self, User};
 use crate::app::App;
 use crate::audit::{self, Actor};
+use crate::auth::Principal;
 
 #[derive(Serialize, ToSchema)]
 #[schema(as = PersonalDataExport)]
@@ -54,19 +55,34 @@ impl Record {
         }
         Ok(self.0.into())
     }
+
+    /// Whether the row names one of the bookings, or a ticket of one. An order has the id of its
+    /// first booking.
+    fn belongs_to(&self, bookings: &[(String,)]) -> bool {
+        let columns = ["id", "order_id", "booking_id"].into_iter();
+        let mut ids = columns.filter_map(|name| self.0.get(name)?.as_str());
+        ids.any(|id| bookings.iter().any(|(booking,)| id.starts_with(booking.as_str())))
+    }
 }
 
-/// `requester` is the user or an admin.
-pub(super) async fn run(app: &App, requester: &str, id: &str) -> Result<Export> {
+/// `requester` is the user or an admin. A guest's link gets only the rows of its order.
+pub(super) async fn run(app: &App, requester: &Principal, id: &str) -> Result<Export> {
     let store = &app.store;
     let user = users::get(store, id).await?;
+    let select = "SELECT id FROM bookings WHERE id = $1 OR journey_id = $1";
+    let only = match &requester.order {
+        Some(order) => Some(sql!(select, order).all::<(String,)>(&store.reader).await?),
+        None => None,
+    };
     let mut records = Map::new();
     for table in &app.manifest.personal {
         let Some(select) = table.export else { continue };
-        let rows: Vec<Record> = sql!(select, id).all(&store.reader).await?;
+        let mut rows: Vec<Record> = sql!(select, id).all(&store.reader).await?;
+        rows.retain(|row| only.as_deref().is_none_or(|bookings| row.belongs_to(bookings)));
         let rows = rows.into_iter().map(|row| row.decrypt(store, table));
         records.insert(table.name.to_owned(), rows.collect::<Result<_>>()?);
     }
-    audit::submit(store, Actor::user(PLATFORM, requester), "user.export", id, json!({})).await?;
+    let actor = Actor::user(PLATFORM, &requester.id);
+    audit::submit(store, actor, "user.export", id, json!({})).await?;
     Ok(Export { exported_at: Time::now(), user, records })
 }

@@ -27,7 +27,7 @@ pub(super) fn routes() -> Routes {
 #[utoipa::path(get, path = "/api/v1/auth/me/export", security(("token" = [])),
     responses((status = 200, body = Data<Export>)))]
 async fn export_own_data(State(app): State<App>, SignedIn(user): SignedIn) -> Result<Data<Export>> {
-    Ok(export::run(&app, &user.id, &user.id).await?.into())
+    Ok(export::run(&app, &user, &user.id).await?.into())
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -58,7 +58,7 @@ async fn export_user_data(
     Admin(admin): Admin,
     Path(id): Path<String>,
 ) -> Result<Data<Export>> {
-    Ok(export::run(&app, &admin.id, &id).await?.into())
+    Ok(export::run(&app, &admin, &id).await?.into())
 }
 
 /// Delete a user's account and erase their data

@@ -41,20 +41,20 @@ pub async fn admit<'a>(
 ) -> Result<Admitted<'a>> {
     if let Access::Pass(headers) = access {
         let mut has_passed = false;
-        for Item { show, replaces, season, .. } in items {
+        for Item { show, replaces, .. } in items {
             if let Some(seller) = guests::seller(user).filter(|_| !replaces) {
                 app.guest_checkout.admit(&app.store, seller, show).await?;
             }
             if !show.needs_pass() {
                 app.load.count(&app.config, show);
             } else if !has_passed {
-                Box::pin(headers.check_pass(app, user, show)).await?;
-                // A request has one pass, so a season ticket queues for its first such date.
-                has_passed = season.is_some();
+                Box::pin(headers.check_passes(app, user, items)).await?;
+                has_passed = true;
             }
         }
     }
-    Ok(Admitted { user, items, demands: limits::demands(app, items).await? })
+    let by_staff = matches!(access, Access::Staff);
+    Ok(Admitted { user, items, demands: limits::demands(app, user, items, by_staff).await? })
 }
 
 impl Admitted<'_> {

@@ -2,46 +2,75 @@
 //! take its seats. Such an order is therefore checked again.
 
 use base::error::Result;
-use base::store::sql;
+use base::store::{Transaction, sql};
 use base::time::Time;
-use identity::accounts::users;
+use identity::accounts::guests::{self, BuyerLock};
+use sqlx::AssertSqlSafe;
 
+use super::limits::{self, COUNTED};
 use crate::app::App;
 use crate::orders::Order;
-use crate::orders::bookings::BookingStatus;
+use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::locked::Locked;
 
 const DAY_S: u32 = 86_400;
 
-/// Refunds a paid order that exceeds `tickets_per_day`. Returns whether to go on confirming it.
+/// Refunds a paid order that exceeds `tickets_per_day`, or the limit of an event or a show.
+/// Returns whether to go on confirming it.
 #[base::boxed]
 pub async fn admit(app: &App, order: &Order) -> Result<bool> {
-    if !order.first().expires_at.has_passed() {
+    // An order with an exchange was confirmed before, and an exchange adds no tickets.
+    if !order.first().expires_at.has_passed()
+        || order.bookings.iter().any(|booking| booking.exchange.is_some())
+    {
         return Ok(true);
     }
-    let select = "SELECT created_at, quantity FROM bookings
-        WHERE user_id = $1 AND tenant_id = $2 AND created_at > $3 AND created_at < $4
-            AND (status IN ('confirming', 'review', 'confirmed')
-                OR status IN ('reserved', 'paying') AND expires_at > $5)
-        ORDER BY created_at";
+    let (user, mut demands, mut daily) = (order.user_id(), Vec::new(), Vec::new());
     for booking in &order.bookings {
-        let (user, tenant, at) = (&booking.user_id, &booking.tenant_id, booking.created_at);
-        let Some(limit) = app.hooks()?.buyer_limits(tenant).await?.tickets_per_day else {
-            continue;
-        };
-        let mut locked = Locked::begin(app, order.id()).await?;
-        if locked.change.order.status() != BookingStatus::Confirming {
-            return Ok(false);
-        }
-        // Concurrent late payments are refused one by one, until the others fit.
-        users::lock(&mut locked.tx, user).await?;
-        let select = sql!(select, user, tenant, at.minus_s(DAY_S), at.plus_s(DAY_S), Time::now());
-        if most_in_a_day(&select.all(&mut *locked.tx).await?, at) > limit.into() {
-            locked.change.deny();
-            return locked.commit().await.map(|()| false);
+        // The order is being confirmed, so its own tickets are counted already.
+        let show = app.shows.get(&booking.show_id).await?;
+        limits::add_for_show(app, &mut demands, user, &show, 0).await?;
+        if let Some(limit) = app.hooks()?.buyer_limits(&booking.tenant_id).await?.tickets_per_day {
+            daily.push((booking, limit));
         }
     }
-    Ok(true)
+    if demands.is_empty() && daily.is_empty() {
+        return Ok(true);
+    }
+    let mut locked = Locked::begin(app, order.id()).await?;
+    if locked.change.order.status() != BookingStatus::Confirming {
+        return Ok(false);
+    }
+    // Concurrent late payments are refused one by one, until the others fit.
+    let lock = BuyerLock::of(&mut locked.tx, user).await?;
+    lock.acquire(&mut locked.tx).await?;
+    let mut is_over = false;
+    for demand in &demands {
+        is_over |= demand.refusal(&mut *locked.tx, user).await?.is_some();
+    }
+    for (booking, limit) in daily {
+        is_over |= busiest_day(&mut locked.tx, booking).await? > i64::from(limit);
+    }
+    if !is_over {
+        return Ok(true);
+    }
+    locked.change.deny();
+    locked.commit().await.map(|()| false)
+}
+
+/// The buyer's most tickets from the booking's seller in any 24 hours that include the booking.
+async fn busiest_day(tx: &mut Transaction, booking: &Booking) -> Result<i64> {
+    let (user, tenant, at) = (&booking.user_id, &booking.tenant_id, booking.created_at);
+    let select = AssertSqlSafe(format!(
+        "SELECT created_at, quantity FROM bookings
+        WHERE user_id IN ({}) AND tenant_id = $2 AND {COUNTED}
+            AND created_at > $4 AND created_at < $5
+        ORDER BY created_at",
+        guests::same_buyer(user)
+    ));
+    let select = sql!(select, user, tenant, Time::now(), at.minus_s(DAY_S), at.plus_s(DAY_S));
+    let reserved: Vec<(i64, i64)> = select.all(&mut **tx).await?;
+    Ok(most_in_a_day(&reserved, at))
 }
 
 /// The most tickets in any 24 hours that include `at`, from times and quantities sorted by time.

@@ -1,4 +1,4 @@
-//! Velocity limits and the budget for unpaid holds, per buyer and organisation.
+//! A buyer's limits at an organisation, an event or a show. Guests with one address are one buyer.
 
 use std::time::Duration;
 
@@ -7,13 +7,23 @@ use base::error::{Code, Error, Result};
 use base::store::{Executor, row, sql};
 use base::time::Time;
 use base::validate;
+use gateway::inventory::cache::{Audience, Detail, ReadQuery};
+use identity::accounts::guests;
 use serde::{Deserialize, Serialize};
+use sqlx::AssertSqlSafe;
 use utoipa::ToSchema;
 
-use super::items::Item;
+use super::items::{Item, in_trip};
 use crate::app::App;
+use crate::catalog::shows::Show;
+use crate::orders::ride::Ride;
 
 const BUYER_LIMIT_EXCEEDED: Code = Code::new("BUYER_LIMIT_EXCEEDED", 409);
+
+/// The bookings whose tickets are paid, or still held at `$3`. An open exchange is left out,
+/// because the tickets that it replaces still count.
+pub(super) const COUNTED: &str = "(status = 'confirmed' OR exchange IS NULL AND (
+    status IN ('confirming', 'review') OR status IN ('reserved', 'paying') AND expires_at > $3))";
 
 /// A limit that is absent or null does not apply.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -85,11 +95,12 @@ row!(Activity: orders_last_hour, tickets_last_day, unpaid_tickets, unpaid_seat_m
 
 impl Activity {
     pub async fn read(db: impl Executor, tenant: &str, user: &str) -> Result<Self> {
-        let select = "SELECT
+        let buyer = guests::same_buyer(user);
+        let select = AssertSqlSafe(format!(
+            "SELECT
             COUNT(DISTINCT CASE WHEN created_at > $4 THEN COALESCE(journey_id, id) END)
                 AS orders_last_hour,
-            CAST(COALESCE(SUM(CASE WHEN status IN ('confirming', 'review', 'confirmed')
-                OR status IN ('reserved', 'paying') AND expires_at > $3 THEN quantity END), 0)
+            CAST(COALESCE(SUM(CASE WHEN {COUNTED} THEN quantity END), 0)
                 AS BIGINT) AS tickets_last_day,
             CAST(COALESCE(SUM(CASE WHEN status IN ('reserved', 'paying') AND expires_at > $3
                 THEN quantity END), 0) AS BIGINT) AS unpaid_tickets,
@@ -97,48 +108,151 @@ impl Activity {
                 AND refund_status IS NULL
                 THEN quantity * (CASE WHEN expires_at < $3 THEN expires_at ELSE $3 END - created_at)
                 END), 0) AS BIGINT) / 60000 AS unpaid_seat_minutes
-            FROM bookings WHERE user_id = $1 AND tenant_id = $2 AND created_at > $5";
+            FROM bookings WHERE user_id IN ({buyer}) AND tenant_id = $2 AND created_at > $5"
+        ));
         let now = Time::now();
         sql!(select, user, tenant, now, now.minus_s(3600), now.minus_s(86_400)).one(db).await
     }
 }
 
-/// The tickets of a new order at one organisation that has limits.
+/// The tickets of a new order that count towards one limit.
 pub struct Demand {
-    tenant: String,
+    /// The id of the organisation, event or show.
+    scope: String,
     tickets: i64,
-    limits: BuyerLimits,
+    limit: Limit,
 }
 
-/// Reads only cached limits.
-pub(super) async fn demands(app: &App, items: &[Item]) -> Result<Vec<Demand>> {
-    let mut demands = Vec::<Demand>::new();
-    for item in items {
-        let (tenant, tickets) = (item.show.tenant_id.as_str(), item.tickets);
-        let mut limits = app.hooks()?.buyer_limits(tenant).await?;
+enum Limit {
+    Organisation(BuyerLimits),
+    Event(u32),
+    /// Only for guests. The cluster enforces it too, but for each guest separately.
+    Show {
+        allowed: u32,
+        incarnation: Option<u64>,
+    },
+}
+
+/// Runs SQL only to fill caches.
+pub(super) async fn demands(
+    app: &App,
+    user: &str,
+    items: &[Item],
+    by_staff: bool,
+) -> Result<Vec<Demand>> {
+    let mut demands = Vec::new();
+    for (position, item) in items.iter().enumerate() {
+        let mut limits = app.hooks()?.buyer_limits(&item.show.tenant_id).await?;
         if item.replaces {
             limits.tickets_per_day = None;
         }
-        if let Some(known) = demands.iter_mut().find(|demand| demand.tenant == tenant) {
-            known.tickets += i64::from(tickets);
-        } else if limits != BuyerLimits::default() {
-            demands.push(Demand { tenant: tenant.to_owned(), tickets: tickets.into(), limits });
+        if limits != BuyerLimits::default() {
+            add(&mut demands, &item.show.tenant_id, item.tickets, Limit::Organisation(limits));
+        }
+        if !item.replaces && !by_staff {
+            let added = add_for_show(app, &mut demands, user, &item.show, item.tickets).await;
+            added.map_err(|error| in_trip(error, position, items.len()))?;
         }
     }
     Ok(demands)
 }
 
+/// Adds the demands on the limits of the show and its event.
+pub(super) async fn add_for_show(
+    app: &App,
+    demands: &mut Vec<Demand>,
+    user: &str,
+    show: &Show,
+    tickets: u32,
+) -> Result<()> {
+    if guests::seller(user).is_some() {
+        let query = ReadQuery::default();
+        let read = app.trips.get(&show.trip_id, query, Detail::Totals, Audience::Public).await;
+        let allowed = match read {
+            Ok(read) => read.trip.rules.unwrap_or_default().max_seats_per_buyer,
+            // The cluster refuses the hold too, with the usual error.
+            Err(error) if matches!(error.status(), 404 | 410) => 0,
+            Err(error) => return Err(error),
+        };
+        if allowed > 0 {
+            let limit = Limit::Show { allowed, incarnation: show.terms.incarnation };
+            add(demands, &show.id, tickets, limit);
+        }
+    }
+    if let (Some(event), Some(allowed)) = (&show.event_id, show.max_total_per_user) {
+        add(demands, event, tickets, Limit::Event(allowed));
+    }
+    Ok(())
+}
+
+fn add(demands: &mut Vec<Demand>, scope: &str, tickets: u32, limit: Limit) {
+    match demands.iter_mut().find(|demand| demand.scope == scope) {
+        Some(known) => known.tickets += i64::from(tickets),
+        None => demands.push(Demand { scope: scope.to_owned(), tickets: tickets.into(), limit }),
+    }
+}
+
+fn exceeded(limit: &str, allowed: u32, advice: &str) -> Error {
+    BUYER_LIMIT_EXCEEDED.error(advice).detail("limit", limit).detail("allowed", allowed)
+}
+
 impl Demand {
     /// The error for the first limit that the order would exceed.
     pub(super) async fn refusal(&self, db: impl Executor, user: &str) -> Result<Option<Error>> {
-        let activity = Activity::read(db, &self.tenant, user).await?;
-        let limits = self.limits.against(&activity, self.tickets);
-        Ok(limits.into_iter().find_map(|(name, limit, total, advice)| {
-            let limit = limit.filter(|&limit| total > limit.into())?;
-            Some(BUYER_LIMIT_EXCEEDED.error(advice).detail("limit", name).detail("allowed", limit))
-        }))
+        Ok(match self.limit {
+            Limit::Organisation(limits) => {
+                let activity = Activity::read(db, &self.scope, user).await?;
+                let limits = limits.against(&activity, self.tickets);
+                limits.into_iter().find_map(|(name, limit, total, advice)| {
+                    let limit = limit.filter(|&limit| total > i64::from(limit))?;
+                    Some(exceeded(name, limit, advice))
+                })
+            }
+            Limit::Event(allowed) => {
+                let event = "(SELECT event_id FROM shows WHERE shows.id = bookings.show_id)";
+                let advice = "this exceeds the number of tickets that one buyer can have for all \
+                    shows of this event";
+                let total = self.total(db, user, event, None).await?;
+                (total > i64::from(allowed))
+                    .then(|| exceeded("max_total_per_user", allowed, advice))
+            }
+            Limit::Show { allowed, incarnation } => {
+                // `|| ''` keeps a planner from scanning all of the show's bookings.
+                let total = self.total(db, user, "show_id || ''", incarnation).await?;
+                (total > i64::from(allowed)).then(|| {
+                    let message = format!("guests with one address can have {allowed} tickets");
+                    Code::MAX_PER_USER_EXCEEDED.error(message)
+                })
+            }
+        })
+    }
+
+    /// The demanded tickets plus the buyer's others for which the SQL `scope` equals this one's.
+    async fn total(
+        &self,
+        db: impl Executor,
+        user: &str,
+        scope: &str,
+        incarnation: Option<u64>,
+    ) -> Result<i64> {
+        let select = format!(
+            "SELECT quantity, ride FROM bookings
+            WHERE user_id IN ({}) AND {scope} = $2 AND {COUNTED}",
+            guests::same_buyer(user)
+        );
+        let select = sql!(AssertSqlSafe(select), user, self.scope, Time::now());
+        let mut bookings: Vec<Counted> = select.all(db).await?;
+        // A show outlasts its trip, whose id can be opened again.
+        bookings.retain(|it| it.ride.as_ref().is_none_or(|ride| ride.is_on(incarnation)));
+        Ok(self.tickets + bookings.iter().map(|it| it.quantity).sum::<i64>())
     }
 }
+
+struct Counted {
+    quantity: i64,
+    ride: Option<Ride>,
+}
+row!(Counted: quantity, ride);
 
 const OVER_LIMIT_TTL: Duration = Duration::from_secs(3600);
 const MAX_OVER_LIMIT_USERS: u64 = 100_000;

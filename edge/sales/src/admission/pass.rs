@@ -14,6 +14,7 @@ use identity::auth::signing::TokenKind;
 use serde::{Deserialize, Serialize};
 
 use super::incarnation;
+use super::items::Item;
 use crate::app::App;
 use crate::catalog::shows::Show;
 
@@ -45,7 +46,8 @@ pub fn issue(app: &App, user: &str, show: &Show, valid: Range<Time>) -> Result<S
 }
 
 pub struct QueueHeaders {
-    token: String,
+    /// Separated by commas.
+    tokens: String,
     wants_html: bool,
 }
 
@@ -54,7 +56,7 @@ impl<S: Sync> FromRequestParts<S> for QueueHeaders {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
         Ok(Self {
-            token: header(&parts.headers, "queue-token").unwrap_or_default().to_owned(),
+            tokens: header(&parts.headers, "queue-token").unwrap_or_default().to_owned(),
             wants_html: header(&parts.headers, ACCEPT)
                 .is_some_and(|types| types.contains("text/html")),
         })
@@ -62,11 +64,21 @@ impl<S: Sync> FromRequestParts<S> for QueueHeaders {
 }
 
 impl QueueHeaders {
-    pub(super) async fn check_pass(&self, app: &App, user: &str, show: &Show) -> Result<()> {
-        match app.auth.credentials.verify::<Pass>(&self.token).await {
-            Ok(pass) if pass.sub == user && pass.custom.is_for(show) => Ok(()),
-            Err(error) if error.code != Code::UNAUTHORIZED => Err(error),
-            _ => Err(Code::QUEUE_REQUIRED
+    /// Requires a pass for each show that has a waiting room. The error names the first without.
+    pub(super) async fn check_passes(&self, app: &App, user: &str, items: &[Item]) -> Result<()> {
+        let mut passes = Vec::new();
+        // Bounds the signatures that one request can have verified.
+        for token in self.tokens.split(',').take(items.len()) {
+            match app.auth.credentials.verify::<Pass>(token.trim()).await {
+                Ok(pass) if pass.sub == user => passes.push(pass.custom),
+                Err(error) if error.code != Code::UNAUTHORIZED => return Err(error),
+                _ => {}
+            }
+        }
+        let has_pass = |show: &Show| passes.iter().any(|pass| pass.is_for(show));
+        match items.iter().find(|item| item.show.needs_pass() && !has_pass(&item.show)) {
+            None => Ok(()),
+            Some(Item { show, .. }) => Err(Code::QUEUE_REQUIRED
                 .error("this sale needs a valid Queue-Token; join the queue")
                 .detail("show_id", show.id.as_str())
                 .detail("queue_url", format!("/#/queue/{}", show.id))),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use base::error::{Error, Result};
 use base::store::group_commit::{BatchWrite, GroupCommit, Slot};
 use base::store::{Fault, Store, Transaction, sql};
-use identity::accounts::users;
+use identity::accounts::guests::BuyerLock;
 
 use crate::admission::limits::Demand;
 use crate::orders::Order;
@@ -20,7 +20,7 @@ pub struct Orders(Store);
 
 pub struct NewOrder {
     pub order: Arc<Order>,
-    /// Empty unless an organisation limits its buyers.
+    /// Empty unless a limit is enforced in SQL.
     pub demands: Vec<Demand>,
 }
 
@@ -73,13 +73,18 @@ impl BatchWrite for Orders {
 }
 
 async fn commit(mut tx: Transaction, batch: &[NewOrder]) -> Result<Vec<Written>> {
-    let (mut plain, mut limited): (Vec<usize>, Vec<usize>) =
+    let (mut plain, limited): (Vec<usize>, Vec<usize>) =
         (0..batch.len()).partition(|&index| batch[index].demands.is_empty());
+    let mut locks = Vec::with_capacity(limited.len());
+    for index in limited {
+        locks.push((BuyerLock::of(&mut tx, batch[index].order.user_id()).await?, index));
+    }
     // A common order of locks keeps two processes from deadlocking.
     plain.sort_by_key(|&index| batch[index].order.id());
-    limited.sort_by_key(|&index| batch[index].order.user_id());
+    locks.sort();
     let mut outcomes = vec![Written::Existed; batch.len()];
-    for index in limited {
+    for (lock, index) in locks {
+        lock.acquire(&mut tx).await?;
         outcomes[index] = insert_limited(&mut tx, &batch[index]).await?;
     }
     let orders = Vec::from_iter(plain.iter().map(|&index| &*batch[index].order));
@@ -91,10 +96,9 @@ async fn commit(mut tx: Transaction, batch: &[NewOrder]) -> Result<Vec<Written>>
     Ok(outcomes)
 }
 
-/// The lock on the user makes the limits exact across processes.
+/// The caller's lock on the buyer makes the limits exact across processes.
 async fn insert_limited(tx: &mut Transaction, new: &NewOrder) -> Result<Written> {
     let (id, user) = (new.order.id(), new.order.user_id());
-    users::lock(tx, user).await?;
     if sql!("SELECT COUNT(*) FROM bookings WHERE id = $1", id).count(&mut **tx).await? > 0 {
         return Ok(Written::Existed);
     }

@@ -10,7 +10,7 @@ use identity::accounts::users::Role;
 use identity::audit::{self, Actor};
 use identity::auth::Principal;
 use identity::orgs::{self, Org, personal};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 
@@ -45,9 +45,11 @@ pub struct Event {
     pub(super) sale_start_at: Option<Time>,
     /// Tickets that one user may have for each show.
     pub(super) max_per_user: u32,
+    /// Tickets that one user may have for all shows together. Null sets no limit.
+    max_total_per_user: Option<u32>,
 }
 row!(Event: id, tenant_id, organizer_id, slug, name, description, venue, status, sale_start_at,
-    max_per_user);
+    max_per_user, max_total_per_user);
 
 /// Creating an event needs `slug` and `name`. In an update, omitted fields keep their value.
 #[derive(Default, Deserialize, ToSchema)]
@@ -62,6 +64,15 @@ pub struct EventRequest {
     pub sale_start_at: Option<Time>,
     #[schema(minimum = 1, maximum = 1000)]
     pub max_per_user: Option<u32>,
+    /// Tickets that one user may have for all shows together. Null removes the limit.
+    #[serde(default, deserialize_with = "present")]
+    #[schema(value_type = Option<u32>, minimum = 1, maximum = 10000)]
+    pub max_total_per_user: Option<Option<u32>>,
+}
+
+/// Tells null from an omitted field.
+fn present<'de, D: Deserializer<'de>>(value: D) -> Result<Option<Option<u32>>, D::Error> {
+    Option::deserialize(value).map(Some)
 }
 
 impl Event {
@@ -85,6 +96,8 @@ impl Event {
         }
         let description = request.description.unwrap_or(self.description);
         let max_per_user = request.max_per_user.unwrap_or(self.max_per_user);
+        let max_total_per_user = request.max_total_per_user.unwrap_or(self.max_total_per_user);
+        validate::number("max_total_per_user", max_total_per_user.unwrap_or(1), 1..=10_000)?;
         Ok(Self {
             name: validate::line("name", &request.name.unwrap_or(self.name), 1..=200)?,
             description: validate::paragraphs("description", &description, 0..=10_000)?,
@@ -92,18 +105,19 @@ impl Event {
             status: request.status.unwrap_or(self.status),
             sale_start_at: request.sale_start_at.or(self.sale_start_at),
             max_per_user: validate::number("max_per_user", max_per_user, 1..=1000)?,
+            max_total_per_user,
             ..self
         })
     }
 
-    /// Gives these shows of the event its name, venue and status.
+    /// Gives these shows of the event its name, venue, status and total limit.
     pub(super) async fn copy_to(&self, tx: &mut Transaction, shows: &[&str]) -> Result<()> {
-        let update = "UPDATE shows SET title = $2, venue = $3, status = $4, search_text = $5
-            WHERE event_id = $1 AND id = $6";
+        let update = "UPDATE shows SET title = $2, venue = $3, status = $4, search_text = $5,
+            max_total_per_user = $7 WHERE event_id = $1 AND id = $6";
         let search = search_text([&self.name, &self.venue]);
         for show in shows {
             let update = sql!(update, self.id, self.name, self.venue, self.status, search, show);
-            update.execute(&mut **tx).await?;
+            update.bind(&self.max_total_per_user).execute(&mut **tx).await?;
         }
         Ok(())
     }
@@ -117,18 +131,21 @@ impl Event {
             FollowShow(show).job(&self.tenant_id).unique().enqueue(tx).await?;
         }
         let select = "SELECT id FROM shows WHERE event_id = $1
-            AND trip_state IN ('open', 'unpriced') AND (title <> $2 OR venue <> $3 OR status <> $4)";
+            AND trip_state IN ('open', 'unpriced') AND (title <> $2 OR venue <> $3 OR status <> $4
+                OR COALESCE(max_total_per_user, 0) <> $5)";
+        let limit = self.max_total_per_user.unwrap_or(0);
         let shows: Vec<(String,)> =
-            sql!(select, self.id, self.name, self.venue, self.status).all(&mut **tx).await?;
+            sql!(select, self.id, self.name, self.venue, self.status, limit).all(&mut **tx).await?;
         self.copy_to(tx, &Vec::from_iter(shows.iter().map(|(id,)| id.as_str()))).await
     }
 
     /// Writes the event and its shows.
     async fn save(&self, tx: &mut Transaction) -> Result<()> {
         let update = "UPDATE events SET name = $2, description = $3, venue = $4, status = $5,
-            sale_start_at = $6, max_per_user = $7 WHERE id = $1";
+            sale_start_at = $6, max_per_user = $7, max_total_per_user = $8 WHERE id = $1";
         let Self { id, name, description, venue, status, sale_start_at, max_per_user, .. } = self;
         sql!(update, id, name, description, venue, status, sale_start_at, max_per_user)
+            .bind(&self.max_total_per_user)
             .execute(&mut **tx)
             .await?;
         self.copy_to_shows(tx).await
@@ -204,13 +221,17 @@ pub(super) async fn update(
     request: EventRequest,
 ) -> Result<Event> {
     let sets_rules = request.sale_start_at.is_some() || request.max_per_user.is_some();
+    let sets_total = request.max_total_per_user.is_some();
     let mut tx = app.store.begin().await?;
     let event = lock(&mut tx, id).await?.updated(request)?;
     event.save(&mut tx).await?;
     let Event { slug, status, sale_start_at, max_per_user, .. } = &event;
-    let details = json!({
+    let mut details = json!({
         "slug": slug, "status": status, "sale_start_at": sale_start_at, "max_per_user": max_per_user
     });
+    if sets_total {
+        details["max_total_per_user"] = json!(event.max_total_per_user);
+    }
     audit::record(&mut tx, actor, "event.update", id, details).await?;
     app.store.commit_jobs(tx).await?;
     app.shows.invalidate();

@@ -58,10 +58,12 @@ pub struct Show {
     pub auto_until: Option<Time>,
     pub(crate) refund_policy: Option<RefundPolicy>,
     pub(crate) class_prices: ClassPrices,
+    /// A copy from its event, so that reserving needs no further read.
+    pub(crate) max_total_per_user: Option<u32>,
 }
 row!(Show: id, tenant_id, trip_id, event_id, title, venue, status, terms, trip_state, revision,
     bus_id, schedule_id, schedule_revision, cancel_reason, swaps, suspended, admit_per_minute,
-    auto_per_minute, auto_until, refund_policy, class_prices, route_id);
+    auto_per_minute, auto_until, refund_policy, class_prices, route_id, max_total_per_user);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

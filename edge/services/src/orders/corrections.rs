@@ -101,7 +101,9 @@ async fn readdress(app: &App, locked: &mut Locked<'_>, own: &Booking, typed: &st
     let email = validate::email(typed)?;
     let user = users::read(&app.store, &mut *locked.tx, &own.user_id).await?;
     if user.is_guest {
-        // A link that went to the wrong address may have started a session.
+        // A link that went to the wrong address may have started a session. The lock waits for one
+        // that is starting now.
+        users::lock(&mut locked.tx, &user.id).await?;
         auth::revoke_access(&mut locked.tx, &user.id).await?;
     }
     match user.email {

@@ -10,17 +10,32 @@ use super::{TestApp, until};
 impl TestApp {
     pub(crate) async fn guest(&self, show: &Show) -> Result<Buyer> {
         let email = format!("{}@example.com", self.unique("guest"));
+        self.guest_at(show, &email).await
+    }
+
+    pub(crate) async fn guest_at(&self, show: &Show, email: &str) -> Result<Buyer> {
         let body = json!({"show_id": show.id, "email": email, "full_name": "Test Buyer"});
         self.guest_session("auth/guests", body).await
     }
 
-    /// Follows the link in the first message to `email`.
+    /// Follows the first link to the booking that was sent to `email`.
     pub(crate) async fn guest_from_mail(&self, email: &str, booking: &str) -> Result<Buyer> {
-        let mail = until("a guest's link", async || self.mailbox.to(email), |all| !all.is_empty());
-        let text = mail.await?.remove(0);
-        let (_, rest) = text.split_once(&format!("#/guest/{booking}/")).context("no link")?;
-        let body = json!({"booking_id": booking, "token": rest.split_whitespace().next()});
-        self.guest_session("auth/guests/resume", body).await
+        self.guest_session("auth/guests/resume", self.guest_link(email, booking).await?).await
+    }
+
+    /// Like [`Self::guest_from_mail`], and then refreshes the session.
+    pub(crate) async fn refreshed_guest(&self, email: &str, booking: &str) -> Result<Buyer> {
+        let link = self.guest_link(email, booking).await?;
+        let token = self.public.post("auth/guests/resume", link).await?.text("refresh_token")?;
+        self.guest_session("auth/refresh", json!({"refresh_token": token})).await
+    }
+
+    async fn guest_link(&self, email: &str, booking: &str) -> Result<Value> {
+        let prefix = format!("#/guest/{booking}/");
+        let mail = async || self.mailbox.to(email).map(|all| all.concat());
+        let text = until("a guest's link", mail, |text| text.contains(&prefix)).await?;
+        let (_, rest) = text.split_once(&prefix).context("no link")?;
+        Ok(json!({"booking_id": booking, "token": rest.split_whitespace().next()}))
     }
 
     async fn guest_session(&self, path: &str, body: Value) -> Result<Buyer> {

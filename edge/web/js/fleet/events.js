@@ -87,6 +87,7 @@ async function eventForm({ time_zone, currency }, event) {
   ];
   const start = event?.sale_start_at && toLocal(event.sale_start_at, time_zone);
   const limit = { name: "max_per_user", type: "number", min: 1, max: 1000, required: "" };
+  const total = { name: "max_total_per_user", type: "number", min: 1, max: 10_000 };
   const slug = { name: "slug", required: "", maxlength: 64 };
   return form(
     async (values) => {
@@ -94,6 +95,7 @@ async function eventForm({ time_zone, currency }, event) {
       const body = {
         ...others,
         max_per_user: Number(values.max_per_user),
+        max_total_per_user: values.max_total_per_user ? Number(values.max_total_per_user) : null,
         // The API cannot remove a start, but one in the past has the same effect.
         sale_start_at: values.sale_start_at
           ? fromLocal(values.sale_start_at, time_zone)
@@ -119,6 +121,10 @@ async function eventForm({ time_zone, currency }, event) {
         value: start,
       }),
       field("Tickets per buyer and show", { ...limit, value: event?.max_per_user ?? 4 }),
+      field("Tickets per buyer for all shows (optional)", {
+        ...total,
+        value: event?.max_total_per_user,
+      }),
     ),
     policy.element,
     submitButton("Save event", event ? "secondary" : "primary"),

@@ -1,7 +1,7 @@
 // A season: its remaining dates, and the places that are free on all of them.
 
 import { policyNotes } from "../after-sale/policy.js";
-import { ignoring, request } from "../api/http.js";
+import { ApiError, ignoring, request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
 import { currentUser, userRequest } from "../api/session.js";
 import { Availability } from "../show/availability.js";
@@ -25,27 +25,33 @@ const PAUSED =
 /** @param {import("../router.js").PageContext} context */
 export async function seasonPage({ id, signal }) {
   const season = (await request("GET", `/season-tickets/${id}`)).data;
-  // The waiting room of this date admits to the whole season.
-  const show = season.shows.find((it) => it.waiting_room_active) ?? season.shows.at(0);
+  const queued = season.shows.filter((it) => it.waiting_room_active);
+  const places = currentUser() ? await Promise.all(queued.map((it) => queuePlace(it.id))) : [];
+  const passes = places.map((place) => place?.queue_token);
+  // Each waiting room needs its own pass. The summary leads to the first that is missing.
+  const missing = queued.find((_, index) => !passes[index]);
+  const show = missing ?? queued.at(0) ?? season.shows.at(0);
   if (!show) return offSale(season, "This season is no longer on sale.");
   if (season.pause) return offSale(season, PAUSED);
   const legs = { from_stop: 0, to_stop: show.stops.length - 1 };
-  const [availability, place] = await Promise.all([
-    // The cluster knows of a new layout before the shop does.
-    Availability.load(show, legs, seasonSource(season)).catch(ignoring("NOT_SUPPORTED")),
-    show.waiting_room_active && currentUser() ? queuePlace(show.id) : null,
-  ]);
+  // The cluster knows of a new layout before the shop does.
+  const availability = await Availability.load(show, legs, seasonSource(season)).catch(
+    ignoring("NOT_SUPPORTED"),
+  );
   if (!availability) return offSale(season, PAUSED);
   const selection = new SeasonSelection(availability, id);
   const seated = availability.map.seats.length > 0;
   const dates = h("span", "badge neutral", count(season.shows.length, "date"));
   const texts = { legend_taken: "Taken on at least one date", state_sold: "taken on a date" };
-  const summary = selectionSummary(selection, place?.queue_token ?? null, signal, `/seasons/${id}`);
+  const pass = missing ? null : passes.join(",");
+  const summary = selectionSummary(selection, pass, signal, `/seasons/${id}`);
   return h(
     "div",
     "container page stack",
     backLink("All trips and events", "#/"),
     h("div", {}, h("h1", {}, season.title), h("p", "muted", intro(season))),
+    queued.length > 1 &&
+      h("p", "notice info", `${queued.length} dates have a waiting room. You queue for each.`),
     season.shows.some((it) => it.refund_policy) && policyNotes(season.shows),
     h(
       "div",
@@ -136,6 +142,13 @@ class SeasonSelection extends Selection {
       );
       return order.bookings[0];
     } catch (error) {
+      // The summary knows only the waiting room of the date whose map it shows.
+      const queue = error instanceof ApiError && error.code === "QUEUE_REQUIRED" && error.details;
+      if (queue && queue.show_id !== this.availability.show.id) {
+        const query = `quantity=${this.size}&next=/seasons/${this.#season}`;
+        location.assign(`#/queue/${queue.show_id}?${query}`);
+        throw new Error("Another date of this season has a waiting room.", { cause: error });
+      }
       // The map is not live. If it cannot be read again, the refusal is the more useful error.
       await this.availability.setSource(this.availability.source).catch(() => {});
       throw error;
