@@ -78,6 +78,8 @@ pub struct Config {
     #[doc(hidden)]
     pub stripe: Option<Stripe>,
     #[doc(hidden)]
+    pub external: Option<External>,
+    #[doc(hidden)]
     pub saga: Saga,
     #[doc(hidden)]
     pub email: Option<Email>,
@@ -128,6 +130,7 @@ impl Default for Config {
             checkout: Checkout::default(),
             payments: Payments::default(),
             stripe: None,
+            external: None,
             saga: Saga::default(),
             email: None,
             sms: None,
@@ -218,6 +221,7 @@ impl Config {
                 "edge.stripe.api_url",
                 self.stripe.as_ref().and_then(|stripe| stripe.api_url.as_ref()),
             ),
+            ("edge.external.url", self.external.as_ref().map(|external| &external.url)),
             ("edge.sms.api_url", self.sms.as_ref().and_then(|sms| sms.api_url.as_ref())),
         ] {
             if let Some(url) = url {
@@ -297,6 +301,7 @@ mod tests {
             ("lisen = 'x'", "lisen"),
             ("time_zone = 'Mars'", "time_zone"),
             ("public_url = 'shop.example'", "public_url"),
+            ("external = { url = 'adapter', secret = 's' }", "external.url"),
             ("http.timeout_ms = 0", "timeout_ms"),
         ] {
             let error = Config::parse(&format!("[edge]\n{line}"), []).unwrap_err().to_string();

@@ -119,6 +119,7 @@ section!(Payments {
 pub enum ProviderName {
     Stripe,
     Sandbox,
+    External,
 }
 crate::text_enum!(ProviderName);
 
@@ -139,6 +140,18 @@ pub struct Stripe {
 
 fn cards_only() -> Vec<String> {
     vec!["card".into()]
+}
+
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct External {
+    /// The payment adapter's base URL.
+    pub url: String,
+    /// Signs the requests to the adapter and its events.
+    pub secret: SecretString,
+    pub deployment_id: Option<String>,
+    #[serde(default = "positive::<5>")]
+    pub jobs_per_second: NonZeroU32,
 }
 
 section!(Saga {

@@ -2,12 +2,14 @@
 
 pub mod amounts;
 mod balance;
+mod external;
 pub mod failure;
 pub mod records;
 pub(crate) mod sandbox;
 pub mod signature;
 pub(crate) mod statement;
 mod stripe;
+mod transport;
 pub(crate) mod webhook;
 
 use std::num::NonZeroU32;
@@ -17,7 +19,9 @@ use base::error::{Code, Error, Result};
 use base::jobs::{NewJob, Payload as _};
 use base::store::Store;
 use base::time::Time;
+use base::validate;
 
+use self::external::External;
 use self::records::Payment;
 use self::sandbox::Sandbox;
 use self::statement::{Activity, Intent, ProviderRefund, Statement};
@@ -37,9 +41,19 @@ fn job_for_event(payment: &Payment) -> NewJob {
     }
 }
 
+/// Distinguishes this shop's payments from those of others on the same account.
+fn deployment_id(key: &str, configured: Option<&str>, store: &Store) -> Result<String> {
+    match configured {
+        Some(id) => validate::line(key, id, 1..=100),
+        // The index key never changes, and is also in backups made by an earlier release.
+        None => Ok(format!("sg_{:.16}", store.vault.index("deployment id"))),
+    }
+}
+
 pub enum Provider {
     Stripe(Box<Stripe>),
     Sandbox(Sandbox),
+    External(Box<External>),
 }
 
 impl Provider {
@@ -52,6 +66,9 @@ impl Provider {
             }
             (Some(ProviderName::Stripe), None) => {
                 Err(Error::invalid("edge.stripe", "secret_key and webhook_secret are required"))
+            }
+            (Some(ProviderName::External), _) => {
+                Ok(Some(Self::External(Box::new(External::new(config, store)?))))
             }
         }
     }
@@ -76,6 +93,7 @@ impl Provider {
         match self {
             Self::Stripe(_) => ProviderName::Stripe,
             Self::Sandbox(_) => ProviderName::Sandbox,
+            Self::External(_) => ProviderName::External,
         }
     }
 
@@ -84,6 +102,7 @@ impl Provider {
         match self {
             Self::Stripe(stripe) => stripe.create(payment).await,
             Self::Sandbox(sandbox) => sandbox.create(payment).await,
+            Self::External(external) => external.create(payment).await,
         }
     }
 
@@ -91,6 +110,7 @@ impl Provider {
         match self {
             Self::Stripe(stripe) => stripe.statement(intent).await,
             Self::Sandbox(sandbox) => sandbox.statement(intent).await,
+            Self::External(external) => external.statement(intent).await,
         }
     }
 
@@ -99,6 +119,7 @@ impl Provider {
         match self {
             Self::Stripe(stripe) => stripe.cancel(intent).await,
             Self::Sandbox(sandbox) => sandbox.cancel(intent).await,
+            Self::External(external) => external.cancel(intent).await,
         }
     }
 
@@ -112,6 +133,7 @@ impl Provider {
         match self {
             Self::Stripe(stripe) => stripe.refund(read, amount, generation).await,
             Self::Sandbox(sandbox) => sandbox.refund(read, amount).await,
+            Self::External(external) => external.refund(read, amount, generation).await,
         }
     }
 
@@ -120,6 +142,9 @@ impl Provider {
         match (self, &payment.transaction_id) {
             (Self::Stripe(stripe), Some(id)) => {
                 stripe.note_paid_manually(id, payment.paid_manually).await
+            }
+            (Self::External(external), Some(id)) => {
+                external.note_paid_manually(id, payment.paid_manually).await
             }
             _ => Ok(()),
         }
@@ -130,6 +155,7 @@ impl Provider {
         match self {
             Self::Stripe(stripe) => stripe.activity(since).await,
             Self::Sandbox(sandbox) => sandbox.activity(since).await,
+            Self::External(external) => external.activity(since).await,
         }
     }
 
@@ -138,11 +164,16 @@ impl Provider {
         match self {
             Self::Stripe(stripe) => Some(stripe.config.jobs_per_second),
             Self::Sandbox(_) => None,
+            Self::External(external) => Some(external.config.jobs_per_second),
         }
     }
 
     /// Whether this process has just hit the provider's rate limit.
     pub fn is_throttled(&self) -> bool {
-        matches!(self, Self::Stripe(stripe) if stripe.is_throttled())
+        match self {
+            Self::Stripe(stripe) => stripe.is_throttled(),
+            Self::Sandbox(_) => false,
+            Self::External(external) => external.is_throttled(),
+        }
     }
 }

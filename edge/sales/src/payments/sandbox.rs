@@ -185,6 +185,7 @@ impl Entry {
         let intent = Intent {
             id,
             client_secret: None,
+            redirect_url: None,
             amount,
             currency,
             state,

@@ -22,6 +22,12 @@ impl Statement {
         let lost = self.disputes.iter().map(Dispute::lost_amount);
         (self.intent.amount - self.intent.paid_manually - refunded.chain(lost).sum::<i64>()).max(0)
     }
+
+    /// The idempotency key of the next refund.
+    pub(super) fn refund_key(&self, generation: u32) -> String {
+        let suffix = if generation == 0 { String::new() } else { format!("-{generation}") };
+        format!("refund-{}-{}{suffix}", self.intent.id, self.refunds.len())
+    }
 }
 
 /// The account's recent objects. Refunds and disputes come with the id of their intent.
@@ -35,6 +41,8 @@ pub struct Activity {
 pub struct Intent {
     pub id: String,
     pub(super) client_secret: Option<String>,
+    /// The page on which the buyer pays, if that is not the shop's.
+    pub(super) redirect_url: Option<String>,
     pub amount: i64,
     /// In upper case.
     pub currency: String,

@@ -9,6 +9,7 @@ import { h } from "../ui/dom.js";
 import { alertBox } from "../ui/errors.js";
 import { confirmButton, form, submitButton } from "../ui/form.js";
 import { count, joined, money } from "../ui/format.js";
+import { externalPaymentLink } from "./external.js";
 import { priceChangeNotice } from "./quoted.js";
 import { sandboxForm } from "./sandbox.js";
 import { stripeForm } from "./stripe.js";
@@ -50,6 +51,7 @@ export function paymentStep({ id, bookings, amount, currency }, payment, { reloa
     payment.transaction_id &&
     payment.provider === shop.payment_provider
   ) {
+    if (payment.redirect_url) return externalPaymentLink(payment, payment.redirect_url);
     // These refusals are outcomes, which the reloaded booking shows.
     const outcomes = ignoring("PAYMENT_FAILED", "RESERVATION_EXPIRED", "BOOKING_CANCELLED");
     const confirm = () => userCommand(`/bookings/${id}/confirm`).catch(outcomes).then(reload);

@@ -6,6 +6,7 @@ import { exchangeCard, isUnpaid, openExchangeOf } from "../after-sale/exchange-c
 import { policyNotes } from "../after-sale/policy.js";
 import { cancelButton } from "../after-sale/returns.js";
 import { userRequest } from "../api/session.js";
+import { returnFromPayment } from "../checkout/external.js";
 import { outcomeCard } from "../checkout/outcome.js";
 import { paymentCard } from "../checkout/payment.js";
 import { qrTickets } from "../checkout/qr-tickets.js";
@@ -21,7 +22,9 @@ import { polledView } from "../ui/polled-view.js";
 /** @typedef {import("#api").Schema<"Order">} Order */
 
 /** @param {import("../router.js").PageContext} context */
-export async function bookingPage({ id, signal }) {
+export async function bookingPage({ id: linked, query, signal }) {
+  const paid = query.get("payment");
+  const id = paid ? await returnFromPayment(linked, paid, signal) : linked;
   const booking = (await userRequest("GET", `/bookings/${id}`)).data;
   const view = await polledView(
     {

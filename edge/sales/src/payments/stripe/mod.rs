@@ -1,17 +1,18 @@
 //! Stripe's PaymentIntents, Refunds and Disputes APIs.
 
+mod api;
 mod objects;
-mod transport;
 
 use base::error::{Error, Result};
 use base::store::Store;
 use base::time::Time;
-use base::{config, ids, validate};
+use base::{config, ids};
 use secrecy::ExposeSecret as _;
 
+use self::api::{Api, DISPUTES};
 use self::objects::Object;
-use self::transport::{DISPUTES, Transport};
 use super::amounts::to_stripe;
+use super::deployment_id;
 use super::failure::Failure;
 use super::records::Payment;
 use super::statement::{Activity, Creator, Intent, ProviderRefund, Statement};
@@ -21,9 +22,8 @@ const REFUND_FAILURE_WINDOW_S: u32 = 30 * 86_400;
 
 pub struct Stripe {
     pub(super) config: config::Stripe,
-    /// Tells this shop's payments from those of others on the same account.
     deployment: String,
-    api: Transport,
+    api: Api,
 }
 
 impl Stripe {
@@ -32,16 +32,13 @@ impl Stripe {
         {
             return Err(Error::invalid("edge.stripe", "secret_key or webhook_secret is empty"));
         }
-        let deployment = match &config.deployment_id {
-            Some(id) => validate::line("edge.stripe.deployment_id", id, 1..=100)?,
-            // The index key never changes, and is also in backups made by an earlier release.
-            None => format!("sg_{:.16}", store.vault.index("deployment id")),
-        };
-        Ok(Self { config: config.clone(), deployment, api: Transport::new(config)? })
+        let configured = config.deployment_id.as_deref();
+        let deployment = deployment_id("edge.stripe.deployment_id", configured, store)?;
+        Ok(Self { config: config.clone(), deployment, api: Api::new(config)? })
     }
 
     pub(super) fn is_throttled(&self) -> bool {
-        self.api.is_throttled()
+        self.api.transport.is_throttled()
     }
 
     pub(super) async fn create(&self, payment: &Payment) -> Result<Intent> {
@@ -93,8 +90,7 @@ impl Stripe {
         generation: u32,
     ) -> Result<ProviderRefund> {
         let Intent { id, currency, .. } = &read.intent;
-        let suffix = if generation == 0 { String::new() } else { format!("-{generation}") };
-        let key = format!("refund-{id}-{}{suffix}", read.refunds.len());
+        let key = read.refund_key(generation);
         let form = [
             ("payment_intent", id.clone()),
             ("amount", to_stripe(amount, currency).to_string()),

@@ -60,6 +60,7 @@ impl Object {
             paid_manually: manual.filter(|paid| (0..=amount).contains(paid)).unwrap_or(0),
             currency: self.currency.to_ascii_uppercase(),
             client_secret: self.client_secret,
+            redirect_url: None,
             id: self.id,
         }
     }

@@ -3,7 +3,7 @@
 from harness import routes
 from harness.client import ok
 from harness.journey import org_show
-from harness.routes import RIVAL, Rule, can
+from harness.routes import PUBLIC, RIVAL, Rule, can
 from harness.waiting import until
 
 
@@ -28,4 +28,5 @@ RULES = [
         can("fraud") - RIVAL,
         {"resolution": "dismiss"},
     ),
+    Rule("POST webhooks/external", PUBLIC, refusals=(400, 404)),
 ]

@@ -1,0 +1,149 @@
+//! Requests to a provider: their deadline, the rate limit and the meaning of an error.
+
+use std::fmt::Display;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
+
+use base::breaker::Breaker;
+use base::config::ProviderName;
+use base::error::{Error, Result};
+use base::http_client;
+use base::time::Time;
+use reqwest::{Method, RequestBuilder, StatusCode};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use super::failure::{Failure, PROVIDER};
+
+/// Of one request, including its response body.
+const TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_RESPONSE_BYTES: usize = 8 << 20;
+const MAX_TEXT_CHARS: usize = 500;
+/// The longest pauses before the retries of a call that got 429.
+const RATE_LIMIT_PAUSES_MS: [u64; 5] = [200, 400, 800, 1200, 1600];
+/// For this long after a 429, background jobs leave the account's limit to buyers.
+const THROTTLED_FOR_MS: u64 = 1000;
+
+pub(super) struct Transport {
+    provider: ProviderName,
+    http: reqwest::Client,
+    breaker: Breaker,
+    throttled_until_ms: AtomicI64,
+}
+
+impl Transport {
+    pub(super) fn new(provider: ProviderName) -> Result<Self> {
+        Ok(Self {
+            provider,
+            http: http_client::new()?,
+            breaker: Breaker::new(PROVIDER),
+            throttled_until_ms: AtomicI64::new(0),
+        })
+    }
+
+    pub(super) fn is_throttled(&self) -> bool {
+        !Time(self.throttled_until_ms.load(Ordering::Relaxed)).has_passed()
+    }
+
+    pub(super) fn request(&self, method: Method, url: String) -> RequestBuilder {
+        self.http.request(method, url).timeout(TIMEOUT)
+    }
+
+    pub(super) async fn call<T: DeserializeOwned>(&self, request: RequestBuilder) -> Result<T> {
+        let response = self.send(request).await?;
+        self.decode(response)
+    }
+
+    pub(super) async fn send(&self, request: RequestBuilder) -> Result<(StatusCode, Value)> {
+        let mut pauses = RATE_LIMIT_PAUSES_MS.into_iter();
+        loop {
+            let invalid = || self.fail(Failure::Credentials, "the key or the URL is malformed");
+            let copy = request.try_clone().ok_or_else(invalid)?;
+            let response = Box::pin(self.breaker.call(self.exchange(copy))).await?;
+            if response.0 != StatusCode::TOO_MANY_REQUESTS {
+                return Ok(response);
+            }
+            let until = Time::now().plus_ms(THROTTLED_FOR_MS);
+            self.throttled_until_ms.store(until.0, Ordering::Relaxed);
+            let Some(most) = pauses.next() else { return Ok(response) };
+            tokio::time::sleep(Duration::from_millis(rand::random_range(most / 2..=most))).await;
+        }
+    }
+
+    pub(super) fn decode<T: DeserializeOwned>(&self, response: (StatusCode, Value)) -> Result<T> {
+        let (status, body) = response;
+        if !status.is_success() {
+            return Err(self.classify(status, &body));
+        }
+        serde_json::from_value(body).map_err(|error| self.unexpected(error))
+    }
+
+    /// The error for a response that cannot be used. The request may have been executed.
+    pub(super) fn unexpected(&self, cause: impl Display) -> Error {
+        self.fail(Failure::Unavailable, &format!("unexpected response: {cause}"))
+    }
+
+    /// Fails only on an outage, because every error here counts towards opening the breaker.
+    async fn exchange(&self, request: RequestBuilder) -> Result<(StatusCode, Value)> {
+        let unreachable = |error| {
+            let cause = http_client::unreachable(PROVIDER, error).cause;
+            self.fail(Failure::Unavailable, &cause.unwrap_or_default())
+        };
+        let mut response = request.send().await.map_err(unreachable)?;
+        let (status, mut bytes) = (response.status(), Vec::<u8>::new());
+        while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
+            bytes.extend_from_slice(&chunk);
+            if bytes.len() > MAX_RESPONSE_BYTES {
+                return Err(self.unexpected("the body is larger than 8 MiB"));
+            }
+        }
+        let body: Value = serde_json::from_slice(&bytes).unwrap_or_default();
+        if status.is_server_error() {
+            return Err(self.classify(status, &body));
+        }
+        Ok((status, body))
+    }
+
+    fn classify(&self, status: StatusCode, body: &Value) -> Error {
+        let error = &body["error"];
+        // An adapter stores no errors under an idempotency key, so a retry never needs a new one.
+        let stores_errors = self.provider == ProviderName::Stripe;
+        let failure = match status.as_u16() {
+            401 | 403 => Failure::Credentials,
+            429 => Failure::RateLimited,
+            500 if stores_errors => Failure::ServerError,
+            // The key belongs to an earlier request for another amount, which left no object.
+            400 if stores_errors && error["type"] == "idempotency_error" => Failure::ServerError,
+            // Without an error object, the response is a proxy's.
+            400 | 402 | 404 if error.is_object() => Failure::Refused,
+            _ => Failure::Unavailable,
+        };
+        let message = error["message"].as_str().unwrap_or_default();
+        self.fail(failure, &format!("HTTP {status}: {message}"))
+    }
+
+    fn fail(&self, failure: Failure, cause: &str) -> Error {
+        failure.counter().increment(1);
+        let line = one_line(cause);
+        let cause = line.as_str();
+        match (failure, self.provider) {
+            (Failure::Credentials, ProviderName::Stripe) => {
+                tracing::error!(cause, "Stripe rejects edge.stripe.secret_key");
+            }
+            (Failure::Credentials, _) => {
+                tracing::error!(cause, "the payment adapter rejects edge.external.secret");
+            }
+            (Failure::Refused, ProviderName::Stripe) => {
+                tracing::warn!(cause, "Stripe refused a request");
+            }
+            (Failure::Refused, _) => tracing::warn!(cause, "the payment adapter refused a request"),
+            _ => {}
+        }
+        failure.error(cause)
+    }
+}
+
+/// Makes a provider's text fit to be stored and shown.
+pub(super) fn one_line(text: &str) -> String {
+    text.chars().take(MAX_TEXT_CHARS).map(|c| if c.is_control() { ' ' } else { c }).collect()
+}
