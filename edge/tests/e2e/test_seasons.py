@@ -34,7 +34,7 @@ def shares(ticket):
 def test_one_payment_buys_every_date_and_one_date_can_be_resold(shop):
     org = shop.org()
     shows = weekly_shows(org, 8)
-    season = new_season(org, shows[::-1])
+    season = new_season(org, shows[::-1], prorated_returns=True)
     assert [show["id"] for show in season["shows"]] == [show["id"] for show in shows]
     assert {"id": season["id"], "title": "Winter"} in ok(shop.public.get("season-tickets"))
     shop.inventory(shows[5]).book("1A")

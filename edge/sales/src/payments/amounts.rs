@@ -1,5 +1,7 @@
 //! The amounts that the provider can charge (<https://docs.stripe.com/currencies>).
 
+use std::cmp::Reverse;
+
 use base::config::{Config, ProviderName};
 use base::error::{Code, Error, Result};
 use base::money;
@@ -17,7 +19,7 @@ pub struct Chargeable {
 }
 
 impl Chargeable {
-    const ANY: Self = Self { step: 1, minimum: 0, maximum: i64::MAX };
+    pub(crate) const ANY: Self = Self { step: 1, minimum: 0, maximum: i64::MAX };
 
     fn of(config: &Config, currency: &str) -> Result<Self> {
         if config.payments.provider != Some(ProviderName::Stripe) {
@@ -48,10 +50,21 @@ impl Chargeable {
         if price == 0 { 0 } else { (price - price % self.step).max(self.step) }
     }
 
-    /// One of `parts` shares that add up to the price. The first ones get the remainder.
-    pub(crate) fn share(self, price: i64, position: usize, parts: usize) -> i64 {
-        let (steps, parts) = (price / self.step, parts as i64);
-        (steps / parts + i64::from((position as i64) < steps % parts)) * self.step
+    /// Divides the price in proportion to the weights, or equally if all are zero. The shares add
+    /// up to the price: those that rounding has cut most, and then the first, get the remainder.
+    pub(crate) fn shares(self, price: i64, weights: &[i64]) -> Vec<i64> {
+        let is_equal = weights.iter().all(|&weight| weight == 0);
+        let weight = |&weight: &i64| if is_equal { 1 } else { i128::from(weight) };
+        let weights: Vec<i128> = weights.iter().map(weight).collect();
+        let (steps, total): (i128, i128) = ((price / self.step).into(), weights.iter().sum());
+        let mut shares: Vec<i128> = weights.iter().map(|&it| steps * it / total).collect();
+        let mut order = Vec::from_iter(0..shares.len());
+        order.sort_by_key(|&index| Reverse(steps * weights[index] % total));
+        let remainder = steps - shares.iter().sum::<i128>();
+        for &index in order.iter().take(remainder as usize) {
+            shares[index] += 1;
+        }
+        shares.into_iter().map(|share| share as i64 * self.step).collect()
     }
 
     fn objection(self, amount: i64, currency: &str) -> Result<Option<String>> {
@@ -120,4 +133,20 @@ pub(super) fn to_stripe(amount: i64, currency: &str) -> i64 {
 pub(super) fn from_stripe(amount: i64, currency: &str) -> i64 {
     let (stripe, minor) = stripe_ratio(currency);
     amount.saturating_mul(minor) / stripe
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Chargeable;
+
+    #[test]
+    fn shares_follow_the_weights_and_add_up() {
+        let any = Chargeable::ANY;
+        assert_eq!(any.shares(9000, &[1000, 1000, 10_000]), [750, 750, 7500]);
+        assert_eq!(any.shares(5000, &[2000; 3]), [1667, 1667, 1666]);
+        assert_eq!(any.shares(100, &[0, 1, 2]), [0, 33, 67]);
+        assert_eq!(any.shares(100, &[0; 3]), [34, 33, 33]);
+        assert_eq!(any.shares(1 << 32, &[1 << 48; 2]), [1_i64 << 31; 2]);
+        assert_eq!(Chargeable { step: 10, ..any }.shares(1000, &[1, 1, 4]), [170, 170, 660]);
+    }
 }

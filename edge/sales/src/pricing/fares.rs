@@ -38,6 +38,10 @@ pub struct Fare {
     pub quantity: u32,
     /// Of one ticket, in minor units.
     pub price: i64,
+    /// On a date of a season ticket: what one such ticket cost when this date was bought alone.
+    /// Absent if the seller refunds single dates at their share.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub single_price: Option<i64>,
 }
 
 /// In the order of the seats.

@@ -19,7 +19,7 @@ use crate::app::Service;
 use crate::rules::RuleSets;
 
 pub use self::season::paused_seasons;
-pub use self::tariff::{Places, Tariff, has_only_discounts, minutes_until};
+pub use self::tariff::{Places, Tariff, has_only_discounts, minutes_until, wastes_class};
 pub use crate::catalog::split_offers::{SplitOffers, free_with_changes, totals_by_zone};
 
 pub const SERVICE: Service = Service {

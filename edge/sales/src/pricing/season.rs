@@ -1,5 +1,6 @@
 //! A season's dates, each date's share of its price, and whether they can be sold together.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use base::config::Config;
@@ -12,8 +13,9 @@ use client_sdk::{Client, pb};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Fare, Fares, Places};
+use super::Fares;
 use crate::app::App;
+use crate::catalog::fare_tables::BaseFares;
 use crate::catalog::plan::PausedSeason;
 use crate::catalog::seating::SeatingHash;
 use crate::catalog::shows::Show;
@@ -35,17 +37,40 @@ pub(crate) struct Terms {
     pub(crate) prices: Vec<SeasonPrice>,
     /// What the dates had when the season was added.
     seating: Option<SeatingHash>,
+    /// Whether a buyer gets the share of a returned date back, whatever the other dates cost alone.
+    #[serde(default)]
+    pub(crate) prorated_returns: bool,
 }
 stored_as!(Terms, String, to_json, from_json);
 
 impl Terms {
-    pub(crate) fn new(shows: &[Show], prices: Vec<SeasonPrice>) -> Self {
-        let date = |show: &Show| ShowRef {
-            id: show.id.clone(),
-            incarnation: show.terms.published_incarnation,
-        };
+    pub(crate) async fn new(
+        app: &App,
+        shows: &[Show],
+        prices: Vec<SeasonPrice>,
+        prorated_returns: bool,
+    ) -> Result<Self> {
+        let mut dates = Vec::new();
+        for show in shows {
+            let base = BaseFares::load(app, show, show.terms.legs(None)?).await?;
+            let fare = |price: &SeasonPrice| {
+                let zone = show.terms.zones.iter().find(|zone| zone.name == price.zone);
+                zone.map_or(0, |zone| base.of(zone))
+            };
+            dates.push(ShowRef {
+                id: show.id.clone(),
+                incarnation: show.terms.published_incarnation,
+                fares: prices.iter().map(fare).collect(),
+            });
+        }
         let seating = shows.first().and_then(|show| show.terms.seating);
-        Self { dates: shows.iter().map(date).collect(), prices, seating }
+        Ok(Self { dates, prices, seating, prorated_returns })
+    }
+
+    /// Whether a zone is free in the season, although it costs money on one of the dates.
+    pub(crate) fn makes_places_free(&self) -> bool {
+        let mut fares = self.dates.iter().flat_map(|date| date.fares.iter().zip(&self.prices));
+        fares.any(|(&fare, price)| fare > 0 && price.amount == 0)
     }
 }
 
@@ -55,6 +80,10 @@ pub(crate) struct ShowRef {
     id: String,
     /// The show's `published_incarnation`.
     incarnation: Option<u64>,
+    /// Its base fare for each of the season's prices, when the season was added. It outlasts the
+    /// show. Empty in older rows, whose dates have equal weights.
+    #[serde(default)]
+    fares: Vec<i64>,
 }
 
 /// Why the remaining dates cannot be sold together.
@@ -93,31 +122,15 @@ pub(crate) struct SeasonPrice {
     pub(crate) amount: u32,
 }
 
-/// A show of a season.
+/// A date that is on sale, with its position among all dates of the season.
+type Listed = (usize, Arc<Show>);
+
+/// One date of a season ticket.
 #[derive(Clone)]
 pub(crate) struct SeasonDate {
     pub(crate) season: Arc<Season>,
-    position: usize,
-}
-
-impl SeasonDate {
     /// The date's share of the season's price.
-    pub(crate) fn share(&self, config: &Config, price: &SeasonPrice) -> i64 {
-        let Season { currency, terms, .. } = &*self.season;
-        let chargeable = Chargeable::or_any(config, currency);
-        chargeable.share(price.amount.into(), self.position, terms.dates.len())
-    }
-
-    pub(crate) fn fares(&self, config: &Config, places: &[Places<'_>]) -> Result<Fares> {
-        let fare = |&Places { zone, passenger, quantity }: &Places<'_>| {
-            let zone = zone.name.clone();
-            let Some(price) = self.season.terms.prices.iter().find(|it| it.zone == zone) else {
-                return Err(Code::CONFLICT.error(format!("the season has no price for {zone}")));
-            };
-            Ok(Fare { passenger, zone, quantity, price: self.share(config, price) })
-        };
-        places.iter().map(fare).collect::<Result<_>>().map(Fares)
-    }
+    pub(crate) fares: Fares,
 }
 
 impl Season {
@@ -131,11 +144,50 @@ impl Season {
         format!("{}season-{}", tenant::trip_prefix(&self.tenant_id), self.id)
     }
 
-    /// The dates that are still on sale.
-    pub(crate) async fn remaining(
+    /// The price at this index of its prices, without the shares of the dates that are off sale.
+    pub(crate) fn remaining_price(&self, config: &Config, index: usize, dates: &[Listed]) -> i64 {
+        let Terms { dates: all, prices, .. } = &self.terms;
+        let weights =
+            Vec::from_iter(all.iter().map(|it| it.fares.get(index).copied().unwrap_or(0)));
+        let chargeable = Chargeable::or_any(config, &self.currency);
+        let shares = chargeable.shares(prices[index].amount.into(), &weights);
+        dates.iter().map(|&(position, _)| shares[position]).sum()
+    }
+
+    /// Shares the price of the remaining `dates` among them. `singles` has what the same places
+    /// cost on each date alone.
+    pub(crate) fn share(
         self: &Arc<Self>,
-        app: &App,
-    ) -> Result<Vec<(SeasonDate, Arc<Show>)>> {
+        config: &Config,
+        dates: &[Listed],
+        mut singles: Vec<Fares>,
+    ) -> Result<Vec<SeasonDate>> {
+        // All passengers of a season ticket are adults, so a zone has one price on a date.
+        let mut weights = HashMap::<String, Vec<i64>>::new();
+        for (date, fares) in singles.iter().enumerate() {
+            for fare in &fares.0 {
+                let zone = weights.entry(fare.zone.clone());
+                zone.or_insert_with(|| vec![0; dates.len()])[date] = fare.price;
+            }
+        }
+        let chargeable = Chargeable::or_any(config, &self.currency);
+        for (zone, weights) in weights {
+            let Some(index) = self.terms.prices.iter().position(|it| it.zone == zone) else {
+                return Err(Code::CONFLICT.error(format!("the season has no price for {zone}")));
+            };
+            let shares = chargeable.shares(self.remaining_price(config, index, dates), &weights);
+            for (fares, share) in singles.iter_mut().zip(shares) {
+                for fare in fares.0.iter_mut().filter(|fare| fare.zone == zone) {
+                    fare.single_price = (!self.terms.prorated_returns).then_some(fare.price);
+                    fare.price = share;
+                }
+            }
+        }
+        Ok(singles.into_iter().map(|fares| SeasonDate { season: self.clone(), fares }).collect())
+    }
+
+    /// The dates that are still on sale.
+    pub(crate) async fn remaining(&self, app: &App) -> Result<Vec<Listed>> {
         let mut dates = Vec::new();
         for (position, date) in self.terms.dates.iter().enumerate() {
             let show = match app.shows.get(&date.id).await {
@@ -145,17 +197,14 @@ impl Season {
             };
             let is_same_trip = show.terms.published_incarnation == date.incarnation;
             if is_same_trip && show.sells_from(0) && show.terms.currency == self.currency {
-                dates.push((SeasonDate { season: self.clone(), position }, show));
+                dates.push((position, show));
             }
         }
         Ok(dates)
     }
 
     /// Like [`Self::remaining`], but fails unless they can be sold together.
-    pub(crate) async fn on_sale(
-        self: &Arc<Self>,
-        app: &App,
-    ) -> Result<Vec<(SeasonDate, Arc<Show>)>> {
+    pub(crate) async fn on_sale(&self, app: &App) -> Result<Vec<Listed>> {
         let remaining = self.remaining(app).await?;
         let Some(Pause { reason, .. }) = self.pause(&remaining) else { return Ok(remaining) };
         let message = format!("the season is not on sale at present: {reason}");
@@ -163,7 +212,7 @@ impl Season {
     }
 
     /// Lasts until the dates that cause it get their layout back, or go off sale.
-    pub(crate) fn pause(&self, remaining: &[(SeasonDate, Arc<Show>)]) -> Option<Pause> {
+    pub(crate) fn pause(&self, remaining: &[Listed]) -> Option<Pause> {
         self.pause_with(&Vec::from_iter(
             remaining.iter().map(|(_, show)| DateLayout::of_show(show)),
         ))
@@ -227,7 +276,6 @@ pub async fn paused_seasons(
     seasons.retain(|season| season.terms.dates.iter().any(|date| date.id == show.id));
     let mut paused = Vec::new();
     for season in seasons {
-        let season = Arc::new(season);
         let remaining = season.remaining(app).await?;
         let mut dates = Vec::from_iter(remaining.iter().map(|(_, it)| DateLayout::of_show(it)));
         let Some(position) = dates.iter().position(|it| it.show_id == show.id) else { continue };

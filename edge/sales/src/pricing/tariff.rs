@@ -10,6 +10,7 @@ use client_sdk::{TripView, pb};
 use gateway::inventory::cache::{Audience, Detail, ReadQuery};
 use gateway::inventory::general_sale;
 use metrics::counter;
+use unicode_normalization::UnicodeNormalization as _;
 
 use super::facts::{NO_DEPARTURE_MINUTES, Ticket};
 use super::fares::{Fare, Fares, Passenger};
@@ -229,7 +230,7 @@ impl<'a> Tariff<'a> {
             let Places { zone, passenger, .. } = run[0];
             let price = self.price_in(class_price, zone, passenger).ok_or_else(too_many)?;
             let quantity = run.iter().map(|places| places.quantity).sum();
-            Ok(Fare { passenger, zone: zone.name.clone(), quantity, price })
+            Ok(Fare { passenger, zone: zone.name.clone(), quantity, price, single_price: None })
         });
         fares.collect::<Result<_>>().map(Fares)
     }
@@ -261,6 +262,28 @@ pub async fn has_only_discounts(
         }
     }
     Ok(has_class)
+}
+
+/// Whether a hold on these legs has places of a limited class that does not lower their fare.
+#[base::boxed]
+pub async fn wastes_class(
+    app: &App,
+    show: &Show,
+    legs: Legs,
+    hold: &pb::GetHoldResponse,
+) -> Result<bool> {
+    if hold.fare_class.is_empty() || hold.fare_class == REGULAR {
+        return Ok(false);
+    }
+    let (fares, zones) = (BaseFares::load(app, show, legs).await?, &show.terms.zones);
+    let highest = if hold.seats.is_empty() {
+        zones.iter().find(|zone| zone.name == hold.zone).map(|zone| fares.of(zone))
+    } else {
+        let indexes = app.shows.seat_zones(&app.cluster, show).await?;
+        let zone = |seat: &String| zones.get(*indexes.get(&String::from_iter(seat.nfc()))?);
+        hold.seats.iter().filter_map(zone).map(|zone| fares.of(zone)).max()
+    };
+    Ok(highest.is_some_and(|fare| !is_discount(show.class_prices.of(&hold.fare_class), fare)))
 }
 
 fn open_classes(show: &Show, classes: &[pb::FareClass]) -> Vec<OpenClass> {

@@ -6,8 +6,6 @@
 mod shop_routes;
 mod staff_routes;
 
-use std::sync::Arc;
-
 use base::error::Result;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -27,14 +25,14 @@ pub(crate) const SERVICE: Service = Service {
 };
 
 impl Season {
-    async fn view(self: &Arc<Self>, app: &App) -> Result<SeasonView> {
+    async fn view(&self, app: &App) -> Result<SeasonView> {
         let (remaining, mut shows) = (self.remaining(app).await?, Vec::new());
         for (_, show) in &remaining {
             shows.push(ShowView::load(app, show).await?);
         }
-        let present = |price: &SeasonPrice| {
-            let sum: i64 = remaining.iter().map(|(date, _)| date.share(&app.config, price)).sum();
-            SeasonPrice { zone: price.zone.clone(), amount: sum as u32 }
+        let present = |(index, price): (usize, &SeasonPrice)| {
+            let amount = self.remaining_price(&app.config, index, &remaining) as u32;
+            SeasonPrice { zone: price.zone.clone(), amount }
         };
         Ok(SeasonView {
             id: self.id.clone(),
@@ -42,7 +40,8 @@ impl Season {
             currency: self.currency.clone(),
             dates: self.terms.dates.len(),
             full_prices: self.terms.prices.clone(),
-            prices: self.terms.prices.iter().map(present).collect(),
+            prices: self.terms.prices.iter().enumerate().map(present).collect(),
+            prorated_returns: self.terms.prorated_returns,
             shows,
             pause: self.pause(&remaining),
         })
@@ -61,6 +60,9 @@ struct SeasonView {
     full_prices: Vec<SeasonPrice>,
     /// For the dates in `shows`.
     prices: Vec<SeasonPrice>,
+    /// Whether returning a date refunds its share. Otherwise the dates that a buyer keeps cost
+    /// their single prices, and the rest is refunded.
+    prorated_returns: bool,
     /// The dates that are still on sale, earliest first.
     shows: Vec<ShowView>,
     /// Not null while those dates cannot be sold together.

@@ -1,6 +1,5 @@
 //! Routes for buyers. A season ticket is paid and returned through the routes for bookings.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
@@ -15,7 +14,7 @@ use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::{Season, SeasonView};
-use crate::admission::items::{Item, ReserveRequest};
+use crate::admission::items::{Item, ReserveRequest, in_trip};
 use crate::admission::reserve_routes::Buyer;
 use crate::app::{App, Routes};
 use crate::journeys::routes::{JourneyView, respond};
@@ -49,7 +48,7 @@ async fn list_season_tickets(
     let mut page: Page<Season> =
         paging.select(&app.store, source, "listed_until, id", |it| it.bind(&now)).await?;
     let mut listings = Vec::new();
-    for season in std::mem::take(&mut page.data).into_iter().map(Arc::new) {
+    for season in std::mem::take(&mut page.data) {
         let remaining = season.remaining(&app).await?;
         if !remaining.is_empty() && season.pause(&remaining).is_none() {
             listings.push(SeasonListing { id: season.id.clone(), title: season.title.clone() });
@@ -153,14 +152,20 @@ async fn try_reserve(
 ) -> Result<Response> {
     let SeasonTicketRequest { seats, zone, quantity } = body;
     let request = ReserveRequest { seats, zone, quantity, ..ReserveRequest::default() };
-    let mut items = Vec::new();
-    for (date, show) in Season::get(&app.store, id).await?.on_sale(app).await? {
-        let mut item = Item::new(show, request.clone())?;
-        item.season = Some(date);
+    let season = Season::get(&app.store, id).await?;
+    let dates = season.on_sale(app).await?;
+    if dates.is_empty() {
+        return Err(bookings::departed());
+    }
+    let (mut items, mut singles) = (Vec::new(), Vec::new());
+    for (_, show) in &dates {
+        let item = Item::new(show.clone(), request.clone())?;
+        let alone = item.quote(app, false).await;
+        singles.push(alone.map_err(|error| in_trip(error, items.len(), dates.len()))?.fares);
         items.push(item);
     }
-    if items.is_empty() {
-        return Err(bookings::departed());
+    for (item, date) in items.iter_mut().zip(season.share(&app.config, &dates, singles)?) {
+        item.season = Some(date);
     }
     respond(app, buyer.order(app, &items).await?).await
 }

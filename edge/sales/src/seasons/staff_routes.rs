@@ -1,7 +1,6 @@
 //! Routes for an organisation's seasons.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
 use axum::extract::State;
 use base::error::{Code, Error, Result};
@@ -10,7 +9,7 @@ use base::store::sql;
 use base::validate;
 use client_sdk::new_command_id;
 use identity::audit;
-use identity::orgs::{Staff, can};
+use identity::orgs::{Member, Staff, can};
 use serde::Deserialize;
 use serde_json::json;
 use utoipa::ToSchema;
@@ -20,7 +19,7 @@ use super::{Season, SeasonPrice, SeasonView, Terms};
 use crate::app::{App, Routes};
 use crate::catalog::pricing::{self, Price};
 use crate::catalog::shows::{self, Show};
-use crate::catalog::sync;
+use crate::catalog::{free_fares, sync};
 use crate::ids::MAX_BOOKINGS;
 
 /// Per organisation. All share the cluster's room for seasons.
@@ -29,7 +28,7 @@ const MAX_SEASONS: i64 = 20;
 pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(list_own_seasons, create_season))
-        .routes(routes!(delete_own_season))
+        .routes(routes!(update_own_season, delete_own_season))
 }
 
 /// List the organisation's seasons, the latest first
@@ -42,7 +41,7 @@ async fn list_own_seasons(
     let select = "SELECT * FROM seasons WHERE tenant_id = $1 ORDER BY listed_until DESC, id";
     let mut views = Vec::new();
     for season in sql!(select, staff.org.id).all::<Season>(&app.store.reader).await? {
-        views.push(Arc::new(season).view(&app).await?);
+        views.push(season.view(&app).await?);
     }
     Ok(views.into())
 }
@@ -56,6 +55,9 @@ struct SeasonRequest {
     show_ids: Vec<String>,
     /// For all dates together. Each zone needs one.
     prices: Vec<SeasonPrice>,
+    /// Lets buyers return single dates for their share of the price.
+    #[serde(default)]
+    prorated_returns: bool,
 }
 
 /// Put a season on sale
@@ -70,6 +72,10 @@ async fn create_season(
     let title = validate::line("title", &body.title, 1..=200)?;
     let shows = dates(&app, &staff.org.id, &body.show_ids).await?;
     check_prices(&app, &shows[0], &body.prices)?;
+    let terms = Terms::new(&app, &shows, body.prices, body.prorated_returns).await?;
+    if terms.makes_places_free() {
+        free_fares::require_pricing(&staff, "prices")?;
+    }
     let id = key.command_id(&staff.user.id).unwrap_or_else(new_command_id).to_string();
     let others = "SELECT COUNT(*) FROM seasons WHERE tenant_id = $1 AND id <> $2";
     if sql!(others, staff.org.id, id).count(&app.store.reader).await? >= MAX_SEASONS {
@@ -77,7 +83,7 @@ async fn create_season(
         return Err(Code::CONFLICT.error(message));
     }
     let (tenant_id, currency) = (staff.org.id.clone(), shows[0].terms.currency.clone());
-    let season = Season { id, tenant_id, title, currency, terms: Terms::new(&shows, body.prices) };
+    let season = Season { id, tenant_id, title, currency, terms };
     season.define(&app, &Vec::from_iter(shows.iter().map(|show| show.trip_id.clone()))).await?;
 
     let Season { id, tenant_id, title, currency, terms } = &season;
@@ -89,6 +95,7 @@ async fn create_season(
     if insert.execute(&mut *tx).await? == 1 {
         let details = json!({
             "title": title, "dates": shows.len(), "prices": terms.prices, "currency": currency,
+            "prorated_returns": terms.prorated_returns,
         });
         audit::record(&mut tx, staff.actor(), "season.create", id, details).await?;
     }
@@ -130,6 +137,37 @@ fn check_prices(app: &App, show: &Show, prices: &[SeasonPrice]) -> Result<()> {
     pricing::check_payable(&app.config, &show.terms.currency, &prices)
 }
 
+async fn own(app: &App, staff: &Member, id: &str) -> Result<Season> {
+    let select = sql!("SELECT * FROM seasons WHERE tenant_id = $1 AND id = $2", staff.org.id, id);
+    select.optional(&app.store.reader).await?.ok_or_else(|| Error::not_found("season"))
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct SeasonUpdate {
+    /// Lets buyers return single dates for their share of the price.
+    prorated_returns: bool,
+}
+
+/// Change a season's terms of return for new reservations
+#[utoipa::path(put, path = "/api/v1/catalog/seasons/{id}",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<SeasonView>)))]
+async fn update_own_season(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+    Json(body): Json<SeasonUpdate>,
+) -> Result<Data<SeasonView>> {
+    let mut season = own(&app, &staff, &id).await?;
+    season.terms.prorated_returns = body.prorated_returns;
+    let mut tx = app.store.begin().await?;
+    sql!("UPDATE seasons SET terms = $2 WHERE id = $1", id, season.terms).execute(&mut *tx).await?;
+    let details = json!({"title": season.title, "prorated_returns": body.prorated_returns});
+    audit::record(&mut tx, staff.actor(), "season.update", &id, details).await?;
+    tx.commit().await?;
+    Ok(season.view(&app).await?.into())
+}
+
 /// Take a season off sale. Its shows and its tickets stay
 #[utoipa::path(delete, path = "/api/v1/catalog/seasons/{id}",
     security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Empty>)))]
@@ -138,10 +176,7 @@ async fn delete_own_season(
     staff: Staff<can::Catalog>,
     Path(id): Path<String>,
 ) -> Result<Data<Empty>> {
-    let season = Season::get(&app.store, &id).await?;
-    if season.tenant_id != staff.org.id {
-        return Err(Error::not_found("season"));
-    }
+    let season = own(&app, &staff, &id).await?;
     app.cluster.current().delete_season(&season.name()).await?;
     let mut tx = app.store.begin().await?;
     if sql!("DELETE FROM seasons WHERE id = $1", id).execute(&mut *tx).await? == 1 {

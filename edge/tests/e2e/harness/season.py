@@ -24,5 +24,5 @@ def season_request(shows, **fields):
     } | fields
 
 
-def new_season(org, shows):
-    return ok(org.owner.post("catalog/seasons", **season_request(shows)), 201)
+def new_season(org, shows, **fields):
+    return ok(org.owner.post("catalog/seasons", **season_request(shows, **fields)), 201)

@@ -30,6 +30,7 @@ async function seasonsPage() {
       { label: "Status", cell: status },
       { label: "Dates on sale", cell: (it) => `${it.shows.length} of ${it.dates}` },
       { label: "Prices", cell: priceText },
+      { label: "Returned dates", cell: returnsText },
       { label: "Actions", cell: deleteButton },
     ],
     await read("/catalog/seasons"),
@@ -56,6 +57,11 @@ function status({ shows, pause }) {
 /** @param {Season} season */
 function priceText({ full_prices, currency }) {
   return joined(...full_prices.map(({ zone, amount }) => `${zone} ${money(amount, currency)}`));
+}
+
+/** @param {Season} season */
+function returnsText({ prorated_returns }) {
+  return prorated_returns ? "Refunded at their share" : "Kept dates cost single prices";
 }
 
 /** @param {Season} season */
@@ -120,12 +126,15 @@ function seasonForm(trips) {
           zone,
           amount: readAmount(values[`price-${index}`], trip.currency),
         })),
+        prorated_returns: Boolean(values.prorated_returns),
       });
       go("/seasons");
     },
     field("Title", { name: "title", required: "", maxlength: 200 }),
     h("div", { class: "stack", role: "group", "aria-label": "Dates" }, ...boxes),
     prices,
+    checkbox("Refund returned dates at their share of the price", { name: "prorated_returns" }),
+    h("small", {}, "Otherwise the dates that a buyer keeps cost their single prices."),
     submitButton("Put on sale"),
   );
 }

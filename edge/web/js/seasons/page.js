@@ -74,10 +74,13 @@ function offSale({ title }, text) {
 }
 
 /** @param {Season} season */
-function intro({ shows, dates }) {
+function intro({ shows, dates, prorated_returns }) {
   const which =
     shows.length < dates ? `the remaining ${shows.length} of ${dates} dates` : `all ${dates} dates`;
-  return `One price for the same place on ${which}. You get a ticket for each date.`;
+  const returns = prorated_returns
+    ? "If you return single dates, the refund is their share of the price."
+    : "If you return single dates, those you keep cost their single prices and the rest is refunded.";
+  return `One price for the same place on ${which}. You get a ticket for each date. ${returns}`;
 }
 
 /** @param {Season} season */

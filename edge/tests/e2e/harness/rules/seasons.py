@@ -31,5 +31,6 @@ RULES = [
         can("catalog") - RIVAL,
         {"title": "Winter", "show_ids": Resources.dates, "prices": PRICES},
     ),
+    Rule("PUT catalog/seasons/{season}", can("catalog") - RIVAL, {"prorated_returns": True}),
     Rule("DELETE catalog/seasons/{season}", can("catalog") - RIVAL),
 ]
