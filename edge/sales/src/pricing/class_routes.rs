@@ -14,8 +14,8 @@ use utoipa_axum::routes;
 
 use crate::app::{App, Routes};
 use crate::catalog::class_edit::{self, ClassEdit};
-use crate::catalog::edit;
 use crate::catalog::shows::{self, Show};
+use crate::catalog::{edit, free_fares};
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(list_own_classes)).routes(routes!(set_own_class, remove_own_class))
@@ -60,6 +60,26 @@ struct ClassOffer {
     zone: Option<String>,
 }
 
+impl ClassOffer {
+    /// Whether it makes the class free, or raises a limit of a class that is free.
+    async fn adds_free_places(&self, app: &App, show: &Show, name: &str) -> Result<bool> {
+        let price = show.class_prices.of(name);
+        if self.amount.or(price) != Some(0) {
+            return Ok(false);
+        } else if price != Some(0) {
+            return Ok(true);
+        }
+        let Some(limit) = self.limit else { return Ok(false) };
+        let entries = edit::live_trip(app, show).await?.classes;
+        let zone = self.zone.as_deref().unwrap_or_default();
+        let entry = entries.iter().find(|it| it.name == name && it.zone == zone);
+        Ok(entry.is_none_or(|entry| {
+            entry.limit.is_some_and(|old| old < limit)
+                || entry.leg_limits.iter().any(|old| old.limit < limit)
+        }))
+    }
+}
+
 /// Create or change a fare class of one of the organisation's trips
 #[utoipa::path(put, path = "/api/v1/operator/seat-maps/{id}/classes/{class}",
     security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<Empty>)))]
@@ -71,6 +91,9 @@ async fn set_own_class(
 ) -> Result<Data<Empty>> {
     let show = shows::of_org(&app.store, &staff.org.id, &id).await?;
     let class = ClassEdit::new(&app, &show, &name).await?;
+    if body.adds_free_places(&app, &show, &class.name).await? {
+        free_fares::require_pricing(&staff, "amount")?;
+    }
     let details = json!({"class": class.name, "amount": body.amount, "limit": body.limit,
         "zone": body.zone});
     class.set(body.amount, body.limit, body.zone).await?;

@@ -52,7 +52,7 @@ impl HallChangeRequest {
         }
         let rules = new_rules(app, show, &source).await?;
         let (layout, prices) = ((document.to_wire(), rules), self.prices.as_deref());
-        Ok((Swap::plan(app, show, layout, &self.zone_mapping, prices).await?, source))
+        Ok((Swap::plan(app, staff, show, layout, &self.zone_mapping, prices).await?, source))
     }
 }
 

@@ -13,8 +13,8 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use identity::audit;
 use identity::orgs::plans::{self, Resource};
-use identity::orgs::{self, Org, Staff, can};
-use sales::catalog::time_zones;
+use identity::orgs::{self, Member, Org, Staff, can};
+use sales::catalog::{free_fares, time_zones};
 use serde::Deserialize;
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
@@ -131,6 +131,24 @@ fn check_days(org: &Org, feed: &FeedSummary, settings: &ImportSettings) -> Resul
     Ok(())
 }
 
+/// Only new trips get the prices. They may keep the free zones of the timetable's last settings.
+async fn check_free_fares(
+    app: &App,
+    staff: &Member,
+    import: &Import,
+    settings: &ImportSettings,
+    zone_names: &[String],
+) -> Result<()> {
+    let select = "SELECT * FROM imports WHERE tenant_id = $1 AND name = $2
+        AND settings IS NOT NULL ORDER BY id DESC LIMIT 1";
+    let select = sql!(select, import.tenant_id, import.name);
+    let last = select.optional::<Import>(&app.store.reader).await?.and_then(|it| it.settings);
+    let last = last.map(|it| it.prices).unwrap_or_default();
+    let mut free = free_fares::zones(&last, zone_names);
+    free.retain(free_fares::is_free);
+    free_fares::check(staff, &free, &free_fares::zones(&settings.prices, zone_names))
+}
+
 /// Compare some days of an upload with the trips on sale, in the background
 #[utoipa::path(post, path = "/api/v1/operator/imports/{id}/preview",
     security(("token" = ["staff:catalog"])), responses((status = 202, body = Data<Import>)))]
@@ -149,6 +167,7 @@ async fn preview_import(
         &settings.prices,
         false,
     )?;
+    check_free_fares(&app, &staff, &import, &settings, &bus.zones).await?;
     plans::check(&app, org, Resource::Places, bus.capacity.into())?;
     check_days(org, &import.feed, &settings)?;
     // The new run number discards the result of a preview that is under way.

@@ -11,6 +11,8 @@ use base::{ids, validate};
 use identity::audit;
 use identity::orgs::plans::{self, Resource};
 use identity::orgs::{self, Member, Staff, can};
+use sales::catalog::fare_tables::FareTable;
+use sales::catalog::free_fares;
 use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::pricing::Price;
 use sales::catalog::schedule_classes::{self, ScheduleClass};
@@ -266,10 +268,35 @@ async fn revise(
         deleted: 0,
         problem: None,
     };
+    check_free_fares(app, staff, old.as_ref(), &schedule, &bus.zones).await?;
     if body.if_vehicle_free {
         Demand::of_schedule(&schedule, &line)?.ensure_free(app, org).await?;
     }
     Ok((schedule, line))
+}
+
+async fn check_free_fares(
+    app: &App,
+    staff: &Member,
+    old: Option<&Schedule>,
+    new: &Schedule,
+    zone_names: &[String],
+) -> Result<()> {
+    let classes = old.map(|old| old.definition.classes.as_slice()).unwrap_or_default();
+    if new.definition.classes.iter().any(|class| class.adds_free_places(classes)) {
+        free_fares::require_pricing(staff, "classes")?;
+    }
+    let (db, zones) = (&app.store.reader, free_fares::zones(&new.definition.prices, zone_names));
+    let Some(old) = old else { return free_fares::check(staff, &[], &zones) };
+    // The prices may be zero only because the old route's table takes precedence.
+    if old.route_id != new.route_id && zones.iter().any(free_fares::is_free) {
+        let table = FareTable::find(db, &old.route_id).await?;
+        if table.is_some_and(|table| !table.fares.is_empty()) {
+            free_fares::require_pricing(staff, "route_id")?;
+        }
+    }
+    let old_names = buses::get(db, &old.tenant_id, &old.bus_id).await?.zones;
+    free_fares::check(staff, &free_fares::zones(&old.definition.prices, &old_names), &zones)
 }
 
 async fn save(

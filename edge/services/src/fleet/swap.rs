@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use base::error::{Error, Result};
 use client_sdk::{UpdateTrip, pb};
-use sales::catalog::edit;
+use identity::orgs::Member;
 use sales::catalog::edit::overrides::Aspect;
 use sales::catalog::plan::{self, ChangePlan};
 use sales::catalog::pricing::{self, Price, PricedZone};
 use sales::catalog::shows::{Offer, Show};
+use sales::catalog::{edit, free_fares};
 use sales::pricing::paused_seasons;
 
 use crate::app::App;
@@ -24,6 +25,7 @@ impl Swap {
     /// Fails unless every zone of the layout will have a price.
     pub(super) async fn plan(
         app: &App,
+        staff: &Member,
         show: &Show,
         (layout, rules): (pb::Layout, Option<pb::SaleRules>),
         zone_mapping: &BTreeMap<String, String>,
@@ -49,6 +51,7 @@ impl Swap {
         if let Some(zone) = zones.iter().find(unpriced) {
             return Err(Error::invalid("prices", format!("zone {zone:?} has no price")));
         }
+        free_fares::check_show(app, staff, show, &offer, &zones, &preview.zone_mapping).await?;
         let aspects = Aspect::select([(Aspect::Vehicle, true), (Aspect::Prices, repriced)]);
         Ok(Self { change, offer, plan: preview.into(), aspects })
     }

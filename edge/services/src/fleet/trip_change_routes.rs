@@ -170,8 +170,8 @@ impl VehicleSwapRequest {
             let demand = Demand::of_trip(&bus.id, &show.id, overlaps::span_of(show));
             demand.ensure_free(app, &staff.org).await?;
         }
-        let layout = bus.wire_layout().await?;
-        Swap::plan(app, show, (layout, None), &self.zone_mapping, self.prices.as_deref()).await
+        let (layout, prices) = (bus.wire_layout().await?, self.prices.as_deref());
+        Swap::plan(app, staff, show, (layout, None), &self.zone_mapping, prices).await
     }
 }
 

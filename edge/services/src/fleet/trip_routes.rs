@@ -17,7 +17,7 @@ use sales::catalog::local::{Day, TimeOfDay};
 use sales::catalog::pricing::Price;
 use sales::catalog::publish::{self, Origin};
 use sales::catalog::shows::{self, Show, ShowView, TripState};
-use sales::catalog::time_zones;
+use sales::catalog::{free_fares, time_zones};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
@@ -245,6 +245,7 @@ async fn create_catalog_trip(
     let offer = bus
         .offer(&app.config, currency, &body.prices, body.waiting_room)?
         .time_zones(line.time_zones());
+    free_fares::check(&staff, &[], &free_fares::zones(&body.prices, &bus.zones))?;
     let title = lines::title("title", body.title.as_ref().unwrap_or(&line.name))?;
     let departure = line.departure(body.date, body.departure)?;
     if departure.has_passed() {
@@ -289,7 +290,8 @@ async fn update_catalog_trip(
     Path(id): Path<String>,
     Json(body): Json<ShowEdit>,
 ) -> Result<Data<CatalogTrip>> {
-    edit::apply(&app, staff.actor(), &own(&app, &staff, &id).await?, body).await?;
+    let show = own(&app, &staff, &id).await?;
+    edit::apply(&app, staff.actor(), Some(&*staff), &show, body).await?;
     Ok(present(&app, &staff, &id).await?.into())
 }
 

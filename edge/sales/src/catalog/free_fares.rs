@@ -1,0 +1,69 @@
+//! A fare of zero needs the permission `pricing`, as a complimentary ticket does. Without it, staff
+//! can publish what is free in every zone, and keep the free fares that exist.
+
+use base::error::{Code, Result};
+use client_sdk::pb;
+use identity::orgs::{Member, Permission};
+
+use super::fare_tables;
+use super::pricing::{Price, PricedZone};
+use super::shows::{Offer, Show};
+use crate::app::App;
+
+/// `field` is the part of the request that makes tickets free.
+pub fn require_pricing(staff: &Member, field: &str) -> Result<()> {
+    if staff.may(Permission::Pricing) {
+        return Ok(());
+    }
+    let role = staff.role;
+    let message = format!("making tickets free needs the permission pricing, which a {role} lacks");
+    Err(Code::FORBIDDEN.error(message).detail("field", field))
+}
+
+pub fn is_free(zone: &PricedZone) -> bool {
+    zone.price(1) == 0
+}
+
+/// The named zones with their prices. The default price is listed as a zone without a name, because
+/// it applies to the zones of a later layout.
+pub fn zones(prices: &[Price], names: &[impl AsRef<str>]) -> Vec<PricedZone> {
+    let names = names.iter().map(AsRef::<str>::as_ref).chain([""]);
+    names.filter_map(|name| PricedZone::new(prices, name, false)).collect()
+}
+
+/// `old` is empty for something new, and has several zones of one name if they are merged.
+pub fn check(staff: &Member, old: &[PricedZone], new: &[PricedZone]) -> Result<()> {
+    let was_free = |zone: &PricedZone| {
+        let mut former = old.iter().filter(|it| it.name == zone.name).peekable();
+        former.peek().is_some() && former.all(is_free)
+    };
+    if old.iter().chain(new).all(is_free) || new.iter().filter(|it| is_free(it)).all(was_free) {
+        return Ok(());
+    }
+    require_pricing(staff, "prices")
+}
+
+/// Checks the `offer` for a show that will have the zones `names`.
+pub async fn check_show(
+    app: &App,
+    staff: &Member,
+    show: &Show,
+    offer: &Offer,
+    names: &[String],
+    renamed: &[pb::ZoneMapping],
+) -> Result<()> {
+    let new = zones(&offer.prices, names);
+    // The show's own prices may be zero only because the table takes precedence.
+    let uses_own_zero = offer.ignores_fare_table && new.iter().any(is_free);
+    if uses_own_zero && fare_tables::applies(app, show).await? {
+        return require_pricing(staff, "prices");
+    }
+    let present = Vec::from_iter(show.terms.zones.iter().map(|zone| zone.name.as_str()));
+    let mut old = zones(&show.terms.offer().prices, &present);
+    for zone in &mut old {
+        if let Some(mapping) = renamed.iter().find(|it| it.old_zone == zone.name) {
+            zone.name.clone_from(&mapping.new_zone);
+        }
+    }
+    check(staff, &old, &new)
+}
