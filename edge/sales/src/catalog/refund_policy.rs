@@ -1,5 +1,5 @@
-//! The refund policy of an event or a schedule. Its shows have a copy, so that a reservation can
-//! take its own without a query.
+//! The refund policy of an event or a schedule, and an organisation's default for all other shows.
+//! Each show has a copy, so that a reservation can take its own without a query.
 
 use base::error::Result;
 use base::store::columns::{from_json, stored_as, to_json};
@@ -69,43 +69,82 @@ struct Stored {
 }
 row!(Stored: policy);
 
-/// `owner` is the id of an event or a schedule.
-pub async fn get(store: &Store, owner: &str) -> Result<RefundPolicy> {
-    let select = sql!("SELECT policy FROM refund_policies WHERE owner_id = $1", owner);
-    Ok(select.optional::<Stored>(&store.reader).await?.map(|it| it.policy).unwrap_or_default())
+/// Sets the copy of the shows that a condition selects. `$1` is the [`default_key`] of their
+/// organisation, and `$2` the full refund, which a show stores as NULL.
+macro_rules! update_copies {
+    ($condition:literal) => {
+        concat!(
+            "UPDATE shows SET refund_policy = NULLIF(COALESCE(
+                (SELECT policy FROM refund_policies
+                    WHERE owner_id = COALESCE(shows.event_id, shows.schedule_id)),
+                (SELECT policy FROM refund_policies WHERE owner_id = $1)), $2) WHERE ",
+            $condition
+        )
+    };
 }
 
-/// Applies to the reservations from now on.
-pub async fn set(app: &App, staff: &Member, owner: &str, policy: RefundPolicy) -> Result<()> {
-    validate::number("deadline_minutes", policy.deadline_minutes, 0..=MAX_DEADLINE_MINUTES)?;
-    validate::number("fee_percent", policy.fee_percent, 0..=100)?;
+/// The `owner_id` of an organisation's default. Without the prefix, its id could be an event's.
+fn default_key(org: &str) -> String {
+    format!("organisation:{org}")
+}
+
+/// The policy that an event or a schedule has of its own. `owner` is its id.
+pub async fn own(store: &Store, owner: &str) -> Result<Option<RefundPolicy>> {
+    let select = sql!("SELECT policy FROM refund_policies WHERE owner_id = $1", owner);
+    Ok(select.optional::<Stored>(&store.reader).await?.map(|it| it.policy))
+}
+
+pub async fn default_of(store: &Store, org: &str) -> Result<RefundPolicy> {
+    Ok(own(store, &default_key(org)).await?.unwrap_or_default())
+}
+
+/// Sets or removes the policy of an event or a schedule, or without an `owner` the organisation's
+/// default. Applies to the reservations from now on.
+pub async fn set(
+    app: &App,
+    staff: &Member,
+    owner: Option<&str>,
+    policy: Option<RefundPolicy>,
+) -> Result<()> {
+    let (org, default) = (staff.org.id.as_str(), default_key(&staff.org.id));
+    let (key, subject) = (owner.unwrap_or(default.as_str()), owner.unwrap_or(org));
     let mut tx = app.store.begin().await?;
     // Publishing takes this lock too, so no new show misses the change.
-    suspension::lock_active(&mut tx, &staff.org.id).await?;
-    delete(&mut tx, owner).await?;
-    let custom = (policy != RefundPolicy::default()).then_some(policy);
-    if custom.is_some() {
+    suspension::lock_active(&mut tx, org).await?;
+    delete(&mut tx, key).await?;
+    if let Some(policy) = policy {
+        validate::number("deadline_minutes", policy.deadline_minutes, 0..=MAX_DEADLINE_MINUTES)?;
+        validate::number("fee_percent", policy.fee_percent, 0..=100)?;
         let insert =
             "INSERT INTO refund_policies (owner_id, tenant_id, policy) VALUES ($1, $2, $3)";
-        sql!(insert, owner, staff.org.id, policy).execute(&mut *tx).await?;
+        sql!(insert, key, org, policy).execute(&mut *tx).await?;
     }
-    let update = "UPDATE shows SET refund_policy = $2 WHERE event_id = $1 OR schedule_id = $1";
-    sql!(update, owner, custom).execute(&mut *tx).await?;
-    audit::record(&mut tx, staff.actor(), "refund_policy.update", owner, json!(policy)).await?;
+    let update = match owner {
+        Some(_) => update_copies!("event_id = $3 OR schedule_id = $3"),
+        None => update_copies!("tenant_id = $3"),
+    };
+    sql!(update, default, RefundPolicy::default(), subject).execute(&mut *tx).await?;
+    let (action, details) = match policy {
+        Some(policy) => ("refund_policy.update", json!(policy)),
+        None => ("refund_policy.remove", json!({})),
+    };
+    audit::record(&mut tx, staff.actor(), action, subject, details).await?;
     tx.commit().await?;
     app.shows.invalidate();
     Ok(())
 }
 
-/// The owner's shows keep their copies.
+/// The owner's shows keep their copies until the default changes.
 pub async fn delete(tx: &mut Transaction, owner: &str) -> Result<()> {
     let delete = sql!("DELETE FROM refund_policies WHERE owner_id = $1", owner);
     delete.execute(&mut **tx).await.map(drop)
 }
 
-/// Gives the owner's newly published shows their copy.
-pub(super) async fn copy_to_shows(tx: &mut Transaction, owner: &str) -> Result<()> {
-    let update = "UPDATE shows SET refund_policy = policies.policy FROM refund_policies AS policies
-        WHERE owner_id = $1 AND (event_id = $1 OR schedule_id = $1) AND refund_policy IS NULL";
-    sql!(update, owner).execute(&mut **tx).await.map(drop)
+/// Gives the organisation's newly published shows their copy.
+pub(super) async fn copy_to_shows(tx: &mut Transaction, org: &str, shows: &[&str]) -> Result<()> {
+    let (update, default) = (update_copies!("id = $3"), default_key(org));
+    for &show in shows {
+        sql!(update, default, RefundPolicy::default(), show).execute(&mut **tx).await?;
+    }
+    Ok(())
 }

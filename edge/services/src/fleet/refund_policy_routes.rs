@@ -1,4 +1,4 @@
-//! Routes for the refund policies of events and schedules.
+//! Routes for the refund policies of organisations, events and schedules.
 
 use axum::extract::State;
 use base::error::{Error, Result};
@@ -6,6 +6,8 @@ use base::http::{Data, Json, Path};
 use identity::orgs::{Member, Staff, can};
 use sales::catalog::events;
 use sales::catalog::refund_policy::{self, RefundPolicy};
+use serde::Serialize;
+use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::schedules;
@@ -13,8 +15,66 @@ use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .routes(routes!(get_event_refund_policy, set_event_refund_policy))
-        .routes(routes!(get_schedule_refund_policy, set_schedule_refund_policy))
+        .routes(routes!(get_default_refund_policy, set_default_refund_policy))
+        .routes(routes!(
+            get_event_refund_policy,
+            set_event_refund_policy,
+            remove_event_refund_policy
+        ))
+        .routes(routes!(
+            get_schedule_refund_policy,
+            set_schedule_refund_policy,
+            remove_schedule_refund_policy
+        ))
+}
+
+/// Read the organisation's default refund policy
+#[utoipa::path(get, path = "/api/v1/operator/refund-policy",
+    security(("token" = ["staff:view"])), responses((status = 200, body = Data<RefundPolicy>)))]
+async fn get_default_refund_policy(
+    State(app): State<App>,
+    staff: Staff<can::View>,
+) -> Result<Data<RefundPolicy>> {
+    Ok(refund_policy::default_of(&app.store, &staff.org.id).await?.into())
+}
+
+/// Set the organisation's default refund policy for new reservations
+#[utoipa::path(put, path = "/api/v1/operator/refund-policy",
+    security(("token" = ["staff:settings"])), responses((status = 200, body = Data<RefundPolicy>)))]
+async fn set_default_refund_policy(
+    State(app): State<App>,
+    staff: Staff<can::Settings>,
+    Json(policy): Json<RefundPolicy>,
+) -> Result<Data<RefundPolicy>> {
+    refund_policy::set(&app, &staff, None, Some(policy)).await?;
+    Ok(policy.into())
+}
+
+/// The policy of an event or a schedule. Its source is outside `data`, which is a valid request.
+#[derive(Serialize, ToSchema)]
+struct AppliedRefundPolicy {
+    success: bool,
+    data: RefundPolicy,
+    meta: RefundPolicySource,
+}
+
+#[derive(Serialize, ToSchema)]
+struct RefundPolicySource {
+    /// Whether it has no policy of its own, and follows the organisation's default.
+    inherited: bool,
+}
+
+async fn applied(
+    app: &App,
+    staff: &Member,
+    owner: &str,
+) -> Result<axum::Json<AppliedRefundPolicy>> {
+    let (data, inherited) = match refund_policy::own(&app.store, owner).await? {
+        Some(policy) => (policy, false),
+        None => (refund_policy::default_of(&app.store, &staff.org.id).await?, true),
+    };
+    let meta = RefundPolicySource { inherited };
+    Ok(axum::Json(AppliedRefundPolicy { success: true, data, meta }))
 }
 
 async fn event_id(app: &App, staff: &Member, slug: &str) -> Result<String> {
@@ -24,14 +84,14 @@ async fn event_id(app: &App, staff: &Member, slug: &str) -> Result<String> {
 
 /// Read an event's refund policy
 #[utoipa::path(get, path = "/api/v1/catalog/events/{slug}/refund-policy",
-    security(("token" = ["staff:view"])), responses((status = 200, body = Data<RefundPolicy>)))]
+    security(("token" = ["staff:view"])), responses((status = 200, body = AppliedRefundPolicy)))]
 async fn get_event_refund_policy(
     State(app): State<App>,
     staff: Staff<can::View>,
     Path(slug): Path<String>,
-) -> Result<Data<RefundPolicy>> {
+) -> Result<axum::Json<AppliedRefundPolicy>> {
     let owner = event_id(&app, &staff, &slug).await?;
-    Ok(refund_policy::get(&app.store, &owner).await?.into())
+    applied(&app, &staff, &owner).await
 }
 
 /// Set an event's refund policy for new reservations
@@ -44,20 +104,33 @@ async fn set_event_refund_policy(
     Json(policy): Json<RefundPolicy>,
 ) -> Result<Data<RefundPolicy>> {
     let owner = event_id(&app, &staff, &slug).await?;
-    refund_policy::set(&app, &staff, &owner, policy).await?;
+    refund_policy::set(&app, &staff, Some(&owner), Some(policy)).await?;
     Ok(policy.into())
+}
+
+/// Make an event follow the organisation's default refund policy again
+#[utoipa::path(delete, path = "/api/v1/catalog/events/{slug}/refund-policy",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<RefundPolicy>)))]
+async fn remove_event_refund_policy(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(slug): Path<String>,
+) -> Result<Data<RefundPolicy>> {
+    let owner = event_id(&app, &staff, &slug).await?;
+    refund_policy::set(&app, &staff, Some(&owner), None).await?;
+    Ok(refund_policy::default_of(&app.store, &staff.org.id).await?.into())
 }
 
 /// Read a schedule's refund policy
 #[utoipa::path(get, path = "/api/v1/operator/schedules/{id}/refund-policy",
-    security(("token" = ["staff:view"])), responses((status = 200, body = Data<RefundPolicy>)))]
+    security(("token" = ["staff:view"])), responses((status = 200, body = AppliedRefundPolicy)))]
 async fn get_schedule_refund_policy(
     State(app): State<App>,
     staff: Staff<can::View>,
     Path(id): Path<String>,
-) -> Result<Data<RefundPolicy>> {
+) -> Result<axum::Json<AppliedRefundPolicy>> {
     let owner = schedules::get(&app.store.reader, &staff.org.id, &id).await?.id;
-    Ok(refund_policy::get(&app.store, &owner).await?.into())
+    applied(&app, &staff, &owner).await
 }
 
 /// Set a schedule's refund policy for new reservations
@@ -70,6 +143,19 @@ async fn set_schedule_refund_policy(
     Json(policy): Json<RefundPolicy>,
 ) -> Result<Data<RefundPolicy>> {
     let owner = schedules::get(&app.store.reader, &staff.org.id, &id).await?.id;
-    refund_policy::set(&app, &staff, &owner, policy).await?;
+    refund_policy::set(&app, &staff, Some(&owner), Some(policy)).await?;
     Ok(policy.into())
+}
+
+/// Make a schedule follow the organisation's default refund policy again
+#[utoipa::path(delete, path = "/api/v1/operator/schedules/{id}/refund-policy",
+    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<RefundPolicy>)))]
+async fn remove_schedule_refund_policy(
+    State(app): State<App>,
+    staff: Staff<can::Catalog>,
+    Path(id): Path<String>,
+) -> Result<Data<RefundPolicy>> {
+    let owner = schedules::get(&app.store.reader, &staff.org.id, &id).await?.id;
+    refund_policy::set(&app, &staff, Some(&owner), None).await?;
+    Ok(refund_policy::default_of(&app.store, &staff.org.id).await?.into())
 }

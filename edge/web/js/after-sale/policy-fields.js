@@ -1,9 +1,9 @@
-// The refund policy in the forms of an event and of a schedule.
+// The refund policy in the organisation's settings, and in the forms of an event and of a schedule.
 
 import { staffRequest } from "../console/api.js";
 import { checkbox, fieldRow, select } from "../console/ui.js";
 import { amountField, parseDecimal, readAmount } from "../ui/amount.js";
-import { h } from "../ui/dom.js";
+import { fill, h } from "../ui/dom.js";
 import { parsedField } from "../ui/form.js";
 import { UNITS, unitOf } from "./policy.js";
 
@@ -12,72 +12,102 @@ import { UNITS, unitOf } from "./policy.js";
 
 const PREFIX = "policy_";
 const MAX_DEADLINE_DAYS = 365;
-/** @type {Policy} */
-const DEFAULT = {
-  refundable: true,
-  exchangeable: true,
-  deadline_minutes: 0,
-  fee: 0,
-  fee_percent: 0,
-  exchange_fee: 0,
-};
 
+/** @param {Policy} policy @param {string} currency */
+export function policyInputs(policy, currency) {
+  const [, size] = unitOf(policy.deadline_minutes || 60);
+  const units = UNITS.map(([unit, value]) => ({
+    value: `${value}`,
+    label: `${unit}s before the start`,
+  }));
+  /** @param {string} label @param {"fee" | "exchange_fee"} name */
+  const fee = (label, name) =>
+    amountField(label, { name: PREFIX + name, currency, amount: policy[name], required: false });
+  /** @param {string} label @param {string} name @param {number} value */
+  const whole = (label, name, value) =>
+    parsedField(
+      label,
+      { name: PREFIX + name, value, inputmode: "numeric" },
+      (text) => `${parseDecimal(text, 0)}`,
+    );
+  /** @param {string} label @param {"refundable" | "exchangeable"} name */
+  const option = (label, name) => checkbox(label, { name: PREFIX + name, checked: policy[name] });
+  return [
+    h(
+      "small",
+      {},
+      "Buyers see it before they pay. Tickets that are sold keep their policy. Fees are per ticket. ",
+      "The percentage also applies to the saving from a cheaper exchange.",
+    ),
+    h(
+      "div",
+      {},
+      option("Buyers can return tickets", "refundable"),
+      option("Buyers can exchange tickets", "exchangeable"),
+    ),
+    fieldRow(
+      whole("Deadline", "deadline", policy.deadline_minutes / size),
+      select("Counted in", { name: `${PREFIX}unit`, value: `${size}` }, units),
+    ),
+    fieldRow(
+      fee("Return fee", "fee"),
+      whole("Return fee (%)", "fee_percent", policy.fee_percent),
+      fee("Exchange fee", "exchange_fee"),
+    ),
+  ];
+}
+
+/** @param {Record<string, string>} values @param {string} currency @returns {Policy} */
+export function readPolicy(values, currency) {
+  /** @param {string} name */
+  const text = (name) => values[PREFIX + name].trim() || "0";
+  const policy = {
+    refundable: `${PREFIX}refundable` in values,
+    exchangeable: `${PREFIX}exchangeable` in values,
+    deadline_minutes: parseDecimal(text("deadline"), 0) * Number(text("unit")),
+    fee: readAmount(text("fee"), currency),
+    fee_percent: parseDecimal(text("fee_percent"), 0),
+    exchange_fee: readAmount(text("exchange_fee"), currency),
+  };
+  if (policy.fee_percent > 100) throw new Error("The return fee can be at most 100%.");
+  if (policy.deadline_minutes > MAX_DEADLINE_DAYS * 1440) {
+    throw new Error(`The deadline can be at most ${MAX_DEADLINE_DAYS} days before the start.`);
+  }
+  return policy;
+}
+
+/** The policy of an event or a schedule, which is its own or the organisation's default. */
 export class PolicyFields {
-  #stored;
+  #own;
   #currency;
 
   /** @param {Owner | undefined} owner Undefined while it is new. @param {string} currency */
   static async load(owner, currency) {
-    const stored = owner ? (await staffRequest("GET", `${owner}/refund-policy`)).data : DEFAULT;
-    return new PolicyFields(stored, currency);
+    const [standard, applied] = await Promise.all([
+      staffRequest("GET", "/operator/refund-policy"),
+      owner && staffRequest("GET", `${owner}/refund-policy`),
+    ]);
+    const own = applied && !applied.meta.inherited ? applied.data : null;
+    return new PolicyFields(own, standard.data, currency);
   }
 
-  /** @param {Policy} stored @param {string} currency */
-  constructor(stored, currency) {
-    this.#stored = stored;
+  /** @param {Policy | null} own @param {Policy} standard @param {string} currency */
+  constructor(own, standard, currency) {
+    this.#own = own;
     this.#currency = currency;
-    const [, size] = unitOf(stored.deadline_minutes || 60);
-    const units = UNITS.map(([unit, value]) => ({
-      value: `${value}`,
-      label: `${unit}s before the start`,
-    }));
-    /** @param {string} label @param {"fee" | "exchange_fee"} name */
-    const fee = (label, name) =>
-      amountField(label, { name: PREFIX + name, currency, amount: stored[name], required: false });
-    /** @param {string} label @param {string} name @param {number} value */
-    const whole = (label, name, value) =>
-      parsedField(
-        label,
-        { name: PREFIX + name, value, inputmode: "numeric" },
-        (text) => `${parseDecimal(text, 0)}`,
-      );
-    /** @param {string} label @param {"refundable" | "exchangeable"} name */
-    const option = (label, name) => checkbox(label, { name: PREFIX + name, checked: stored[name] });
+    const follows = h("input", { type: "checkbox", name: `${PREFIX}inherited`, checked: !own });
+    const inputs = h("div", "stack", ...policyInputs(own ?? standard, currency));
+    // The fields always show what will be saved, so editing one leaves the default.
+    inputs.addEventListener("input", () => (follows.checked = false));
+    follows.addEventListener("change", () => {
+      if (follows.checked) fill(inputs, ...policyInputs(standard, currency));
+    });
     this.element = h(
       "div",
       "stack",
       h("h2", {}, "Refund policy"),
-      h(
-        "small",
-        {},
-        "Buyers see it before they pay. Tickets that are sold keep their policy. Fees are per ticket. ",
-        "The percentage also applies to the saving from a cheaper exchange.",
-      ),
-      h(
-        "div",
-        {},
-        option("Buyers can return tickets", "refundable"),
-        option("Buyers can exchange tickets", "exchangeable"),
-      ),
-      fieldRow(
-        whole("Deadline", "deadline", stored.deadline_minutes / size),
-        select("Counted in", { name: `${PREFIX}unit`, value: `${size}` }, units),
-      ),
-      fieldRow(
-        fee("Return fee", "fee"),
-        whole("Return fee (%)", "fee_percent", stored.fee_percent),
-        fee("Exchange fee", "exchange_fee"),
-      ),
+      h("label", "checkbox", follows, "Use the organisation’s default policy"),
+      inputs,
     );
   }
 
@@ -87,27 +117,17 @@ export class PolicyFields {
    * @returns {{others: Record<string, string>, save: (owner: Owner) => Promise<unknown>}}
    */
   read(values) {
-    /** @param {string} name */
-    const text = (name) => values[PREFIX + name].trim() || "0";
-    const body = {
-      refundable: `${PREFIX}refundable` in values,
-      exchangeable: `${PREFIX}exchangeable` in values,
-      deadline_minutes: parseDecimal(text("deadline"), 0) * Number(text("unit")),
-      fee: readAmount(text("fee"), this.#currency),
-      fee_percent: parseDecimal(text("fee_percent"), 0),
-      exchange_fee: readAmount(text("exchange_fee"), this.#currency),
-    };
-    if (body.fee_percent > 100) throw new Error("The return fee can be at most 100%.");
-    if (body.deadline_minutes > MAX_DEADLINE_DAYS * 1440) {
-      throw new Error(`The deadline can be at most ${MAX_DEADLINE_DAYS} days before the start.`);
-    }
-    const isSame = JSON.stringify(body) === JSON.stringify({ ...body, ...this.#stored });
+    const body = `${PREFIX}inherited` in values ? null : readPolicy(values, this.#currency);
+    const isSame = JSON.stringify(body) === JSON.stringify(this.#own && { ...body, ...this.#own });
     return {
       others: Object.fromEntries(
         Object.entries(values).filter(([name]) => !name.startsWith(PREFIX)),
       ),
-      save: async (owner) =>
-        isSame || staffRequest("PUT", `${owner}/refund-policy`, { body, idempotent: true }),
+      save: async (owner) => {
+        if (isSame) return;
+        if (body) await staffRequest("PUT", `${owner}/refund-policy`, { body, idempotent: true });
+        else await staffRequest("DELETE", `${owner}/refund-policy`, { idempotent: true });
+      },
     };
   }
 }

@@ -1,5 +1,6 @@
-// Creating an organisation, and changing its details.
+// Creating an organisation, and changing its details and its default refund policy.
 
+import { policyInputs, readPolicy } from "../after-sale/policy-fields.js";
 import { userCommand } from "../api/session.js";
 import { shop } from "../api/shop.js";
 import { openOrg, staffRequest } from "../console/api.js";
@@ -83,14 +84,22 @@ export function newOrgPage() {
 }
 
 /** @param {import("../console/frame.js").ConsoleContext} context */
-export function settingsPage({ org, query }) {
+export async function settingsPage({ org, query }) {
+  const policy = (await staffRequest("GET", "/operator/refund-policy")).data;
+  const showSaved = () =>
+    query.has("saved") ? reloadPage() : location.replace("#/console/settings?saved");
   /** @param {Record<string, string>} values */
   const save = async ({ name, time_zone, currency, reply_to, guests, rate, ...texts }) => {
     const seller = { ...texts, tax_percent: rate.trim() ? readPercent(rate) : null };
     const body = { name, time_zone, currency, reply_to, guest_checkout: Boolean(guests), seller };
     await staffRequest("PUT", "/orgs/current", { body });
-    if (query.has("saved")) reloadPage();
-    else location.replace("#/console/settings?saved");
+    showSaved();
+  };
+  /** @param {Record<string, string>} values */
+  const savePolicy = async (values) => {
+    const body = readPolicy(values, org.currency);
+    await staffRequest("PUT", "/operator/refund-policy", { body, idempotent: true });
+    showSaved();
   };
   const defaults = "The time zone and currency are defaults. Existing trips keep theirs.";
   /** @param {string} term @param {string} value */
@@ -108,6 +117,11 @@ export function settingsPage({ org, query }) {
         ...sellerFields(org),
         submitButton("Save changes"),
       ),
+    ),
+    panel(
+      "Default refund policy",
+      h("p", "muted", "For all trips and shows whose schedule or event has no policy of its own."),
+      form(savePolicy, ...policyInputs(policy, org.currency), submitButton("Save refund policy")),
     ),
     panel(
       "For the API",

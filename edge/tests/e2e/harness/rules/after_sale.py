@@ -50,4 +50,8 @@ RULES = [
     Rule("PUT catalog/events/{own_event}/refund-policy", CATALOG, {"fee": 200}),
     Rule("GET operator/schedules/{schedule}/refund-policy", can("view") - RIVAL),
     Rule("PUT operator/schedules/{schedule}/refund-policy", CATALOG, {"fee": 200}),
+    Rule("DELETE catalog/events/{own_event}/refund-policy", CATALOG),
+    Rule("DELETE operator/schedules/{schedule}/refund-policy", CATALOG),
+    Rule("GET operator/refund-policy", can("view")),
+    Rule("PUT operator/refund-policy", can("settings"), {"fee": 0}),
 ]
