@@ -6,7 +6,10 @@ use std::time::Duration;
 use base::error::{Error, Result};
 use base::ids;
 use client_sdk::ids::{HoldId, Legs};
-use client_sdk::{Extend, HoldBest, JoinWaitlist, LeaveWaitlist, WaitlistStatus, pb};
+use client_sdk::{
+    Batch, Extend, Hold, HoldBest, HoldQuantity, HoldWith, JoinWaitlist, LeaveWaitlist, Release,
+    WaitlistStatus, pb,
+};
 use sales::catalog::shows::Show;
 use sales::pricing::has_only_discounts;
 
@@ -28,11 +31,37 @@ pub(super) async fn join(app: &App, show: &Show, entry: &Entry, legs: Legs) -> R
         ttl: Some(Duration::from_millis(offer_ttl_ms(app, show))),
         ..HoldBest::new(&show.trip_id, entry.quantity)
     };
-    // An offer cannot be taken again without its class: the next party would get the places.
+    // Saves holding the offer again without its class, unless the fares change in the meantime.
     let zone = entry.party.zone.as_deref();
     let takes_class = Box::pin(has_only_discounts(app, show, legs, zone)).await?;
     let request = JoinWaitlist::new(hold).cheapest_class(takes_class);
     app.cluster.call(&show.trip_id, |client| client.send(request)).await.map(drop)
+}
+
+/// Holds the places of the entry's offer under the new `id`, without a fare class. The batch is
+/// atomic, so the next party is not offered them, and a refusal leaves the offer as it is.
+pub(super) async fn hold_without_class(
+    app: &App,
+    show: &Show,
+    entry: &Entry,
+    offer: &pb::GetHoldResponse,
+    id: HoldId,
+) -> Result<()> {
+    let (trip, legs, buyer) = (&show.trip_id, entry.legs(show), entry.user_id.parse()?);
+    let ttl = Some(Duration::from_millis(offer_ttl_ms(app, show)));
+    let hold: HoldWith = if offer.seats.is_empty() {
+        let places = HoldQuantity::new(trip, &offer.zone, offer.quantity);
+        HoldQuantity { id, buyer, legs, ttl, ..places }.into()
+    } else {
+        // The selection rules are stricter for named seats than for those that the cluster chose.
+        let seats = Hold { id, buyer, legs, ttl, ..Hold::seats(trip, &offer.seats) };
+        HoldWith::from(seats).override_rules(true)
+    };
+    let batch = Batch::new(trip).release(Release::new(trip, entry.hold_id)).hold_with(hold);
+    match app.cluster.call(trip, |client| client.batch(batch)).await {
+        Err(error) if error.status() >= 500 || error.status() == 429 => Err(error),
+        _ => Ok(()),
+    }
 }
 
 /// Removes the entry or releases its offer, if either exists.

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use base::crash;
 use base::error::Result;
 use base::store::sql;
 use base::time::Time;
+use base::{crash, ids};
 use client_sdk::ids::HoldId;
 use client_sdk::new_command_id;
 use client_sdk::pb::{self, HoldState};
@@ -13,6 +13,8 @@ use identity::message::Message;
 use metrics::counter;
 use sales::admission::adopt;
 use sales::catalog::shows::Show;
+use sales::orders::bookings;
+use sales::pricing::wastes_class;
 
 use super::entries::{Entry, Status};
 use super::{inventory, sync};
@@ -26,6 +28,9 @@ pub(super) async fn receive(
     entry: &Entry,
     mut hold: pb::GetHoldResponse,
 ) -> Result<()> {
+    if Box::pin(leave_wasted_class(app, show, entry, &hold)).await? {
+        return Ok(());
+    }
     let enough = Time::now().plus_ms(inventory::offer_ttl_ms(app, show) / 2);
     if hold.state() == HoldState::Held && Time::from_wire(hold.expires_at_ms) < Some(enough) {
         inventory::extend(app, show, entry.hold_id).await?;
@@ -44,6 +49,38 @@ pub(super) async fn receive(
         HoldState::Expired if is_on_sale => join_again(app, entry).await,
         _ => sync::close(app, show, entry, None).await,
     }
+}
+
+/// Replaces an offer whose fare class gives it no discount, because the fares have changed since
+/// the party joined. Returns whether the entry has a new hold, which the next step delivers.
+async fn leave_wasted_class(
+    app: &App,
+    show: &Show,
+    entry: &Entry,
+    offer: &pb::GetHoldResponse,
+) -> Result<bool> {
+    let id = HoldId::from(ids::derive(&["offer without class", &entry.hold_id.to_string()]));
+    match (offer.state(), entry.legs(show)) {
+        (HoldState::Held, Some(legs)) => {
+            if !wastes_class(app, show, legs, offer).await?
+                || bookings::exists(&app.store, entry.hold_id).await?
+            {
+                return Ok(false);
+            }
+            inventory::hold_without_class(app, show, entry, offer, id).await?;
+        }
+        // An earlier attempt may have replaced the hold, and stopped before the entry was updated.
+        (HoldState::Released, _) => {}
+        _ => return Ok(false),
+    }
+    if app.cluster.find_hold(&show.trip_id, id).await?.is_none() {
+        return Ok(false);
+    }
+    // An entry that has ended meanwhile gets the id too, so that its withdrawal releases the hold.
+    let update = "UPDATE waitlist_entries SET hold_id = $3
+        WHERE id = $1 AND hold_id = $2 AND status <> 'offered'";
+    sql!(update, entry.id, entry.hold_id, id).execute(&app.store.writer).await?;
+    Ok(true)
 }
 
 async fn deliver(

@@ -230,6 +230,36 @@ fn the_waitlist_and_classes_without_a_price_take_no_places_at_the_full_fare() ->
 }
 
 #[test]
+fn an_offer_leaves_a_class_that_has_lost_its_discount_and_keeps_its_places() -> Result<()> {
+    run(async |app| {
+        for (zone, places) in [("Floor", 3), ("Standard", 6)] {
+            let (org, show) = trip_with_flex(app).await?;
+            let request = json!({"show_id": show.id, "zone": zone, "quantity": 3});
+            let holder = app.buyer().await?;
+            let returned = holder.reserve(request.clone()).await?;
+            if places > 3 {
+                app.buyer().await?.reserve(request).await?;
+            }
+            let party = json!({"show_id": show.id, "zone": zone, "passengers": ["adult", "adult"]});
+            let (first, second) = (app.buyer().await?, app.buyer().await?);
+            for buyer in [&first, &second] {
+                buyer.http.post("waitlist", party.clone()).await?.ok()?;
+            }
+            org.staff.put(&seat_map(&show, "classes/flex"), json!({"amount": FARE})).await?.ok()?;
+            holder.cancel(&returned.id).await?.ok()?;
+
+            let offers = until("an offer", async || first.bookings().await, |all| all.len() == 1);
+            let offer = offers.await?.remove(0);
+            assert_eq!((offer.amount, offer.fare_class.as_deref()), (2 * FARE, None));
+            assert!(classes_held(app, &show).await?.iter().all(|class| class != "flex"));
+            assert!(first.pay(&offer.id).await?.is_confirmed());
+            assert!(second.bookings().await?.is_empty());
+        }
+        Ok(())
+    })
+}
+
+#[test]
 fn the_shown_price_is_charged_wherever_another_system_ranks_its_class() -> Result<()> {
     run(async |app| {
         let ((org, show), buyer) = (morning_trip(app).await?, app.buyer().await?);
