@@ -13,9 +13,10 @@ use client_sdk::{
     Cancel, Confirm, Hold, HoldBest, HoldQuantity, HoldWith, LeaveWaitlist, Swap, TripView,
     new_command_id,
 };
+use gateway::inventory::views::Entitlement;
 
 use super::findings::Findings;
-use super::obstacles::{Obstacles, Places, without};
+use super::obstacles::{Obstacles, Places, contains, without};
 use super::target::Target;
 use super::trip::{Trip, refusal, unless_closed};
 use crate::catalog::shows::Show;
@@ -207,11 +208,22 @@ impl Rebooking<'_> {
         })
     }
 
+    /// The attributes of the booking's seats that need an entitlement on this trip.
+    fn kept_attributes(&self, booking: &Booking) -> u32 {
+        let definition = &self.target.definition;
+        let kept = definition.trip.rules.unwrap_or_default().entitlements;
+        let places = definition.layout.rows.iter().flat_map(|row| &row.places);
+        let own =
+            places.filter(|it| it.attributes & kept != 0 && contains(&booking.seats, &it.seat));
+        own.fold(0, |all, place| all | place.attributes) & kept
+    }
+
     /// Holds the places, and confirms them if they are paid. Returns the refusal, if any.
     async fn grant(&self, booking: &Booking, hold: HoldWith) -> Result<Option<Error>> {
         let (trip, id) = (self.trip, booking.hold());
-        let hold =
-            in_class(hold, booking, &self.target.definition.trip).after_close(self.is_closed);
+        let hold = in_class(hold, booking, &self.target.definition.trip);
+        let hold = hold.entitlements(entitlements(booking, self.kept_attributes(booking)));
+        let hold = hold.after_close(self.is_closed);
         let send = |hold: HoldWith| {
             trip.thawed(move |batch| match booking.is_unpaid() {
                 true => batch.hold(hold),
@@ -283,6 +295,12 @@ pub(super) fn in_class(hold: HoldWith, booking: &Booking, trip: &pb::GetTripResp
         Some(class) => hold.fare_class(&class.name).override_rules(true),
         None => hold,
     }
+}
+
+/// The needs that the booking has stated. Earlier releases did not store them, but seats with
+/// `kept` attributes could not be booked without.
+pub(super) fn entitlements(booking: &Booking, kept: u32) -> u32 {
+    if booking.wheelchair { kept | Entitlement::to_wire(Entitlement::WHEELCHAIR) } else { kept }
 }
 
 pub(super) async fn record_fence(trip: Trip<'_>, booking: &Booking) -> Result<()> {
