@@ -9,6 +9,7 @@ pub mod edit;
 mod event_routes;
 pub mod events;
 pub mod fare_tables;
+pub mod free_fares;
 pub mod halls;
 mod layout_routes;
 pub mod legacy;

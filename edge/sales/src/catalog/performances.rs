@@ -9,7 +9,7 @@ use client_sdk::ids::{CommandId, HoldId};
 use client_sdk::{OpenTrip, UpdateTrip, pb};
 use gateway::inventory::open::{LayoutFile, geometry_warning};
 use identity::audit::{self, Actor};
-use identity::orgs::{Org, plans};
+use identity::orgs::{Member, Org, plans};
 use serde::Deserialize;
 use serde_json::json;
 use utoipa::ToSchema;
@@ -18,7 +18,7 @@ use super::events::Event;
 use super::pricing::{self, Price};
 use super::shows::{self, Offer, Show, ShowView};
 use super::time_zones::TimeZones;
-use super::{edit, halls, publish};
+use super::{edit, free_fares, halls, publish};
 use crate::app::App;
 
 /// How long an organisation's trip stays in the cluster, and counts towards its plan, once it is
@@ -41,10 +41,11 @@ pub(super) struct ShowRequest {
     waiting_room: bool,
 }
 
-/// `unique` names the trip, so that a retry finds it again.
+/// `unique` names the trip, so that a retry finds it again. An organizer is no `staff`.
 pub(super) async fn create(
     app: &App,
     actor: Actor<'_>,
+    staff: Option<&Member>,
     (event, org): (&Event, &Org),
     unique: CommandId,
     body: ShowRequest,
@@ -60,6 +61,9 @@ pub(super) async fn create(
     pricing::check_payable(&app.config, &offer.currency, &offer.prices)?;
     let zones = Vec::from_iter(document.layout.zones.iter().map(|zone| &*zone.name));
     pricing::check(&offer.prices, &zones)?;
+    if let Some(staff) = staff {
+        free_fares::check(staff, &[], &free_fares::zones(&offer.prices, &zones))?;
+    }
     let stops = stops(event, body.starts_at, body.ends_at)?;
     let mut rules = event.rules(pb::SaleRules {
         close_at_departure: true,

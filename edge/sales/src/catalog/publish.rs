@@ -113,9 +113,7 @@ async fn write(app: &App, batch: &[Prepared], offer: &Offer, origin: Origin<'_>)
     if let Some(event) = batch[0].event.as_deref().or(origin.event) {
         events::lock(&mut tx, event).await?.copy_to(&mut tx, &written).await?;
     }
-    if let Some(parent) = origin.event.or(origin.schedule.map(|(id, _)| id)) {
-        super::refund_policy::copy_to_shows(&mut tx, parent).await?;
-    }
+    super::refund_policy::copy_to_shows(&mut tx, owner, &written).await?;
     let count = written.len() as u32;
     usage::add(&mut tx, owner, Meter::TripsPublished, count).await?;
     changes::record(&mut tx, &written).await?;

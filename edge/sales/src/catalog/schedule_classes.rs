@@ -33,6 +33,16 @@ pub struct ScheduleClass {
     zone: Option<String>,
 }
 
+impl ScheduleClass {
+    /// Whether it is free, and has more places than it had for free among the `old` classes.
+    pub fn adds_free_places(&self, old: &[Self]) -> bool {
+        let covers = |it: &Self| {
+            it.name == self.name && it.zone == self.zone && it.amount == 0 && it.limit >= self.limit
+        };
+        self.amount == 0 && !old.iter().any(covers)
+    }
+}
+
 /// What a show has taken from its schedule. `None` marks a class whose change may be incomplete.
 #[derive(Serialize, Deserialize)]
 struct Applied(BTreeMap<String, Option<ScheduleClass>>);

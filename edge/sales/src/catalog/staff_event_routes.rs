@@ -98,5 +98,5 @@ async fn create_own_show(
     let event = own(&app, &staff, &slug).await?;
     let unique = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
     let owner = (&event, &staff.org);
-    performances::create(&app, staff.actor(), owner, unique, body).await.map(Created)
+    performances::create(&app, staff.actor(), Some(&*staff), owner, unique, body).await.map(Created)
 }

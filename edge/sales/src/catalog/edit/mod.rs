@@ -12,16 +12,17 @@ use client_sdk::ids::TripId;
 use client_sdk::{CancelTrip, TripView, UpdateTrip, pb};
 use gateway::inventory::views::Stop;
 use identity::audit::{self, Actor};
+use identity::orgs::Member;
 use serde::Deserialize;
 use serde_json::json;
 use utoipa::ToSchema;
 
 use self::overrides::Aspect;
-use super::fare_tables;
 use super::plan::{self, ChangePlan};
 use super::pricing::{self, Price};
 use super::shows::{self, Offer, Show, TripState};
 use super::sync::{self, FollowShow};
+use super::{fare_tables, free_fares};
 use crate::app::App;
 
 /// Absent fields keep their value. Amounts that buyers have agreed to stay.
@@ -108,7 +109,14 @@ pub async fn preview(app: &App, show: &Show, edit: &ShowEdit) -> Result<ChangePl
     plan.labelled(app, show, None).await
 }
 
-pub async fn apply(app: &App, actor: Actor<'_>, show: &Show, edit: ShowEdit) -> Result<()> {
+/// `staff` is absent for an organizer or an admin, whose rights do not depend on a staff role.
+pub async fn apply(
+    app: &App,
+    actor: Actor<'_>,
+    staff: Option<&Member>,
+    show: &Show,
+    edit: ShowEdit,
+) -> Result<()> {
     let trip = live_trip(app, show).await?;
     let change = edit.to_update(show.event_id.is_some(), &trip)?;
     let mut details = json!({
@@ -131,6 +139,10 @@ pub async fn apply(app: &App, actor: Actor<'_>, show: &Show, edit: ShowEdit) -> 
     offer.waiting_room = edit.waiting_room.unwrap_or(offer.waiting_room);
     let aspects = changed_aspects(show, &trip, &change, &offer);
     let is_repriced = edit.prices.is_some() || edit.use_fare_table.is_some();
+    if let Some(staff) = staff.filter(|_| is_repriced) {
+        let zones = Vec::from_iter(trip.zones.iter().map(|zone| zone.zone.clone()));
+        free_fares::check_show(app, staff, show, &offer, &zones, &[]).await?;
+    }
     let offer = (is_repriced || edit.waiting_room.is_some()).then_some(&offer);
     let request = UpdateTrip::new(&show.trip_id, change).force(edit.force);
     let request = request.if_plan(plan::parse_id(edit.plan_id.as_deref())?);
