@@ -38,6 +38,7 @@ const MIGRATIONS: &[Migration] = &[
     ("bundles", include_str!("../migrations/0027_bundles.sql")),
     ("halls", include_str!("../migrations/0028_halls.sql")),
     ("picker tokens", include_str!("../migrations/0029_picker_tokens.sql")),
+    ("breaking: ledger", include_str!("../migrations/0030_ledger.sql")),
 ];
 
 #[base::boxed]

@@ -65,7 +65,7 @@ impl Server {
             _ if config.gateway_only => {}
             None => tracing::warn!("edge.payments.provider is not set; buyers cannot pay"),
             Some(ProviderName::Sandbox) => tracing::warn!("sandbox payments: no money is taken"),
-            Some(ProviderName::Stripe) => {}
+            Some(ProviderName::Stripe | ProviderName::External) => {}
         }
         if config.email.is_none() && !config.gateway_only {
             tracing::warn!("[edge.email] is not set; confirmations and resets are not sent");

@@ -79,7 +79,7 @@ export interface Reply<M extends Method, P> {
 /** The routes that return a list in pages. */
 export type PagedPath = {
   [R in keyof Routes]: Routes[R]["get"] extends { responses: { 200: infer Ok } }
-    ? Content<Ok> extends { meta: unknown }
+    ? Content<Ok> extends { meta: { page: number } }
       ? R
       : never
     : never;

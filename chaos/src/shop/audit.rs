@@ -112,7 +112,8 @@ fn money_adds_up(now: &Observation, checks: &mut Checks) {
     let is_reported = |booking: &Booking| booking.trip_id != PROBE_TRIP;
     let mut ledgers = Vec::new();
     for (id, (order, ledger)) in &now.orders {
-        let balance = money::order_rows_balance(*ledger, order);
+        let balance = money::order_rows_balance(*ledger, order)
+            .and_then(|()| money::receipts_balance(*ledger, order, &order["receipts"]));
         checks.push((Rule::Money, balance.with_context(|| format!("order {id}"))));
         ledgers.extend(now.booking(id).is_some_and(is_reported).then_some(*ledger));
     }

@@ -78,7 +78,9 @@ impl Observation {
         let mut lost = system.journal.lock().lost_intents.clone();
         self.ledgers = system.provider.state.lock().account.ledgers(&[].into());
         for id in self.ledgers.keys().filter(|id| self.sales.contains_key(*id)) {
-            let order = system.session(&shop.admin).get(&format!("orders/{id}")).await?;
+            let admin = system.session(&shop.admin);
+            let mut order = admin.get(&format!("orders/{id}")).await?;
+            order["receipts"] = admin.get(&format!("orders/{id}/receipts")).await?;
             for payment in order["payments"].as_array().into_iter().flatten() {
                 lost.remove(payment["transaction_id"].as_str().unwrap_or_default());
             }

@@ -34,8 +34,12 @@ fn fees_are_within_the_policy(order: &Value, booking: &Booking) -> Result<()> {
     let own = || rows(&order["refunds"]).filter(|it| it["booking_id"] == booking.id);
     let count = |kind: &str| sum(own().filter(|it| it["kind"] == kind), "quantity");
     let void = sum(tickets_of(order, booking).filter(|it| it["state"] == "void"), "price");
-    let fixed = count("places") * figure("fee") + count("exchange") * figure("exchange_fee");
-    let most = void.min(fixed + void * percent / 100);
+    let each = figure("exchange_fee").max(figure("fee"));
+    let fixed = count("places") * figure("fee") + count("exchange") * each;
+    // Money that an exchange has added follows the policy of its own show.
+    let has_added =
+        rows(&order["bookings"]).any(|it| it["exchange"]["added_refund_policy"].is_object());
+    let most = if has_added { void } else { void.min(fixed + void * percent / 100) };
     ensure!(sum(own(), "fee") <= most, "the fees of {booking:?} exceed {most} in {order}");
     Ok(())
 }

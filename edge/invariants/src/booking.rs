@@ -85,6 +85,7 @@ impl Booking {
 pub struct Fare {
     pub passenger: String,
     pub price: i64,
+    pub single_price: Option<i64>,
 }
 
 #[derive(Clone, Debug, Deserialize)]

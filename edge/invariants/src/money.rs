@@ -101,12 +101,15 @@ pub fn tickets_keep_their_price(
     tickets: &[Ticket],
     fares: &[Fare],
 ) -> Result<()> {
-    let mut total = 0;
+    let (mut least, mut most) = (0, 0);
     for ticket in tickets {
         let fare = fares.iter().find(|fare| fare.passenger == ticket.passenger);
-        total += fare.with_context(|| format!("no fare for {ticket:?}"))?.price;
+        let fare = fare.with_context(|| format!("no fare for {ticket:?}"))?;
+        least += fare.price;
+        most += fare.price.max(fare.single_price.unwrap_or(0));
     }
-    ensure!(total == booking.amount, "the tickets of {booking:?} cost {total}");
+    let is_kept = (least..=most).contains(&booking.amount);
+    ensure!(is_kept, "the tickets of {booking:?} cost {least}, or up to {most} without a season");
     Ok(())
 }
 
@@ -117,6 +120,18 @@ pub fn order_rows_balance(ledger: Ledger, order: &Value) -> Result<()> {
         && sum(rows(&order["refunds"]), "amount") == ledger.for_places() + ledger.records.unsent
         && sum(rows(&order["payments"]), "refunded_amount") == ledger.for_places();
     ensure!(balances && order["reference"].is_string(), "{ledger:?} for {order}");
+    Ok(())
+}
+
+/// The shop's receipts, which are sums of its ledger, state what the provider and the till hold,
+/// less what is still owed. Takes the responses of `GET /orders/{id}` and of its `receipts`.
+pub fn receipts_balance(ledger: Ledger, order: &Value, receipts: &Value) -> Result<()> {
+    let held = ledger.captured - ledger.refunded - ledger.records.paid_manually;
+    let due = sum(rows(&order["refunds"]).filter(|it| it["state"] == "due"), "amount");
+    // Other returns can cover a part of what is due.
+    let owed = (due - ledger.records.other_returns).max(0)..=due;
+    let balances = owed.contains(&(held - sum(rows(receipts), "total")));
+    ensure!(balances || order["tickets"][0].is_null(), "{ledger:?} for {receipts} of {order}");
     Ok(())
 }
 

@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use crate::admission::limits::BuyerLimits;
 use crate::catalog::shows::Show;
 use crate::ids::OrderId;
-use crate::orders::Order;
+use crate::orders::{Order, Purchase};
 
 pub type Hook<'a, T> = BoxFuture<'a, Result<T>>;
 
@@ -18,14 +18,14 @@ pub trait Hooks: Send + Sync {
     /// The limits that an organisation sets for each buyer. This is on the path of a reservation.
     fn buyer_limits(self: Arc<Self>, tenant: &str) -> Hook<'_, BuyerLimits>;
 
-    /// Checks a paid order before its seats are confirmed. Returns false if it must not go on.
-    fn screen(self: Arc<Self>, order: &Order) -> Hook<'_, bool>;
+    /// Checks a paid purchase before its seats are confirmed. Returns false if it must not go on.
+    fn screen(self: Arc<Self>, order: &Order, purchase: Purchase) -> Hook<'_, bool>;
 
-    /// Whether the order must wait for staff. Runs under the order's lock.
-    fn is_under_review<'a>(&self, tx: &'a mut Transaction, order: OrderId) -> Hook<'a, bool>;
+    /// Whether the [purchase](Order::id_of) must wait for staff. Runs under the order's lock.
+    fn is_under_review<'a>(&self, tx: &'a mut Transaction, purchase: OrderId) -> Hook<'a, bool>;
 
-    /// A paid order has ended before it was confirmed. Runs under the order's lock.
-    fn withdrawn<'a>(&self, tx: &'a mut Transaction, order: OrderId) -> Hook<'a, ()>;
+    /// A paid purchase has ended before it was confirmed. Runs under the order's lock.
+    fn withdrawn<'a>(&self, tx: &'a mut Transaction, purchase: OrderId) -> Hook<'a, ()>;
 
     /// The show's row describes another trip with the same id from this transaction on.
     fn show_replaced<'a>(&'a self, tx: &'a mut Transaction, show: &'a Show) -> Hook<'a, ()>;

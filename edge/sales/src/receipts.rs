@@ -17,7 +17,7 @@ use utoipa_axum::routes;
 
 use crate::app::{App, Routes, Service};
 use crate::orders::bookings::Booking;
-use crate::orders::refunds::{RefundKind, RefundState};
+use crate::orders::ledger::Kind;
 use crate::orders::{self, Order};
 use crate::payments::records::PaymentMethod;
 
@@ -39,7 +39,7 @@ struct Receipt {
     ordered_at: Time,
     currency: String,
     bookings: Vec<ReceiptBooking>,
-    /// After returns and refunds, including those that are still being paid.
+    /// After returns, refunds and chargebacks, including what is still being paid.
     total: i64,
     /// Null if the seller has no tax rate.
     tax: Option<i64>,
@@ -106,7 +106,9 @@ async fn find(app: &App, id_or_reference: &str) -> Result<Order> {
 async fn of_order(app: &App, order: &Order) -> Result<Vec<Receipt>> {
     let mut receipts = Vec::<Receipt>::new();
     for booking in &order.bookings {
-        if order.tickets_of(booking.id).next().is_none() {
+        let is_charged = order.ledger.sum(booking.id, None, Kind::is_charged) != 0;
+        if order.tickets.is_empty() || !is_charged && order.tickets_of(booking.id).next().is_none()
+        {
             continue;
         }
         let seller = seller_of(app, booking).await?;
@@ -139,7 +141,7 @@ impl Receipt {
 
     fn add(&mut self, order: &Order, booking: &Booking, is_event: bool) {
         let (ride, lines) = (&booking.ride, lines(order, booking));
-        self.total += lines.iter().map(|line| line.amount).sum::<i64>();
+        self.total += order.ledger.sum(booking.id, None, Kind::is_charged);
         self.tax = self.seller.included_tax(self.total);
         let stops = format!("{} to {}", ride.origin.name, ride.destination.name);
         self.bookings.push(ReceiptBooking {
@@ -161,22 +163,14 @@ fn lines(order: &Order, booking: &Booking) -> Vec<ReceiptLine> {
         (format!("{count} × {zone}, {passenger}"), count * price)
     });
     let void = Vec::from_iter(order.tickets_of(booking.id).filter(|ticket| ticket.is_void()));
-    let (mut fees, mut goodwill, mut withheld) = (0, 0, 0);
-    for refund in order.refunds.iter().filter(|refund| refund.booking_id == booking.id) {
-        fees += refund.fee;
-        goodwill -= refund.goodwill_offset;
-        match (refund.kind == RefundKind::Goodwill, refund.state == RefundState::Withheld) {
-            (true, false) => goodwill += refund.amount,
-            (false, true) => withheld += refund.amount,
-            _ => {}
-        }
-    }
     let returned: i64 = void.iter().map(|ticket| ticket.price).sum();
+    let balance = |kind| order.ledger.sum(booking.id, None, |it| it == kind);
     let changes = [
         (format!("{} × returned or exchanged", void.len()), -returned),
-        ("Fees".to_owned(), fees),
-        ("Goodwill refund".to_owned(), -goodwill),
-        ("Refund withheld".to_owned(), withheld),
+        ("Fees".to_owned(), balance(Kind::Fee)),
+        ("Goodwill refund".to_owned(), balance(Kind::Goodwill)),
+        ("Refund withheld".to_owned(), balance(Kind::Withheld)),
+        ("Refunded by the provider or the bank".to_owned(), balance(Kind::Reversed)),
     ];
     let all = sold.chain(changes.into_iter().filter(|&(_, amount)| amount != 0));
     all.map(|(text, amount)| ReceiptLine { text, amount }).collect()
@@ -189,11 +183,31 @@ async fn seller_of(app: &App, booking: &Booking) -> Result<Seller> {
     seller::at(&app.store, &booking.tenant_id, booking.created_at).await
 }
 
+/// The tax in a booking's tickets. It is rounded together with the receipt's earlier bookings, so
+/// that those of an order add up to the receipt's.
+async fn tax_of(app: &App, booking: &Booking, seller: &Seller) -> Result<i64> {
+    let mut earlier = 0;
+    if booking.journey_id.is_some() {
+        let order = orders::get(&app.store, booking.order_id()).await?;
+        let before = order.bookings.iter().take_while(|other| other.id != booking.id);
+        for other in before.filter(|other| other.tenant_id == booking.tenant_id) {
+            // The dates of a season ticket are reserved together.
+            let is_together = other.exchange.is_none() && booking.exchange.is_none();
+            if is_together || seller_of(app, other).await? == *seller {
+                earlier += order.ledger.sum(other.id, None, Kind::is_charged);
+            }
+        }
+    }
+    let tax = |gross| seller.included_tax(gross).unwrap_or(0);
+    Ok(tax(earlier + booking.amount) - tax(earlier))
+}
+
 /// What tickets and e-mails say below the booking's total: the included tax, and the seller.
 #[base::boxed]
 pub async fn seller_lines(app: &App, booking: &Booking) -> Result<Vec<String>> {
     let (seller, mut lines) = (seller_of(app, booking).await?, Vec::new());
-    if let Some((percent, tax)) = seller.tax_percent.zip(seller.included_tax(booking.amount)) {
+    if let Some(percent) = seller.tax_percent {
+        let tax = tax_of(app, booking, &seller).await?;
         let name = seller.tax_name.as_deref().unwrap_or("tax");
         lines.push(format!(
             "Includes {percent}% {name}: {}",

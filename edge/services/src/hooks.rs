@@ -8,7 +8,7 @@ use sales::admission::limits::BuyerLimits;
 use sales::catalog::shows::Show;
 use sales::hooks::{Hook, Hooks};
 use sales::ids::OrderId;
-use sales::orders::Order;
+use sales::orders::{Order, Purchase};
 
 use crate::app::Services;
 use crate::fraud::{self, checks};
@@ -19,16 +19,16 @@ impl Hooks for Services {
         Box::pin(async move { self.fraud.limits(tenant).await })
     }
 
-    fn screen(self: Arc<Self>, order: &Order) -> Hook<'_, bool> {
-        Box::pin(async move { fraud::screen(&self, order).await })
+    fn screen(self: Arc<Self>, order: &Order, purchase: Purchase) -> Hook<'_, bool> {
+        Box::pin(async move { fraud::screen(&self, order, purchase).await })
     }
 
-    fn is_under_review<'a>(&self, tx: &'a mut Transaction, order: OrderId) -> Hook<'a, bool> {
-        Box::pin(checks::is_pending(tx, order))
+    fn is_under_review<'a>(&self, tx: &'a mut Transaction, purchase: OrderId) -> Hook<'a, bool> {
+        Box::pin(checks::is_pending(tx, purchase))
     }
 
-    fn withdrawn<'a>(&self, tx: &'a mut Transaction, order: OrderId) -> Hook<'a, ()> {
-        Box::pin(checks::withdraw(tx, order))
+    fn withdrawn<'a>(&self, tx: &'a mut Transaction, purchase: OrderId) -> Hook<'a, ()> {
+        Box::pin(checks::withdraw(tx, purchase))
     }
 
     fn show_replaced<'a>(&'a self, tx: &'a mut Transaction, show: &'a Show) -> Hook<'a, ()> {

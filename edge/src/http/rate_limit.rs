@@ -79,7 +79,7 @@ impl RateLimits {
             ) => (&self.password, None),
             ("/auth/register" | "/auth/guests", _) => (&self.register, None),
             // The provider sends every buyer's events from a few addresses.
-            ("/webhooks/stripe", _) => return Ok(()),
+            ("/webhooks/stripe" | "/webhooks/external", _) => return Ok(()),
             (_, id) if method.is_safe() && under(&self.browse_prefixes) => (&self.browse, id),
             (_, None) => (&self.general, None),
             ("/bookings/reserve" | "/v1/inventory/lock" | "/journeys", id) => (&self.reserve, id),

@@ -53,12 +53,12 @@ impl Seller {
         })
     }
 
-    /// The tax in a gross amount, rounded half up to a minor unit.
+    /// The tax in a gross amount, rounded half up to a minor unit. A refund mirrors its sale.
     pub fn included_tax(&self, gross: i64) -> Option<i64> {
         let units = |percent: f64| (percent * UNITS_PER_PERCENT).round() as i128;
         let rate = units(self.tax_percent?);
         let whole = units(100.0) + rate;
-        Some(((2 * i128::from(gross) * rate + whole) / (2 * whole)) as i64)
+        Some(gross.signum() * ((2 * i128::from(gross).abs() * rate + whole) / (2 * whole)) as i64)
     }
 
     fn of(org: &Org) -> Self {

@@ -74,6 +74,8 @@ pub struct Item {
     pub(crate) method: PaymentMethod,
     /// Whether the places replace tickets that the buyer has from this seller.
     pub(crate) replaces: bool,
+    /// Whether those tickets are for the same show, so that its limit per buyer does not apply.
+    pub(crate) replaces_in_show: bool,
     /// Staff sell after the departure, and are exempt from the selection rules.
     by_staff: bool,
     /// Set if the places are one date of a season ticket.
@@ -165,6 +167,7 @@ impl Item {
             channel: None,
             method: PaymentMethod::Online,
             replaces: false,
+            replaces_in_show: false,
             by_staff: false,
             season: None,
         })
@@ -232,7 +235,7 @@ impl Item {
         let held = if is_held { places.as_slice() } else { &[] };
         let mut class_below = None;
         let mut fares = match &self.season {
-            Some(date) => date.fares(&app.config, &places)?,
+            Some(date) => date.fares.clone(),
             None => {
                 let tariff = Tariff::load(app, &self.show, self.legs, held).await?;
                 let fare = tariff.highest_fare(&places);

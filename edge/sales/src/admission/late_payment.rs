@@ -9,9 +9,9 @@ use sqlx::AssertSqlSafe;
 
 use super::limits::{self, COUNTED};
 use crate::app::App;
-use crate::orders::Order;
 use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::locked::Locked;
+use crate::orders::{Order, Purchase};
 
 const DAY_S: u32 = 86_400;
 
@@ -54,7 +54,7 @@ pub async fn admit(app: &App, order: &Order) -> Result<bool> {
     if !is_over {
         return Ok(true);
     }
-    locked.change.deny();
+    locked.change.deny(Purchase::Original);
     locked.commit().await.map(|()| false)
 }
 

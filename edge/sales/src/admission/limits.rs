@@ -149,10 +149,12 @@ pub(super) async fn demands(
         if limits != BuyerLimits::default() {
             add(&mut demands, &item.show.tenant_id, item.tickets, Limit::Organisation(limits));
         }
-        if !item.replaces && !by_staff {
+        if !item.replaces_in_show && !by_staff {
             let added = add_for_show(app, &mut demands, user, &item.show, item.tickets).await;
             added.map_err(|error| in_trip(error, position, items.len()))?;
         }
+        // An exchange stays within its event.
+        demands.retain(|demand| !(item.replaces && matches!(demand.limit, Limit::Event(_))));
     }
     Ok(demands)
 }

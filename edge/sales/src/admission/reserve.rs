@@ -234,8 +234,20 @@ async fn hold(
 ) -> Result<(Booking, bool)> {
     let (id, hold_id) = (ids.order().booking(position), ids.plain(position));
     item.skip_full_fare_classes(app, &mut quote).await;
-    let (trip, command) = (&item.show.trip_id, item.command(app, user, hold_id, &quote)?);
-    let reply = match app.cluster.call(trip, |it| it.execute_outcome(trip, &command)).await {
+    let (trip, mut command) = (&item.show.trip_id, item.command(app, user, hold_id, &quote)?);
+    let mut outcome = app.cluster.call(trip, |it| it.execute_outcome(trip, &command)).await;
+    // The option needs cluster version 5, so it is set only at the limit, or for a retry of that.
+    let is_at_limit =
+        |it: &Error| [Code::MAX_PER_USER_EXCEEDED, Code::IDEMPOTENCY_MISMATCH].contains(&it.code);
+    if item.replaces_in_show && outcome.as_ref().is_err_and(is_at_limit) {
+        let mut exempt = command.clone();
+        *options(&mut exempt)?.1 = true;
+        match Box::pin(app.cluster.call(trip, |it| it.execute_outcome(trip, &exempt))).await {
+            Err(error) if error.code == Code::IDEMPOTENCY_MISMATCH => {}
+            second => (outcome, command) = (second, exempt),
+        }
+    }
+    let reply = match outcome {
         Err(error) if error.code == Code::IDEMPOTENCY_MISMATCH => {
             Box::pin(earlier_grant(app, item, command.clone())).await?
         }
@@ -252,14 +264,19 @@ async fn hold(
     Ok((Booking { hold_id: (hold_id != id).then_some(hold_id), ..booking }, held.replayed))
 }
 
+/// A hold's `cheapest_class` and `override_buyer_limit`.
+fn options(command: &mut Command) -> Result<(&mut bool, &mut bool)> {
+    match command {
+        Command::Hold(it) => Ok((&mut it.cheapest_class, &mut it.override_buyer_limit)),
+        Command::HoldBest(it) => Ok((&mut it.cheapest_class, &mut it.override_buyer_limit)),
+        Command::HoldQuantity(it) => Ok((&mut it.cheapest_class, &mut it.override_buyer_limit)),
+        _ => Err(Error::internal("the command is no hold")),
+    }
+}
+
 /// Repeats a request that was first sent before a class with a discount opened or closed.
 async fn earlier_grant(app: &App, item: &Item, mut command: Command) -> Result<Reply> {
-    match &mut command {
-        Command::Hold(hold) => hold.cheapest_class ^= true,
-        Command::HoldBest(hold) => hold.cheapest_class ^= true,
-        Command::HoldQuantity(hold) => hold.cheapest_class ^= true,
-        _ => {}
-    }
+    *options(&mut command)?.0 ^= true;
     let trip = &item.show.trip_id;
     match app.cluster.call(trip, |client| client.execute_outcome(trip, &command)).await {
         Err(error) if error.status() < 500 => Err(Error::key_reused()),
@@ -305,6 +322,7 @@ impl Grant {
             fares: quote.fares,
             fare_class: quote.fare_class,
             season_title: item.season.as_ref().map(|date| date.season.title.clone()),
+            wheelchair: item.request.wheelchair,
             currency: item.show.terms.currency.clone(),
             status: BookingStatus::Reserved,
             payment_id: None,

@@ -20,8 +20,9 @@ use crate::app::App;
 use crate::catalog::shows::Show;
 use crate::orders::bookings::{self, Booking};
 use crate::orders::locked::Locked;
-use crate::orders::returns::Conditions;
-use crate::orders::{self, Order, sync};
+use crate::orders::terms::Conditions;
+use crate::orders::tickets::{self, Ticket};
+use crate::orders::{self, Order, kept_seats, sync};
 use crate::payments::records::PaymentMethod;
 
 #[derive(Clone, Copy)]
@@ -146,6 +147,19 @@ impl<'a> Agent<'a> {
             self.ensure_may_override()?;
         }
         Ok(Conditions::new(&app.config, booking, overrides))
+    }
+
+    /// Staff are exempt from the rules of the sale, as when they sell.
+    pub(super) async fn check_kept_seats(
+        self,
+        app: &App,
+        booking: &Booking,
+        given: &[Ticket],
+    ) -> Result<()> {
+        if !self.is_buyer() || self.user().role == Role::Admin {
+            return Ok(());
+        }
+        kept_seats::check(app, booking, &tickets::seats(given)).await
     }
 
     /// `None` for what buyers do with their own bookings, which is not audited.

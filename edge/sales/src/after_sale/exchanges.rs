@@ -110,7 +110,15 @@ impl Attempt<'_> {
         let conditions = agent.conditions(app, old, request.override_policy)?;
         let tickets = order.select_tickets(old, &request.tickets)?;
         order.check_exchange(&tickets, conditions, Time::now())?;
-        Box::pin(self.reserve(old, &tickets)).await?;
+        agent.check_kept_seats(app, old, &tickets).await?;
+        match Box::pin(self.reserve(old, &tickets)).await {
+            Err(error)
+                if error.status() == 409 && Box::pin(self.supersede(old, &tickets)).await? =>
+            {
+                Box::pin(self.reserve(old, &tickets)).await?;
+            }
+            reserved => reserved?,
+        }
         crash::point("exchange_held");
         let joined = Box::pin(self.join(old)).await;
         if joined.as_ref().is_err_and(|error| error.status() < 500) {
@@ -120,6 +128,19 @@ impl Attempt<'_> {
             }
         }
         joined
+    }
+
+    /// Frees the places of unpaid exchanges of these tickets, which may be what has blocked the new
+    /// ones. Returns whether there were any.
+    async fn supersede(&self, old: &Booking, tickets: &[Ticket]) -> Result<bool> {
+        let mut locked = Locked::begin(self.app, old.order_id()).await?;
+        let ended = locked.change.supersede_exchanges(tickets, self.id);
+        let order = locked.change.order.clone();
+        locked.commit().await?;
+        for &id in &ended {
+            places::release_early(self.app, order.booking(id)?).await;
+        }
+        Ok(!ended.is_empty())
     }
 
     async fn reserve(&self, old: &Booking, tickets: &[Ticket]) -> Result<()> {
@@ -146,7 +167,8 @@ impl Attempt<'_> {
             split_seats: self.request.split_seats,
             ..ReserveRequest::default()
         };
-        let (items, access) = self.agent.replacement(app, show, request)?;
+        let (mut items, access) = self.agent.replacement(app, show, request)?;
+        items[0].replaces_in_show = *show_id == old.show_id;
         let admitted = gate::admit(app, &old.user_id, &items, access).await?;
         match reserve::place(app, admitted, Some(self.id)).await {
             Err(error) if error.is(pb::Code::InsufficientStock) && !self.request.split_seats => {
@@ -167,8 +189,9 @@ impl Attempt<'_> {
         let conditions = agent.conditions(app, &old, request.override_policy)?;
         change.start_exchange(&old, &tickets, new, conditions, fingerprint.clone())?;
         let due = change.order.amount_due(Purchase::Exchange(*id));
-        // The buyer has no way to pay less than the provider's minimum.
-        if agent.is_buyer() && amounts::check_minimum(&app.config, &old.currency, due).is_err() {
+        // The buyer has no way to pay less than the provider's minimum, and staff may leave the
+        // payment to the buyer.
+        if amounts::check_minimum(&app.config, &old.currency, due).is_err() {
             change.waive_difference(*id)?;
         }
         let details =
@@ -206,6 +229,8 @@ async fn with_split_offer(app: &App, item: &Item, party: usize, mut refusal: Err
 enum Settlement {
     /// The member of staff has taken the amount in cash.
     Cash,
+    /// The buyer has paid it by card at the counter.
+    Terminal,
     /// The new tickets get cheaper by that amount. Needs `pricing`.
     Waive,
 }
@@ -259,17 +284,23 @@ async fn settle(
         }
         return Ok(());
     }
+    order.check_completion(present, Time::now())?;
     match (settlement, agent) {
         _ if due == 0 => {}
         (Some(Settlement::Waive), _) => {
             agent.ensure_may_override()?;
             locked.change.waive_difference(booking.id)?;
         }
-        (Some(Settlement::Cash), Agent::Staff(member)) => {
-            direct::pay_at_counter(&mut locked, member, purchase, PaymentMethod::Cash).await?;
+        (Some(paid), Agent::Staff(member)) => {
+            let is_cash = matches!(paid, Settlement::Cash);
+            let method = if is_cash { PaymentMethod::Cash } else { PaymentMethod::Terminal };
+            direct::pay_at_counter(&mut locked, member, purchase, method).await?;
         }
-        (Some(Settlement::Cash), _) => {
-            return Err(Error::invalid("settlement", "only an organisation can take cash"));
+        (Some(_), _) => {
+            return Err(Error::invalid(
+                "settlement",
+                "only an organisation can take cash or cards",
+            ));
         }
         (None, _) => {
             return Err(Error::invalid("settlement", "is required while an amount is due"));

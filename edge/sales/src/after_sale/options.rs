@@ -32,6 +32,10 @@ struct TicketOptions {
     ticket: TicketView,
     holder: String,
     return_fee: i64,
+    /// What a season ticket's other dates cost more without this one. It reduces the refund too.
+    /// Absent if zero.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    season_surcharge: Option<i64>,
     /// Why the ticket cannot be returned. Null if it can, as for the other two.
     return_refusal: Option<String>,
     exchange_refusal: Option<String>,
@@ -50,7 +54,13 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
     let live = order.live_tickets(booking);
     let returnable = live.iter().filter(|it| conditions.check_return(it, now).is_ok()).count();
     let exchangeable = live.iter().filter(|it| conditions.check_exchange(it, now).is_ok()).count();
+    let surcharge = |ticket: &Ticket| {
+        let most = ticket.price - conditions.return_fee(ticket);
+        let all = order.season_surcharges(std::slice::from_ref(ticket), most);
+        all.into_iter().map(|(_, amount)| amount).reduce(|total, amount| total + amount)
+    };
     let options = |ticket: Ticket| TicketOptions {
+        season_surcharge: surcharge(&ticket),
         holder: holders.get(ticket.id).to_owned(),
         return_fee: conditions.return_fee(&ticket),
         return_refusal: refusal(conditions.check_return(&ticket, now))

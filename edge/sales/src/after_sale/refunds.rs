@@ -33,6 +33,9 @@ pub(super) async fn return_tickets<'a>(
     request: ReturnRequest,
 ) -> Result<BookingView> {
     let (order, booking) = agent.current(app, id).await?;
+    let mut named = order.select_tickets(&booking, &request.tickets)?;
+    named.retain(|ticket| !ticket.is_void());
+    agent.check_kept_seats(app, &booking, &named).await?;
     let mut locked = Locked::begin(app, order.id()).await?;
     let order = &locked.change.order;
     let booking = order.booking(booking.id)?.clone();
@@ -46,7 +49,7 @@ pub(super) async fn return_tickets<'a>(
         drop(locked);
         return booking.view(app).await;
     }
-    let returned = locked.change.return_tickets(&booking, &chosen, conditions)?;
+    let returned = locked.change.return_tickets(&booking, &chosen, conditions, true)?;
     let rest = locked.change.order.booking(booking.id)?.clone();
     let details = json!({"quantity": chosen.len(),
         "amount": returned.refund, "fee": returned.fee, "currency": booking.currency,

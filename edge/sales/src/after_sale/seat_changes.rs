@@ -14,7 +14,7 @@ use crate::admission::gate;
 use crate::admission::items::ReserveRequest;
 use crate::app::App;
 use crate::orders::bookings::{self, Booking};
-use crate::orders::returns::Conditions;
+use crate::orders::terms::Conditions;
 use crate::orders::tickets::Ticket;
 use crate::orders::{BookingView, places};
 

@@ -1,4 +1,4 @@
-//! The counter: sales for cash, complimentary tickets, cash refunds, and their totals.
+//! The counter: sales for cash or by card, complimentary tickets, their refunds and totals.
 
 mod payouts;
 mod sale;

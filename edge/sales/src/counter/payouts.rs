@@ -1,9 +1,9 @@
-//! Cash that is owed to customers, and handing it back.
+//! Money from the counter that is owed to customers, and handing it back.
 
 use axum::extract::State;
 use base::error::Result;
 use base::http::{Data, Empty, Json, Page, Paging, Query};
-use base::store::Statement;
+use base::store::{Statement, row};
 use identity::accounts::users;
 use identity::orgs::{Staff, can};
 use serde::{Deserialize, Serialize};
@@ -12,6 +12,7 @@ use utoipa_axum::routes;
 
 use crate::app::{App, Routes};
 use crate::orders::{self, direct};
+use crate::payments::records::PaymentMethod;
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(list_owed_cash, pay_out_cash))
@@ -24,12 +25,20 @@ struct OwedCash {
     /// Empty if the customer gave none.
     full_name: String,
     title: String,
+    /// `cash` or `terminal`.
+    method: PaymentMethod,
     /// In minor units.
     amount: i64,
     currency: String,
 }
 
-/// List the orders whose cash refund has not been handed back, newest first
+struct Owing {
+    id: String,
+    method: PaymentMethod,
+}
+row!(Owing: id, method);
+
+/// List the orders whose refund at the counter has not been handed back, newest first
 #[utoipa::path(get, path = "/api/v1/operator/counter/payouts", params(Paging),
     security(("token" = ["staff:check_in"])), responses((status = 200, body = Page<OwedCash>)))]
 async fn list_owed_cash(
@@ -37,27 +46,28 @@ async fn list_owed_cash(
     staff: Staff<can::CheckIn>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<OwedCash>> {
-    let source = "(SELECT booking_id AS id, MAX(created_at) AS created_at FROM payments
-        WHERE tenant_id = $1 AND method = 'cash' AND refunded_amount < refund_due
-        GROUP BY booking_id) AS owing";
+    let source = "(SELECT booking_id AS id, method, MAX(created_at) AS created_at FROM payments
+        WHERE tenant_id = $1 AND method IN ('cash', 'terminal') AND refunded_amount < refund_due
+        GROUP BY booking_id, method) AS owing";
     let bind = |statement: Statement| statement.bind(&staff.org.id);
-    let page: Page<(String,)> =
-        paging.select(&app.store, source, "created_at DESC, id", bind).await?;
+    let page: Page<Owing> =
+        paging.select(&app.store, source, "created_at DESC, id, method", bind).await?;
     let mut rows = Vec::new();
-    for (id,) in &page.data {
-        rows.push(owed(&app, &staff.org.id, id).await?);
+    for Owing { id, method } in &page.data {
+        rows.push(owed(&app, &staff.org.id, id, *method).await?);
     }
     Ok(page.with(rows))
 }
 
-async fn owed(app: &App, org: &str, id: &str) -> Result<OwedCash> {
+async fn owed(app: &App, org: &str, id: &str, method: PaymentMethod) -> Result<OwedCash> {
     let order = orders::get(&app.store, id.parse()?).await?;
     let own = order.bookings.iter().find(|booking| booking.tenant_id == org);
     Ok(OwedCash {
         order_id: id.to_owned(),
         full_name: users::get(&app.store, order.user_id()).await?.full_name,
         title: own.map(|booking| booking.ride.title.clone()).unwrap_or_default(),
-        amount: order.cash_owed(org),
+        method,
+        amount: order.owed_at_counter(org, method),
         currency: order.first().currency.clone(),
         reference: order.reference.unwrap_or_default(),
     })
@@ -67,11 +77,13 @@ async fn owed(app: &App, org: &str, id: &str) -> Result<OwedCash> {
 #[serde(deny_unknown_fields)]
 struct PayoutRequest {
     order_id: String,
-    /// In minor units. Must be all the cash that the order is owed.
+    /// `cash`, which is the default, or `terminal`.
+    method: Option<PaymentMethod>,
+    /// In minor units. Must be all that the order is owed by that method.
     amount: i64,
 }
 
-/// Record that an order's cash refund was handed back
+/// Record that an order's refund was handed back in cash or on the terminal
 #[utoipa::path(post, path = "/api/v1/operator/counter/payouts",
     security(("token" = ["staff:check_in"])), responses((status = 200, body = Data<Empty>)))]
 async fn pay_out_cash(
@@ -79,6 +91,7 @@ async fn pay_out_cash(
     staff: Staff<can::CheckIn>,
     Json(body): Json<PayoutRequest>,
 ) -> Result<Data<Empty>> {
-    direct::pay_out(&app, &staff, body.order_id.parse()?, body.amount).await?;
+    let method = body.method.unwrap_or(PaymentMethod::Cash);
+    direct::pay_out(&app, &staff, body.order_id.parse()?, method, body.amount).await?;
     Ok(Empty {}.into())
 }

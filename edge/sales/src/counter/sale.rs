@@ -38,7 +38,7 @@ pub(super) fn routes() -> Routes {
 #[serde(deny_unknown_fields)]
 struct CounterSaleRequest {
     places: ReserveRequest,
-    /// `cash`, or `complimentary`, which also needs the permission `pricing`.
+    /// `cash`, `terminal`, or `complimentary`, which also needs the permission `pricing`.
     method: PaymentMethod,
     /// Sells from this channel's places instead of those on general sale.
     channel: Option<String>,
@@ -59,11 +59,11 @@ struct CounterSaleRequest {
 #[derive(Serialize, ToSchema)]
 struct CounterSale {
     booking: BookingView,
-    /// A path that needs no sign-in. Null if the booking has ended, and its cash is owed back.
+    /// A path that needs no sign-in. Null if the booking has ended, and its money is owed back.
     pdf_url: Option<String>,
 }
 
-/// Sell tickets for cash or give them away, until the ride or show is over
+/// Sell tickets for cash or by card, or give them away, until the ride or show is over
 #[utoipa::path(post, path = "/api/v1/operator/counter/sales",
     security(("token" = ["staff:check_in"])), responses((status = 201, body = Data<CounterSale>)))]
 async fn sell_at_counter(
@@ -73,9 +73,9 @@ async fn sell_at_counter(
     Json(body): Json<CounterSaleRequest>,
 ) -> Result<Response> {
     match body.method {
-        PaymentMethod::Cash => {}
+        PaymentMethod::Cash | PaymentMethod::Terminal => {}
         PaymentMethod::Complimentary => staff.require(Permission::Pricing)?,
-        _ => return Err(Error::invalid("method", "must be cash or complimentary")),
+        _ => return Err(Error::invalid("method", "must be cash, terminal or complimentary")),
     }
     staff.org.ensure_active()?;
     let id = HoldId::from(key.command_id(&staff.user.id).unwrap_or_else(new_command_id));

@@ -23,7 +23,10 @@ const SELECT: &str = "SELECT day, staff_id, '' AS staff_name, currency,
         CAST(SUM(CASE kind WHEN 'complimentary' THEN tickets ELSE 0 END) AS BIGINT)
             AS complimentary,
         CAST(SUM(CASE kind WHEN 'sale' THEN amount ELSE 0 END) AS BIGINT) AS taken,
-        CAST(SUM(CASE kind WHEN 'payout' THEN amount ELSE 0 END) AS BIGINT) AS paid_back
+        CAST(SUM(CASE kind WHEN 'payout' THEN amount ELSE 0 END) AS BIGINT) AS paid_back,
+        CAST(SUM(CASE kind WHEN 'terminal_sale' THEN tickets END) AS BIGINT) AS terminal_tickets,
+        CAST(SUM(CASE kind WHEN 'terminal_sale' THEN amount END) AS BIGINT) AS terminal_taken,
+        CAST(SUM(CASE kind WHEN 'terminal_payout' THEN amount END) AS BIGINT) AS terminal_paid_back
     FROM counter_entries
     WHERE tenant_id = $1 AND day >= $2 AND day <= $3 AND staff_id = COALESCE($4, staff_id)
     GROUP BY day, staff_id, currency ORDER BY day DESC, staff_id, currency";
@@ -72,11 +75,19 @@ struct CounterTotal {
     tickets: i64,
     /// Tickets given away.
     complimentary: i64,
-    /// In minor units, as is `paid_back`.
+    /// Cash, in minor units, as is `paid_back`.
     taken: i64,
     paid_back: i64,
+    /// The same figures for the card terminal. Each is absent without such an entry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    terminal_tickets: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    terminal_taken: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    terminal_paid_back: Option<i64>,
 }
-row!(CounterTotal: day, staff_id, staff_name, currency, tickets, complimentary, taken, paid_back);
+row!(CounterTotal: day, staff_id, staff_name, currency, tickets, complimentary, taken, paid_back,
+    terminal_tickets, terminal_taken, terminal_paid_back);
 
 /// Total the counter by day and staff member. Other members' totals need the permission `reports`
 #[utoipa::path(get, path = "/api/v1/operator/counter/totals", params(Days),

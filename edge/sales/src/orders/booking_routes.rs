@@ -58,8 +58,9 @@ async fn list(
 ) -> Result<Page<BookingView>> {
     deadlines::refresh_user(app, &user.id).await?;
     let source = "bookings WHERE user_id = $1
-        AND ($2 IS NULL OR status IN ('reserved', 'paying') AND expires_at > $2)";
-    let bind = |statement: Statement| statement.bind(&user.id).bind(&pending_at);
+        AND ($2 IS NULL OR status IN ('reserved', 'paying') AND expires_at > $2)
+        AND ($3 IS NULL OR COALESCE(journey_id, id) = $3)";
+    let bind = |statement: Statement| statement.bind(&user.id).bind(&pending_at).bind(&user.order);
     let page: Page<Booking> =
         paging.select(&app.store, source, "created_at DESC, id", bind).await?;
     let mut views = Vec::new();

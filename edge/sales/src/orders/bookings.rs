@@ -65,6 +65,8 @@ pub struct Booking {
     pub fare_class: Option<String>,
     /// Set if the booking is one date of a season ticket.
     pub season_title: Option<String>,
+    /// Whether the buyer has stated the need for a wheelchair place.
+    pub wheelchair: bool,
     pub amount: i64,
     pub currency: String,
     /// `Expired` is stored only when the seats are lost for good. See [`Self::visible_status`].
@@ -84,7 +86,7 @@ pub struct Booking {
 row!(Booking: id, hold_id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone,
     quantity, from_stop, to_stop, ride, fares, fare_class, amount, currency, status, payment_id,
     refund_status, end_reason, expires_at, created_at, traceparent, refund_policy, exchange,
-    seat_changes, season_title);
+    seat_changes, season_title, wheelchair);
 
 impl Booking {
     pub fn order_id(&self) -> OrderId {
@@ -208,7 +210,7 @@ pub async fn exists(store: &Store, id: HoldId) -> Result<bool> {
 
 const INSERTED_COLUMNS: &str = "id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, \
     seats, zone, quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at, \
-    hold_id, traceparent, ride, fare_class, seat_changes, refund_policy, season_title";
+    hold_id, traceparent, ride, fare_class, seat_changes, refund_policy, season_title, wheelchair";
 static INSERT: LazyLock<BulkInsert> =
     LazyLock::new(|| BulkInsert::new("bookings", INSERTED_COLUMNS, "ON CONFLICT DO NOTHING"));
 static INSERT_RETURNING: LazyLock<BulkInsert> = LazyLock::new(|| {
@@ -256,6 +258,7 @@ fn bind(insert: Statement, row: &&Booking) -> Statement {
         .bind(&row.seat_changes)
         .bind(&row.refund_policy)
         .bind(&row.season_title)
+        .bind(&row.wheelchair)
 }
 
 pub(super) async fn update(tx: &mut Transaction, booking: &Booking) -> Result<()> {

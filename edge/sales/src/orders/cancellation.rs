@@ -11,8 +11,8 @@ use serde_json::json;
 use super::bookings::{self, BookingStatus};
 use super::change::CANCELLED;
 use super::locked::{self, Locked};
-use super::returns::Conditions;
-use super::{Order, places, sync};
+use super::terms::Conditions;
+use super::{Order, kept_seats, places, sync};
 use crate::app::App;
 
 /// Ends a booking in any status and refunds it, once however often this is called. The rest of a
@@ -36,6 +36,9 @@ pub async fn cancel_as(
 ) -> Result<()> {
     for booking in order.affected(only) {
         sync::try_now(app, booking).await?;
+        if booking.status == BookingStatus::Confirmed && user.role != Role::Admin {
+            kept_seats::check(app, booking, &booking.seats).await?;
+        }
     }
     let mut locked = Locked::begin(app, order.id()).await?;
     if locked.change.order.status() == BookingStatus::Confirming {
@@ -48,7 +51,7 @@ pub async fn cancel_as(
         if booking.status == BookingStatus::Confirmed {
             let conditions = Conditions::new(&app.config, booking, user.role == Role::Admin);
             let tickets = locked.change.order.live_tickets(booking);
-            locked.change.return_tickets(booking, &tickets, conditions)?;
+            locked.change.return_tickets(booking, &tickets, conditions, only.is_some())?;
         }
         if user.id != booking.user_id {
             let (actor, id) = (Actor::user(&booking.tenant_id, &user.id), booking.id.to_string());

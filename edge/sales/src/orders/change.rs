@@ -10,6 +10,7 @@ use super::bookings::BookingStatus::{
 };
 use super::events::{EventKind, OrderEvent};
 use super::exchange::STALE;
+use super::ledger::Kind;
 use super::notices::Notice;
 use super::repayment::Retained;
 use super::tickets::{self, TicketState};
@@ -42,7 +43,9 @@ pub(super) enum Effect {
     Refund(PaymentId),
     Announce(HoldId, Notice),
     MeterSale,
-    WithdrawReviews,
+    WithdrawReviews(Purchase),
+    /// Ends the unpaid exchanges whose deadline has passed by then.
+    EndExchanges(Time),
 }
 
 impl Change {
@@ -58,24 +61,27 @@ impl Change {
         provider: ProviderName,
         expires_at: Time,
     ) {
+        self.end_stale_exchanges();
         if !self.order.lead(purchase).is_unpaid() {
             return;
         }
         for booking in self.order.bookings_of_mut(purchase) {
             booking.expires_at = booking.expires_at.max(expires_at);
         }
+        self.watch_deadline(purchase);
         let id = self.order.id().payment(attempt);
         if self.order.payment_mut(id).is_some() {
             return;
         }
         self.order.payments.push(Payment {
             id,
-            tenant_id: self.order.first().tenant_id.clone(),
+            tenant_id: self.order.lead(purchase).tenant_id.clone(),
             booking_id: self.order.id(),
             attempt,
             status: PaymentStatus::Pending,
             amount: self.order.amount_due(purchase),
             refund_due: 0,
+            goodwill_due: 0,
             refunded_amount: 0,
             other_returns: 0,
             paid_manually: 0,
@@ -91,6 +97,7 @@ impl Change {
             provider,
             transaction_id: None,
             client_secret: None,
+            redirect_url: None,
             failed_reason: None,
             created_at: self.now,
         });
@@ -119,6 +126,7 @@ impl Change {
         };
         (payment.status, payment.failed_reason) = (PaymentStatus::Processing, None);
         let (amount, purchase) = (payment.amount, self.order.purchase_of(id));
+        self.end_stale_exchanges();
         let objection = objection.or(match self.order.lead(purchase).status {
             Reserved | Paying => None,
             Confirming | Review | Confirmed => Some("the booking was paid twice"),
@@ -131,6 +139,8 @@ impl Change {
                 Purchase::Exchange(_) => Booking { amount, ..booking },
             };
             self.log(EventKind::Paid, &priced);
+            let account = if objection.is_some() { Kind::Owed } else { Kind::Prepaid };
+            self.post(id, Kind::Provider.of(priced.id), account.of(priced.id), priced.amount);
             if let Some(reason) = objection {
                 self.make_due(self.new_refund(id, &priced, reason));
             }
@@ -170,15 +180,15 @@ impl Change {
     }
 
     /// Confirms again after the last review, because the seats may have been cancelled meanwhile.
-    pub fn approve(&mut self) {
-        if self.order.status() == Review {
-            self.advance(Purchase::Original, None, Confirming);
+    pub fn approve(&mut self, purchase: Purchase) {
+        if self.order.lead(purchase).status == Review {
+            self.advance(purchase, None, Confirming);
             self.effects.push(Effect::ConfirmSeats);
         }
     }
 
-    pub fn deny(&mut self) {
-        self.cancel(None, DENIED);
+    pub fn deny(&mut self, purchase: Purchase) {
+        self.cancel(purchase.booking(), DENIED);
     }
 
     /// Cancels the order, or `only` one of its bookings.
@@ -205,8 +215,14 @@ impl Change {
         if let Some(payment) = payment.filter(|it| it.status == PaymentStatus::Processing) {
             payment.status = PaymentStatus::Success;
         }
-        for booking in self.order.bookings.iter().filter(|it| it.purchase() == purchase) {
-            self.order.tickets.extend(tickets::issue(booking));
+        for booking in Vec::from_iter(self.order.bookings_of(purchase).into_iter().cloned()) {
+            let mut tickets = tickets::issue(&booking);
+            booking.add_exchange_terms(&mut tickets);
+            let mut funds = self.order.funds(&[Kind::Prepaid.of(booking.id)]);
+            for ticket in &tickets {
+                self.spend(&mut funds, ticket.id.into(), ticket.price);
+            }
+            self.order.tickets.extend(tickets);
             self.effects.push(Effect::Announce(booking.id, Notice::Confirmed));
             self.effects.push(Effect::RenderTickets(booking.id));
         }
@@ -217,9 +233,6 @@ impl Change {
 
     /// Frees the seats of the [affected](Order::affected) bookings and refunds what they cost.
     fn end(&mut self, only: Option<HoldId>, status: BookingStatus, reason: &str) {
-        if matches!(self.order.status(), Confirming | Review) {
-            self.effects.push(Effect::WithdrawReviews);
-        }
         for booking in Vec::from_iter(self.order.affected(only).into_iter().cloned()) {
             self.end_booking(booking, status, Retained::default(), reason);
         }
@@ -241,11 +254,12 @@ impl Change {
             // The hoarding budget counts the time for which the seats were held.
             booking.expires_at = booking.expires_at.min(self.now);
         } else if booking.payment_id.is_some() {
-            refund = self.repay(&booking, retained, reason);
+            refund = self.repay(&booking, &self.order.live_tickets(&booking), retained, reason);
             booking.refund_status = Some(self.order.refund_status(&booking));
         }
         match booking.status {
             Paying => self.cancel_intents(),
+            Confirming | Review => self.effects.push(Effect::WithdrawReviews(booking.purchase())),
             Confirmed => self.effects.push(Effect::RenderTickets(booking.id)),
             _ => {}
         }
@@ -254,7 +268,8 @@ impl Change {
         }
         self.effects.push(Effect::ReleaseSeats(booking.id));
         self.replace(Booking { status, end_reason: Some(reason.to_owned()), ..booking });
-        if self.order.representative().has_ended() {
+        if self.order.bookings.iter().all(Booking::has_ended) {
+            self.order.status = self.order.first().status;
             // No statement of a provider will close a payment of nothing.
             let free = self.order.payments.iter_mut().filter(|payment| payment.amount == 0);
             free.for_each(|payment| payment.status = PaymentStatus::Refunded);
@@ -277,6 +292,9 @@ impl Change {
         for booking in self.order.bookings_of_mut(purchase) {
             self.events.extend(event.map(|kind| OrderEvent::new(kind, booking, self.now)));
             booking.status = status;
+        }
+        if purchase == Purchase::Original {
+            self.order.status = status;
         }
     }
 

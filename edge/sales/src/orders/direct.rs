@@ -1,6 +1,6 @@
-//! Payments without a provider: cash, complimentary tickets and free tickets.
+//! Payments without a provider: cash, a card terminal, complimentary tickets and free tickets.
 //!
-//! They are captured when they are recorded. A cash refund stays due until staff pay it out.
+//! They are captured when they are recorded. A refund stays due until staff pay it out.
 
 use base::config::ProviderName;
 use base::error::{Code, Error, Result};
@@ -15,6 +15,7 @@ use serde_json::json;
 
 use super::bookings;
 use super::change::{Change, Effect};
+use super::ledger::Kind;
 use super::locked::Locked;
 use super::{Order, Purchase};
 use crate::app::App;
@@ -22,27 +23,28 @@ use crate::ids::OrderId;
 use crate::payments::records::{Payment, PaymentMethod};
 
 impl Order {
-    /// Whether staff sold it, so that there is no payment to check for fraud.
-    pub fn is_counter_sale(&self) -> bool {
-        let method = self.payments.first().map(|payment| payment.method);
-        matches!(method, Some(PaymentMethod::Cash | PaymentMethod::Complimentary))
+    /// Whether risk rules see it: an order that staff did not sell, or an exchange paid online.
+    pub fn is_screened(&self, purchase: Purchase) -> bool {
+        let payment = self.lead(purchase).payment_id.and_then(|id| self.payment(id));
+        payment.is_some_and(|it| matches!(it.method, PaymentMethod::Online | PaymentMethod::Free))
     }
 
-    /// What the organisation's staff have yet to hand back.
-    pub(crate) fn cash_owed(&self, org: &str) -> i64 {
-        self.cash_payments(org).map(|payment| payment.expected().owed()).sum()
+    /// The payments of which the organisation's staff have yet to hand back an amount.
+    pub(crate) fn counter_debts(&self, org: &str) -> impl Iterator<Item = (&Payment, i64)> {
+        let own =
+            self.payments.iter().filter(move |it| it.method.is_at_counter() && it.tenant_id == org);
+        let debts = own.map(|it| (it, self.total(it.id, None, |kind| kind == Kind::Owed)));
+        debts.filter(|&(_, owed)| owed > 0)
     }
 
-    fn cash_payments(&self, org: &str) -> impl Iterator<Item = &Payment> {
-        self.payments
-            .iter()
-            .filter(move |it| it.method == PaymentMethod::Cash && it.tenant_id == org)
+    pub(crate) fn owed_at_counter(&self, org: &str, method: PaymentMethod) -> i64 {
+        self.counter_debts(org).filter(|it| it.0.method == method).map(|(_, owed)| owed).sum()
     }
 }
 
 impl Change {
     /// `None` if the purchase is paid already or has ended.
-    fn pay_directly(
+    pub(super) fn pay_directly(
         &mut self,
         purchase: Purchase,
         method: PaymentMethod,
@@ -52,20 +54,18 @@ impl Change {
         // Clients expect a provider.
         self.start_payment(purchase, attempt, provider.unwrap_or(ProviderName::Sandbox), Time(0));
         let id = self.order.id().payment(attempt);
-        let seller = self.order.lead(purchase).tenant_id.clone();
         let payment = self.order.payment_mut(id)?;
-        // In a journey, the organisation that takes the cash also owes it back.
-        payment.tenant_id = seller;
         (payment.method, payment.captured_amount) = (method, Some(payment.amount));
         self.effects.retain(|effect| !matches!(effect, Effect::SyncPayment(it, _) if *it == id));
         self.payment_captured(id, None);
         self.order.payment(id).cloned()
     }
 
-    fn pay_out_cash(&mut self, org: &str) {
-        for before in Vec::from_iter(self.order.cash_payments(org).cloned()) {
+    pub(super) fn pay_out(&mut self, org: &str, method: PaymentMethod) {
+        let debts = self.order.counter_debts(org).filter(|it| it.0.method == method);
+        for (before, owed) in Vec::from_iter(debts.map(|(payment, owed)| (payment.clone(), owed))) {
             if let Some(payment) = self.order.payment_mut(before.id) {
-                payment.paid_manually += before.expected().owed();
+                payment.paid_manually += owed;
             }
             self.settle(&before);
         }
@@ -102,33 +102,52 @@ pub(crate) async fn pay_at_counter(
         return Ok(None);
     };
     let order = &locked.change.order;
-    let kind = if method == PaymentMethod::Cash { "sale" } else { "complimentary" };
+    let kind = match method {
+        PaymentMethod::Cash => "sale",
+        PaymentMethod::Terminal => "terminal_sale",
+        _ => "complimentary",
+    };
     // An exchange sells no further ticket.
     let tickets = if matches!(purchase, Purchase::Original) { order.first().quantity } else { 0 };
-    Entry { kind, order, tickets, amount: payment.amount }.record(&mut locked.tx, staff).await?;
+    Entry { kind, order, tickets, amount: order.held(payment.id) }
+        .record(&mut locked.tx, staff)
+        .await?;
     Ok(Some(payment))
 }
 
-/// Records that the staff member has handed back `amount`, which must be all the cash that is owed.
+/// Records that the staff member has handed back `amount`, which must be all that is owed by
+/// that method.
 #[base::boxed]
-pub(crate) async fn pay_out(app: &App, staff: &Member, id: OrderId, amount: i64) -> Result<()> {
+pub(crate) async fn pay_out(
+    app: &App,
+    staff: &Member,
+    id: OrderId,
+    method: PaymentMethod,
+    amount: i64,
+) -> Result<()> {
     let mut locked = Locked::begin(app, id).await?;
     let order = &locked.change.order;
     if order.bookings.iter().all(|booking| booking.tenant_id != staff.org.id) {
         return Err(Error::not_found("order"));
     }
-    let (owed, currency) = (order.cash_owed(&staff.org.id), &order.first().currency);
+    let (owed, currency) = (order.owed_at_counter(&staff.org.id, method), &order.first().currency);
+    let (kind, what) = match method {
+        PaymentMethod::Cash => ("payout", "no cash"),
+        PaymentMethod::Terminal => ("terminal_payout", "no card refund"),
+        _ => return Err(Error::invalid("method", "must be cash or terminal")),
+    };
     if owed == 0 {
-        return Err(Code::CONFLICT.error("no cash is owed; it may have been paid back already"));
+        let message = format!("{what} is owed; it may have been paid back already");
+        return Err(Code::CONFLICT.error(message));
     }
     if owed != amount {
         let message = format!("the amount to pay back is {}", money::format(owed, currency)?);
         return Err(Code::CONFLICT.error(message).detail("amount", owed));
     }
-    Entry { kind: "payout", order, tickets: 0, amount }.record(&mut locked.tx, staff).await?;
-    let details = json!({"amount": amount, "currency": currency});
+    Entry { kind, order, tickets: 0, amount }.record(&mut locked.tx, staff).await?;
+    let details = json!({"amount": amount, "currency": currency, "method": method});
     audit::record(&mut locked.tx, staff.actor(), "order.pay_out", &id.to_string(), details).await?;
-    locked.change.pay_out_cash(&staff.org.id);
+    locked.change.pay_out(&staff.org.id, method);
     locked.commit().await?;
     crash::point("payout_recorded");
     Ok(())

@@ -41,6 +41,12 @@ pub enum EventKind {
     OtherReturn,
     /// An exchange has moved money between two bookings. The old one's amount is negative.
     Exchanged,
+    /// Giving up a date of a season ticket has made another dearer. The first's amount is negative.
+    Repriced,
+    /// These three let reports tell exchanges from other reservations, sales and cancellations.
+    ExchangeStarted,
+    ExchangedIn,
+    ExchangedOut,
 }
 text_enum!(EventKind);
 

@@ -14,12 +14,14 @@ use serde::{Deserialize, Serialize};
 use super::bookings::{Booking, BookingStatus};
 use super::change::{Change, Effect};
 use super::events::EventKind;
+use super::ledger::Kind;
 use super::notices::Notice;
 use super::refunds::RefundKind;
 use super::repayment::Retained;
-use super::returns::Conditions;
-use super::tickets::{self, Ticket, TicketState};
+use super::terms::{self, Conditions};
+use super::tickets::{self, TICKET_USED, Ticket, TicketState};
 use super::{Order, Purchase};
+use crate::catalog::refund_policy::RefundPolicy;
 use crate::ids::TicketId;
 
 /// Including those that were never completed. This bounds the work of reading an order.
@@ -27,6 +29,7 @@ const MAX_EXCHANGES: usize = 50;
 const EXCHANGED: &str = "the tickets were exchanged";
 pub(super) const STALE: &str = "the tickets to be exchanged were used or are no longer valid";
 const SUPERSEDED: &str = "another exchange was started for these tickets";
+const OVERDUE: &str = "the deadline for this exchange has passed";
 
 /// Amounts are in minor units.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
@@ -49,6 +52,18 @@ pub struct Exchange {
     /// The order's payment attempts for `amount_due`.
     pub(super) attempts: Vec<u32>,
     pub(super) completed: bool,
+    /// The part of the old price that goes to the other dates of a season ticket.
+    #[serde(default)]
+    pub(super) season_surcharge: i64,
+    /// What a return of the old tickets would have cost beyond `fee`.
+    #[serde(default)]
+    return_fee: i64,
+    /// The new show's policy, if it is not that of the old tickets. It applies to `amount_due`.
+    #[serde(default)]
+    pub(super) added_policy: Option<RefundPolicy>,
+    /// Whether staff have lifted the deadline.
+    #[serde(default)]
+    is_overridden: bool,
 }
 stored_as!(Exchange, String, to_json, from_json);
 
@@ -62,6 +77,14 @@ impl Booking {
     /// Whether this is an exchange that is under way or has failed.
     pub fn is_open_exchange(&self) -> bool {
         self.exchange.as_ref().is_some_and(|exchange| !exchange.completed)
+    }
+
+    /// Gives an exchange's new tickets the return fees of the old ones and of the money added.
+    pub(super) fn add_exchange_terms(&self, tickets: &mut [Ticket]) {
+        let Some(exchange) = &self.exchange else { return };
+        let fee = |policy| terms::fee_of(policy, exchange.amount_due, self.quantity.into());
+        let total = exchange.return_fee + exchange.added_policy.map_or(0, fee);
+        terms::add_fees(tickets, self.refund_policy.unwrap_or_default(), total);
     }
 
     /// Whether it ended because its last tickets were replaced.
@@ -89,10 +112,29 @@ impl Order {
             let message = format!("an order can have at most {MAX_EXCHANGES} exchanges");
             return Err(Code::CONFLICT.error(message));
         }
-        if self.exchanges_of(tickets).iter().any(|it| it.status == BookingStatus::Confirming) {
+        if self.exchanges_of(tickets).iter().any(|exchange| !exchange.is_unpaid()) {
             return Err(Code::CONFLICT.error("another exchange of this ticket is being confirmed"));
         }
         Ok(())
+    }
+
+    /// Checks, before staff take any money, that the old tickets can still be replaced.
+    pub(crate) fn check_completion(&self, new: &Booking, now: Time) -> Result<()> {
+        let Some(exchange) = &new.exchange else { return Ok(()) };
+        if self.exchange_deadline(new).is_some_and(|deadline| deadline <= now) {
+            return Err(Code::FORBIDDEN.error(OVERDUE));
+        }
+        match self.tickets_to_exchange(exchange) {
+            Some(_) => Ok(()),
+            None => Err(TICKET_USED.error("a ticket cannot be exchanged after check-in")),
+        }
+    }
+
+    /// The time until which an exchange can be paid or accepted.
+    pub fn exchange_deadline(&self, new: &Booking) -> Option<Time> {
+        let exchange = new.exchange.as_ref().filter(|exchange| !exchange.is_overridden)?;
+        let old = self.booking(exchange.from).ok()?;
+        Some(old.refund_policy.unwrap_or_default().deadline(old.ride.starts_at?))
     }
 
     pub(crate) fn was_replaced(&self, ticket: TicketId) -> bool {
@@ -132,12 +174,17 @@ impl Change {
         fingerprint: String,
     ) -> Result<()> {
         self.order.check_exchange(tickets, conditions, self.now)?;
-        for earlier in self.order.exchanges_of(tickets) {
-            self.cancel(Some(earlier.id), SUPERSEDED);
-        }
+        self.supersede_exchanges(tickets, new.id);
         let fee = conditions.exchange_fee(tickets, new.amount);
-        let value = tickets::total(tickets) - fee;
+        let most = if conditions.is_overridden { 0 } else { tickets::total(tickets) - fee };
+        let surcharges = self.order.season_surcharges(tickets, most);
+        let season_surcharge = surcharges.iter().map(|(_, amount)| amount).sum();
+        let value = tickets::total(tickets) - fee - season_surcharge;
         let credit = value.min(new.amount);
+        let (policy, added) =
+            (old.refund_policy.unwrap_or_default(), new.refund_policy.unwrap_or_default());
+        let added_policy = (new.amount > credit && added != policy).then_some(added);
+        let return_fee = |it: &Ticket| terms::fee_of(policy, it.price, 1) + it.extra_fee;
         new.exchange = Some(Exchange {
             number: self.order.exchange_count(),
             fingerprint,
@@ -149,10 +196,36 @@ impl Change {
             refund: (value - credit).min(self.order.refundable(&old.tenant_id)),
             attempts: Vec::new(),
             completed: false,
+            season_surcharge,
+            return_fee: (tickets.iter().map(return_fee).sum::<i64>() - fee).max(0),
+            added_policy,
+            is_overridden: conditions.is_overridden,
         });
-        (new.journey_id, new.refund_policy) = (Some(self.order.id()), old.refund_policy);
+        let policy = added_policy.map_or(policy, |added| terms::stricter(policy, added));
+        new.refund_policy =
+            (policy != RefundPolicy::default()).then_some(policy).or(old.refund_policy);
+        new.journey_id = Some(self.order.id());
+        self.log(EventKind::ExchangeStarted, &new);
+        let purchase = new.purchase();
         self.order.bookings.push(new);
+        self.watch_deadline(purchase);
         Ok(())
+    }
+
+    /// Ends the unpaid exchanges of these tickets, other than `kept`, and returns them.
+    pub(crate) fn supersede_exchanges(&mut self, tickets: &[Ticket], kept: HoldId) -> Vec<HoldId> {
+        let earlier = self.order.exchanges_of(tickets).into_iter();
+        let ids =
+            Vec::from_iter(earlier.filter(|it| it.is_unpaid() && it.id != kept).map(|it| it.id));
+        ids.iter().for_each(|&id| self.cancel(Some(id), SUPERSEDED));
+        ids
+    }
+
+    /// Frees an unpaid exchange's places at its deadline, if their hold lasts longer.
+    pub(super) fn watch_deadline(&mut self, purchase: Purchase) {
+        let new = self.order.lead(purchase);
+        let deadline = self.order.exchange_deadline(new).filter(|&at| at < new.expires_at);
+        self.effects.extend(deadline.map(Effect::EndExchanges));
     }
 
     /// Lowers the new tickets' prices until the old tickets cover them.
@@ -179,6 +252,7 @@ impl Change {
     /// Goes on with an unpaid exchange if it needs no payment.
     pub(crate) fn accept_if_covered(&mut self, id: HoldId) {
         let purchase = Purchase::Exchange(id);
+        self.end_stale_exchanges();
         if self.order.ensure_payable(purchase).is_ok() && self.order.amount_due(purchase) == 0 {
             // An attempt from before a waiver does not pay for it.
             self.order.bookings_of_mut(purchase).into_iter().for_each(|it| it.payment_id = None);
@@ -194,24 +268,42 @@ impl Change {
         let Some((old, tickets)) = old.zip(self.order.tickets_to_exchange(exchange)) else {
             return false;
         };
-        let Exchange { fee, credit, amount_due, .. } = *exchange;
-        let retained = Retained { kind: RefundKind::Exchange, fee, credit };
+        let Exchange { fee, credit, amount_due, season_surcharge: surcharge, .. } = *exchange;
+        let mut retained = Retained { kind: RefundKind::Exchange, fee, credits: Vec::new() };
+        if !exchange.is_overridden {
+            // A change of the season's other dates has outdated the amounts.
+            let surcharges = self.order.season_surcharges(&tickets, tickets::total(&tickets) - fee);
+            if surcharges.iter().map(|(_, amount)| amount).sum::<i64>() != surcharge {
+                return false;
+            }
+            self.surcharge_season(&old, &tickets, &mut retained);
+        }
+        retained.credits.push((Kind::Prepaid.of(new.id), credit));
         let refund = self.give_up(&old, &tickets, retained, EXCHANGED);
         (exchange.refund, exchange.completed) = (refund, true);
         new.payment_id = new.payment_id.or(old.payment_id);
-        let notice = Notice::Exchanged { tickets, fee, paid: amount_due };
-        self.effects.extend([Effect::CopyHolders(new.id), Effect::Announce(old.id, notice)]);
-        self.log(EventKind::Exchanged, &Booking { quantity: new.quantity, amount: -credit, ..old });
+        let given = Booking { quantity: new.quantity, amount: tickets::total(&tickets), ..old };
+        self.log(EventKind::ExchangedOut, &given);
+        self.log(EventKind::ExchangedIn, &new);
+        let notice = Notice::Exchanged { tickets, fee, surcharge, paid: amount_due };
+        self.effects.extend([Effect::CopyHolders(new.id), Effect::Announce(given.id, notice)]);
+        self.log(EventKind::Exchanged, &Booking { amount: -credit, ..given });
         self.log(EventKind::Exchanged, &Booking { amount: credit, ..new.clone() });
         self.replace(new);
         true
     }
 
-    /// Ends the exchanges under way that have lost one of their old tickets.
+    /// Ends the exchanges under way that have lost an old ticket, or are unpaid at their deadline.
     pub(super) fn end_stale_exchanges(&mut self) {
         let void = Vec::from_iter(self.order.tickets.iter().filter(|it| it.is_void()).cloned());
         for booking in self.order.exchanges_of(&void) {
             self.end_booking(booking, BookingStatus::Cancelled, Retained::default(), STALE);
+        }
+        let is_overdue = |it: &&Booking| {
+            it.is_unpaid() && self.order.exchange_deadline(it).is_some_and(|at| at <= self.now)
+        };
+        for booking in Vec::from_iter(self.order.bookings.iter().filter(is_overdue).cloned()) {
+            self.end_booking(booking, BookingStatus::Cancelled, Retained::default(), OVERDUE);
         }
     }
 }

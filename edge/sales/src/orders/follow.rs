@@ -214,7 +214,7 @@ impl Change {
         let mut part = booking.clone();
         tickets::summarize(&mut part, lost);
         self.log(EventKind::Cancelled, &part);
-        self.repay(&part, Retained::default(), PLACES_CANCELLED);
+        self.repay(&part, lost, Retained::default(), PLACES_CANCELLED);
         self.effects.push(Effect::Announce(booking.id, Notice::voided(&part, PLACES_CANCELLED)));
     }
 }

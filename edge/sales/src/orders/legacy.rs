@@ -1,4 +1,5 @@
-//! Gives the bookings of schema 9 and before their rides, orders, tickets and refunds.
+//! Gives the bookings of schema 9 and before their rides, orders, tickets and refunds, and the
+//! orders of schema 29 and before their ledgers.
 
 use base::config::Config;
 use base::error::{Error, Result};
@@ -8,17 +9,17 @@ use client_sdk::ids::HoldId;
 use gateway::inventory::views::Stop;
 
 use super::bookings::{Booking, BookingStatus};
-use super::change::CANCELLED;
+use super::change::{CANCELLED, Change};
 use super::refunds::{Refund, RefundState};
 use super::ride::Ride;
 use super::tickets::{self, Scan, TicketState};
-use super::{Order, rows};
+use super::{Order, events, rows};
 use crate::catalog::shows::Show;
 use crate::ids::{OrderId, TicketId};
 use crate::payments::records::PaymentStatus;
 use crate::pricing::{Fare, Fares, Passenger};
 
-const BATCH_BOOKINGS: u32 = 500;
+const BATCH_ROWS: u32 = 500;
 
 struct OldBooking {
     id: HoldId,
@@ -44,24 +45,54 @@ pub async fn migrate(store: &Store, config: &Config) -> Result<()> {
     let select = "SELECT COALESCE(journey_id, id) FROM bookings WHERE ride IS NULL
         ORDER BY id LIMIT $1";
     let mut done = 0;
-    loop {
-        let orders: Vec<(String,)> = sql!(select, BATCH_BOOKINGS).all(&store.reader).await?;
-        if orders.is_empty() {
-            return Ok(());
-        }
+    while let Some((mut tx, orders)) = next_batch(store, select).await? {
         done += orders.len();
-        let mut tx = store.begin().await?;
-        if !store.is_sqlite {
-            // Several processes can start at once.
-            sql!("SET LOCAL lock_timeout = 0").execute(&mut *tx).await?;
-            sql!("LOCK TABLE check_ins IN EXCLUSIVE MODE").slow().execute(&mut *tx).await?;
-        }
-        for (id,) in orders {
-            Box::pin(migrate_order(&mut tx, config, id.parse()?)).await?;
+        for id in orders {
+            Box::pin(migrate_order(&mut tx, config, id)).await?;
         }
         tx.commit().await?;
         tracing::info!(bookings = done, "migrating bookings to orders and tickets");
     }
+    let (select, mut done) = ("SELECT id FROM orders WHERE version = 0 ORDER BY id LIMIT $1", 0);
+    while let Some((mut tx, orders)) = next_batch(store, select).await? {
+        done += orders.len();
+        for id in orders {
+            Box::pin(open_ledger(&mut tx, id)).await?;
+        }
+        tx.commit().await?;
+        tracing::info!(orders = done, "opening the ledgers of stored orders");
+    }
+    Ok(())
+}
+
+async fn next_batch(
+    store: &Store,
+    select: &'static str,
+) -> Result<Option<(Transaction, Vec<OrderId>)>> {
+    let found: Vec<(String,)> = sql!(select, BATCH_ROWS).all(&store.reader).await?;
+    if found.is_empty() {
+        return Ok(None);
+    }
+    let mut tx = store.begin().await?;
+    if !store.is_sqlite {
+        // Several processes can start at once.
+        sql!("SET LOCAL lock_timeout = 0").execute(&mut *tx).await?;
+        sql!("LOCK TABLE check_ins IN EXCLUSIVE MODE").slow().execute(&mut *tx).await?;
+    }
+    Ok(Some((tx, found.iter().map(|(id,)| id.parse()).collect::<Result<_>>()?)))
+}
+
+/// The change's effects are dropped, so that no money moves and no message is sent.
+async fn open_ledger(tx: &mut Transaction, id: OrderId) -> Result<()> {
+    let stored = rows::lock(tx, id).await?;
+    if stored.version > 0 {
+        return Ok(());
+    }
+    let mut change = Change::new(stored.clone(), Time::now());
+    change.open_ledger();
+    change.balance();
+    rows::save(tx, &stored, &change.order).await?;
+    events::append(tx, change.events).await
 }
 
 async fn migrate_order(tx: &mut Transaction, config: &Config, id: OrderId) -> Result<()> {
@@ -88,7 +119,8 @@ async fn migrate_order(tx: &mut Transaction, config: &Config, id: OrderId) -> Re
         add_tickets(tx, &mut order, &booking).await?;
         add_refunds(&mut order, &booking);
     }
-    rows::save(tx, &stored, &order).await
+    rows::save(tx, &stored, &order).await?;
+    sql!("UPDATE orders SET version = 0 WHERE id = $1", id).execute(&mut **tx).await.map(drop)
 }
 
 impl OldBooking {
@@ -111,6 +143,7 @@ fn even_fares(booking: &Booking) -> Fares {
         zone: zone.clone(),
         quantity,
         price,
+        single_price: None,
     };
     let fares = [(dearer, price + 1), (booking.quantity - dearer, price)].map(fare);
     Fares(fares.into_iter().filter(|fare| fare.quantity > 0).collect())

@@ -37,7 +37,8 @@ impl<'a> Locked<'a> {
         rows::take_reservation(&mut self.tx, id).await
     }
 
-    pub async fn commit(self) -> Result<()> {
+    pub async fn commit(mut self) -> Result<()> {
+        self.change.balance();
         let Self { app, mut tx, change: Change { order, effects, events, .. }, stored } = self;
         rows::save(&mut tx, &stored, &order).await?;
         for effect in effects {
@@ -87,7 +88,8 @@ async fn record(
                 .await;
         }
         Effect::MeterSale => return meter(tx, order).await,
-        Effect::WithdrawReviews => return app.hooks()?.withdrawn(tx, order.id()).await,
+        Effect::WithdrawReviews(it) => return app.hooks()?.withdrawn(tx, order.id_of(it)).await,
+        Effect::EndExchanges(at) => ConfirmBooking(order.id()).job(tenant).at(at),
     };
     job.enqueue(tx).await
 }

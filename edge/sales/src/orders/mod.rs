@@ -1,8 +1,8 @@
 //! Orders, from the payment to the ticket or the refund.
 //!
-//! `change.rs` and `follow.rs` decide, without I/O. `locked.rs` stores their result under the
-//! order's lock. Calls to the cluster and the provider happen outside transactions and are safe to
-//! repeat (`saga.rs`, `sync.rs`).
+//! `change.rs` and `follow.rs` decide, without I/O, and post each movement of money to `ledger`.
+//! `locked.rs` stores their result under the order's lock. Calls to the cluster and the provider
+//! happen outside transactions and are safe to repeat (`saga.rs`, `sync.rs`).
 
 mod booking_routes;
 pub mod bookings;
@@ -19,6 +19,8 @@ pub mod holders;
 mod holds;
 pub mod issues;
 pub mod jobs;
+pub(crate) mod kept_seats;
+pub mod ledger;
 pub mod legacy;
 pub mod locked;
 mod notices;
@@ -28,6 +30,8 @@ mod order_routes;
 mod payment_routes;
 mod payment_sync;
 pub(crate) mod places;
+#[cfg(test)]
+mod properties;
 mod purchase;
 pub mod reconcile;
 pub mod reference;
@@ -36,13 +40,14 @@ pub mod reminders;
 mod repayment;
 pub mod restore;
 pub mod retention;
-pub(crate) mod returns;
+mod returns;
 pub mod ride;
 mod rows;
 pub(crate) mod saga;
 mod settlement;
 pub mod split;
 pub mod sync;
+pub(crate) mod terms;
 pub mod tickets;
 pub mod unknown;
 mod views;
@@ -71,7 +76,7 @@ pub const SERVICE: Service = Service {
     tasks,
     personal: PERSONAL_DATA,
     erase_at_once: &[contacts::ERASE, holders::ERASE],
-    erasure_blockers: &[LIVE_BOOKINGS],
+    erasure_blockers: &[LIVE_BOOKINGS, OWED_REFUNDS],
     ..Service::NONE
 };
 
@@ -83,6 +88,14 @@ const LIVE_BOOKINGS: ErasureBlocker = ErasureBlocker {
         WHERE b.user_id = $1 AND (b.status IN ('confirming', 'review')
             OR b.status = 'confirmed' AND b.starts_at > $2
             OR b.status IN ('reserved', 'paying') AND b.expires_at > $2)",
+};
+
+/// The seller needs a name and an address to pay a refund that has failed.
+const OWED_REFUNDS: ErasureBlocker = ErasureBlocker {
+    name: "refunds",
+    message: "money is still owed to the account; try again once it has been refunded",
+    count: "SELECT COUNT(*) FROM orders o JOIN payments p ON p.booking_id = o.id
+        WHERE o.user_id = $1 AND o.created_at <= $2 AND p.refunded_amount < p.refund_due",
 };
 
 /// Bookings and payments are accounting records, so they outlast the erasure of their user.

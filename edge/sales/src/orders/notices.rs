@@ -16,10 +16,10 @@ pub(super) enum Notice {
     Changed { former: Box<Ride>, former_texts: Vec<String>, swapped: bool, changes_moved: bool },
     Cancelled { whole_trip: bool, explanation: Option<String> },
     Voided { seats: Vec<String>, quantity: u32, reason: &'static str },
-    Returned { tickets: Vec<Ticket>, fee: i64 },
-    Exchanged { tickets: Vec<Ticket>, fee: i64, paid: i64 },
+    Returned { tickets: Vec<Ticket>, fee: i64, surcharge: i64 },
+    Exchanged { tickets: Vec<Ticket>, fee: i64, surcharge: i64, paid: i64 },
     RefundDelayed { reason: String, disputed: bool },
-    Refunded { amount: i64, earlier: i64, reason: String, method: PaymentMethod },
+    Refunded { amount: i64, earlier: i64, reason: String, method: PaymentMethod, is_goodwill: bool },
 }
 
 impl Notice {
@@ -39,18 +39,23 @@ impl Notice {
         };
         let with_refund = |template| {
             let own = || refunds.iter().filter(|refund| refund.booking_id == booking.id);
-            let is_cash = |refund: &&Refund| {
-                order.payment(refund.payment_id).is_some_and(|it| it.method == PaymentMethod::Cash)
+            let through = |method| {
+                let has = |it: &&Refund| {
+                    order.payment(it.payment_id).is_some_and(|it| it.method == method)
+                };
+                own().filter(has).map(|it| it.amount).sum::<i64>()
             };
             message(template)
                 .value("refund", own().map(|it| it.amount).sum::<i64>())
-                .value("cash", own().filter(is_cash).map(|it| it.amount).sum::<i64>())
+                .value("cash", through(PaymentMethod::Cash))
+                .value("terminal", through(PaymentMethod::Terminal))
         };
-        let returned = |tickets: &[Ticket], fee: i64| {
+        let returned = |tickets: &[Ticket], fee: i64, surcharge: i64| {
             with_refund("tickets_returned")
                 .value("seats", ride.seat_labels.texts(&tickets::seats(tickets)))
                 .value("quantity", tickets.len())
                 .value("fee", fee)
+                .value("surcharge", surcharge)
         };
         let call = |new: &Call, old: &Call| {
             let Call { name, time, time_zone } = new;
@@ -81,18 +86,24 @@ impl Notice {
                 .value("seats", seats)
                 .value("quantity", quantity)
                 .value("reason", reason),
-            Self::Returned { tickets, fee } => returned(&tickets, fee).value("exchanged", false),
-            Self::Exchanged { tickets, fee, paid } => {
-                returned(&tickets, fee).value("exchanged", true).value("paid", paid)
+            Self::Returned { tickets, fee, surcharge } => {
+                returned(&tickets, fee, surcharge).value("exchanged", false)
+            }
+            Self::Exchanged { tickets, fee, surcharge, paid } => {
+                returned(&tickets, fee, surcharge).value("exchanged", true).value("paid", paid)
             }
             Self::RefundDelayed { reason, disputed } => {
                 message("refund_delayed").value("reason", reason).value("disputed", disputed)
             }
-            Self::Refunded { amount, earlier, reason, method } => message("payment_refunded")
-                .value("refund", amount)
-                .value("cash", if method == PaymentMethod::Cash { amount } else { 0 })
-                .value("earlier", earlier)
-                .value("reason", reason),
+            Self::Refunded { amount, earlier, reason, method, is_goodwill } => {
+                message("payment_refunded")
+                    .value("refund", amount)
+                    .value("cash", if method == PaymentMethod::Cash { amount } else { 0 })
+                    .value("terminal", if method == PaymentMethod::Terminal { amount } else { 0 })
+                    .value("goodwill", is_goodwill)
+                    .value("earlier", earlier)
+                    .value("reason", reason)
+            }
         }
     }
 }
@@ -103,7 +114,9 @@ fn has_other_bookings(order: &Order, booking: &Booking) -> bool {
 }
 
 fn is_fully_refundable(order: &Order, booking: &Booking) -> bool {
+    let tickets = order.live_tickets(booking);
     booking.refund_policy.unwrap_or_default().refunds_in_full()
         && !booking.ride.has_started(Time::now())
-        && order.tickets_of(booking.id).all(|ticket| ticket.state != TicketState::Used)
+        && tickets.iter().all(|ticket| ticket.state != TicketState::Used && ticket.extra_fee == 0)
+        && order.season_surcharges(&tickets, i64::MAX).is_empty()
 }

@@ -5,14 +5,21 @@ use client_sdk::ids::HoldId;
 
 use super::bookings::{Booking, BookingStatus};
 use super::issues::PaymentIssue;
+use super::ledger::{Entry, Kind, Ledger};
 use super::refunds::Refund;
 use super::tickets::{MAX_CODES, Ticket};
 use crate::ids::{OrderId, PaymentId, TicketId};
 use crate::payments::records::Payment;
 
-/// Until it is confirmed, all of its bookings have the same status and deadline.
+/// Until it is confirmed, all of its bookings have its status and one deadline.
 #[derive(Clone, PartialEq)]
 pub struct Order {
+    id: OrderId,
+    /// Stays `Confirmed` until the last booking has ended.
+    pub(super) status: BookingStatus,
+    /// Counts the stored changes from 1. It is 0 until the ledger of an earlier release's order is
+    /// opened.
+    pub(super) version: i64,
     /// `None` while the order is only a reservation.
     pub reference: Option<String>,
     /// At least one, in travel order. Exchanges follow, oldest first.
@@ -22,13 +29,26 @@ pub struct Order {
     /// Oldest first, as are the refunds.
     pub payments: Vec<Payment>,
     pub refunds: Vec<Refund>,
+    pub(crate) ledger: Ledger,
     pub(super) issues: Vec<PaymentIssue>,
 }
 
 impl Order {
     pub fn new(bookings: Vec<Booking>) -> Self {
-        let (tickets, payments, refunds, issues) = Default::default();
-        Self { reference: None, bookings, tickets, payments, refunds, issues }
+        let (id, status, version) = (bookings[0].order_id(), bookings[0].status, 1);
+        let (reference, tickets, payments, refunds, ledger, issues) = Default::default();
+        Self {
+            id,
+            status,
+            version,
+            reference,
+            bookings,
+            tickets,
+            payments,
+            refunds,
+            ledger,
+            issues,
+        }
     }
 
     pub fn first(&self) -> &Booking {
@@ -36,7 +56,7 @@ impl Order {
     }
 
     pub fn id(&self) -> OrderId {
-        self.first().order_id()
+        self.id
     }
 
     pub fn user_id(&self) -> &str {
@@ -49,11 +69,11 @@ impl Order {
         self.bookings.iter().filter(counts).map(|booking| booking.amount).sum()
     }
 
-    /// The status of the bookings that have not ended, if there are any.
     pub fn status(&self) -> BookingStatus {
-        self.representative().status
+        self.status
     }
 
+    /// A booking that has not ended, if there is any.
     pub fn representative(&self) -> &Booking {
         self.bookings.iter().find(|booking| !booking.has_ended()).unwrap_or(self.first())
     }
@@ -78,6 +98,12 @@ impl Order {
         } else if booking.is_unpaid() || booking.has_ended() {
             return booking;
         }
+        let is_surcharge = |it: &&Entry| {
+            matches!([it.source.kind, it.target.kind], [Kind::Ticket(_), Kind::Ticket(_)])
+        };
+        let surcharges = self.ledger.entries().iter().filter(is_surcharge);
+        let own = surcharges.filter(|entry| entry.target.booking == booking.id);
+        booking.amount -= own.map(|entry| entry.amount).sum::<i64>();
         for refund in self.refunds_for(booking.id) {
             booking.quantity += refund.quantity;
             booking.amount += refund.price();

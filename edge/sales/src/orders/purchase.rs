@@ -5,7 +5,7 @@ use client_sdk::ids::HoldId;
 
 use super::Order;
 use super::bookings::{Booking, BookingStatus};
-use crate::ids::PaymentId;
+use crate::ids::{OrderId, PaymentId};
 
 /// Until a purchase is confirmed, all of its bookings have the same status and deadline.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -27,13 +27,18 @@ impl Purchase {
 }
 
 impl Booking {
-    pub(crate) fn purchase(&self) -> Purchase {
+    pub fn purchase(&self) -> Purchase {
         if self.exchange.is_some() { Purchase::Exchange(self.id) } else { Purchase::Original }
     }
 }
 
 impl Order {
-    pub(super) fn bookings_of(&self, purchase: Purchase) -> Vec<&Booking> {
+    /// The id of the purchase's first booking, under which its risk checks are stored.
+    pub fn id_of(&self, purchase: Purchase) -> OrderId {
+        purchase.booking().map_or(self.id(), OrderId::of_first_booking)
+    }
+
+    pub fn bookings_of(&self, purchase: Purchase) -> Vec<&Booking> {
         self.bookings.iter().filter(|booking| booking.purchase() == purchase).collect()
     }
 
@@ -42,7 +47,7 @@ impl Order {
     }
 
     /// The booking whose status is the purchase's: one that has not ended, if there is any.
-    pub(crate) fn lead(&self, purchase: Purchase) -> &Booking {
+    pub fn lead(&self, purchase: Purchase) -> &Booking {
         let bookings = self.bookings_of(purchase).into_iter();
         bookings.min_by_key(|booking| booking.has_ended()).unwrap_or(self.first())
     }

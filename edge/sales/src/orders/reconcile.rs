@@ -14,10 +14,12 @@ use serde::Serialize;
 use super::bookings::BookingStatus;
 use super::change::{Change, Effect};
 use super::issues::{self, IssueKind};
+use super::locked::{self, Locked};
 use super::sync::{self, Synced};
-use super::{locked, saga, unknown};
+use super::{Order, saga, unknown};
 use crate::app::App;
 use crate::catalog::shows::TripState;
+use crate::ids::PaymentId;
 use crate::orders;
 use crate::payments::records::{Payment, PaymentStatus};
 use crate::payments::statement::{Activity, IntentState};
@@ -86,6 +88,7 @@ pub async fn extend(app: &App, mut report: Reconciliation) -> Result<Reconciliat
     let activity = unknown::recent(app).await?;
     against_returns(app, &activity, &mut report).await?;
     let states: HashMap<_, _> = activity.intents.iter().map(|it| (&it.id, &it.state)).collect();
+    let held = held_by_intent(&activity);
     let select = "SELECT * FROM payments WHERE (provider = $1 OR method <> 'online')
         AND (created_at, id) > ($2, $3) ORDER BY created_at, id LIMIT 500";
     let mut after = (since, String::new());
@@ -99,7 +102,14 @@ pub async fn extend(app: &App, mut report: Reconciliation) -> Result<Reconciliat
             report.checked += 1;
             let finding = against_provider(app, payment, listed).await;
             report.record(payment, payment.booking_id.booking(0), finding);
-            for booking in orders::get(&app.store, payment.booking_id).await?.bookings {
+            let order = orders::get(&app.store, payment.booking_id).await?;
+            let listed = payment.transaction_id.as_deref().and_then(|id| held.get(id).copied());
+            report.record(
+                payment,
+                order.first().id,
+                against_ledger(app, &order, payment.id, listed).await,
+            );
+            for booking in order.bookings {
                 if booking.payment_id.as_ref() == Some(&payment.id) {
                     report.record(payment, booking.id, against_cluster(app, booking.id).await);
                 }
@@ -176,6 +186,48 @@ async fn against_provider(
         _ => return Ok(Finding::Consistent),
     };
     saga::sync_payment(app, payment.id).await.map(|()| finding)
+}
+
+/// What the provider has captured, less its successful refunds and lost disputes.
+fn held_by_intent(listed: &Activity) -> HashMap<&str, i64> {
+    let captured = listed.intents.iter().filter(|intent| intent.is_captured());
+    let mut held = HashMap::from_iter(captured.map(|intent| (intent.id.as_str(), intent.amount)));
+    let refunds = listed.refunds.iter().filter(|(_, refund)| refund.has_succeeded());
+    let lost = listed.disputes.iter().map(|(intent, dispute)| (intent, dispute.lost_amount()));
+    for (intent, amount) in refunds.map(|(intent, refund)| (intent, refund.amount)).chain(lost) {
+        held.entry(intent.as_str()).and_modify(|held| *held -= amount);
+    }
+    held
+}
+
+/// Compares the ledger with the `listed` amount that the provider holds, and with the tickets.
+async fn against_ledger(
+    app: &App,
+    order: &Order,
+    id: PaymentId,
+    listed: Option<i64>,
+) -> Result<Finding> {
+    // A payment of another amount than its price is refunded whole, and funds nothing.
+    let held = |order: &Order| {
+        let payment = order.payment(id).filter(|it| it.captured_amount == Some(it.amount))?;
+        Some(order.held(id) + payment.paid_manually)
+    };
+    if listed.zip(held(order)).is_none_or(|(listed, held)| listed == held) && order.is_funded() {
+        return Ok(Finding::Consistent);
+    }
+    // The listing and the order were read at different times, so both are read again under the lock.
+    saga::sync_payment(app, id).await?;
+    let order = Locked::begin(app, order.id()).await?.change.order;
+    let payment = order.payment(id).filter(|it| it.captured_amount == Some(it.amount));
+    Ok(match payment.map(Payment::settled) {
+        Some(read) if order.held(id) != read.captured - read.returned() => {
+            Finding::Unresolved("the ledger differs from what the provider holds")
+        }
+        _ if !order.is_funded() => {
+            Finding::Unresolved("the ledger differs from the tickets' prices")
+        }
+        _ => Finding::Consistent,
+    })
 }
 
 async fn against_cluster(app: &App, id: HoldId) -> Result<Finding> {

@@ -49,7 +49,7 @@ pub struct Refund {
     pub amount: i64,
     /// Kept under the refund policy.
     pub fee: i64,
-    /// Paid for the new tickets of an exchange.
+    /// Paid for the new tickets of an exchange, or for the other dates of a season ticket.
     pub credit: i64,
     /// Not sent, because with earlier goodwill the buyer would get back more than was paid.
     pub goodwill_offset: i64,
@@ -107,7 +107,7 @@ pub(super) async fn save(tx: &mut Transaction, refund: &Refund) -> Result<()> {
             $12, $13, $14, $15
         FROM bookings WHERE id = $3
         ON CONFLICT (id) DO UPDATE
-            SET state = $7, returned_earlier = $9, transaction_id = $10, delayed_since = $11";
+            SET amount = $5, state = $7, returned_earlier = $9, transaction_id = $10, delayed_since = $11";
     let Refund { id, payment_id, booking_id, quantity, amount, reason, state, created_at, .. } =
         refund;
     let row = sql!(upsert, id, payment_id, booking_id, quantity, amount, reason, state, created_at);

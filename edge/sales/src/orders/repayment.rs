@@ -1,4 +1,6 @@
-//! Decides how much goes back to the buyer, and from which of the order's payments. It is pure.
+//! Makes refunds due, from the payments that the ledger names. It is pure.
+
+use std::collections::BTreeMap;
 
 use base::error::{Error, Result};
 use base::money;
@@ -7,18 +9,21 @@ use client_sdk::ids::HoldId;
 use super::Order;
 use super::bookings::{Booking, BookingStatus};
 use super::change::{Change, Effect};
+use super::ledger::{Account, Kind};
 use super::refunds::{Refund, RefundKind, RefundState};
+use super::tickets::Ticket;
 use crate::ids::PaymentId;
 use crate::payments::records::PaymentStatus;
 
 const GOODWILL: &str = "the seller granted a refund";
 
 /// The parts of a price that do not go back. See the fields of [`Refund`].
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 pub(super) struct Retained {
     pub(super) kind: RefundKind,
     pub(super) fee: i64,
-    pub(super) credit: i64,
+    /// Pay for other places of the same seller.
+    pub(super) credits: Vec<(Account, i64)>,
 }
 
 impl Order {
@@ -31,43 +36,19 @@ impl Order {
     }
 
     /// What an organisation still has of the order's money. It cannot refund another's share.
-    pub(crate) fn refundable(&self, tenant: &str) -> i64 {
-        let sold = self.bookings.iter().filter(|it| it.status == BookingStatus::Confirmed);
-        let mut kept: i64 = sold.filter(|it| it.tenant_id == tenant).map(|it| it.amount).sum();
-        for refund in self.granted_refunds() {
-            if self.booking(refund.booking_id).is_ok_and(|booking| booking.tenant_id == tenant) {
-                kept += match refund.kind {
-                    RefundKind::Goodwill => -refund.amount,
-                    _ => refund.fee + refund.goodwill_offset,
-                };
-            }
-        }
-        kept.max(0)
+    pub(crate) fn refundable(&self, seller: &str) -> i64 {
+        self.payments.iter().map(|payment| self.refundable_from(payment.id, seller)).sum()
     }
 
-    fn granted_refunds(&self) -> impl Iterator<Item = &Refund> {
-        let withdrawn = (RefundKind::Goodwill, RefundState::Withheld);
-        self.refunds.iter().filter(move |refund| (refund.kind, refund.state) != withdrawn)
+    fn refundable_from(&self, payment: PaymentId, seller: &str) -> i64 {
+        self.total(payment, Some(seller), |it| it.is_share() || it == Kind::Reversed).max(0)
     }
 
-    /// Splits an amount over the booking's own payment and then the others, newest first.
-    fn shares(&self, booking: &Booking, own: PaymentId, amount: i64) -> Vec<(PaymentId, i64)> {
-        let related = self.bookings.iter().rev().filter(|it| it.tenant_id == booking.tenant_id);
-        let others = related.filter_map(|it| it.payment_id).filter(|id| self.is_funded_by(*id));
-        let (mut shares, mut left) = (Vec::<(PaymentId, i64)>::new(), amount);
-        for payment in [own].into_iter().chain(others).filter_map(|id| self.payment(id)) {
-            let earlier = self.granted_refunds().filter(|it| it.payment_id == payment.id);
-            let share = left.min(payment.amount - earlier.map(|it| it.amount).sum::<i64>());
-            if share > 0 && shares.iter().all(|(id, _)| *id != payment.id) {
-                shares.push((payment.id, share));
-                left -= share;
-            }
-        }
-        // Places that bring no money back are recorded too.
-        if left > 0 || shares.is_empty() {
-            shares.push((own, left));
-        }
-        shares
+    /// The booking's own payment, and then the others from the newest.
+    fn payments_for(&self, booking: &Booking) -> Vec<PaymentId> {
+        let mut ids = Vec::from_iter(self.payments.iter().rev().map(|payment| payment.id));
+        ids.sort_by_key(|&id| Some(id) != booking.payment_id);
+        ids
     }
 }
 
@@ -83,30 +64,77 @@ impl Change {
             let most = money::format(most, &booking.currency)?;
             return Err(Error::invalid("amount", format!("only {most} is left to refund")));
         }
-        let retained = Retained { kind: RefundKind::Goodwill, ..Retained::default() };
-        self.repay(&Booking { quantity: 0, amount, ..booking }, retained, GOODWILL);
+        let mut left = amount;
+        for payment in self.order.payments_for(&booking) {
+            let amount = self.order.refundable_from(payment, &booking.tenant_id).min(left);
+            if amount > 0 {
+                self.post(payment, Kind::Goodwill.of(id), Kind::Owed.of(id), amount);
+                let whole = self.new_refund(payment, &booking, GOODWILL);
+                self.make_due(Refund { kind: RefundKind::Goodwill, quantity: 0, amount, ..whole });
+                left -= amount;
+            }
+        }
         Ok(())
     }
 
-    /// Refunds paid places, which the order must still include. Returns what goes back.
-    pub(super) fn repay(&mut self, places: &Booking, retained: Retained, reason: &str) -> i64 {
-        let Some(own) = places.payment_id else { return 0 };
-        let Retained { kind, fee, credit } = retained;
-        let owed = match &places.exchange {
+    /// Refunds paid places, which have these `tickets` if they are confirmed. Fees and credits take
+    /// the oldest money. Returns what goes back.
+    pub(super) fn repay(
+        &mut self,
+        places: &Booking,
+        tickets: &[Ticket],
+        retained: Retained,
+        reason: &str,
+    ) -> i64 {
+        let (Some(own), id) = (places.payment_id, places.id) else { return 0 };
+        let (Retained { kind, fee, credits }, order) = (retained, &self.order);
+        let payments = order.payments_for(places);
+        let is_sold = places.status == BookingStatus::Confirmed;
+        // Earlier goodwill cuts a refund only as far as the seller has no other money.
+        let share = |payment| match is_sold {
+            true => order.total(payment, Some(&places.tenant_id), Kind::is_share).max(0),
+            false => i64::MAX,
+        };
+        let mut shares = BTreeMap::from_iter(payments.iter().map(|&it| (it, (share(it), 0))));
+        let accounts = tickets.iter().map(|ticket| ticket.id.into());
+        let mut funds = order.funds(&Vec::from_iter(accounts.chain([Kind::Prepaid.of(id)])));
+        let price = match &places.exchange {
             Some(exchange) if !exchange.completed => exchange.amount_due,
-            _ => places.amount - fee - credit,
+            _ => places.amount,
         };
-        let total = match places.status {
-            BookingStatus::Confirmed => owed.min(self.order.refundable(&places.tenant_id)),
-            _ => owed,
+        let credit = credits.iter().map(|(_, amount)| amount).sum();
+        for (account, amount) in [(Kind::Fee.of(id), fee)].into_iter().chain(credits) {
+            self.spend(&mut funds, account, amount);
+        }
+        let (goodwill, mut goodwill_offset) = (Kind::Goodwill.of(id), 0);
+        let mut send = |change: &mut Self, payment, source, most: i64| {
+            let (share, sent) = shares.entry(payment).or_default();
+            let amount = most.min(*share - *sent);
+            change.post(payment, source, Kind::Owed.of(id), amount);
+            *sent += amount;
+            amount
         };
-        let mut of_first = Some((places.quantity, fee, credit, owed - total));
-        for (payment, amount) in self.order.shares(places, own, total) {
+        for (source, payment, amount) in funds.take(price - fee - credit) {
+            let cut = amount - send(self, payment, source, amount);
+            self.post(payment, source, goodwill, cut);
+            goodwill_offset += cut;
+        }
+        for &payment in &payments {
+            goodwill_offset -= send(self, payment, goodwill, goodwill_offset);
+        }
+        let parts = payments.iter().map(|payment| (*payment, shares[payment].1));
+        let mut parts = Vec::from_iter(parts.filter(|&(_, amount)| amount > 0));
+        // Places that bring no money back are recorded too.
+        if parts.is_empty() {
+            parts.push((own, 0));
+        }
+        let mut of_first = Some((places.quantity, fee, credit, goodwill_offset));
+        for &(payment, amount) in &parts {
             let (quantity, fee, credit, goodwill_offset) = of_first.take().unwrap_or_default();
             let whole = self.new_refund(payment, places, reason);
             self.make_due(Refund { kind, quantity, amount, fee, credit, goodwill_offset, ..whole });
         }
-        total
+        parts.iter().map(|(_, amount)| amount).sum()
     }
 
     pub(super) fn new_refund(&self, payment: PaymentId, places: &Booking, reason: &str) -> Refund {
@@ -114,14 +142,15 @@ impl Change {
         Refund::new(id, payment, places, reason, self.now)
     }
 
-    /// The payment is `refunding` once all of it is due. A refund of nothing is complete at once.
+    /// Takes a refund whose amount the ledger has as owed. The payment is `refunding` once all of
+    /// it is due. A refund of nothing is complete at once.
     pub(super) fn make_due(&mut self, refund: Refund) {
         if refund.amount == 0 {
             return self.order.refunds.push(Refund { state: RefundState::Refunded, ..refund });
         }
         let id = refund.payment_id;
         let Some(payment) = self.order.payment_mut(id) else { return };
-        payment.refund_due += refund.amount;
+        payment.add_due(refund.kind, refund.amount);
         if payment.refund_due >= payment.amount {
             (payment.status, payment.failed_reason) =
                 (PaymentStatus::Refunding, Some(refund.reason.clone()));

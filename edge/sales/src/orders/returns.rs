@@ -1,10 +1,8 @@
-//! Giving up tickets under the refund policy. It is pure.
+//! Giving up tickets under their terms. It is pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use base::config::Config;
-use base::error::{Code, Error, Result};
-use base::time::Time;
+use base::error::{Error, Result};
 
 use super::Order;
 use super::bookings::{Booking, BookingStatus};
@@ -12,87 +10,11 @@ use super::change::{CANCELLED, Change, Effect};
 use super::events::EventKind;
 use super::notices::Notice;
 use super::repayment::Retained;
-use super::tickets::{self, TICKET_USED, Ticket, TicketState};
-use crate::catalog::refund_policy::RefundPolicy;
+use super::terms::Conditions;
+use super::tickets::{self, Ticket, TicketState};
 use crate::ids::TicketId;
-use crate::payments::amounts::Chargeable;
 
 const RETURNED: &str = "tickets were returned";
-
-/// What one booking's tickets may be returned or exchanged for.
-#[derive(Clone, Copy)]
-pub(crate) struct Conditions {
-    policy: RefundPolicy,
-    start: Option<Time>,
-    chargeable: Chargeable,
-    is_overridden: bool,
-}
-
-impl Conditions {
-    /// If staff override the policy, there is no fee and no deadline.
-    pub(crate) fn new(config: &Config, booking: &Booking, is_overridden: bool) -> Self {
-        Self {
-            policy: booking.refund_policy.filter(|_| !is_overridden).unwrap_or_default(),
-            start: booking.ride.starts_at.filter(|_| !is_overridden),
-            chargeable: Chargeable::or_any(config, &booking.currency),
-            is_overridden,
-        }
-    }
-
-    pub(crate) fn deadline(self) -> Option<Time> {
-        self.start.map(|start| self.policy.deadline(start))
-    }
-
-    /// Keeps a buyer from travelling and then taking a refund.
-    pub(crate) fn check_return(self, ticket: &Ticket, now: Time) -> Result<()> {
-        if self.is_overridden {
-            return Ok(());
-        }
-        self.check_unused(ticket, now, "cancelled")?;
-        self.check_policy(self.policy.refundable, now, "refund")
-    }
-
-    pub(crate) fn check_exchange(self, ticket: &Ticket, now: Time) -> Result<()> {
-        self.check_unused(ticket, now, "exchanged")?;
-        self.check_policy(self.policy.exchangeable, now, "exchange")
-    }
-
-    pub(crate) fn check_unused(self, ticket: &Ticket, now: Time, done: &str) -> Result<()> {
-        if self.start.is_some_and(|start| start <= now) {
-            let message = format!("a ticket cannot be {done} after its start time");
-            return Err(Code::FORBIDDEN.error(message));
-        }
-        if ticket.state == TicketState::Used {
-            return Err(TICKET_USED.error(format!("a ticket cannot be {done} after check-in")));
-        }
-        Ok(())
-    }
-
-    fn check_policy(self, is_allowed: bool, now: Time, action: &str) -> Result<()> {
-        if !is_allowed {
-            return Err(Code::FORBIDDEN.error(format!("the seller's policy allows no {action}")));
-        }
-        match self.deadline().filter(|deadline| *deadline <= now) {
-            Some(deadline) => Err(Code::FORBIDDEN
-                .error(format!("the seller's {action} deadline has passed"))
-                .detail("deadline", deadline.to_string())),
-            None => Ok(()),
-        }
-    }
-
-    pub(crate) fn return_fee(self, ticket: &Ticket) -> i64 {
-        let fee = i64::from(self.policy.fee) + self.policy.share_of(ticket.price);
-        self.chargeable.round(fee).min(ticket.price)
-    }
-
-    /// Includes the seller's share of a saving, so that an exchange is no way around a return fee.
-    pub(super) fn exchange_fee(self, tickets: &[Ticket], new_price: i64) -> i64 {
-        let each = self.chargeable.round(self.policy.exchange_fee.into());
-        let fixed: i64 = tickets.iter().map(|ticket| each.min(ticket.price)).sum();
-        let saving = (tickets::total(tickets) - fixed - new_price).max(0);
-        fixed + self.chargeable.round(self.policy.share_of(saving)).min(saving)
-    }
-}
 
 /// The result of a return, in minor units.
 #[derive(Clone, Copy)]
@@ -123,27 +45,60 @@ impl Order {
 
 impl Change {
     /// Voids and refunds live tickets of a confirmed booking. Their places are freed afterwards.
+    /// `keeps_others` is false if the order's other bookings are about to be returned too.
     pub(crate) fn return_tickets(
         &mut self,
         booking: &Booking,
         tickets: &[Ticket],
         conditions: Conditions,
+        keeps_others: bool,
     ) -> Result<Returned> {
         tickets.iter().try_for_each(|ticket| conditions.check_return(ticket, self.now))?;
         booking.check_separable(tickets.len(), "returned")?;
         let fee = tickets.iter().map(|ticket| conditions.return_fee(ticket)).sum();
+        let mut retained = Retained { fee, ..Retained::default() };
+        let mut surcharge = 0;
+        if keeps_others && !conditions.is_overridden {
+            surcharge = self.surcharge_season(booking, tickets, &mut retained);
+        }
         let is_whole = tickets.len() == booking.quantity as usize;
         let reason = if is_whole { CANCELLED } else { RETURNED };
-        let refund =
-            self.give_up(booking, tickets, Retained { fee, ..Retained::default() }, reason);
-        let returned = Returned { refund, fee };
+        let refund = self.give_up(booking, tickets, retained, reason);
+        let is_at_counter = self.order.counter_debts(&booking.tenant_id).next().is_some();
         // Otherwise the message about the provider's refund says it all.
-        if !is_whole || fee > 0 || refund == 0 || self.order.cash_owed(&booking.tenant_id) > 0 {
-            let notice = Notice::Returned { tickets: tickets.to_vec(), fee };
+        if !is_whole || fee + surcharge > 0 || refund == 0 || is_at_counter {
+            let notice = Notice::Returned { tickets: tickets.to_vec(), fee, surcharge };
             self.effects.push(Effect::Announce(booking.id, notice));
         }
         self.end_stale_exchanges();
-        Ok(returned)
+        Ok(Returned { refund, fee })
+    }
+
+    /// Applies the [surcharges](Order::season_surcharges) for giving up these tickets, and returns
+    /// their total.
+    pub(super) fn surcharge_season(
+        &mut self,
+        booking: &Booking,
+        given: &[Ticket],
+        retained: &mut Retained,
+    ) -> i64 {
+        let surcharges = self.order.season_surcharges(given, tickets::total(given) - retained.fee);
+        retained.credits.extend(surcharges.iter().map(|&(id, amount)| (id.into(), amount)));
+        let surcharges = BTreeMap::from_iter(surcharges);
+        for ticket in &mut self.order.tickets {
+            ticket.price += surcharges.get(&ticket.id).unwrap_or(&0);
+        }
+        for id in BTreeSet::from_iter(surcharges.keys().map(|ticket| ticket.booking)) {
+            let Ok(mut date) = self.order.booking(id).cloned() else { continue };
+            let (before, live) = (date.amount, self.order.live_tickets(&date));
+            tickets::summarize(&mut date, &live);
+            for (side, amount) in [(booking, before - date.amount), (&date, date.amount - before)] {
+                self.log(EventKind::Repriced, &Booking { quantity: 0, amount, ..side.clone() });
+            }
+            self.effects.push(Effect::RenderTickets(id));
+            self.replace(date);
+        }
+        surcharges.values().sum()
     }
 
     /// Returns what goes back to the buyer.
@@ -165,7 +120,7 @@ impl Change {
         tickets::summarize(&mut part, given);
         tickets::summarize(&mut rest, &self.order.live_tickets(booking));
         self.log(EventKind::Cancelled, &part);
-        let refund = self.repay(&part, retained, reason);
+        let refund = self.repay(&part, given, retained, reason);
         self.replace(rest);
         self.effects
             .extend([Effect::ReleaseSurplus(booking.id), Effect::RenderTickets(booking.id)]);

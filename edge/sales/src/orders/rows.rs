@@ -1,10 +1,10 @@
 //! Reads, locks and writes an order's rows.
 
 use base::error::{Code, Error, Result};
-use base::store::{Connection, Store, Transaction, sql};
+use base::store::{Connection, Store, Transaction, row, sql};
 
 use super::bookings::{self, Booking, BookingStatus};
-use super::{Order, issues, reference, refunds, tickets};
+use super::{Order, issues, ledger, reference, refunds, tickets};
 use crate::ids::OrderId;
 use crate::payments::records as payments;
 
@@ -30,25 +30,37 @@ pub async fn by_reference(store: &Store, typed: &str) -> Result<OrderId> {
     found.ok_or_else(|| Error::not_found("order"))?.0.parse()
 }
 
+struct Head {
+    reference: String,
+    status: BookingStatus,
+    version: i64,
+    tickets: i64,
+    payments: i64,
+    others: i64,
+}
+row!(Head: reference, status, version, tickets, payments, others);
+
 async fn read(db: &mut Connection, id: OrderId) -> Result<Order> {
     let select = sql!("SELECT * FROM bookings WHERE id = $1 OR journey_id = $1", id);
-    let mut order = Order::new(select.all(&mut *db).await?);
-    if order.bookings.is_empty() || order.id() != id {
+    let mut bookings: Vec<Booking> = select.all(&mut *db).await?;
+    if bookings.first().is_none_or(|booking| booking.order_id() != id) {
         return Err(Error::not_found("order"));
     }
-    order.bookings.sort_by_cached_key(|booking| {
+    bookings.sort_by_cached_key(|booking| {
         let exchange = booking.exchange.as_ref().map(|exchange| exchange.number);
         (exchange, id.bookings().position(|id| id == booking.id))
     });
+    let mut order = Order::new(bookings);
     // Most of an order's lists are empty, and counting them here saves a round trip for each.
-    let select = "SELECT reference, (SELECT COUNT(*) FROM tickets WHERE order_id = $1),
-            (SELECT COUNT(*) FROM payments WHERE booking_id = $1),
+    let select = "SELECT reference, status, version,
+            (SELECT COUNT(*) FROM tickets WHERE order_id = $1) AS tickets,
+            (SELECT COUNT(*) FROM payments WHERE booking_id = $1) AS payments,
             (SELECT COUNT(*) FROM refunds WHERE order_id = $1)
-                + (SELECT COUNT(*) FROM payment_issues WHERE order_id = $1)
+                + (SELECT COUNT(*) FROM payment_issues WHERE order_id = $1) AS others
         FROM orders WHERE id = $1";
-    let row: Option<(String, i64, i64, i64)> = sql!(select, id).optional(&mut *db).await?;
-    let Some((reference, tickets, payments, others)) = row else { return Ok(order) };
-    order.reference = Some(reference);
+    let Some(head) = sql!(select, id).optional(&mut *db).await? else { return Ok(order) };
+    let Head { reference, status, version, tickets, payments, others } = head;
+    (order.reference, order.status, order.version) = (Some(reference), status, version);
     if tickets > 0 {
         order.tickets = sql!("SELECT * FROM tickets WHERE order_id = $1", id).all(&mut *db).await?;
         order.tickets.sort_by_key(|ticket| ticket.id);
@@ -56,6 +68,9 @@ async fn read(db: &mut Connection, id: OrderId) -> Result<Order> {
     if payments > 0 {
         let select = sql!("SELECT * FROM payments WHERE booking_id = $1 ORDER BY attempt", id);
         order.payments = select.all(&mut *db).await?;
+    }
+    if order.payments.iter().any(|payment| payment.status.is_captured()) {
+        order.ledger = ledger::rows::read(db, id).await?;
     }
     // Without the lock, a refund may have become due since they were counted.
     if others > 0 || order.payments.iter().any(|payment| payment.refund_due > 0) {
@@ -72,8 +87,9 @@ async fn read(db: &mut Connection, id: OrderId) -> Result<Order> {
 pub(super) async fn lock(tx: &mut Transaction, id: OrderId) -> Result<Order> {
     // SQLite has no SELECT … FOR UPDATE.
     let lock = "UPDATE orders SET tenant_id = tenant_id WHERE id = $1";
-    let insert = "INSERT INTO orders (id, tenant_id, reference, user_id, created_at)
-        SELECT id, tenant_id, $2, user_id, created_at FROM bookings WHERE id = $1
+    let insert =
+        "INSERT INTO orders (id, tenant_id, reference, user_id, created_at, status, version)
+        SELECT id, tenant_id, $2, user_id, created_at, status, 1 FROM bookings WHERE id = $1
         ON CONFLICT DO NOTHING";
     for _ in 0..REFERENCE_ATTEMPTS {
         if sql!(lock, id).execute(&mut **tx).await? == 1
@@ -96,9 +112,17 @@ pub(super) async fn take_reservation(tx: &mut Transaction, id: OrderId) -> Resul
     Ok(order.bookings.swap_remove(0))
 }
 
-/// Writes the rows that differ from `stored`.
+/// Writes the rows that differ from `stored`, which must still be the present version.
 #[base::boxed]
 pub(super) async fn save(tx: &mut Transaction, stored: &Order, order: &Order) -> Result<()> {
+    if order == stored && stored.version > 0 {
+        return Ok(());
+    }
+    let update = "UPDATE orders SET status = $2, version = $3 + 1 WHERE id = $1 AND version = $3";
+    if sql!(update, order.id(), order.status, stored.version).execute(&mut **tx).await? == 0 {
+        return Err(Error::unavailable("the order", "it was changed concurrently"));
+    }
+    ledger::rows::append(tx, &stored.ledger, order).await?;
     for booking in changed(&stored.bookings, &order.bookings) {
         bookings::update(tx, booking).await?;
     }

@@ -9,6 +9,7 @@ use client_sdk::pb::{self, HoldState};
 use client_sdk::{Cancel, Release, new_command_id};
 
 use super::bookings;
+use super::change::Change;
 use super::locked::{self, Locked};
 pub(super) use super::payment_sync::sync_payment;
 use super::sync::{self, Synced};
@@ -93,10 +94,10 @@ pub(crate) async fn confirm_order(app: &App, id: OrderId) -> Result<()> {
     Ok(())
 }
 
-/// Screens a new order and confirms its holds. If the cluster then lacks any of its places, the
+/// Screens a purchase and confirms its holds. If the cluster then lacks any of its places, the
 /// purchase ends and is refunded.
 async fn confirm_purchase(app: &App, order: &Order, purchase: Purchase) -> Result<()> {
-    if purchase == Purchase::Original && !app.hooks()?.screen(order).await? {
+    if order.is_screened(purchase) && !app.hooks()?.screen(order, purchase).await? {
         return Ok(());
     }
     crash::point("order_screened");
@@ -110,7 +111,7 @@ async fn confirm_purchase(app: &App, order: &Order, purchase: Purchase) -> Resul
         sync::try_now(app, order.booking(exchange.from)?).await?;
     }
     let mut locked = Locked::begin(app, order.id()).await?;
-    let under_review = app.hooks()?.is_under_review(&mut locked.tx, order.id()).await?;
+    let under_review = app.hooks()?.is_under_review(&mut locked.tx, order.id_of(purchase)).await?;
     locked.change.seats_decided(purchase, sold, under_review);
     locked.commit().await?;
     crash::point("booking_confirmed");
@@ -121,7 +122,11 @@ async fn confirm_purchase(app: &App, order: &Order, purchase: Purchase) -> Resul
 /// released, or issued a ticket for a seat that had just been cancelled.
 pub(super) async fn confirm_and_verify(app: &App, id: OrderId) -> Result<()> {
     confirm_order(app, id).await?;
-    for booking in super::get(&app.store, id).await?.bookings {
+    let bookings = super::get(&app.store, id).await?.bookings;
+    if bookings.iter().any(|booking| booking.is_open_exchange() && booking.is_unpaid()) {
+        locked::update(app, id, Change::end_stale_exchanges).await?;
+    }
+    for booking in bookings {
         if booking.has_ended() {
             release_seats(app, booking.id).await?;
         } else {

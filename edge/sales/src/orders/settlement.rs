@@ -70,16 +70,28 @@ impl Change {
         self.payment_captured(id, objection);
         // The shop's own refund ends no other ticket, even if it takes the last of the money.
         if read.kept() == 0 && new.unrequested() > old.unrequested() && self.order.is_paid_by(id) {
-            let reason = if new.charged_back > 0 { CHARGED_BACK } else { CANCELLED };
-            self.cancel(self.order.purchase_of(id).booking(), reason);
+            self.end_unfunded(id, if new.charged_back > 0 { CHARGED_BACK } else { CANCELLED });
         }
         self.settle(&before);
+    }
+
+    /// Nothing is left of this payment. Tickets stay while another payment has money for them,
+    /// because ending them would refund that money.
+    fn end_unfunded(&mut self, id: PaymentId, reason: &str) {
+        let (order, purchase) = (&self.order, self.order.purchase_of(id));
+        let mut others =
+            order.payments.iter().filter(|it| it.id != id && order.is_funded_by(it.id));
+        if order.lead(purchase).is_open_exchange() {
+            self.cancel(purchase.booking(), reason);
+        } else if others.all(|payment| payment.expected().kept() <= 0) {
+            self.cancel(None, reason);
+        }
     }
 
     /// Makes the refunds, statuses, reports and issues follow the payment's balance.
     pub(super) fn settle(&mut self, before: &Payment) {
         let Some(mut payment) = self.order.payment(before.id).cloned() else { return };
-        let covered = (payment.refund_due - payment.settled().owed()).max(0);
+        let covered = payment.covered();
         self.reopen_refunds(&mut payment, covered);
         self.complete_refunds(&mut payment, before, covered);
         let other_returns = (payment.settled().returned() - payment.refunded_amount).max(0);
@@ -118,13 +130,16 @@ impl Change {
         }
     }
 
-    /// Takes first the refunds whose transaction has failed, and then the newest.
+    /// Takes first the refunds whose transaction has failed, then goodwill that a chargeback was
+    /// counted for, and then the newest.
     fn reopen_refunds(&mut self, payment: &mut Payment, covered: i64) {
         let mut done = self.refunds_in(payment.id, RefundState::Refunded);
         done.retain(|&index| self.order.refunds[index].amount > 0);
         done.sort_by_key(|&index| {
-            let id = self.order.refunds[index].transaction_id.as_ref();
-            payment.provider_refunds.iter().any(|it| Some(&it.id) == id && it.has_failed())
+            let Refund { transaction_id, kind, returned_earlier, .. } = &self.order.refunds[index];
+            let mut failed = payment.provider_refunds.iter().filter(|it| it.has_failed());
+            let has_failed = failed.any(|it| Some(&it.id) == transaction_id.as_ref());
+            (has_failed, *kind == RefundKind::Goodwill && *returned_earlier > 0)
         });
         while payment.refunded_amount > covered
             && let Some(index) = done.pop()
@@ -133,7 +148,7 @@ impl Change {
             (refund.state, refund.returned_earlier) = (RefundState::Due, 0);
             (refund.transaction_id, refund.delayed_since) = (None, None);
             payment.refunded_amount -= refund.amount;
-            self.log_refund(index, -1);
+            self.log_refund(&self.order.refunds[index].clone(), -1);
         }
     }
 
@@ -146,7 +161,10 @@ impl Change {
         let transaction = succeeded.rfind(|it| !before.provider_refunds.contains(it));
         for index in self.refunds_in(payment.id, RefundState::Due) {
             let refund = &mut self.order.refunds[index];
-            if payment.refunded_amount + refund.amount > covered {
+            // A chargeback covers the refunds for places, and no goodwill.
+            let is_goodwill = refund.kind == RefundKind::Goodwill;
+            let is_unsent = is_goodwill && unannounced < refund.amount && balance.owed() > 0;
+            if is_unsent || payment.refunded_amount + refund.amount > covered {
                 continue;
             }
             let amount = unannounced.clamp(0, refund.amount);
@@ -160,9 +178,10 @@ impl Change {
                 earlier,
                 reason: refund.reason.clone(),
                 method: payment.method,
+                is_goodwill,
             };
             self.effects.push(Effect::Announce(refund.booking_id, notice));
-            self.log_refund(index, 1);
+            self.log_refund(&self.order.refunds[index].clone(), 1);
         }
     }
 
@@ -183,8 +202,8 @@ impl Change {
         all.filter(|(_, it)| (it.payment_id, it.state) == (payment, state)).map(|it| it.0).collect()
     }
 
-    fn log_refund(&mut self, index: usize, sign: i64) {
-        let Refund { booking_id, quantity, amount, kind, .. } = self.order.refunds[index];
+    pub(super) fn log_refund(&mut self, refund: &Refund, sign: i64) {
+        let Refund { booking_id, quantity, amount, kind, .. } = *refund;
         let kind =
             if kind == RefundKind::Goodwill { EventKind::OtherReturn } else { EventKind::Refunded };
         if let Ok(booking) = self.order.booking(booking_id).cloned() {

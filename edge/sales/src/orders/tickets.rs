@@ -43,12 +43,19 @@ pub struct Ticket {
     pub passenger: Passenger,
     /// In minor units.
     pub price: i64,
+    /// What it costs without its season, if the season's discount depends on all its dates.
+    #[serde(skip)]
+    pub(super) single_price: Option<i64>,
+    /// Kept on a return besides the policy's fee, under the terms of an exchange.
+    #[serde(skip)]
+    pub(super) extra_fee: i64,
     pub state: TicketState,
     pub checked_in_at: Option<Time>,
     #[serde(skip)]
     pub scan: Option<Scan>,
 }
-row!(Ticket: id, holder_id, seat, zone, passenger, price, state, checked_in_at, scan);
+row!(Ticket: id, holder_id, seat, zone, passenger, price, single_price, extra_fee, state,
+    checked_in_at, scan);
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 pub struct Scan {
@@ -86,6 +93,8 @@ pub(super) fn issue(booking: &Booking) -> Vec<Ticket> {
         zone: booking.zone.as_ref().unwrap_or(&fare.zone).clone(),
         passenger: fare.passenger,
         price: fare.price,
+        single_price: fare.single_price,
+        extra_fee: 0,
         state: TicketState::Valid,
         checked_in_at: None,
         scan: None,
@@ -103,11 +112,13 @@ pub(crate) fn seats(tickets: &[Ticket]) -> Vec<String> {
 
 /// The reverse of [`issue`]: gives the booking the places and prices of these tickets.
 pub(super) fn summarize(booking: &mut Booking, tickets: &[Ticket]) {
-    let runs =
-        tickets.chunk_by(|a, b| (a.passenger, &a.zone, a.price) == (b.passenger, &b.zone, b.price));
+    let runs = tickets.chunk_by(|a, b| {
+        (a.passenger, &a.zone, a.price, a.single_price)
+            == (b.passenger, &b.zone, b.price, b.single_price)
+    });
     booking.fares = Fares(Vec::from_iter(runs.map(|run| {
-        let Ticket { passenger, zone, price, .. } = run[0].clone();
-        Fare { passenger, zone, quantity: run.len() as u32, price }
+        let Ticket { passenger, zone, price, single_price, .. } = run[0].clone();
+        Fare { passenger, zone, quantity: run.len() as u32, price, single_price }
     })));
     booking.seats = seats(tickets);
     let zone = tickets.first().map(|ticket| &ticket.zone);
@@ -117,9 +128,10 @@ pub(super) fn summarize(booking: &mut Booking, tickets: &[Ticket]) {
 
 static UPSERT: LazyLock<BulkInsert> = LazyLock::new(|| {
     let columns = "tenant_id, order_id, booking_id, show_id, id, holder_id, seat, zone, \
-        passenger, price, state, checked_in_at, scan";
+        passenger, price, state, checked_in_at, scan, single_price, extra_fee";
     let update = "ON CONFLICT (id) DO UPDATE SET seat = excluded.seat, zone = excluded.zone,
-        state = excluded.state, checked_in_at = excluded.checked_in_at, scan = excluded.scan";
+        price = excluded.price, state = excluded.state, checked_in_at = excluded.checked_in_at,
+        scan = excluded.scan";
     BulkInsert::new("tickets", columns, update)
 });
 
@@ -128,8 +140,10 @@ pub(super) async fn save(tx: &mut Transaction, tickets: &[(&Booking, &Ticket)]) 
 }
 
 fn bind(row: Statement, (booking, ticket): &(&Booking, &Ticket)) -> Statement {
-    let Ticket { id, holder_id, seat, zone, passenger, price, state, checked_in_at, scan } = ticket;
+    let Ticket { id, holder_id, seat, zone, passenger, price, state, checked_in_at, scan, .. } =
+        ticket;
     let row = row.bind(&booking.tenant_id).bind(&booking.order_id()).bind(&booking.id);
     let row = row.bind(&booking.show_id).bind(id).bind(holder_id).bind(seat).bind(zone);
-    row.bind(passenger).bind(price).bind(state).bind(checked_in_at).bind(scan)
+    let row = row.bind(passenger).bind(price).bind(state).bind(checked_in_at).bind(scan);
+    row.bind(&ticket.single_price).bind(&ticket.extra_fee)
 }

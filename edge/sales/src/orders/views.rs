@@ -89,6 +89,12 @@ struct ExchangeView {
     amount_due: i64,
     /// What goes back of the old price.
     refund: i64,
+    /// The part of the old price that the season ticket's other dates now cost more. Absent if zero.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    season_surcharge: Option<i64>,
+    /// Applies to `amount_due` on a return. Absent if it is the booking's own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    added_refund_policy: Option<RefundPolicy>,
     /// Until then the old tickets are valid.
     completed: bool,
 }
@@ -98,7 +104,19 @@ impl From<&Exchange> for ExchangeView {
         let Exchange { from, fee, credit, amount_due, refund, completed, .. } = *exchange;
         let tickets = exchange.old_tickets().map(|id| id.to_string()).collect();
         let from_booking_id = from.to_string();
-        Self { from_booking_id, tickets, fee, credit, amount_due, refund, completed }
+        let season_surcharge = Some(exchange.season_surcharge).filter(|&amount| amount > 0);
+        let added_refund_policy = exchange.added_policy.filter(|_| amount_due > 0);
+        Self {
+            from_booking_id,
+            tickets,
+            fee,
+            credit,
+            amount_due,
+            refund,
+            season_surcharge,
+            added_refund_policy,
+            completed,
+        }
     }
 }
 

@@ -7,8 +7,10 @@ use super::statement::{Dispute, DisputeState, ProviderRefund};
 #[derive(Clone, Copy)]
 pub(crate) struct Balance {
     pub captured: i64,
-    /// For places that the buyer has given up or never got.
+    /// For places that the buyer has given up or never got, and as goodwill from staff.
     pub due: i64,
+    /// The part of `due` that is goodwill.
+    granted: i64,
     /// Refunded by the shop or paid by staff, towards `due`.
     pub sent: i64,
     /// Refunded at the provider while the buyer kept the places.
@@ -21,9 +23,16 @@ impl Balance {
         self.sent + self.goodwill + self.charged_back
     }
 
-    /// Goodwill reduces the debt only where the buyer would get back more than was paid.
+    /// A chargeback counts towards the refunds for places. Otherwise, what has gone back without
+    /// the shop reduces the debt only where the buyer would get back more than was paid.
     pub(crate) fn owed(self) -> i64 {
-        (self.due.min(self.captured - self.goodwill) - self.sent - self.charged_back).max(0)
+        let wanted = self.granted + (self.due - self.granted - self.charged_back).max(0);
+        (wanted.min(self.captured - self.goodwill - self.charged_back) - self.sent).max(0)
+    }
+
+    /// What the sellers have once the debt is paid.
+    pub(crate) fn kept(self) -> i64 {
+        self.captured - self.returned() - self.owed()
     }
 
     /// What has gone back although the shop did not ask for it.
@@ -45,6 +54,11 @@ impl Payment {
     /// Also counts those that are pending.
     pub(crate) fn expected(&self) -> Balance {
         self.balance(|refund| !refund.has_failed())
+    }
+
+    /// The part of `refund_due` that has gone back, by whatever way.
+    pub(crate) fn covered(&self) -> i64 {
+        (self.refund_due - self.settled().owed()).max(0)
     }
 
     /// The provider refuses refunds while this holds.
@@ -73,6 +87,6 @@ impl Payment {
         // A change of the exchange rate can make a dispute larger than its payment.
         let charged_back = captured.min(self.disputes.iter().map(Dispute::lost_amount).sum());
         let sent = refunded - goodwill + self.paid_manually;
-        Balance { captured, due, sent, goodwill, charged_back }
+        Balance { captured, due, granted: self.goodwill_due, sent, goodwill, charged_back }
     }
 }

@@ -9,6 +9,7 @@ use utoipa::ToSchema;
 
 use super::statement::{Dispute, Intent, ProviderRefund};
 use crate::ids::{OrderId, PaymentId};
+use crate::orders::refunds::RefundKind;
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -38,8 +39,17 @@ pub enum PaymentMethod {
     Complimentary,
     /// The price was zero.
     Free,
+    /// By card at the counter, on a terminal that Seatgrid does not control.
+    Terminal,
 }
 text_enum!(PaymentMethod);
+
+impl PaymentMethod {
+    /// Whether staff take the money and hand it back.
+    pub(crate) fn is_at_counter(self) -> bool {
+        matches!(self, Self::Cash | Self::Terminal)
+    }
+}
 
 #[derive(Clone, PartialEq, Serialize, ToSchema)]
 pub struct Payment {
@@ -57,6 +67,9 @@ pub struct Payment {
     /// What is to be refunded in total. It is the sum of its refunds that are not withheld.
     #[serde(skip)]
     pub refund_due: i64,
+    /// The part of it that staff have granted as goodwill.
+    #[serde(skip)]
+    pub goodwill_due: i64,
     /// What has gone back for places that the buyer has given up or never got, and as goodwill
     /// that staff granted in the shop.
     pub refunded_amount: i64,
@@ -88,6 +101,9 @@ pub struct Payment {
     pub transaction_id: Option<String>,
     /// For Stripe.js.
     pub client_secret: Option<String>,
+    /// Where the buyer pays, with the `external` provider.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub redirect_url: Option<String>,
     /// Why the payment failed or was refunded.
     pub failed_reason: Option<String>,
     pub created_at: Time,
@@ -95,9 +111,17 @@ pub struct Payment {
 row!(Payment: id, tenant_id, booking_id, attempt, status, amount, refund_due, refunded_amount, currency,
     provider, transaction_id, client_secret, failed_reason, created_at, other_returns,
     paid_manually, provider_refunds, disputes, delayed_since, captured_amount, outside_credit,
-    unmarked_due, method, refund_errors);
+    unmarked_due, method, refund_errors, goodwill_due, redirect_url);
 
 impl Payment {
+    /// The amount is negative for a refund that is withheld.
+    pub(crate) fn add_due(&mut self, kind: RefundKind, amount: i64) {
+        self.refund_due += amount;
+        if kind == RefundKind::Goodwill {
+            self.goodwill_due += amount;
+        }
+    }
+
     pub fn awaits_refund(&self) -> bool {
         self.refunded_amount < self.refund_due || self.status == PaymentStatus::Refunding
     }
@@ -122,7 +146,7 @@ pub(crate) async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> 
             SET status = $9, failed_reason = $10, refund_due = $11, refunded_amount = $12,
                 other_returns = $13, paid_manually = $14, provider_refunds = $15, disputes = $16,
                 delayed_since = $17, captured_amount = $18, outside_credit = $19,
-                refund_errors = $20";
+                refund_errors = $20, goodwill_due = $22";
     let Payment { id, tenant_id, booking_id, attempt, amount, currency, provider, .. } = payment;
     let Payment { created_at, status, failed_reason, refund_due, refunded_amount, .. } = payment;
     let row = sql!(upsert, id, tenant_id, booking_id, attempt, amount, currency, provider);
@@ -133,6 +157,7 @@ pub(crate) async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> 
     row.bind(&payment.outside_credit)
         .bind(&payment.refund_errors)
         .bind(&payment.method)
+        .bind(&payment.goodwill_due)
         .execute(&mut **tx)
         .await
         .map(drop)
@@ -141,9 +166,12 @@ pub(crate) async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> 
 /// Records the payment's intent, unless a concurrent request has recorded one.
 pub(crate) async fn attach(store: &Store, id: PaymentId, intent: &Intent) -> Result<Payment> {
     let update = "UPDATE payments
-        SET transaction_id = $2, client_secret = $3, status = 'pending', failed_reason = NULL
+        SET transaction_id = $2, client_secret = $3, redirect_url = $4, status = 'pending',
+            failed_reason = NULL
         WHERE id = $1 AND transaction_id IS NULL";
-    sql!(update, id, intent.id, intent.client_secret).execute(&store.batched).await?;
+    sql!(update, id, intent.id, intent.client_secret, intent.redirect_url)
+        .execute(&store.batched)
+        .await?;
     get(&store.reader, id).await
 }
 

@@ -7,6 +7,7 @@ use base::jobs::{Payload as _, timers};
 use base::store::{Store, Transaction, row, sql, text_enum};
 use base::time::Time;
 use sales::ids::OrderId;
+use sales::orders::bookings::{self, Booking};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -45,10 +46,11 @@ impl From<Decision> for Status {
     }
 }
 
-/// One organisation's verdict on its part of an order.
+/// One organisation's verdict on its part of an order, or on an exchange.
 pub(crate) struct Check {
     pub(super) id: String,
     pub(super) tenant_id: String,
+    /// For an exchange, the id of its booking.
     pub(super) order_id: OrderId,
     pub(super) status: Status,
     pub(super) reasons: Vec<String>,
@@ -59,6 +61,13 @@ pub(crate) struct Check {
     pub(super) decided_at: Option<Time>,
 }
 row!(Check: id, tenant_id, order_id, status, reasons, facts, created_at, due_at, decided_at);
+
+impl Check {
+    /// The first booking of the order or the exchange.
+    pub(super) async fn booking(&self, store: &Store) -> Result<Booking> {
+        bookings::get(store, self.order_id.booking(0)).await
+    }
+}
 
 pub(super) async fn get(store: &Store, id: &str) -> Result<Check> {
     let check = sql!("SELECT * FROM risk_checks WHERE id = $1", id).optional(&store.reader).await?;

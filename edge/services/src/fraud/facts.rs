@@ -4,12 +4,14 @@ use base::error::Result;
 use base::store::columns::{from_json, stored_as, to_json};
 use base::store::sql;
 use base::time::Time;
+use identity::accounts::guests;
 use identity::accounts::users::User;
 use sales::admission::limits::Activity;
 use sales::orders::bookings::Booking;
 use sales::pricing::minutes_until;
 use sales::rules::Variable;
 use serde::{Deserialize, Serialize};
+use sqlx::AssertSqlSafe;
 use utoipa::ToSchema;
 
 use crate::app::App;
@@ -81,16 +83,19 @@ impl Facts {
         bookings: &[&Booking],
         departure: Option<Time>,
     ) -> Result<Self> {
-        let select = "SELECT created_at,
+        let same = guests::same_buyer(&buyer.id);
+        let select = AssertSqlSafe(format!(
+            "SELECT created_at,
             (SELECT COUNT(*) FROM payments p JOIN bookings b ON b.id = p.booking_id
-                WHERE b.user_id = $1 AND b.tenant_id = $2 AND p.status = 'failed'
+                WHERE b.user_id IN ({same}) AND b.tenant_id = $2 AND p.status = 'failed'
                 AND p.created_at > $3
                 AND COALESCE(p.failed_reason, '') <> 'The payment was cancelled.'),
             (SELECT COUNT(*) FROM bookings
-                WHERE user_id = $1 AND tenant_id = $2 AND status = 'confirmed'),
+                WHERE user_id IN ({same}) AND tenant_id = $2 AND status = 'confirmed'),
             (SELECT COUNT(*) FROM bookings
-                WHERE user_id = $1 AND tenant_id = $2 AND refund_status IS NOT NULL)
-            FROM users WHERE id = $1";
+                WHERE user_id IN ({same}) AND tenant_id = $2 AND refund_status IS NOT NULL)
+            FROM users WHERE id = $1"
+        ));
         let (db, tenant, now) = (&app.store.reader, &bookings[0].tenant_id, Time::now());
         let (registered, failed, confirmed, refunded): (i64, i64, i64, i64) =
             sql!(select, buyer.id, tenant, now.minus_s(86_400)).one(db).await?;

@@ -10,6 +10,7 @@ use base::outside::{self, Peer};
 use gateway::sinks::webhook;
 use identity::accounts::users::User;
 use reqwest::{Client, Url};
+use sales::ids::OrderId;
 use secrecy::ExposeSecret as _;
 use serde::Deserialize;
 use serde_json::json;
@@ -50,24 +51,29 @@ impl Hook {
     }
 
     /// The decision and its reason. A failure is not retried, because the buyer is waiting.
-    pub(super) async fn ask(&self, check: &Check, buyer: &User) -> (Decision, String) {
-        match self.post(check, buyer).await {
+    pub(super) async fn ask(
+        &self,
+        check: &Check,
+        order: OrderId,
+        buyer: &User,
+    ) -> (Decision, String) {
+        match self.post(check, order, buyer).await {
             Ok(Answer { decision, reason }) => {
                 let reason = reason.unwrap_or_else(|| decision.to_string());
                 let reason = reason.replace(char::is_control, " ");
                 (decision, format!("Risk service: {reason:.MAX_REASON_CHARS$}"))
             }
             Err(error) => {
-                tracing::warn!(order = %check.order_id, %error, "the risk hook failed");
+                tracing::warn!(%order, %error, "the risk hook failed");
                 metrics::counter!("risk_hook_failures_total").increment(1);
                 (self.on_error, "The risk service gave no valid answer".into())
             }
         }
     }
 
-    async fn post(&self, check: &Check, buyer: &User) -> Result<Answer> {
+    async fn post(&self, check: &Check, order: OrderId, buyer: &User) -> Result<Answer> {
         let data = json!({
-            "order_id": check.order_id.to_string(),
+            "order_id": order.to_string(),
             "organisation_id": check.tenant_id,
             "buyer": {"id": buyer.id, "email": buyer.email},
             "facts": check.facts,

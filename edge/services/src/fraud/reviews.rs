@@ -16,7 +16,8 @@ pub(super) async fn close(
     status: Status,
     actor: Actor<'_>,
 ) -> Result<()> {
-    let mut locked = Locked::begin(app, check.order_id).await?;
+    let booking = check.booking(&app.store).await?;
+    let mut locked = Locked::begin(app, booking.order_id()).await?;
     if !checks::close(&mut locked.tx, &check.id, status).await? {
         return Ok(());
     }
@@ -25,12 +26,12 @@ pub(super) async fn close(
         Status::TimedOut => "review.time_out",
         _ => "review.reject",
     };
-    let details = json!({"order_id": check.order_id.to_string()});
+    let details = json!({"order_id": booking.order_id().to_string()});
     audit::record(&mut locked.tx, actor, action, &check.id, details).await?;
     if status != Status::Approved {
-        locked.change.deny();
+        locked.change.deny(booking.purchase());
     } else if !checks::is_pending(&mut locked.tx, check.order_id).await? {
-        locked.change.approve();
+        locked.change.approve(booking.purchase());
     }
     locked.commit().await?;
     crash::point("review_closed");

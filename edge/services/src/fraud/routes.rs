@@ -9,6 +9,7 @@ use identity::accounts::users;
 use identity::audit;
 use identity::orgs::can;
 use sales::admission::limits::BuyerLimits;
+use sales::orders::bookings::Booking;
 use sales::orders::{self, BookingView};
 use sales::rules::{RuleOwner, Saved, Variable, VariableView};
 use serde::{Deserialize, Serialize};
@@ -98,7 +99,7 @@ struct ReviewView {
     facts: Facts,
     buyer_name: String,
     buyer_email: Option<String>,
-    /// The organisation's part of the order.
+    /// The organisation's part of the order, or the new booking of an exchange.
     bookings: Vec<BookingView>,
     created_at: Time,
     /// When a pending review times out and the order is refunded.
@@ -107,12 +108,14 @@ struct ReviewView {
 }
 
 async fn review_view(app: &App, check: &Check) -> Result<ReviewView> {
-    let mut order = orders::get(&app.store, check.order_id).await?;
+    let first = check.booking(&app.store).await?;
+    let mut order = orders::get(&app.store, first.order_id()).await?;
     let buyer = users::get(&app.store, order.user_id()).await?;
-    order.bookings.retain(|booking| booking.tenant_id == check.tenant_id);
+    let is_checked = |it: &Booking| first.exchange.is_none() || it.id == first.id;
+    order.bookings.retain(|booking| booking.tenant_id == check.tenant_id && is_checked(booking));
     Ok(ReviewView {
         id: check.id.clone(),
-        order_id: check.order_id.to_string(),
+        order_id: order.id().to_string(),
         status: check.status,
         reasons: check.reasons.clone(),
         facts: check.facts.clone(),

@@ -1,4 +1,4 @@
-//! Runs the risk rules and the hook on a paid order.
+//! Runs the risk rules and the hook on a paid order or exchange.
 
 use base::config::fraud::Decision;
 use base::error::Result;
@@ -7,41 +7,41 @@ use base::time::Time;
 use futures::future::try_join_all;
 use identity::accounts::users;
 use sales::admission::late_payment;
-use sales::orders::Order;
 use sales::orders::bookings::BookingStatus;
 use sales::orders::locked::Locked;
+use sales::orders::{Order, Purchase};
 
 use super::checks::{self, Check};
 use super::facts::Facts;
 use crate::app::App;
 
 /// Records the checks, unless a concurrent step has. Returns whether to go on confirming.
-pub(crate) async fn screen(app: &App, order: &Order) -> Result<bool> {
-    if order.is_counter_sale() || checks::exist(&app.store, order.id()).await? {
+pub(crate) async fn screen(app: &App, order: &Order, purchase: Purchase) -> Result<bool> {
+    if checks::exist(&app.store, order.id_of(purchase)).await? {
         return Ok(true);
     }
-    if !late_payment::admit(app, order).await? {
+    if purchase == Purchase::Original && !late_payment::admit(app, order).await? {
         return Ok(false);
     }
-    let results = run_checks(app, order).await?;
+    let results = run_checks(app, order, purchase).await?;
     if results.is_empty() {
         return Ok(true);
     }
     let mut locked = Locked::begin(app, order.id()).await?;
-    if locked.change.order.status() != BookingStatus::Confirming {
+    if locked.change.order.lead(purchase).status != BookingStatus::Confirming {
         return Ok(false);
     }
     let denied = checks::insert(&mut locked.tx, &results).await?;
     if denied {
-        locked.change.deny();
+        locked.change.deny(purchase);
     }
     locked.commit().await.map(|()| !denied)
 }
 
-/// One check per organisation of the order that has rules, or for each if there is a hook.
-async fn run_checks(app: &App, order: &Order) -> Result<Vec<Check>> {
+/// One check per organisation of the purchase that has rules, or for each if there is a hook.
+async fn run_checks(app: &App, order: &Order, purchase: Purchase) -> Result<Vec<Check>> {
     let mut tenants = Vec::new();
-    for booking in &order.bookings {
+    for booking in order.bookings_of(purchase) {
         let tenant = booking.tenant_id.as_str();
         if !tenants.contains(&tenant)
             && (app.fraud.hook.is_some() || app.fraud.policies.get(tenant).await?.has_rules())
@@ -49,32 +49,40 @@ async fn run_checks(app: &App, order: &Order) -> Result<Vec<Check>> {
             tenants.push(tenant);
         }
     }
-    try_join_all(Vec::from_iter(tenants.into_iter().map(|tenant| check(app, order, tenant)))).await
+    try_join_all(Vec::from_iter(
+        tenants.into_iter().map(|tenant| check(app, order, purchase, tenant)),
+    ))
+    .await
 }
 
-async fn check(app: &App, order: &Order, tenant: &str) -> Result<Check> {
-    let departure = order.first().ride.starts_at;
-    let buyer = users::get(&app.store, order.user_id()).await?;
-    let bookings = Vec::from_iter(order.bookings.iter().filter(|it| it.tenant_id == tenant));
+async fn check(app: &App, order: &Order, purchase: Purchase, tenant: &str) -> Result<Check> {
+    let (id, lead) = (order.id_of(purchase), order.lead(purchase));
+    let (departure, buyer) = (lead.ride.starts_at, users::get(&app.store, order.user_id()).await?);
+    let mut bookings = order.bookings_of(purchase);
+    bookings.retain(|booking| booking.tenant_id == tenant);
     let facts = Facts::gather(app, &buyer, &bookings, departure).await?;
     let (now, timeout_s) = (Time::now(), app.config.fraud.review_timeout_s.get());
     let mut check = Check {
-        id: ids::derive(&["risk check", &order.id().to_string(), tenant]).to_string(),
+        id: ids::derive(&["risk check", &id.to_string(), tenant]).to_string(),
         tenant_id: tenant.to_owned(),
-        order_id: order.id(),
+        order_id: id,
         status: Decision::Allow.into(),
         reasons: Vec::new(),
         facts,
         created_at: now,
-        // A ticket that arrives after the departure is of no use.
-        due_at: now.plus_s(timeout_s).min(departure.unwrap_or(Time(i64::MAX))),
+        // A ticket that arrives after the departure is of no use, and an exchange must not outlast
+        // the deadline of its old tickets.
+        due_at: departure
+            .into_iter()
+            .chain(order.exchange_deadline(lead))
+            .fold(now.plus_s(timeout_s), Time::min),
         decided_at: None,
     };
     let mut verdicts = Vec::from_iter(app.fraud.policies.get(tenant).await?.decide(&check.facts));
     if let Some(hook) = &app.fraud.hook
         && !matches!(verdicts.first(), Some((Decision::Deny, _)))
     {
-        verdicts.push(hook.ask(&check, &buyer).await);
+        verdicts.push(hook.ask(&check, order.id(), &buyer).await);
     }
     let decision = verdicts.iter().map(|(decision, _)| *decision).max().unwrap_or(Decision::Allow);
     verdicts.retain(|(verdict, _)| *verdict == decision);

@@ -30,6 +30,7 @@ struct SoldOrder {
     /// Only the organisation's own, as are the tickets and refunds.
     bookings: Vec<BookingView>,
     tickets: Vec<NamedTicket>,
+    /// Those in which the organisation has a share.
     payments: Vec<PaymentSummary>,
     refunds: Vec<Refund>,
 }

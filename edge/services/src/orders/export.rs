@@ -1,15 +1,18 @@
 //! The orders of a search as CSV, with one row per ticket.
 
+use std::collections::BTreeMap;
+
 use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Cell, Csv, Query};
-use base::money;
 use base::store::{Sealed, Store, row, sql};
 use base::time::Time;
 use identity::audit;
 use jiff::tz::TimeZone;
 use sales::ids::TicketId;
+use sales::orders::ledger::{Account, Kind};
 use sales::orders::ride::Ride;
+use sales::payments::records::PaymentMethod;
 use serde_json::json;
 use sqlx::AssertSqlSafe;
 use tokio::task::spawn_blocking;
@@ -18,9 +21,10 @@ use utoipa_axum::routes;
 use super::Seller;
 use super::search::{OrderFilter, Selection, time_zone};
 use crate::app::{App, Routes};
+use crate::reports::amount_cell;
 
 const MAX_TICKETS: usize = 50_000;
-const COLUMNS: [&str; 17] = [
+const COLUMNS: [&str; 20] = [
     "reference",
     "ordered",
     "buyer",
@@ -38,7 +42,12 @@ const COLUMNS: [&str; 17] = [
     "price",
     "currency",
     "payment_method",
+    "net_online",
+    "net_cash",
+    "net_terminal",
 ];
+const METHODS: [PaymentMethod; 3] =
+    [PaymentMethod::Online, PaymentMethod::Cash, PaymentMethod::Terminal];
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(export_orders))
@@ -52,7 +61,9 @@ async fn export_orders(
     seller: Seller,
     Query(filter): Query<OrderFilter>,
 ) -> Result<Csv> {
-    let lines = read(&app.store, &Selection::new(&app, &seller, &filter).await?).await?;
+    let selection = Selection::new(&app, &seller, &filter).await?;
+    let lines = read(&app.store, &selection).await?;
+    let net = read_net(&app.store, &selection).await?;
     let OrderFilter { show_id, from, to, .. } = filter;
     let details = json!({"tickets": lines.len(), "show_id": show_id, "from": from, "to": to});
     audit::submit(&app.store, seller.actor(), "orders.export", seller.tenant(), details).await?;
@@ -63,7 +74,8 @@ async fn export_orders(
         for mut line in lines {
             ride = line.ride.take().or(ride);
             let ride = ride.as_ref().ok_or_else(|| Error::internal("a booking lacks ticket 1"))?;
-            line.write(&mut csv, ride, &app.store, &zone)?;
+            let net = net.get(&line.id).copied().unwrap_or_default();
+            line.write(&mut csv, ride, net, &app.store, &zone)?;
         }
         Ok(csv)
     };
@@ -99,6 +111,42 @@ async fn read(store: &Store, selection: &Selection) -> Result<Vec<Line>> {
     Ok(lines)
 }
 
+/// What each ticket has of the money of each of the [`METHODS`]. A booking's other accounts count
+/// for its first ticket, so that the rows add up to what the provider and the counter hold.
+async fn read_net(store: &Store, selection: &Selection) -> Result<BTreeMap<TicketId, [i64; 3]>> {
+    let select = format!(
+        "SELECT e.source, e.target, e.amount, p.method
+        FROM (SELECT DISTINCT COALESCE(journey_id, id) AS id
+            FROM (SELECT * FROM {}) AS b WHERE payment_id IS NOT NULL) AS o
+        CROSS JOIN ledger_entries e CROSS JOIN payments p
+        WHERE e.order_id = o.id AND p.id = e.payment_id",
+        selection.source()
+    );
+    let entries: Vec<Entry> =
+        selection.bind(sql!(AssertSqlSafe(select))).all(&store.reader).await?;
+    let mut net = BTreeMap::<TicketId, [i64; 3]>::new();
+    for Entry { source, target, amount, method } in entries {
+        let Some(column) = METHODS.iter().position(|known| *known == method) else { continue };
+        for (Account { booking, kind }, amount) in [(source, -amount), (target, amount)] {
+            let number = match kind {
+                Kind::Provider => continue,
+                Kind::Ticket(number) => number,
+                _ => 1,
+            };
+            net.entry(TicketId { booking, number }).or_default()[column] += amount;
+        }
+    }
+    Ok(net)
+}
+
+struct Entry {
+    source: Account,
+    target: Account,
+    amount: i64,
+    method: PaymentMethod,
+}
+row!(Entry: source, target, amount, method);
+
 struct Line {
     id: TicketId,
     reference: String,
@@ -121,10 +169,17 @@ row!(Line: id, reference, created_at, buyer, email, ride, name, seat, zone, pass
     checked_in_at, price, currency, method, event_id);
 
 impl Line {
-    fn write(self, csv: &mut Csv, ride: &Ride, store: &Store, zone: &TimeZone) -> Result<()> {
+    fn write(
+        self,
+        csv: &mut Csv,
+        ride: &Ride,
+        net: [i64; 3],
+        store: &Store,
+        zone: &TimeZone,
+    ) -> Result<()> {
         let (vault, Ride { title, origin, destination, .. }) = (&store.vault, ride);
         let (buyer, name) = (vault.open(&self.buyer)?, vault.open_optional(self.name)?);
-        let price = money::format(self.price, &self.currency)?;
+        let amount = |minor| amount_cell(minor, &self.currency);
         let stop = |name| Cell::Text(if self.event_id.is_none() { name } else { "" });
         csv.row([
             Cell::Text(&self.reference),
@@ -141,9 +196,12 @@ impl Line {
             Cell::Text(&self.passenger),
             Cell::Text(&self.state),
             time(self.checked_in_at, zone),
-            Cell::Number(price.trim_end_matches(&self.currency).trim_end().to_owned()),
+            amount(self.price)?,
             Cell::Text(&self.currency),
             Cell::Text(&self.method),
+            amount(net[0])?,
+            amount(net[1])?,
+            amount(net[2])?,
         ]);
         Ok(())
     }

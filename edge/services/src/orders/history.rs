@@ -71,6 +71,7 @@ async fn events(store: &Store, order: &Order) -> Result<Vec<Entry>> {
     // The index leaves reservations out, so their entries come from the bookings.
     let select = "SELECT at, kind, booking_id, quantity, amount FROM order_events
         WHERE order_id = $1 AND kind <> 'reserved' AND tenant_id = $2
+            AND kind NOT IN ('exchange_started', 'exchanged_in', 'exchanged_out')
         ORDER BY at DESC, arrival DESC, seq DESC LIMIT $3";
     let rows: Vec<(i64, String, String, i64, i64)> =
         sql!(select, order.id(), order.first().tenant_id, MAX_ENTRIES).all(&store.reader).await?;

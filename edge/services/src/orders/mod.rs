@@ -38,6 +38,9 @@ async fn find(app: &App, seller: &Seller, id: &str) -> Result<Order> {
         Err(_) => orders::by_reference(&app.store, id).await?,
     };
     let mut order = orders::get(&app.store, id).await?;
+    let mut payments = std::mem::take(&mut order.payments);
+    payments.retain(|payment| order.sellers_of(payment.id).contains(&seller.tenant()));
+    order.payments = payments;
     let Order { reference, bookings, tickets, refunds, .. } = &mut order;
     // A journey can include other organisations' trips.
     bookings.retain(|booking| booking.tenant_id == seller.tenant());

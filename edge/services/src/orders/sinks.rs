@@ -15,13 +15,14 @@ use serde_json::json;
 
 use crate::app::Tasks;
 
-const KINDS: [&str; 6] = [
+const KINDS: [&str; 7] = [
     "order.paid",
     "order.confirmed",
     "order.cancelled",
     "order.exchanged",
     "order.refunded",
     "order.other_return",
+    "order.repriced",
 ];
 
 pub(crate) fn check_kinds(config: &Config) -> Result<()> {

@@ -3,7 +3,7 @@
 use base::error::{Error, Result};
 use base::http::{Page, Paging};
 use base::store::columns::get;
-use base::store::{Statement, Store, sql};
+use base::store::{Row, Statement, Store, sql};
 use base::time::Time;
 use serde::Serialize;
 use sqlx::any::AnyRow;
@@ -46,6 +46,8 @@ impl FromRow<'_, AnyRow> for GroupSales {
         })
     }
 }
+
+impl Row for GroupSales {}
 
 impl Breakdown {
     pub(super) async fn page(

@@ -10,7 +10,7 @@ use super::load::{self, Load, LoadReport};
 use super::periods::Scope;
 use super::sales::{SalesFigures, SalesReport};
 
-const SALES_COLUMNS: [&str; 13] = [
+const SALES_COLUMNS: [&str; 19] = [
     "currency",
     "reservations",
     "converted",
@@ -24,6 +24,12 @@ const SALES_COLUMNS: [&str; 13] = [
     "refunded",
     "revenue",
     "other_returns",
+    "exchanges_started",
+    "exchanges",
+    "tickets_exchanged_in",
+    "tickets_exchanged_out",
+    "sales_exchanged_in",
+    "sales_exchanged_out",
 ];
 
 pub(super) fn sales(report: &SalesReport) -> Result<Csv> {
@@ -60,9 +66,14 @@ fn sales_cells<'a>(figures: &SalesFigures, currency: &'a str) -> Result<Vec<Cell
     cells.push(fraction(conversion));
     cells.extend([counts.bookings, counts.tickets, counts.cancelled_tickets].map(number));
     for minor in [counts.sales, counts.cancelled_sales, counts.paid, counts.refunded, revenue] {
-        cells.push(amount(minor, currency)?);
+        cells.push(amount_cell(minor, currency)?);
     }
-    cells.push(amount(counts.other_returns, currency)?);
+    cells.push(amount_cell(counts.other_returns, currency)?);
+    cells.extend([counts.exchanges_started, counts.exchanges].map(number));
+    cells.extend([counts.tickets_exchanged_in, counts.tickets_exchanged_out].map(number));
+    for minor in [counts.sales_exchanged_in, counts.sales_exchanged_out] {
+        cells.push(amount_cell(minor, currency)?);
+    }
     Ok(cells)
 }
 
@@ -102,7 +113,7 @@ fn fraction<'a>(value: Option<f64>) -> Cell<'a> {
     Cell::Number(value.map(|value| format!("{value:.4}")).unwrap_or_default())
 }
 
-fn amount<'a>(minor: i64, currency: &str) -> Result<Cell<'a>> {
+pub(crate) fn amount_cell<'a>(minor: i64, currency: &str) -> Result<Cell<'a>> {
     let text = money::format(minor.abs(), currency)?;
     let sign = if minor < 0 { "-" } else { "" };
     Ok(Cell::Number(format!("{sign}{}", text.trim_end_matches(currency).trim_end())))

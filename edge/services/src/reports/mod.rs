@@ -21,6 +21,7 @@ use sqlx::AssertSqlSafe;
 
 use crate::app::{Service, Tasks};
 
+pub(crate) use self::export::amount_cell;
 pub(crate) use self::orders::purge_events;
 pub(crate) use self::past_trips::{keep_load, purge_show};
 

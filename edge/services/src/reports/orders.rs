@@ -18,32 +18,40 @@ const BATCH_EVENTS: u32 = 500;
 const KEY: &str = "tenant_id, starts_at, show_id, currency";
 
 /// The events after `$1` and up to `$2` that count, by quarter of an hour. A confirmation also
-/// counts with its reservation, so that no period converts more than it reserved. An exchange
-/// moves money that was paid for one show to another.
+/// counts with its reservation, so that no period converts more than it reserved, and an exchange
+/// takes both back there.
 const COUNTED: &str = "(
-    SELECT tenant_id, at - at % 900000 AS starts_at, show_id, currency,
-        CASE kind WHEN 'exchanged' THEN 'paid' ELSE kind END AS kind, quantity, amount
-    FROM order_events WHERE seq > $1 AND seq <= $2
-        AND (kind IN ('reserved', 'confirmed', 'paid', 'refunded', 'other_return', 'exchanged')
-            OR kind = 'cancelled' AND previous = 'confirmed')
+    SELECT tenant_id, at - at % 900000 AS starts_at, show_id, currency, kind, quantity, amount
+    FROM order_events WHERE seq > $1 AND seq <= $2 AND kind NOT IN ('paying', 'review', 'expired')
+        AND (kind <> 'cancelled' OR previous = 'confirmed')
     UNION ALL
-    SELECT tenant_id, reserved_at - reserved_at % 900000, show_id, currency, 'converted', 0, 0
-    FROM order_events WHERE seq > $1 AND seq <= $2 AND kind = 'confirmed') AS counted";
+    SELECT tenant_id, reserved_at - reserved_at % 900000, show_id, currency,
+        CASE kind WHEN 'exchange_started' THEN 'unreserved' ELSE 'converted' END,
+        CASE kind WHEN 'confirmed' THEN 1 ELSE -1 END, 0
+    FROM order_events WHERE seq > $1 AND seq <= $2
+        AND kind IN ('confirmed', 'exchange_started', 'exchanged_in')) AS counted";
 
-/// A column, the kind of event that it counts, and what each such event adds.
-type Figure = (&'static str, &'static str, &'static str);
+/// A column, and what each kind of event adds to it.
+type Figure = (&'static str, &'static str);
 
-const FIGURES: [Figure; 10] = [
-    ("reservations", "reserved", "1"),
-    ("converted", "converted", "1"),
-    ("bookings", "confirmed", "1"),
-    ("tickets", "confirmed", "quantity"),
-    ("sales", "confirmed", "amount"),
-    ("cancelled_tickets", "cancelled", "quantity"),
-    ("cancelled_sales", "cancelled", "amount"),
-    ("paid", "paid", "amount"),
-    ("refunded", "refunded", "amount"),
-    ("other_returns", "other_return", "amount"),
+/// An exchange and a change of a season's price move money that was paid for one show to another.
+const FIGURES: [Figure; 16] = [
+    ("reservations", "WHEN 'reserved' THEN 1 WHEN 'unreserved' THEN -1"),
+    ("converted", "WHEN 'converted' THEN quantity"),
+    ("bookings", "WHEN 'confirmed' THEN 1"),
+    ("tickets", "WHEN 'confirmed' THEN quantity"),
+    ("sales", "WHEN 'confirmed' THEN amount WHEN 'repriced' THEN (amount + ABS(amount)) / 2"),
+    ("cancelled_tickets", "WHEN 'cancelled' THEN quantity"),
+    ("cancelled_sales", "WHEN 'cancelled' THEN amount"),
+    ("paid", "WHEN 'paid' THEN amount WHEN 'exchanged' THEN amount WHEN 'repriced' THEN amount"),
+    ("refunded", "WHEN 'refunded' THEN amount"),
+    ("other_returns", "WHEN 'other_return' THEN amount"),
+    ("exchanges_started", "WHEN 'exchange_started' THEN 1"),
+    ("exchanges", "WHEN 'exchanged_in' THEN 1"),
+    ("tickets_exchanged_in", "WHEN 'exchanged_in' THEN quantity"),
+    ("sales_exchanged_in", "WHEN 'exchanged_in' THEN amount"),
+    ("tickets_exchanged_out", "WHEN 'exchanged_out' THEN quantity"),
+    ("sales_exchanged_out", "WHEN 'exchanged_out' THEN amount"),
 ];
 
 /// Returns once it has caught up.
@@ -109,9 +117,7 @@ async fn add(
         "INSERT INTO {table} AS sums ({KEY}, {}) SELECT {KEY}, {} FROM {COUNTED} GROUP BY {KEY}
         ON CONFLICT ({KEY}) DO UPDATE SET {}",
         list(|(column, ..)| column.to_owned()),
-        list(|(_, kind, value)| format!(
-            "$3 * SUM(CASE kind WHEN '{kind}' THEN {value} ELSE 0 END)"
-        )),
+        list(|(_, cases)| format!("$3 * SUM(CASE kind {cases} ELSE 0 END)")),
         list(|(column, ..)| format!("{column} = sums.{column} + excluded.{column}")),
     );
     sql!(AssertSqlSafe(upsert), after, last, sign).execute(&mut **tx).await

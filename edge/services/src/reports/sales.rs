@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use base::error::Result;
 use base::store::columns::get;
-use base::store::{Store, row, sql};
+use base::store::{Row, Store, row, sql};
 use base::time::Time;
 use serde::Serialize;
 use sqlx::any::AnyRow;
@@ -24,7 +24,13 @@ pub(super) const SUMS: &str = "CAST(SUM(reservations) AS BIGINT) AS reservations
     CAST(SUM(cancelled_sales) AS BIGINT) AS cancelled_sales,
     CAST(SUM(paid) AS BIGINT) AS paid,
     CAST(SUM(refunded) AS BIGINT) AS refunded,
-    CAST(SUM(other_returns) AS BIGINT) AS other_returns";
+    CAST(SUM(other_returns) AS BIGINT) AS other_returns,
+    CAST(SUM(exchanges_started) AS BIGINT) AS exchanges_started,
+    CAST(SUM(exchanges) AS BIGINT) AS exchanges,
+    CAST(SUM(tickets_exchanged_in) AS BIGINT) AS tickets_exchanged_in,
+    CAST(SUM(sales_exchanged_in) AS BIGINT) AS sales_exchanged_in,
+    CAST(SUM(tickets_exchanged_out) AS BIGINT) AS tickets_exchanged_out,
+    CAST(SUM(sales_exchanged_out) AS BIGINT) AS sales_exchanged_out";
 
 /// The parameters are the tenant, start, end and show of a [`Scope`].
 pub(super) const IN_SCOPE: &str = "(SELECT *
@@ -53,9 +59,28 @@ pub(super) struct Counts {
     /// Goodwill, partial chargebacks and overpayments. Absent if zero.
     #[serde(skip_serializing_if = "is_zero")]
     pub(super) other_returns: i64,
+    /// Exchanges are not counted as reservations. Each of these six is absent if zero.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) exchanges_started: i64,
+    /// The part of `bookings` that replaces other tickets.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) exchanges: i64,
+    /// The part of `tickets` that replaces others.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) tickets_exchanged_in: i64,
+    /// The part of `sales` that replaces other tickets.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) sales_exchanged_in: i64,
+    /// The part of `cancelled_tickets` that was replaced.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) tickets_exchanged_out: i64,
+    /// The part of `cancelled_sales` that was replaced.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) sales_exchanged_out: i64,
 }
 row!(Counts: reservations, converted, bookings, tickets, sales, cancelled_tickets, cancelled_sales,
-    paid, refunded, other_returns);
+    paid, refunded, other_returns, exchanges_started, exchanges, tickets_exchanged_in,
+    sales_exchanged_in, tickets_exchanged_out, sales_exchanged_out);
 
 fn is_zero(amount: &i64) -> bool {
     *amount == 0
@@ -73,6 +98,12 @@ impl Counts {
         self.paid += other.paid;
         self.refunded += other.refunded;
         self.other_returns += other.other_returns;
+        self.exchanges_started += other.exchanges_started;
+        self.exchanges += other.exchanges;
+        self.tickets_exchanged_in += other.tickets_exchanged_in;
+        self.sales_exchanged_in += other.sales_exchanged_in;
+        self.tickets_exchanged_out += other.tickets_exchanged_out;
+        self.sales_exchanged_out += other.sales_exchanged_out;
     }
 }
 
@@ -130,6 +161,8 @@ impl FromRow<'_, AnyRow> for Quarter {
         Ok(Self { starts_at, currency, counts: Counts::from_row(row)? })
     }
 }
+
+impl Row for Quarter {}
 
 pub(super) async fn report(store: &Store, scope: &Scope) -> Result<SalesReport> {
     // Read first: what is counted afterwards only makes the figures newer.

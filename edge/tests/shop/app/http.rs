@@ -48,6 +48,10 @@ impl Http {
         self.send(Method::DELETE, path, None).await
     }
 
+    pub(crate) async fn download(&self, path: &str) -> Result<String> {
+        Ok(self.request(Method::GET, path).send().await?.error_for_status()?.text().await?)
+    }
+
     /// Sends a request on a connection of its own, without reading the response.
     pub(crate) async fn start_post(&self, path: &str, body: &Value) -> Result<TcpStream> {
         let headers = self.headers.iter().map(|(name, value)| format!("{name}: {value}\r\n"));
@@ -63,14 +67,15 @@ impl Http {
         Ok(connection)
     }
 
+    fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
+        let request = self.client.request(method, format!("http://{}/api/v1/{path}", self.address));
+        self.headers.iter().fold(request, |request, (name, value)| request.header(*name, value))
+    }
+
     /// Fails on a server error, since these tests inject no outage.
     async fn send(&self, method: Method, path: &str, body: Option<Value>) -> Result<Reply> {
         let route = format!("{method} {path}");
-        let mut request =
-            self.client.request(method, format!("http://{}/api/v1/{path}", self.address));
-        for (name, value) in &self.headers {
-            request = request.header(*name, value);
-        }
+        let mut request = self.request(method, path);
         if let Some(body) = body {
             request = request.json(&body);
         }

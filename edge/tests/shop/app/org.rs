@@ -39,7 +39,12 @@ impl Org {
     }
 
     pub(crate) async fn show(&self, app: &TestApp, departure: Timestamp) -> Result<Show> {
-        Show::open(app, &format!("org.{}:{}", self.id, app.unique("trip")), departure).await
+        Show::open(app, &self.trip_id(app), departure).await
+    }
+
+    /// A new id for a trip of this organisation.
+    pub(crate) fn trip_id(&self, app: &TestApp) -> String {
+        format!("org.{}:{}", self.id, app.unique("trip"))
     }
 
     pub(crate) async fn set_limits(&self, limits: Value) -> Result<()> {

@@ -2,11 +2,15 @@
 
 mod admission;
 mod after_sale;
+mod buyer_limits;
 mod classes;
+mod default_policy;
 mod finished_rides;
+mod guest_links;
 mod outside_changes;
 mod payments;
 mod reminders;
+mod seasons;
 mod split_seats;
 mod trip_changes;
 

@@ -132,10 +132,9 @@ impl AfterSaleAction {
                 let body = json!({"tickets": tickets, "show_id": world.shows[trip].id, "zone": zone,
                     "split_seats": !standing, "override_policy": choice.overrides()});
                 let new: Booking = choice.send(world, &sale, "exchanges", body).await?.parse()?;
-                ensure!(
-                    new.refund_policy == sale.booking.refund_policy,
-                    "another policy in {new:?}"
-                );
+                let has_paid_more = new.exchange.as_ref().is_some_and(|it| it.amount_due > 0);
+                let is_kept = new.refund_policy == sale.booking.refund_policy;
+                ensure!(is_kept || has_paid_more, "another policy in {new:?}");
                 let new = world.record(sale.buyer, new)?;
                 if choice.overrides() {
                     let completed = waive(world, &new).await?.parse()?;

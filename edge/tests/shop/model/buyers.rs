@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::gateway;
 use super::observation::Sale;
+use super::prices;
 use super::steps::{pick, trip};
 use super::world::{CONNECTING, SCHEDULED, Skipped, World};
 use crate::app::buyer::{Booking, Buyer};
@@ -230,28 +231,41 @@ impl Party {
 
     /// The buyer, with a pass if there is a waiting room, and the request.
     async fn enter(self, world: &World<'_>) -> Result<(Buyer, Value)> {
-        let (mut buyer, show) = (world.buyers[self.buyer].clone(), &world.shows[self.trip]);
-        if SCHEDULED.contains(&self.trip) && world.timetable.has_waiting_room() {
-            let mut place = buyer.http.post("queue/join", json!({"show_id": show.id})).await?;
+        let buyer = self.pass_queues(world, &[self.trip]).await?;
+        Ok((buyer, self.request(&world.shows[self.trip])))
+    }
+
+    async fn pass_queues(self, world: &World<'_>, trips: &[usize]) -> Result<Buyer> {
+        let (mut buyer, mut passes) = (world.buyers[self.buyer].clone(), Vec::new());
+        for &trip in
+            trips.iter().filter(|it| SCHEDULED.contains(it) && world.timetable.has_waiting_room())
+        {
+            let show = &world.shows[trip].id;
+            let mut place = buyer.http.post("queue/join", json!({"show_id": show})).await?;
             if place.data["queue_token"].is_null() {
-                let request = json!({"show_id": show.id, "user_id": buyer.id});
+                let request = json!({"show_id": show, "user_id": buyer.id});
                 place = world.org.staff.post("queue/bypass", request).await?;
             }
-            buyer.http = buyer.http.header("queue-token", &place.text("queue_token")?);
+            passes.push(place.text("queue_token")?);
         }
-        Ok((buyer, self.request(show)))
+        if !passes.is_empty() {
+            buyer.http = buyer.http.header("queue-token", &passes.join(","));
+        }
+        Ok(buyer)
     }
 }
 
 async fn reserve_season(world: &mut World<'_>, party: Party) -> Result<Value> {
     if world.season.is_none() {
         let shows = Vec::from_iter(world.shows[SCHEDULED].iter().map(|show| &show.id));
-        let prices = ["Standard", "Floor"].map(|zone| json!({"zone": zone, "amount": 2501}));
+        let prices =
+            ["Standard", "Floor"].map(|zone| json!({"zone": zone, "amount": prices::SEASON}));
         let season = json!({"title": "Weekdays", "show_ids": shows, "prices": prices});
         world.season = Some(world.org.staff.post("catalog/seasons", season).await?.text("id")?);
     }
     let party = Party { trip: 0, size: party.size.min(2), ..party };
-    let (buyer, request) = party.enter(world).await?;
+    let buyer = party.pass_queues(world, &Vec::from_iter(SCHEDULED)).await?;
+    let request = party.request(&world.shows[party.trip]);
     let places = match party.places {
         Places::SeatsFrom(_) => json!({"seats": request["seats"]}),
         _ => json!({"zone": request["zone"], "quantity": party.size}),

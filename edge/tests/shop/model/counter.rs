@@ -53,6 +53,8 @@ pub(super) struct Cash {
     /// By order.
     pub(super) taken: BTreeMap<String, i64>,
     paid_back: BTreeMap<String, i64>,
+    /// The part of the difference that is not cash.
+    on_terminal: i64,
     tickets: i64,
 }
 
@@ -81,7 +83,8 @@ impl CounterAction {
             Self::Sell { party, complimentary, wheelchair } => {
                 let mut places = party.request(&world.shows[party.trip]);
                 places["wheelchair"] = json!(wheelchair && places["seats"].is_array());
-                sell(world, places, if complimentary { "complimentary" } else { "cash" }).await
+                let paid = if party.size % 2 == 0 { "terminal" } else { "cash" };
+                sell(world, places, if complimentary { "complimentary" } else { paid }).await
             }
             Self::PayBack => pay_back(world).await,
             Self::BuyAsGuest(party, payment) => {
@@ -105,8 +108,9 @@ async fn sell(world: &mut World<'_>, places: Value, method: &str) -> Result<()> 
     let (first, second) = futures::try_join!(send(), send())?;
     let reply = if first.is_ok() { first } else { second };
     let booking: Booking = serde_json::from_value(reply.ok()?["booking"].take())?;
-    ensure!(method == "cash" || booking.amount == 0, "{booking:?} is not complimentary");
+    ensure!(method != "complimentary" || booking.amount == 0, "{booking:?} is not complimentary");
     world.cash.taken.insert(booking.id.clone(), booking.amount);
+    world.cash.on_terminal += if method == "terminal" { booking.amount } else { 0 };
     world.cash.tickets += i64::from(booking.quantity);
     world.payments.insert(booking.id.clone(), Vec::new());
     let mut guest = world.app.guest_from_mail(&email, &booking.id).await?;
@@ -129,7 +133,9 @@ async fn pay_back(world: &mut World<'_>) -> Result<()> {
     for row in owed {
         let (order, amount) =
             row["order_id"].as_str().zip(row["amount"].as_i64()).context("row")?;
-        world.org.staff.post(PAYOUTS, json!({"order_id": order, "amount": amount})).await?.ok()?;
+        let payout = json!({"order_id": order, "amount": amount, "method": row["method"]});
+        world.org.staff.post(PAYOUTS, payout).await?.ok()?;
+        world.cash.on_terminal -= if row["method"] == "terminal" { amount } else { 0 };
         *world.cash.paid_back.entry(order.to_owned()).or_default() += amount;
     }
     Ok(())
@@ -200,10 +206,14 @@ pub(super) async fn totals_balance(world: &World<'_>) -> Result<()> {
     let path = format!("operator/counter/totals?from={}&to={}", date(0), date(1));
     let rows: Vec<Value> = world.org.staff.get(&path).await?.parse()?;
     let sum = |field: &str| rows.iter().filter_map(|row| row[field].as_i64()).sum::<i64>();
-    let Cash { taken, paid_back, tickets } = &world.cash;
-    let expected: [i64; 3] = [taken.values().sum(), paid_back.values().sum(), *tickets];
-    let totals = [sum("taken"), sum("paid_back"), sum("tickets") + sum("complimentary")];
-    ensure!(totals == expected, "taken, paid back and tickets must be {expected:?} in {rows:?}");
+    let both = |field: &str| sum(field) + sum(&format!("terminal_{field}"));
+    let Cash { taken, paid_back, on_terminal, tickets } = &world.cash;
+    let expected: [i64; 4] =
+        [taken.values().sum(), paid_back.values().sum(), *on_terminal, *tickets];
+    let terminal = sum("terminal_taken") - sum("terminal_paid_back");
+    let totals =
+        [both("taken"), both("paid_back"), terminal, both("tickets") + sum("complimentary")];
+    ensure!(totals == expected, "taken, paid back, terminal and tickets: {expected:?} in {rows:?}");
     Ok(())
 }
 

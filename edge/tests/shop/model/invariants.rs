@@ -28,7 +28,7 @@ pub(super) async fn check_end(world: &mut World<'_>) -> Result<()> {
     money::order_rows_balance(world).await.context("tickets and refunds add up to the payments")?;
     money::reports_balance(world).await.context("money adds up in reports")?;
     seller::breakdowns_balance(world).await.context("shows and routes add up to the report")?;
-    seller::receipts_balance(world).await.context("receipts equal payments less refunds")?;
+    seller::receipts_balance(world).await.context("receipts equal what the provider holds")?;
     counter::totals_balance(world).await.context("the counter's totals equal its cash")?;
     counter::lists_have_all_tickets(world).await.context("passenger lists have all tickets")?;
     check_in::earlier_trips_are_refused(world).await.context("tickets keep their incarnation")?;

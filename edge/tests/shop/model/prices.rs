@@ -3,6 +3,8 @@
 use anyhow::{Result, ensure};
 use serde_json::json;
 
+use shop_invariants::Fare;
+
 use super::observation::Observation;
 use super::world::World;
 use crate::app::buyer::Booking;
@@ -15,7 +17,7 @@ pub(super) const SAVER: i64 = 777;
 pub(super) const FLEX: i64 = 1400;
 pub(super) const THROUGH_FARES: [i64; 2] = [999, 2001];
 const ORDINARY_FARES: [i64; 4] = [1250, FARE, THROUGH_FARES[0], THROUGH_FARES[1]];
-const SEASON_SHARES: [i64; 2] = [1251, 1250];
+pub(super) const SEASON: i64 = 2501;
 
 /// The organisation's only price rule.
 #[derive(Clone, Copy, Debug, Default)]
@@ -64,8 +66,6 @@ pub(super) struct Prices {
     rule: Rule,
     /// The others that were in force since the last check.
     earlier_rules: Vec<Rule>,
-    /// A party on the waitlist may have asked for a class before that.
-    pub(super) fares_have_changed: bool,
 }
 
 impl Prices {
@@ -82,10 +82,7 @@ impl Prices {
     /// For a booking that was made at some time since the last check, such as a waitlist offer.
     fn check_unseen(&self, booking: &Booking) -> Result<()> {
         let rules = Vec::from_iter(self.earlier_rules.iter().copied().chain([self.rule]));
-        let is_right = |rule: &Rule| {
-            has_price(booking, *rule)
-                || self.fares_have_changed && rule.explains(booking, &ORDINARY_FARES)
-        };
+        let is_right = |rule: &Rule| has_price(booking, *rule);
         ensure!(rules.iter().any(is_right), "{booking:?} under one of the rules {rules:?}");
         Ok(())
     }
@@ -104,7 +101,13 @@ fn has_price(booking: &Booking, rule: Rule) -> bool {
     if booking.payment_method.as_deref() == Some("complimentary") {
         return class.is_none() && booking.amount == 0;
     } else if booking.season_title.is_some() {
-        return class.is_none() && Rule::Unchanged.explains(booking, &SEASON_SHARES);
+        let is_single = |it: &Fare| {
+            ORDINARY_FARES
+                .iter()
+                .any(|&base| it.single_price == Some(rule.price(base, &it.passenger)))
+        };
+        return class.is_none()
+            && booking.fares.iter().all(|it| it.price <= SEASON && is_single(it));
     }
     match class {
         Some("saver") => rule.explains(booking, &[SAVER]),

@@ -4,6 +4,7 @@ use anyhow::{Result, ensure};
 use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};
+use shop_invariants::money;
 
 use super::prices::{FLEX, SAVER, THROUGH_FARES};
 use super::steps::trip;
@@ -34,12 +35,6 @@ pub(super) fn actions() -> impl Strategy<Value = SellerAction> {
 
 impl SellerAction {
     pub(super) async fn apply(self, world: &mut World<'_>) -> Result<()> {
-        if matches!(
-            self,
-            Self::RemoveSaver { .. } | Self::SetFlexLimit { .. } | Self::SetThroughFare { .. }
-        ) {
-            world.prices.fares_have_changed = true;
-        }
         let (staff, route) = (&world.org.staff, &world.timetable.route_path);
         let seat_map =
             |trip: usize, end| format!("operator/seat-maps/{}/{end}", world.shows[trip].id);
@@ -87,24 +82,14 @@ pub(super) async fn breakdowns_balance(world: &World<'_>) -> Result<()> {
 }
 
 pub(super) async fn receipts_balance(world: &World<'_>) -> Result<()> {
-    for id in world.before.ledgers.keys() {
+    for (id, ledger) in &world.before.ledgers {
         let order = world.app.admin.get(&format!("orders/{id}")).await?.ok()?;
         let receipts = world.app.admin.get(&format!("orders/{id}/receipts")).await?.ok()?;
-        let paid = amounts(&order["payments"], "status", &["pending", "failed"]);
-        let kept = paid - amounts(&order["refunds"], "state", &["withheld"]);
-        let has_tickets = order["tickets"] != json!([]);
-        ensure!(!has_tickets || sum(&receipts, "total") == kept, "{receipts} for {order}");
+        money::receipts_balance(*ledger, &order, &receipts)?;
     }
     Ok(())
 }
 
 fn sum(rows: &Value, figure: &str) -> i64 {
     rows.as_array().into_iter().flatten().filter_map(|row| row[figure].as_i64()).sum()
-}
-
-/// The total of the rows whose `field` is none of the `excluded` values.
-fn amounts(rows: &Value, field: &str, excluded: &[&str]) -> i64 {
-    let rows = rows.as_array().into_iter().flatten();
-    let counted = rows.filter(|row| excluded.iter().all(|value| row[field] != *value));
-    counted.filter_map(|row| row["amount"].as_i64()).sum()
 }

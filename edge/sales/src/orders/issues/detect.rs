@@ -30,8 +30,9 @@ impl Order {
 
     /// A bank that has rejected one refund would reject the next, so staff decide first.
     pub(in crate::orders) fn amount_to_send(&self, payment: &Payment) -> i64 {
-        let has_failed = self.open_issues(payment.id).any(|it| it.kind == IssueKind::RefundFailed);
-        if has_failed || payment.is_disputed() { 0 } else { payment.expected().owed() }
+        let needs_staff = |kind| matches!(kind, IssueKind::RefundFailed | IssueKind::Unbalanced);
+        let is_with_staff = self.open_issues(payment.id).any(|issue| needs_staff(issue.kind));
+        if is_with_staff || payment.is_disputed() { 0 } else { payment.expected().owed() }
     }
 }
 
@@ -75,8 +76,8 @@ impl Change {
 
     fn update_disputes(&mut self, payment: &Payment) {
         let balance = payment.expected();
-        let is_unbalanced =
-            self.order.is_paid_by(payment.id) && balance.sent + balance.charged_back > balance.due;
+        let is_unbalanced = self.order.is_paid_by(payment.id)
+            && balance.sent + balance.owed() + balance.charged_back > balance.due;
         for dispute in &payment.disputes {
             let (id, amount, reason) = (&dispute.id, dispute.amount, &dispute.reason);
             let cause = |kind, key: String, text: &str| Cause {
@@ -123,7 +124,12 @@ impl Change {
     }
 
     /// A payment has at most one open issue about what it owes.
-    fn open_debt(&mut self, payment: &Payment, kind: IssueKind, detail: &str) {
+    pub(in crate::orders) fn open_debt(
+        &mut self,
+        payment: &Payment,
+        kind: IssueKind,
+        detail: &str,
+    ) {
         if kind == IssueKind::RefundFailed {
             self.close_issues(payment.id, IssueKind::RefundNotSent);
         }
@@ -146,16 +152,15 @@ impl Change {
         let id =
             ids::derive(&["issue", &payment.id.to_string(), &kind.to_string(), &key]).to_string();
         // No organisation may decide on another's share of a journey.
-        let is_shared = self.order.bookings.iter().any(|it| it.tenant_id != payment.tenant_id);
+        let tenant_id = match self.order.sellers_of(payment.id)[..] {
+            [only] => only.to_owned(),
+            _ => tenant::PLATFORM.into(),
+        };
         match self.order.issues.iter_mut().find(|issue| issue.id == id) {
             Some(issue) if !applies => issue.closed_at = issue.closed_at.or(Some(self.now)),
             None if applies => self.order.issues.push(PaymentIssue {
                 id,
-                tenant_id: if is_shared {
-                    tenant::PLATFORM.into()
-                } else {
-                    payment.tenant_id.clone()
-                },
+                tenant_id,
                 kind,
                 order_id: Some(payment.booking_id),
                 payment_id: Some(payment.id),

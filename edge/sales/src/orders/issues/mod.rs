@@ -71,6 +71,8 @@ pub enum IssueKind {
     UnreadablePayment,
     /// The provider has captured a payment that the database lacks.
     UnknownPayment,
+    /// An earlier release refunded too little. Nothing is sent until staff decide.
+    Unbalanced,
 }
 text_enum!(IssueKind);
 
@@ -102,7 +104,7 @@ impl IssueKind {
     }
 
     pub(super) fn is_debt(self) -> bool {
-        matches!(self, Self::RefundFailed | Self::RefundNotSent)
+        matches!(self, Self::RefundFailed | Self::RefundNotSent | Self::Unbalanced)
     }
 }
 

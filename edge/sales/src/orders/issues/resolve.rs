@@ -14,9 +14,10 @@ use super::{IssueKind, PaymentIssue, Resolution};
 use crate::app::App;
 use crate::ids::PaymentId;
 use crate::orders::change::{Change, Effect};
+use crate::orders::ledger::Kind;
 use crate::orders::locked::{self, Locked};
 use crate::orders::payment_sync::sync_payment;
-use crate::orders::refunds::RefundState;
+use crate::orders::refunds::{Refund, RefundKind, RefundState};
 use crate::orders::{self, unknown};
 use crate::payments::failure::Failure;
 use crate::payments::{Provider, records as payments};
@@ -112,6 +113,11 @@ async fn apply(
         return tx.commit().await;
     };
     if issue.kind.is_debt() {
+        if payments::get(&app.store.reader, payment).await?.method.is_at_counter()
+            && decision.resolution == Resolution::Refund
+        {
+            return Err(Error::invalid("resolution", "this is paid out at the counter"));
+        }
         refresh(app, payment).await?;
     }
     let mut locked = Locked::begin(app, order).await?;
@@ -164,11 +170,14 @@ impl Decision {
 }
 
 impl Change {
-    fn resolve_debt(&mut self, id: PaymentId, resolution: Resolution) -> Result<()> {
+    pub(in crate::orders) fn resolve_debt(
+        &mut self,
+        id: PaymentId,
+        resolution: Resolution,
+    ) -> Result<()> {
         let due = self.refunds_in(id, RefundState::Due);
-        let payment = self.order.payments.iter_mut().find(|payment| payment.id == id);
-        let payment = payment.ok_or_else(|| Error::not_found("payment"))?;
-        let before = payment.clone();
+        let before = self.order.payment(id).cloned().ok_or_else(|| Error::not_found("payment"))?;
+        let mut payment = before.clone();
         match resolution {
             Resolution::Refund => self.effects.push(Effect::Refund(id)),
             Resolution::Paid => payment.paid_manually += before.expected().owed(),
@@ -178,10 +187,17 @@ impl Change {
             Resolution::Withhold => {
                 for index in due {
                     self.order.refunds[index].state = RefundState::Withheld;
-                    payment.refund_due -= self.order.refunds[index].amount;
+                    let Refund { booking_id, kind, amount, .. } = self.order.refunds[index];
+                    payment.add_due(kind, -amount);
+                    let is_goodwill = kind == RefundKind::Goodwill;
+                    let kept = if is_goodwill { Kind::Goodwill } else { Kind::Withheld };
+                    self.post(id, Kind::Owed.of(booking_id), kept.of(booking_id), amount);
                 }
             }
             Resolution::Dismiss => {}
+        }
+        if let Some(stored) = self.order.payment_mut(id) {
+            *stored = payment;
         }
         self.settle(&before);
         Ok(())

@@ -4,6 +4,7 @@ use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Data, Json, Page, Paging, Path, Query};
 use base::store::Statement;
+use base::tenant;
 use identity::accounts::users;
 use identity::orgs::can;
 use serde::{Deserialize, Serialize};
@@ -34,9 +35,13 @@ struct PaymentIssueView {
 async fn view(app: &App, issue: PaymentIssue) -> Result<PaymentIssueView> {
     let (mut buyer_name, mut buyer_email, mut bookings) = (None, None, Vec::new());
     if let Some(order) = issue.order_id {
-        let order = orders::get(&app.store, order).await?;
+        let mut order = orders::get(&app.store, order).await?;
+        let buyer = users::get(&app.store, order.user_id()).await;
+        if issue.tenant_id != tenant::PLATFORM {
+            order.bookings.retain(|booking| booking.tenant_id == issue.tenant_id);
+        }
         bookings = order.views(app).await?;
-        match users::get(&app.store, order.user_id()).await {
+        match buyer {
             Ok(buyer) => (buyer_name, buyer_email) = (Some(buyer.full_name), buyer.email),
             // A dispute can outlast the account.
             Err(error) if error.status() == 404 => {}

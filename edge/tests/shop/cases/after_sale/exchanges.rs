@@ -15,7 +15,7 @@ fn an_exchange_replaces_its_tickets_or_changes_nothing() -> Result<()> {
         Box::pin(a_saving_is_refunded_under_the_policy(app)).await?;
         Box::pin(refusals_and_retries_hold_no_further_seat(app)).await?;
         Box::pin(a_used_ticket_is_not_replaced(app)).await?;
-        Box::pin(a_chargeback_voids_the_new_tickets(app)).await?;
+        Box::pin(chargebacks_void_the_new_tickets_once_nothing_is_left(app)).await?;
         Box::pin(staff_settle_in_cash_or_waive(app)).await?;
         Box::pin(messages_name_each_part_of_a_refund(app)).await?;
         a_late_surcharge_is_refunded(app).await
@@ -105,14 +105,14 @@ async fn a_used_ticket_is_not_replaced(app: &TestApp) -> Result<()> {
     Ok(())
 }
 
-async fn a_chargeback_voids_the_new_tickets(app: &TestApp) -> Result<()> {
+async fn chargebacks_void_the_new_tickets_once_nothing_is_left(app: &TestApp) -> Result<()> {
     let Theatre { usual, dear, .. } = Theatre::open(app, json!({})).await?;
     let order = Purchase::new(app, usual.seats(&["1A"])).await?;
-    order.buyer.pay(&order.exchange(&[1], &dear).await?.id).await?;
-    let payment = order.booking.payment_id.as_ref().context("no payment")?;
-    for outcome in ["dispute", "lose_dispute"] {
-        order.buyer.finish_payment(payment, outcome).await?;
-    }
+    let new = order.buyer.pay(&order.exchange(&[1], &dear).await?.id).await?;
+    order.charge_back(&order.booking).await?;
+    assert_eq!(order.money().await?, [(2000, 2000), (1000, 0)]);
+    assert_eq!(app.holds(&dear).await?.len(), 1);
+    order.charge_back(&new).await?;
     assert_eq!(order.money().await?, [(2000, 2000), (1000, 1000)]);
     assert!(app.holds(&dear).await?.is_empty());
     Ok(())

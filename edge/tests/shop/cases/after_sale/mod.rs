@@ -1,7 +1,9 @@
 //! Refund policies, returns, seat changes and exchanges. The cases of a file share one app.
 
 mod exchanges;
+mod ledger;
 mod returns;
+mod terms;
 
 use anyhow::{Context as _, Result};
 use serde_json::{Value, json};
@@ -32,20 +34,38 @@ impl Theatre {
         org.staff.post("catalog/events", body).await?.ok()?;
         let event = format!("catalog/events/{slug}");
         org.staff.put(&format!("{event}/refund-policy"), policy).await?.ok()?;
-        let show = async |hour: u8, amount: i64| -> Result<Show> {
-            let [start, end] = [hour, hour + 2].map(|it| at(1, &format!("{it}:00")).to_string());
-            let body = json!({"starts_at": start, "ends_at": end, "layout": layout(1..=3, 3),
-                "currency": "EUR", "prices": [{"amount": amount}]});
-            org.staff.post(&format!("{event}/shows"), body).await?.parse()
-        };
+        let show = |hour, amount| add_show(&org, &event, hour, amount);
         let (cheap, usual) = (show(12, 1000).await?, show(16, 2000).await?);
         let dear = show(20, 3000).await?;
         Ok(Self { org, event, cheap, usual, dear })
     }
 
+    /// Adds a show that starts at this hour of day 1.
+    async fn show(&self, hour: u8, amount: i64) -> Result<Show> {
+        add_show(&self.org, &self.event, hour, amount).await
+    }
+
+    /// The kinds of the open payment issues.
+    async fn issues(&self) -> Result<Vec<Value>> {
+        let issues: Vec<Value> = self.org.staff.get("operator/payment-issues").await?.parse()?;
+        Ok(issues.into_iter().map(|mut issue| issue["kind"].take()).collect())
+    }
+
+    async fn complete(&self, exchange: &str, settlement: &str) -> Result<Reply> {
+        let path = format!("operator/exchanges/{exchange}/complete");
+        self.org.staff.post(&path, json!({"settlement": settlement})).await
+    }
+
     async fn act(&self, booking: &str, route: &str, body: Value) -> Result<Reply> {
         self.org.staff.post(&format!("operator/bookings/{booking}/{route}"), body).await
     }
+}
+
+async fn add_show(org: &Org, event: &str, hour: u8, amount: i64) -> Result<Show> {
+    let [start, end] = [hour, hour + 2].map(|it| at(1, &format!("{it:02}:00")).to_string());
+    let body = json!({"starts_at": start, "ends_at": end, "layout": layout(1..=3, 3),
+        "currency": "EUR", "prices": [{"amount": amount}]});
+    org.staff.post(&format!("{event}/shows"), body).await?.parse()
 }
 
 fn fees() -> Value {
@@ -85,6 +105,31 @@ impl Purchase<'_> {
 
     async fn exchange(&self, numbers: &[u32], show: &Show) -> Result<Booking> {
         self.act("exchanges", self.exchange_request(numbers, show)).await?.parse()
+    }
+
+    /// Exchanges tickets of any of the order's bookings, and pays the difference online.
+    async fn replace(&self, booking: &str, numbers: &[u32], show: &Show) -> Result<Booking> {
+        let request = with(tickets(booking, numbers), "show_id", &*show.id);
+        let path = format!("bookings/{booking}/exchanges");
+        let new: Booking = self.buyer.http.post(&path, request).await?.parse()?;
+        match new.exchange.as_ref().context("no exchange")?.amount_due {
+            0 => self.buyer.confirm(&new.id).await,
+            _ => self.buyer.pay(&new.id).await,
+        }
+    }
+
+    async fn charge_back(&self, booking: &Booking) -> Result<()> {
+        let payment = booking.payment_id.as_ref().context("no payment")?;
+        self.buyer.finish_payment(payment, "dispute").await?;
+        self.buyer.finish_payment(payment, "lose_dispute").await
+    }
+
+    /// The total and the tax of each receipt.
+    async fn receipts(&self) -> Result<Vec<(i64, Option<i64>)>> {
+        self.app.settle().await?;
+        let path = format!("orders/{}/receipts", self.booking.id);
+        let all: Vec<Value> = self.buyer.http.get(&path).await?.parse()?;
+        Ok(all.iter().map(|it| (it["total"].as_i64().unwrap_or(-1), it["tax"].as_i64())).collect())
     }
 
     /// What the provider has captured and refunded of each payment once the jobs have run.

@@ -1,0 +1,231 @@
+//! What buyers, staff and the bank do to an order.
+
+use super::world::{HOUR_MS, SELLERS, SHOWS, World};
+use crate::ids::PaymentId;
+use crate::orders::Purchase;
+use crate::orders::bookings::{Booking, BookingStatus};
+use crate::orders::follow::{Hold, Observation, Place};
+use crate::orders::issues::Resolution;
+use crate::orders::terms::Conditions;
+use crate::orders::tickets::{Ticket, TicketState};
+use crate::payments::amounts::Chargeable;
+use crate::payments::records::PaymentMethod::{self, Cash, Online, Terminal};
+use crate::payments::statement::{Dispute, DisputeState, ProviderRefundState};
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Action {
+    Return,
+    Exchange,
+    /// Leaves it unpaid or unconfirmed, so that other actions come between.
+    StartExchange,
+    FinishExchanges,
+    PayOut,
+    ReturnAsStaff,
+    ExchangeAsStaff,
+    GrantGoodwill,
+    CancelAsSeller,
+    LosePlace,
+    CheckIn,
+    Wait,
+    ChargeBack,
+    RefundOutside,
+    FailRefund,
+    Resolve,
+}
+use Action::*;
+
+pub(super) const BUYERS: [Action; 5] = [Return, Exchange, Exchange, Exchange, PayOut];
+pub(super) const ALL: [Action; 20] = [
+    Return,
+    Exchange,
+    Exchange,
+    Exchange,
+    StartExchange,
+    StartExchange,
+    FinishExchanges,
+    PayOut,
+    ReturnAsStaff,
+    ExchangeAsStaff,
+    GrantGoodwill,
+    GrantGoodwill,
+    CancelAsSeller,
+    LosePlace,
+    CheckIn,
+    Wait,
+    ChargeBack,
+    RefundOutside,
+    FailRefund,
+    Resolve,
+];
+
+impl World {
+    /// An action that is impossible or refused changes nothing.
+    pub(super) fn act(&mut self, action: Action) {
+        self.log.push(format!("{action:?} after {} entries", self.order.ledger.entries().len()));
+        match action {
+            Return | ReturnAsStaff => drop(self.give_back(action == ReturnAsStaff)),
+            Exchange | StartExchange | ExchangeAsStaff => drop(self.exchange(action)),
+            FinishExchanges => self.finish_exchanges(),
+            PayOut => self.pay_out(),
+            GrantGoodwill | CancelAsSeller | LosePlace | CheckIn => {
+                drop(self.act_as_seller(action))
+            }
+            Wait => self.now.0 += HOUR_MS,
+            ChargeBack | RefundOutside | FailRefund => drop(self.act_as_bank(action)),
+            Resolve => {
+                let resolution =
+                    self.choose(&[Resolution::Refund, Resolution::Paid, Resolution::Withhold]);
+                self.resolve(resolution);
+            }
+        }
+        self.send_refunds();
+    }
+
+    /// Ends every booking, and refunds the fees too.
+    pub(super) fn refund_everything(&mut self) {
+        self.log.push("refund everything".into());
+        self.change(|change| change.cancel(None, "test"));
+        for booking in self.order.bookings.clone() {
+            let amount = self.order.refundable(&booking.tenant_id);
+            drop(self.change(|change| change.grant_goodwill(booking.id, amount)));
+        }
+        self.resolve(Resolution::Refund);
+        self.act(PayOut);
+    }
+
+    fn some_tickets(&mut self) -> Option<(Booking, Vec<Ticket>)> {
+        let mut sold = self.order.bookings.clone();
+        sold.retain(|booking| booking.status == BookingStatus::Confirmed);
+        let booking = sold.get(self.below(sold.len().max(1)))?.clone();
+        let mut tickets = self.order.live_tickets(&booking);
+        let first = self.below(tickets.len());
+        tickets.rotate_left(first);
+        tickets.truncate(1 + self.below(tickets.len()));
+        Some((booking, tickets))
+    }
+
+    fn give_back(&mut self, is_overridden: bool) -> Option<()> {
+        let (booking, tickets) = self.some_tickets()?;
+        let conditions = Conditions::with(Chargeable::ANY, &booking, is_overridden);
+        self.change(|change| change.return_tickets(&booking, &tickets, conditions, true))
+            .ok()
+            .map(drop)
+    }
+
+    fn exchange(&mut self, action: Action) -> Option<()> {
+        let (old, tickets) = self.some_tickets()?;
+        let show = self.below(SHOWS / 2) * 2 + usize::from(old.tenant_id == SELLERS[1]);
+        let new = self.reserve(show, tickets.len());
+        let (id, is_staff) = (new.id, action == ExchangeAsStaff);
+        let conditions = Conditions::with(Chargeable::ANY, &old, is_staff && self.below(2) == 0);
+        self.change(|it| it.start_exchange(&old, &tickets, new, conditions, String::new())).ok()?;
+        if is_staff && self.below(2) == 0 {
+            self.change(|change| change.waive_difference(id)).unwrap();
+        }
+        if action != StartExchange || self.below(2) == 0 {
+            self.settle(Purchase::Exchange(id));
+        }
+        if action != StartExchange {
+            self.change(|change| change.seats_decided(Purchase::Exchange(id), true, false));
+        }
+        Some(())
+    }
+
+    fn settle(&mut self, purchase: Purchase) {
+        let (method, id) =
+            (self.choose(&[Online, Online, Cash, Terminal]), self.order.lead(purchase).id);
+        match self.order.amount_due(purchase) {
+            0 => self.change(|change| change.accept_if_covered(id)),
+            _ => self.pay(purchase, method),
+        }
+    }
+
+    fn finish_exchanges(&mut self) {
+        for purchase in Vec::from_iter(self.order.bookings.iter().map(Booking::purchase)) {
+            if self.order.lead(purchase).is_unpaid() {
+                self.settle(purchase);
+            }
+            let is_sold = self.below(4) > 0;
+            self.change(|change| change.seats_decided(purchase, is_sold, false));
+        }
+    }
+
+    fn pay_out(&mut self) {
+        for seller in SELLERS {
+            let debts = Vec::from_iter(self.order.counter_debts(seller).map(|it| (it.0.id, it.1)));
+            for &(id, owed) in &debts {
+                self.records.get_mut(&id).unwrap().paid_by_staff += owed;
+            }
+            for method in [Cash, Terminal].into_iter().filter(|_| !debts.is_empty()) {
+                self.change(|change| change.pay_out(seller, method));
+            }
+        }
+    }
+
+    fn act_as_seller(&mut self, action: Action) -> Option<()> {
+        let (booking, tickets) = self.some_tickets()?;
+        match action {
+            GrantGoodwill => {
+                let all = self.order.refundable(&booking.tenant_id);
+                let amount = self.choose(&[100, 500, 1500, all]);
+                self.change(|change| change.grant_goodwill(booking.id, amount)).ok()?;
+            }
+            CancelAsSeller => self.change(|change| change.cancel(Some(booking.id), "test")),
+            LosePlace => {
+                let places = vec![Place { seat: None, zone: None }; booking.quantity as usize - 1];
+                let hold =
+                    Hold::Live { places, seat_changes: Vec::new(), from_stop: 0, to_stop: 1 };
+                let (ride, cancelled_seats) = (booking.ride.clone(), Vec::new());
+                let seen =
+                    Observation { hold, ride, cancelled_seats, is_event: true, at: self.now };
+                self.change(|change| change.follow(booking.id, &seen));
+            }
+            _ => {
+                self.order.tickets.iter_mut().find(|it| it.id == tickets[0].id)?.state =
+                    TicketState::Used
+            }
+        }
+        Some(())
+    }
+
+    fn act_as_bank(&mut self, action: Action) -> Option<()> {
+        let online = self.order.payments.iter().filter(|it| it.method == PaymentMethod::Online);
+        let ids: Vec<PaymentId> = online.map(|payment| payment.id).collect();
+        let id = *ids.get(self.below(ids.len().max(1)))?;
+        let held = self.held(id);
+        let amount = self.choose(&[held, held, held / 3, 100.min(held)]);
+        let record = self.records.get_mut(&id)?;
+        match action {
+            FailRefund => record.refunds.last_mut()?.state = ProviderRefundState::Failed,
+            _ if amount <= 0 => {}
+            RefundOutside => self.refund(id, amount, true),
+            _ => record.disputes.push(Dispute {
+                id: record.disputes.len().to_string(),
+                amount,
+                state: DisputeState::Lost,
+                reason: String::new(),
+                created_at: self.now,
+            }),
+        }
+        self.read(id);
+        Some(())
+    }
+
+    fn resolve(&mut self, resolution: Resolution) {
+        for payment in self.order.payments.clone() {
+            if !self.order.open_issues(payment.id).any(|issue| issue.kind.is_debt()) {
+                continue;
+            }
+            if resolution == Resolution::Paid {
+                self.records.get_mut(&payment.id).unwrap().paid_by_staff +=
+                    payment.expected().owed();
+            }
+            self.change(|change| {
+                for issue in change.order.issues.clone().iter().filter(|it| it.kind.is_debt()) {
+                    change.close_issues(payment.id, issue.kind);
+                }
+                change.resolve_debt(payment.id, resolution).unwrap();
+            });
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! Seeded properties of the pure order logic, against a provider and a till that keep their own
+//! records. `SEATGRID_SAMPLE` selects the seeds, and `SEATGRID_ORDER_SEQUENCES` their number.
+
+mod actions;
+mod world;
+
+use self::actions::{ALL, Action, BUYERS};
+use self::world::World;
+use super::Order;
+use super::ledger::{Kind, Ledger};
+use super::refunds::{RefundKind, RefundState};
+use super::terms::Conditions;
+use crate::payments::amounts::Chargeable;
+
+const STEPS: usize = 10;
+
+fn seeds() -> std::ops::Range<u64> {
+    let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().unwrap());
+    let first = number("SEATGRID_SAMPLE", 0) << 24;
+    first..first + number("SEATGRID_ORDER_SEQUENCES", 500)
+}
+
+#[test]
+fn money_adds_up_under_any_mix_of_actions() {
+    for seed in seeds() {
+        let mut world = World::buy(seed, true);
+        for _ in 0..STEPS {
+            let (action, sent) = (world.choose(&ALL), world.sent_from_accepted_payments());
+            world.act(action);
+            check_ledger(&world);
+            check_refunds(&world);
+            if matches!(action, Action::ChargeBack | Action::RefundOutside) {
+                assert_eq!(world.sent_from_accepted_payments(), sent, "it has sent money");
+            }
+        }
+        if seed % 2 == 0 {
+            reopen_ledger(&mut world);
+        }
+        world.refund_everything();
+        check_ledger(&world);
+        for payment in &world.order.payments {
+            let withheld = world.order.total(payment.id, None, |kind| kind == Kind::Withheld);
+            assert!(world.held(payment.id) <= withheld, "the sellers have kept money");
+        }
+    }
+}
+
+#[test]
+fn a_buyer_gets_everything_back_if_there_are_no_fees() {
+    for seed in seeds() {
+        let mut world = World::buy(seed, false);
+        for _ in 0..STEPS {
+            let action = world.choose(&BUYERS);
+            world.act(action);
+        }
+        while world.order.tickets.iter().any(|ticket| !ticket.is_void()) {
+            world.act(Action::Return);
+        }
+        world.act(Action::PayOut);
+        assert!(world.order.payments.iter().all(|payment| world.held(payment.id) == 0));
+        assert!(world.order.refunds.iter().all(|refund| refund.state == RefundState::Refunded));
+    }
+}
+
+#[test]
+fn no_actions_of_a_buyer_beat_a_direct_purchase_or_return() {
+    for seed in seeds() {
+        let mut world = World::buy(seed, true);
+        let direct_fees = cost(&world) - return_value(&world);
+        for _ in 0..STEPS {
+            let action = world.choose(&BUYERS);
+            world.act(action);
+            world.act(Action::PayOut);
+            assert!(cost(&world) >= world.direct_price(), "the tickets were too cheap");
+            assert!(cost(&world) - return_value(&world) >= direct_fees, "a fee was avoided");
+        }
+    }
+}
+
+fn cost(world: &World) -> i64 {
+    world.order.payments.iter().map(|payment| world.held(payment.id)).sum()
+}
+
+/// What a return of all tickets would bring.
+fn return_value(world: &World) -> i64 {
+    let live = world.order.tickets.iter().filter(|ticket| !ticket.is_void());
+    let values = live.map(|ticket| {
+        let booking = world.order.booking(ticket.id.booking).unwrap();
+        ticket.price - Conditions::with(Chargeable::ANY, booking, false).return_fee(ticket)
+    });
+    values.sum()
+}
+
+fn check_ledger(world: &World) {
+    let order = &world.order;
+    assert!(order.is_funded(), "a ticket lacks its money");
+    assert_eq!(order.status(), order.representative().status);
+    for payment in &order.payments {
+        assert_eq!(
+            order.held(payment.id),
+            world.held(payment.id),
+            "the ledger is not the provider"
+        );
+    }
+    for (&(payment, seller), &paid) in &world.paid {
+        let refunds = order.refunds.iter().filter(|refund| {
+            let is_own = order.booking(refund.booking_id).unwrap().tenant_id == seller;
+            is_own
+                && refund.state != RefundState::Withheld
+                && payment.is_none_or(|id| id == refund.payment_id)
+        });
+        let left = paid - refunds.map(|refund| refund.amount).sum::<i64>();
+        let payments = order.payments.iter().filter(|it| payment.is_none_or(|id| id == it.id));
+        let is_kept =
+            |kind: Kind| kind.is_share() || matches!(kind, Kind::Prepaid | Kind::Withheld);
+        let kept: i64 = payments.map(|it| order.total(it.id, Some(seller), is_kept)).sum();
+        assert!(left >= 0 && left == kept, "seller {seller} has {kept} of {paid}, not {left}");
+    }
+    // A negative total would reverse tax at a rate at which nothing was charged.
+    let is_overpaid = order.payments.iter().any(|payment| world.held(payment.id) < 0);
+    let charged = |id| order.ledger.sum(id, None, Kind::is_charged);
+    assert!(is_overpaid || order.bookings.iter().all(|booking| charged(booking.id) >= 0));
+}
+
+/// A refund is complete only if its money has gone back.
+fn check_refunds(world: &World) {
+    for payment in &world.order.payments {
+        let own = world.order.refunds.iter().filter(|refund| refund.payment_id == payment.id);
+        let complete = Vec::from_iter(own.filter(|refund| refund.state == RefundState::Refunded));
+        let held = world.held(payment.id);
+        let total: i64 = complete.iter().map(|refund| refund.amount).sum();
+        let captured = if payment.status.is_captured() { payment.amount } else { 0 };
+        assert!(total <= captured - held, "{total} is complete, and {held} is still held");
+        let goodwill = complete.iter().filter(|refund| refund.kind == RefundKind::Goodwill);
+        let goodwill: i64 = goodwill.map(|refund| refund.amount).sum();
+        let is_sent = goodwill <= captured - held - world.charged_back(payment.id);
+        assert!(is_sent || payment.settled().kept() <= 0, "goodwill is complete and was not sent");
+    }
+}
+
+/// Opens the ledger again from the order's rows, as the migration does.
+fn reopen_ledger(world: &mut World) {
+    let before = world.order.clone();
+    world.order.ledger = Ledger::default();
+    world.change(|change| change.open_ledger());
+    let Order { payments, refunds, issues, .. } = &world.order;
+    assert!((payments, refunds, issues) == (&before.payments, &before.refunds, &before.issues));
+    // The rows do not say which payment a seller's money is in.
+    world.paid.retain(|(payment, _), _| payment.is_none());
+    check_ledger(world);
+}

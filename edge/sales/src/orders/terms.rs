@@ -1,0 +1,149 @@
+//! What a ticket may be returned or exchanged for. It is pure.
+//!
+//! A ticket keeps its terms through exchanges, so that none is a way around a fee or a deadline.
+
+use base::config::Config;
+use base::error::{Code, Result};
+use base::time::Time;
+
+use super::Order;
+use super::bookings::Booking;
+use super::tickets::{self, TICKET_USED, Ticket, TicketState};
+use crate::catalog::refund_policy::RefundPolicy;
+use crate::ids::TicketId;
+use crate::payments::amounts::Chargeable;
+
+/// The terms of one booking's tickets, for one request.
+#[derive(Clone, Copy)]
+pub(crate) struct Conditions {
+    policy: RefundPolicy,
+    start: Option<Time>,
+    chargeable: Chargeable,
+    pub(super) is_overridden: bool,
+}
+
+impl Conditions {
+    pub(crate) fn new(config: &Config, booking: &Booking, is_overridden: bool) -> Self {
+        Self::with(Chargeable::or_any(config, &booking.currency), booking, is_overridden)
+    }
+
+    /// If staff override the policy, there is no fee and no deadline.
+    pub(super) fn with(chargeable: Chargeable, booking: &Booking, is_overridden: bool) -> Self {
+        Self {
+            policy: booking.refund_policy.filter(|_| !is_overridden).unwrap_or_default(),
+            start: booking.ride.starts_at.filter(|_| !is_overridden),
+            chargeable,
+            is_overridden,
+        }
+    }
+
+    pub(crate) fn deadline(self) -> Option<Time> {
+        self.start.map(|start| self.policy.deadline(start))
+    }
+
+    /// Keeps a buyer from travelling and then taking a refund.
+    pub(crate) fn check_return(self, ticket: &Ticket, now: Time) -> Result<()> {
+        if self.is_overridden {
+            return Ok(());
+        }
+        self.check_unused(ticket, now, "cancelled")?;
+        self.check_policy(self.policy.refundable, now, "refund")
+    }
+
+    pub(crate) fn check_exchange(self, ticket: &Ticket, now: Time) -> Result<()> {
+        self.check_unused(ticket, now, "exchanged")?;
+        self.check_policy(self.policy.exchangeable, now, "exchange")
+    }
+
+    pub(crate) fn check_unused(self, ticket: &Ticket, now: Time, done: &str) -> Result<()> {
+        if self.start.is_some_and(|start| start <= now) {
+            let message = format!("a ticket cannot be {done} after its start time");
+            return Err(Code::FORBIDDEN.error(message));
+        }
+        if ticket.state == TicketState::Used {
+            return Err(TICKET_USED.error(format!("a ticket cannot be {done} after check-in")));
+        }
+        Ok(())
+    }
+
+    fn check_policy(self, is_allowed: bool, now: Time, action: &str) -> Result<()> {
+        if !is_allowed {
+            return Err(Code::FORBIDDEN.error(format!("the seller's policy allows no {action}")));
+        }
+        match self.deadline().filter(|deadline| *deadline <= now) {
+            Some(deadline) => Err(Code::FORBIDDEN
+                .error(format!("the seller's {action} deadline has passed"))
+                .detail("deadline", deadline.to_string())),
+            None => Ok(()),
+        }
+    }
+
+    pub(crate) fn return_fee(self, ticket: &Ticket) -> i64 {
+        let extra = if self.is_overridden { 0 } else { ticket.extra_fee };
+        self.chargeable.round(fee_of(self.policy, ticket.price, 1) + extra).min(ticket.price)
+    }
+
+    /// Includes the seller's share of a saving, and the part of the old tickets' return fee that a
+    /// return of the new ones could not bring in.
+    pub(super) fn exchange_fee(self, tickets: &[Ticket], new_price: i64) -> i64 {
+        let each = self.chargeable.round(self.policy.exchange_fee.into());
+        let fixed: i64 = tickets.iter().map(|ticket| each.min(ticket.price)).sum();
+        let saving = (tickets::total(tickets) - fixed - new_price).max(0);
+        let fee = fixed + self.chargeable.round(self.policy.share_of(saving)).min(saving);
+        fee.max(tickets.iter().map(|ticket| self.return_fee(ticket)).sum::<i64>() - new_price)
+    }
+}
+
+/// What a policy keeps on a return of so many tickets with this total price.
+pub(super) fn fee_of(policy: RefundPolicy, price: i64, tickets: i64) -> i64 {
+    (i64::from(policy.fee) * tickets + policy.share_of(price)).min(price)
+}
+
+/// The policy of tickets that were partly paid under another. Its return fees are those of `old`,
+/// and [`add_fees`] adds the rest.
+pub(super) fn stricter(old: RefundPolicy, added: RefundPolicy) -> RefundPolicy {
+    RefundPolicy {
+        exchangeable: old.exchangeable && added.exchangeable,
+        deadline_minutes: old.deadline_minutes.max(added.deadline_minutes),
+        exchange_fee: old.exchange_fee.max(added.exchange_fee),
+        ..old
+    }
+}
+
+/// Raises the return fees of new tickets until they add up to `total`, each in proportion to what
+/// the policy would refund.
+pub(super) fn add_fees(tickets: &mut [Ticket], policy: RefundPolicy, total: i64) {
+    let refund = |ticket: &Ticket| ticket.price - fee_of(policy, ticket.price, 1);
+    let mut room: i64 = tickets.iter().map(refund).sum();
+    let mut left = (total - (tickets::total(tickets) - room)).clamp(0, room);
+    for ticket in tickets {
+        let own = refund(ticket);
+        ticket.extra_fee = (i128::from(left) * i128::from(own) / i128::from(room.max(1))) as i64;
+        (left, room) = (left - ticket.extra_fee, room - own);
+    }
+}
+
+impl Order {
+    /// A season ticket that loses dates loses its discount: up to `most` of these tickets' price
+    /// raises the same place's other dates to their single prices.
+    pub(crate) fn season_surcharges(
+        &self,
+        given: &[Ticket],
+        mut most: i64,
+    ) -> Vec<(TicketId, i64)> {
+        let mut surcharges = Vec::new();
+        for ticket in given.iter().filter(|ticket| ticket.single_price.is_some()) {
+            let (id, mut left) = (ticket.id, ticket.price);
+            let is_sibling = |it: &&Ticket| it.id.number == id.number && it.id != id;
+            for other in self.tickets.iter().filter(is_sibling).filter(|it| !it.is_void()) {
+                let discount = other.single_price.map_or(0, |single| single - other.price);
+                let amount = discount.min(left).min(most);
+                if amount > 0 {
+                    surcharges.push((other.id, amount));
+                    (left, most) = (left - amount, most - amount);
+                }
+            }
+        }
+        surcharges
+    }
+}
