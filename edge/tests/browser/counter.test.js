@@ -78,6 +78,32 @@ test("staff set seats aside, sell to a latecomer and print the passenger list", 
   await staff.audit("takings");
 });
 
+test("a card sale is refunded to the card and totalled apart from cash", async (t) => {
+  const session = await newOwner("ferry");
+  const show = await shop.newShow({ trip_id: "org.ferry:1" });
+  const staff = await visit(t, `/console/counter/${show.id}`, { session });
+  const { page } = staff;
+  for (const seat of ["3A", "3B"]) await staff.seat(seat).click();
+  await staff.press("Sell by card");
+  await staff.assertSees("Take €40.00 by card");
+
+  const [{ order_id }] = await shop.api("/operator/orders", undefined, session.access_token);
+  await page.goto(`/#/console/orders/${order_id}`);
+  await staff.assertSees("Card payment at the counter");
+  await staff.press("Return tickets");
+  await page.getByRole("checkbox", { name: "Seat 3A" }).check();
+  await staff.press("Return and refund");
+  await page.getByRole("button", { name: "Pay back €20.00 to the card" }).waitFor();
+  await page.goto("/#/console/counter");
+  await staff.assertSees("Money to pay back");
+  await staff.press("Pay back €20.00 to the card");
+  await staff.press("Record as paid back");
+  await staff.follow("Takings");
+  const name = "Test Buyer 0 0 €0.00 €0.00 €0.00 2 €40.00 €20.00 €20.00";
+  await page.getByRole("row", { name }).waitFor();
+  await staff.audit("takings-by-card");
+});
+
 test("a guest books a free wheelchair place, and the theatre admits it by name", async (t) => {
   const session = await newOwner("theatre");
   const token = session.access_token;

@@ -158,8 +158,8 @@ test("a returned seat is sold for cash, everyone boards, and the report matches"
   await owner.page.goto("/#/console/reports/shows");
   // 59.70 and 4.45 online and 19.90 in cash, less the refund of 19.90.
   await owner.assertSees(/Revenue in EUR\s*€64.15/);
-  await row(owner, "4 2 €59.70 €19.90 €0.00 €39.80");
-  await row(owner, "1 0 €24.35 €0.00 €0.00 €24.35");
+  await row(owner, "4 1 0 1 €59.70 €19.90 €0.00 €39.80");
+  await row(owner, "0 0 1 0 €24.35 €0.00 €0.00 €24.35");
   await inspect(owner, "report");
   await owner.follow("Audit log");
   await row(owner, `Order: resend ${reference}`);

@@ -8,7 +8,9 @@ import { h } from "../ui/dom.js";
 import { sentence } from "../ui/errors.js";
 import { form, linkButton, submitButton } from "../ui/form.js";
 import { money } from "../ui/format.js";
+import { iconNote } from "../ui/icons.js";
 import { statusCard } from "../ui/layout.js";
+import { policyText } from "./policy.js";
 
 /** @import { Booking, Journey, Payment } from "../api/types.js" */
 /** @typedef {import("#api").Schema<"Exchange">} Exchange */
@@ -24,7 +26,9 @@ export function isUnpaid({ status }) {
 }
 
 /** @param {Booking} booking @param {Exchange} exchange */
-export function settlementLines({ amount, currency }, { fee, credit, refund, amount_due }) {
+export function settlementLines({ amount, currency }, exchange) {
+  const { fee, credit, refund, amount_due } = exchange;
+  const surcharge = exchange.season_surcharge ?? 0;
   /** @param {string} label @param {number} value */
   const line = (label, value) => h("li", "spread", h("span", {}, label), money(value, currency));
   const result = money(refund || amount_due, currency);
@@ -32,8 +36,9 @@ export function settlementLines({ amount, currency }, { fee, credit, refund, amo
     "ul",
     {},
     line("New tickets", amount),
-    line("Old tickets", 0 - (credit + fee + refund)),
+    line("Old tickets", 0 - (credit + fee + surcharge + refund)),
     fee > 0 && line("Fee", fee),
+    surcharge > 0 && line("Higher price of the season's other dates", surcharge),
     h(
       "li",
       "spread",
@@ -41,6 +46,14 @@ export function settlementLines({ amount, currency }, { fee, credit, refund, amo
       h("strong", {}, result),
     ),
   );
+}
+
+/** @param {Booking} booking @param {Exchange} exchange */
+export function addedTerms({ currency }, { amount_due, added_refund_policy: refund_policy }) {
+  if (!refund_policy) return null;
+  const intro = `The added ${money(amount_due, currency)} have these terms:`;
+  const old = "Stricter terms of the old tickets still apply.";
+  return iconNote("refund", `${intro} ${policyText({ refund_policy, currency })} ${old}`);
 }
 
 /**
@@ -52,6 +65,15 @@ export function settlementLines({ amount, currency }, { fee, credit, refund, amo
 export function exchangeCard(purchase, exchange, payment, context) {
   const [booking] = purchase.bookings;
   const old = `#/bookings/${exchange.from_booking_id}`;
+  const cancel = () =>
+    userCommand(`/exchanges/${booking.id}/cancel`).then(() => location.assign(old));
+  const keep = form(cancel, h("button", "button quiet", "Keep the old tickets"));
+  if (booking.status === "review") {
+    const text =
+      "We have received your payment. Your old tickets stay valid until the exchange is approved." +
+      " Otherwise you keep them, and we refund the payment.";
+    return statusCard("clock", "Your exchange is being checked", text, keep);
+  }
   if (booking.status === "confirming") {
     return statusCard("clock", "Confirming your exchange", "This page updates by itself.");
   }
@@ -69,8 +91,6 @@ export function exchangeCard(purchase, exchange, payment, context) {
   const outcomes = ignoring("RESERVATION_EXPIRED", "BOOKING_CANCELLED");
   const confirm = () =>
     userCommand(`/bookings/${booking.id}/confirm`).catch(outcomes).then(context.reload);
-  const cancel = () =>
-    userCommand(`/exchanges/${booking.id}/cancel`).then(() => location.assign(old));
   return h(
     "div",
     "card stack",
@@ -78,10 +98,11 @@ export function exchangeCard(purchase, exchange, payment, context) {
     h("p", "muted", "Your old tickets stay valid until the new ones are issued."),
     booking.expires_at && countdown("Reserved for you", booking.expires_at, context.signal),
     settlementLines(booking, exchange),
+    addedTerms(booking, exchange),
     exchange.amount_due > 0
       ? paymentStep(purchase, payment, context)
       : form(confirm, submitButton("Confirm exchange")),
     h("hr"),
-    form(cancel, h("button", "button quiet", "Keep the old tickets")),
+    keep,
   );
 }

@@ -5,10 +5,11 @@ import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { labelled, submitButton } from "../ui/form.js";
 import { count, dateAndTime, dayBounds, joined } from "../ui/format.js";
+import { iconNote } from "../ui/icons.js";
 import { keysByBody } from "./agent.js";
 import { placeChoice } from "./place-choice.js";
-import { policyNotes } from "./policy.js";
 import { ticketChoice } from "./ticket-choice.js";
+import { termsText } from "./ticket-terms.js";
 
 /** @import { Booking } from "../api/types.js" */
 /** @import { Subject } from "./agent.js" */
@@ -71,7 +72,7 @@ export async function openExchange(subject, done) {
   }
 
   openDialog("Exchange tickets", submitButton("Review exchange"), submit, [
-    policyNotes([booking]),
+    iconNote("refund", termsText(subject)),
     choice.element,
     await rideFields(subject, showPlaces, problem),
     problem,

@@ -19,7 +19,7 @@ import { BUYER } from "./agent.js";
  * @param {string} title
  */
 export async function placeChoice(
-  { agent, options },
+  { agent, booking, options },
   { show_id, from_stop, to_stop },
   wanted,
   title,
@@ -38,7 +38,8 @@ export async function placeChoice(
     if (selection.size > Math.max(1, wanted()))
       selection.chooseSeats(selection.choice.seats.slice(1));
   });
-  const queue = h("a", { href: `#/queue/${show_id}` }, "Join the waiting room");
+  const href = `#/queue/${show_id}?next=/bookings/${booking.id}`;
+  const queue = h("a", { href }, "Join the waiting room");
   return {
     selection,
     headers: pass ? { "Queue-Token": pass } : undefined,

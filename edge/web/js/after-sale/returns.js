@@ -6,9 +6,10 @@ import { openDialog } from "../console/ui.js";
 import { h, setText } from "../ui/dom.js";
 import { form, submitButton } from "../ui/form.js";
 import { money } from "../ui/format.js";
+import { iconNote } from "../ui/icons.js";
 import { BUYER, keysByBody, loadSubject } from "./agent.js";
-import { policyNotes } from "./policy.js";
 import { ticketChoice } from "./ticket-choice.js";
+import { termsText } from "./ticket-terms.js";
 
 /** @import { Booking } from "../api/types.js" */
 /** @import { Subject, TicketOptions } from "./agent.js" */
@@ -20,18 +21,33 @@ export function policyAllows({ departs_at, refund_policy: policy }, right) {
   return (policy?.[right] ?? true) && !hasPassed(deadline);
 }
 
-/** @param {Subject} subject @param {TicketOptions[]} tickets @param {boolean} isFree */
-function quote({ options }, tickets, isFree) {
-  const fee = isFree ? 0 : tickets.reduce((sum, it) => sum + it.return_fee, 0);
-  const price = tickets.reduce((sum, it) => sum + it.ticket.price, 0);
-  const refund = Math.min(price - fee, options.refundable_amount);
-  return { fee, refund, isCapped: refund < price - fee };
+/**
+ * @param {Subject} subject
+ * @param {TicketOptions[]} tickets
+ * @param {boolean} isFree
+ * @param {boolean} keepsOthers False if the order's other bookings are returned too.
+ */
+function quote({ options }, tickets, isFree, keepsOthers) {
+  /** @param {(ticket: TicketOptions) => number} amount */
+  const total = (amount) => tickets.reduce((sum, it) => sum + amount(it), 0);
+  const fee = isFree ? 0 : total((it) => it.return_fee);
+  const surcharge = keepsOthers && !isFree ? total((it) => it.season_surcharge ?? 0) : 0;
+  const value = total((it) => it.ticket.price) - fee - surcharge;
+  const refund = Math.min(value, options.refundable_amount);
+  return { fee, surcharge, refund, isCapped: refund < value };
 }
 
-/** @param {{refund: number, fee: number, isCapped?: boolean}} amounts @param {string} currency */
-function refundText({ refund, fee, isCapped }, currency) {
+/**
+ * @param {{refund: number, fee: number, surcharge: number, isCapped?: boolean}} amounts
+ * @param {string} currency
+ */
+function refundText({ refund, fee, surcharge, isCapped }, currency) {
   if (isCapped) return `${money(refund, currency)}, which is all that earlier refunds have left`;
-  return `${money(refund, currency)}${fee > 0 ? `, after a fee of ${money(fee, currency)}` : ""}`;
+  const deductions = [
+    fee > 0 && `a fee of ${money(fee, currency)}`,
+    surcharge > 0 && `${money(surcharge, currency)} that the season's other dates then cost more`,
+  ].filter(Boolean);
+  return money(refund, currency) + (deductions.length ? `, after ${deductions.join(" and ")}` : "");
 }
 
 /** @param {Subject} subject @param {() => unknown} done */
@@ -40,7 +56,7 @@ export function openReturn(subject, done) {
   const [choice, keyOf] = [ticketChoice(subject, "return_refusal"), keysByBody()];
   const total = h("p", { class: "notice info", role: "status" });
   const showTotal = () => {
-    const amounts = quote(subject, choice.chosen(), choice.overrides());
+    const amounts = quote(subject, choice.chosen(), choice.overrides(), true);
     setText(total, `Refund: ${refundText(amounts, booking.currency)}.`);
   };
   choice.element.addEventListener("change", showTotal);
@@ -54,7 +70,8 @@ export function openReturn(subject, done) {
     await done();
   };
   const confirm = submitButton("Return and refund", "destructive");
-  openDialog("Return tickets", confirm, submit, [policyNotes([booking]), choice.element, total]);
+  const terms = iconNote("refund", termsText(subject));
+  openDialog("Return tickets", confirm, submit, [terms, choice.element, total]);
 }
 
 /**
@@ -69,10 +86,12 @@ export function cancelButton(label, path, bookings, done) {
     it.status === "review" || policyAllows(it, "refundable");
   if (!bookings.every(isAllowed)) return null;
   const ask = async () => {
-    const total = { refund: 0, fee: 0 };
-    for (const { refund, fee } of await Promise.all(bookings.map(quoteWhole))) {
+    const total = { refund: 0, fee: 0, surcharge: 0 };
+    const quotes = bookings.map((booking) => quoteWhole(booking, path.startsWith("/bookings/")));
+    for (const { refund, fee, surcharge } of await Promise.all(quotes)) {
       total.refund += refund;
       total.fee += fee;
+      total.surcharge += surcharge;
     }
     const text = `The tickets go back on sale and we refund ${refundText(total, bookings[0].currency)}.`;
     const confirm = submitButton(`Yes, ${label.toLowerCase()}`, "destructive");
@@ -81,9 +100,9 @@ export function cancelButton(label, path, bookings, done) {
   return form(ask, h("button", "button quiet", label));
 }
 
-/** @param {Booking} booking */
-async function quoteWhole(booking) {
-  if (booking.status === "review") return { refund: booking.amount, fee: 0 };
+/** @param {Booking} booking @param {boolean} keepsOthers */
+async function quoteWhole(booking, keepsOthers) {
+  if (booking.status === "review") return { refund: booking.amount, fee: 0, surcharge: 0 };
   const subject = await loadSubject(BUYER, booking);
-  return quote(subject, subject.options.tickets, subject.options.may_override);
+  return quote(subject, subject.options.tickets, subject.options.may_override, keepsOthers);
 }

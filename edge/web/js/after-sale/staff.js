@@ -9,8 +9,8 @@ import { count, dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
 import { seatList } from "../ui/seats.js";
 import { STAFF, keysByBody } from "./agent.js";
 import { changeButton, changeButtons } from "./buttons.js";
-import { isUnpaid, openExchangeOf, settlementLines } from "./exchange-card.js";
-import { policyText } from "./policy.js";
+import { addedTerms, isUnpaid, openExchangeOf, settlementLines } from "./exchange-card.js";
+import { ticketTerms } from "./ticket-terms.js";
 
 /** @import { Booking } from "../api/types.js" */
 
@@ -24,7 +24,7 @@ export function staffActions({ bookings, tickets }, reload) {
     h(
       "div",
       { class: "stack", role: "group", "aria-label": describe(booking) },
-      h("div", {}, h("p", {}, describe(booking)), h("small", {}, policyText(booking))),
+      h("div", {}, h("p", {}, describe(booking)), h("small", {}, ticketTerms(STAFF, booking))),
       h(
         "div",
         "toolbar",
@@ -34,7 +34,8 @@ export function staffActions({ bookings, tickets }, reload) {
     ),
   );
   const open = bookings.filter(isUnpaid).map((booking) => exchangePanel(booking, reload));
-  return h("div", "stack", ...open, panel("Change or refund", ...rows));
+  const reviews = bookings.filter(({ status }) => status === "review").map(reviewPanel);
+  return h("div", "stack", ...open, ...reviews, panel("Change or refund", ...rows));
 }
 
 /** @param {Booking} booking */
@@ -63,15 +64,21 @@ function openGoodwill({ booking: { id, currency }, options }, done) {
   ]);
 }
 
+/** @param {Booking} booking */
+function reviewPanel(booking) {
+  const note = "It is paid, and the old tickets stay valid until it is approved under Fraud.";
+  return panel("Exchange under review", h("p", {}, describe(booking)), h("p", "muted", note));
+}
+
 /** @param {Booking} booking @param {() => unknown} reload */
 function exchangePanel(booking, reload) {
   const exchange = openExchangeOf(booking);
   if (!exchange) return null;
   const { id, currency, expires_at, time_zones } = booking;
-  const isDue = exchange.amount_due > 0;
+  const [isDue, due] = [exchange.amount_due > 0, money(exchange.amount_due, currency)];
   /** @param {Record<string, string>} values */
   const submit = async ({ action }) => {
-    const settlement = action === "waive" ? "waive" : "cash";
+    const settlement = /** @type {"cash" | "terminal" | "waive"} */ (action);
     if (action === "cancel") await staffCommand(`/operator/exchanges/${id}/cancel`);
     else await staffCommand(`/operator/exchanges/${id}/complete`, isDue ? { settlement } : {});
     await reload();
@@ -85,16 +92,14 @@ function exchangePanel(booking, reload) {
     "Exchange to complete",
     h("div", {}, h("p", {}, describe(booking)), h("small", {}, held + online)),
     settlementLines(booking, exchange),
+    addedTerms(booking, exchange),
     form(
       submit,
       h(
         "div",
         "toolbar",
-        action(
-          "cash",
-          "primary",
-          isDue ? `Take ${money(exchange.amount_due, currency)} in cash` : "Confirm exchange",
-        ),
+        action("cash", "primary", isDue ? `Take ${due} in cash` : "Confirm exchange"),
+        isDue && action("terminal", "secondary", `Take ${due} by card`),
         isDue && action("waive", "secondary", "Waive the difference"),
         action("cancel", "quiet", "Keep the old tickets"),
       ),

@@ -20,6 +20,14 @@ export function currentUser() {
   return storedSession()?.user;
 }
 
+/** Whether the session came from a guest's link, which opens one order and cannot reserve. */
+export function isLinkSession() {
+  const session = storedSession();
+  if (!session?.user.is_guest) return false;
+  const claims = session.access_token.split(".")[1].replaceAll("-", "+").replaceAll("_", "/");
+  return "order" in JSON.parse(atob(claims));
+}
+
 /** @param {Session | null} session */
 export function storeSession(session) {
   localStorage.setItem(STORAGE_KEY, JSON.stringify(session));

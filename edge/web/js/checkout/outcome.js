@@ -83,17 +83,19 @@ function expiryText(order) {
 
 /** Empty if no money goes back and there was no fee. @param {Order} order */
 function refundText({ bookings: [{ currency }], payments, refunds }) {
-  const totals = { refunded: 0, due: 0, withheld: 0, cash: 0, fees: 0 };
+  const totals = { refunded: 0, due: 0, withheld: 0, cash: 0, terminal: 0, fees: 0 };
   for (const { state, amount, fee, payment_id } of refunds) {
-    const isCash = payments.some(({ id, method }) => id === payment_id && method === "cash");
-    totals[state === "due" && isCash ? "cash" : state] += amount;
+    const method = payments.find(({ id }) => id === payment_id)?.method;
+    if (state === "due" && (method === "cash" || method === "terminal")) totals[method] += amount;
+    else totals[state] += amount;
     totals.fees += fee;
   }
-  const { refunded, due, cash, fees } = totals;
+  const { refunded, due, cash, terminal, fees } = totals;
   const sentences = [
     refunded && `We have refunded ${money(refunded, currency)}.`,
     due && `We are refunding ${money(due, currency)}.`,
     cash && `You can collect ${money(cash, currency)} at the counter.`,
+    terminal && `You can have ${money(terminal, currency)} refunded to your card at the counter.`,
     fees && `Fees came to ${money(fees, currency)}.`,
   ];
   return sentences.filter(Boolean).join(" ");

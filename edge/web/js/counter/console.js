@@ -5,7 +5,7 @@ import { read } from "../fleet/api.js";
 import { staffReceiptsPage } from "../pages/receipts.js";
 import { h } from "../ui/dom.js";
 import { dateAndTime } from "../ui/format.js";
-import { owedCash } from "./payout.js";
+import { owedAtCounter } from "./payout.js";
 import { salePage } from "./sale.js";
 import { takingsPage } from "./takings.js";
 
@@ -31,7 +31,7 @@ export const sections = [
 
 /** @param {import("../console/frame.js").ConsoleContext} context */
 async function counterPage({ org, query }) {
-  const [trips, owed] = await Promise.all([read("/operator/boarding"), owedCash(query)]);
+  const [trips, owed] = await Promise.all([read("/operator/boarding"), owedAtCounter(query)]);
   const list = table(
     "Next trips and shows",
     [
@@ -45,6 +45,7 @@ async function counterPage({ org, query }) {
     trips.filter((trip) => trip.on_sale),
     "Nothing is on sale.",
   );
-  const intro = "Sell for cash, also to latecomers. For a later date, start from the trip's page.";
+  const intro =
+    "Sell for cash or by card, also to latecomers. For a later date, start from the trip's page.";
   return consolePage("Counter", { intro }, owed, list);
 }

@@ -1,4 +1,4 @@
-// Cash refunds, which wait until staff have handed the money back.
+// Refunds at the counter, which wait until staff have handed the money back.
 
 import { staffCommand, staffRequest } from "../console/api.js";
 import { dialogButton, panel, table } from "../console/ui.js";
@@ -7,37 +7,34 @@ import { h } from "../ui/dom.js";
 import { money } from "../ui/format.js";
 import { pager } from "../ui/layout.js";
 
+/** @import { Schema } from "#api" */
+
 /** @param {URLSearchParams} query */
-export async function owedCash(query) {
+export async function owedAtCounter(query) {
   const page = new URLSearchParams({ page: query.get("page") ?? "1", per_page: "10" });
   const { data, meta } = await staffRequest("GET", `/operator/counter/payouts?${page}`);
+  const title = `${data.every(({ method }) => method === "cash") ? "Cash" : "Money"} to pay back`;
   const list = table(
-    "Cash to pay back",
+    title,
     [
       { label: "Order", cell: (it) => it.reference },
       { label: "Customer", cell: (it) => it.full_name },
       { label: "Trip or show", cell: (it) => it.title },
-      {
-        label: "Owed",
-        cell: (it) => payoutButton(it.order_id, it.amount, it.currency, reloadPage),
-      },
+      { label: "Owed", cell: payoutButton },
     ],
     data,
   );
-  return meta.total > 0 && panel("Cash to pay back", list, pager(meta, "/console/counter", query));
+  return meta.total > 0 && panel(title, list, pager(meta, "/console/counter", query));
 }
 
-/**
- * @param {string} orderId
- * @param {number} amount
- * @param {string} currency
- * @param {() => unknown} onDone
- */
-export function payoutButton(orderId, amount, currency, onDone) {
+/** @param {Pick<Schema<"OwedCash">, "order_id" | "method" | "amount" | "currency">} owed */
+export function payoutButton({ order_id, method, amount, currency }) {
+  const isCash = method === "cash";
+  const step = isCash ? "Hand the cash to the customer." : "Refund the card on the terminal first.";
   return dialogButton(
-    `Pay back ${money(amount, currency)}`,
+    `Pay back ${money(amount, currency)}${isCash ? "" : " to the card"}`,
     "Record as paid back",
-    () => staffCommand("/operator/counter/payouts", { order_id: orderId, amount }).then(onDone),
-    h("p", "muted", "Hand the cash to the customer. It is deducted from your takings for today."),
+    () => staffCommand("/operator/counter/payouts", { order_id, method, amount }).then(reloadPage),
+    h("p", "muted", `${step} It is deducted from your takings for today.`),
   );
 }

@@ -1,4 +1,4 @@
-// Selling one trip's tickets for cash, or giving them away.
+// Selling one trip's tickets for cash or by card, or giving them away.
 
 import { hasPassed } from "../api/clock.js";
 import { hasCode, request } from "../api/http.js";
@@ -22,6 +22,7 @@ import { seatList } from "../ui/seats.js";
 
 /** @import { Availability } from "../show/availability.js" */
 /** @typedef {import("#api").Schema<"CounterSale">} Sale */
+/** @typedef {import("#api").Schema<"PaymentMethod">} Method */
 
 /** @param {import("../console/frame.js").ConsoleContext} context */
 export async function salePage({ id, org, signal }) {
@@ -84,11 +85,12 @@ function saleForm(selection, mayGive, onSold) {
   const { availability } = selection;
   const notice = h("p", { class: "notice warning", role: "status" });
   const [items, size, total] = [h("ul", "line-items"), h("span"), h("strong")];
-  const cash = submitButton("Sell for cash");
-  const give = assign(submitButton("Give as complimentary", "secondary"), {
-    name: "give",
-    value: "yes",
-  });
+  /** @param {Method} value @param {string} label @param {"secondary"} [kind] */
+  const method = (value, label, kind) =>
+    assign(submitButton(label, kind), { name: "method", value });
+  const cash = method("cash", "Sell for cash");
+  const card = method("terminal", "Sell by card", "secondary");
+  const give = method("complimentary", "Give as complimentary", "secondary");
   selection.subscribe(() => {
     const { show, legs, map } = availability;
     const late = hasPassed(show.stops[legs.from_stop].departure)
@@ -98,7 +100,7 @@ function saleForm(selection, mayGive, onSold) {
     setText(size, count(selection.size, "ticket"));
     setText(total, money(selection.total, show.currency));
     fill(items, ...lineItems(selection, "The passengers"));
-    cash.disabled = give.disabled = selection.size === 0;
+    cash.disabled = card.disabled = give.disabled = selection.size === 0;
   });
   const content = form(
     (values) => sell(selection, values).then(onSold),
@@ -110,7 +112,7 @@ function saleForm(selection, mayGive, onSold) {
       "Gets the tickets, and any delay or cancellation.",
     ),
     h("p", { class: "spread total", role: "status" }, size, total),
-    h("div", "toolbar", cash, mayGive && give),
+    h("div", "toolbar", cash, card, mayGive && give),
   );
   return panel("Sale", notice, items, content);
 }
@@ -150,8 +152,8 @@ function nameLabels({ availability, tickets }) {
 async function sell(selection, values) {
   const { availability } = selection;
   const details = {
-    method: /** @type {"cash" | "complimentary"} */ (values.give ? "complimentary" : "cash"),
-    amount: values.give ? 0 : selection.total,
+    method: /** @type {Method} */ (values.method),
+    amount: values.method === "complimentary" ? 0 : selection.total,
     channel: availability.source.channel,
     full_name: values.full_name,
     email: values.email || null,
@@ -171,7 +173,7 @@ async function sell(selection, values) {
 function outcome({ booking, pdf_url }) {
   const { id, show_id, order_reference, quantity, zone, amount, currency } = booking;
   if (!pdf_url) {
-    const text = `Order ${order_reference} has ended because ${booking.end_reason}. Record any cash as paid back.`;
+    const text = `Order ${order_reference} has ended because ${booking.end_reason}. Record any money as paid back.`;
     return statusCard(
       "alert",
       "No tickets",
@@ -179,6 +181,7 @@ function outcome({ booking, pdf_url }) {
       linkButton("Back to the counter", "#/console/counter"),
     );
   }
+  const how = booking.payment_method === "terminal" ? " by card" : "";
   return statusCard(
     "check",
     "Tickets issued",
@@ -186,7 +189,7 @@ function outcome({ booking, pdf_url }) {
     h(
       "p",
       "total",
-      h("strong", {}, amount > 0 ? `Take ${money(amount, currency)}` : "Nothing to pay"),
+      h("strong", {}, amount > 0 ? `Take ${money(amount, currency)}${how}` : "Nothing to pay"),
     ),
     h(
       "div",

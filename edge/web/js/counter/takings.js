@@ -26,7 +26,7 @@ export async function takingsPage({ org, query }) {
     (error) => [alertBox(describeError(error))],
   );
   const intro = org.permissions.includes("reports")
-    ? "Cash and complimentary tickets by day and staff member."
+    ? "Cash, cards and complimentary tickets by day and staff member."
     : "Your sales at the counter by day.";
   return consolePage(
     "Takings",
@@ -36,32 +36,62 @@ export async function takingsPage({ org, query }) {
   );
 }
 
+/** @param {Total} total */
+function netCash({ taken, paid_back }) {
+  return taken - paid_back;
+}
+
+/** @param {Total} total */
+function netCard({ terminal_taken, terminal_paid_back }) {
+  return (terminal_taken ?? 0) - (terminal_paid_back ?? 0);
+}
+
+/** @param {Total[]} totals */
+function hasCards(totals) {
+  return totals.some((it) => it.terminal_tickets || it.terminal_taken || it.terminal_paid_back);
+}
+
 /** @param {Total[]} totals */
 function sums(totals) {
-  const figures = [...new Set(totals.map((total) => total.currency))].map((currency) => {
+  const figures = [...new Set(totals.map((total) => total.currency))].flatMap((currency) => {
     const own = totals.filter((total) => total.currency === currency);
-    const sum = own.reduce((sum, { taken, paid_back }) => sum + taken - paid_back, 0);
-    return { label: `Net cash in ${currency}`, value: money(sum, currency) };
+    /** @param {string} name @param {(total: Total) => number} net */
+    const figure = (name, net) => {
+      const sum = own.reduce((sum, total) => sum + net(total), 0);
+      return { label: `${name} in ${currency}`, value: money(sum, currency) };
+    };
+    const cash = figure("Net cash", netCash);
+    return hasCards(own) ? [cash, figure("Net by card", netCard)] : [cash];
   });
   return figures.length > 0 && stats(figures);
 }
 
+/** @param {string} label @param {(total: Total) => number} amount */
+function amountColumn(label, amount) {
+  const cell = (/** @type {Total} */ total) => money(amount(total), total.currency);
+  return { label, cell, numeric: true };
+}
+
 /** @param {Total[]} totals */
 function totalTable(totals) {
+  const cardTickets = (/** @type {Total} */ total) => `${total.terminal_tickets ?? 0}`;
+  const cards = [
+    { label: "Tickets by card", cell: cardTickets, numeric: true },
+    amountColumn("Taken by card", (it) => it.terminal_taken ?? 0),
+    amountColumn("Paid back to cards", (it) => it.terminal_paid_back ?? 0),
+    amountColumn("Net by card", netCard),
+  ];
   return table(
     "Takings",
     [
       { label: "Day", cell: (it) => dayText(it.day) },
       { label: "Staff member", cell: (it) => it.staff_name || "Deleted account" },
-      { label: "Tickets sold", cell: (it) => `${it.tickets}`, numeric: true },
+      { label: "Tickets for cash", cell: (it) => `${it.tickets}`, numeric: true },
       { label: "Complimentary", cell: (it) => `${it.complimentary}`, numeric: true },
-      { label: "Taken", cell: (it) => money(it.taken, it.currency), numeric: true },
-      { label: "Paid back", cell: (it) => money(it.paid_back, it.currency), numeric: true },
-      {
-        label: "Net cash",
-        cell: (it) => money(it.taken - it.paid_back, it.currency),
-        numeric: true,
-      },
+      amountColumn("Cash taken", (it) => it.taken),
+      amountColumn("Cash paid back", (it) => it.paid_back),
+      amountColumn("Net cash", netCash),
+      ...(hasCards(totals) ? cards : []),
     ],
     totals,
     "No sales at the counter on these days.",

@@ -116,8 +116,9 @@ export class Plan extends Observable {
     const body = JSON.stringify(trips);
     const key = this.#attempt?.body === body ? this.#attempt.key : newIdempotencyKey();
     this.#attempt = { body, key };
-    const queued = this.parts.find(({ show }) => show.waiting_room_active);
-    const pass = queued && (await queuePlace(queued.show.id))?.queue_token;
+    const queued = this.parts.filter(({ show }) => show.waiting_room_active);
+    const places = await Promise.all(queued.map(({ show }) => queuePlace(show.id)));
+    const pass = places.flatMap((place) => place?.queue_token ?? []).join(",");
     const headers = pass ? { "Queue-Token": pass } : undefined;
     try {
       return (await userRequest("POST", "/journeys", { body: { trips }, key, headers })).data;

@@ -15,6 +15,7 @@ const EVENTS = {
   confirmed: "Tickets issued",
   expired: "Seats lost before the payment",
   exchanged: "Credit moved by an exchange",
+  repriced: "Price moved between the dates of a season ticket",
   other_return: "Goodwill or chargeback",
 };
 

@@ -3,7 +3,6 @@
 import { badge, panel, table, withNote } from "../console/ui.js";
 import { payoutButton } from "../counter/payout.js";
 import { capitalised } from "../orgs/roles.js";
-import { reloadPage } from "../router.js";
 import { h } from "../ui/dom.js";
 import { dateAndTime, money } from "../ui/format.js";
 
@@ -12,6 +11,7 @@ import { dateAndTime, money } from "../ui/format.js";
 const METHODS = {
   online: "Online payment",
   cash: "Cash payment",
+  terminal: "Card payment at the counter",
   complimentary: "Complimentary",
   free: "Free of charge",
 };
@@ -22,10 +22,15 @@ export function moneyPanel({ id, bookings: [{ currency }], payments, refunds }, 
     ...payments.map(paymentRow),
     ...refunds.filter((it) => it.amount || it.fee).map((it) => refundRow(it, currency)),
   ].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
-  const cash = payments.filter(({ method }) => method === "cash").map((payment) => payment.id);
-  const cashDue = refunds
-    .filter(({ state, payment_id }) => state === "due" && cash.includes(payment_id))
-    .reduce((sum, { amount }) => sum + amount, 0);
+  /** @param {"cash" | "terminal"} method */
+  const payout = (method) => {
+    const own = payments.filter((payment) => payment.method === method).map((it) => it.id);
+    const amount = refunds
+      .filter(({ state, payment_id }) => state === "due" && own.includes(payment_id))
+      .reduce((sum, refund) => sum + refund.amount, 0);
+    return amount > 0 && payoutButton({ order_id: id, method, amount, currency });
+  };
+  const payouts = [payout("cash"), payout("terminal")];
   return panel(
     "Payments and refunds",
     table(
@@ -39,7 +44,7 @@ export function moneyPanel({ id, bookings: [{ currency }], payments, refunds }, 
       rows,
       "Nothing has been paid.",
     ),
-    cashDue > 0 && h("div", "toolbar", payoutButton(id, cashDue, currency, reloadPage)),
+    payouts.some(Boolean) && h("div", "toolbar", ...payouts),
   );
 }
 

@@ -3,8 +3,8 @@
 import { BUYER } from "../after-sale/agent.js";
 import { changeButtons } from "../after-sale/buttons.js";
 import { exchangeCard, isUnpaid, openExchangeOf } from "../after-sale/exchange-card.js";
-import { policyNotes } from "../after-sale/policy.js";
 import { cancelButton } from "../after-sale/returns.js";
+import { ticketTerms } from "../after-sale/ticket-terms.js";
 import { userRequest } from "../api/session.js";
 import { returnFromPayment } from "../checkout/external.js";
 import { outcomeCard } from "../checkout/outcome.js";
@@ -14,6 +14,7 @@ import { ticket, totalOf, wasExchanged } from "../checkout/ticket.js";
 import { passengerNames } from "../orders/names.js";
 import { ticketActions } from "../tickets/actions.js";
 import { h } from "../ui/dom.js";
+import { iconNote } from "../ui/icons.js";
 import { backLink } from "../ui/layout.js";
 import { polledView } from "../ui/polled-view.js";
 
@@ -78,7 +79,7 @@ function render(order, purchase, context) {
       card,
       ...confirmed.map(qrTickets),
     ),
-    h("div", "stack", ...summaries, cancelAll(purchase, context)),
+    h("div", "stack", ...summaries, !exchange && cancelAll(purchase, context)),
   );
 }
 
@@ -90,7 +91,7 @@ function noun({ event_id }) {
 /** @param {Order} order */
 function exchangeNotices({ bookings }) {
   return bookings
-    .filter((it) => openExchangeOf(it) && isUnpaid(it))
+    .filter((it) => openExchangeOf(it) && (isUnpaid(it) || it.status === "review"))
     .map(({ id }) => {
       const link = h("a", { href: `#/bookings/${id}` }, "Go to the exchange");
       return h("p", "notice info", "An exchange is not complete yet. ", link);
@@ -101,7 +102,7 @@ function exchangeNotices({ bookings }) {
 function bookingActions(booking, confirmed, { reload }) {
   const label = `Cancel this ${noun(booking).toLowerCase()}`;
   return [
-    policyNotes([booking]),
+    iconNote("refund", ticketTerms(BUYER, booking)),
     ticketActions(booking),
     passengerNames(booking),
     ...changeButtons(BUYER, booking, reload),

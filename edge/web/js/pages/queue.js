@@ -2,7 +2,8 @@
 
 import { request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
-import { userCommand, userRequest } from "../api/session.js";
+import { isLinkSession, userCommand, userRequest } from "../api/session.js";
+import { signInLink } from "../router.js";
 import { countdown } from "../ui/countdown.js";
 import { h, setText } from "../ui/dom.js";
 import { confirmButton, field, form, linkButton, submitButton } from "../ui/form.js";
@@ -16,10 +17,14 @@ import { polledView } from "../ui/polled-view.js";
 /** @param {import("../router.js").PageContext} context */
 export async function queuePage({ id, query, signal }) {
   const show = (await request("GET", `/shows/${id}`)).data;
-  if (!show.waiting_room_active && !signal.aborted) location.replace(`#/shows/${id}`);
+  const next = `#${query.get("next") ?? `/shows/${id}`}`;
+  // The pass would be of no use, except for an exchange.
+  const mustSignIn = isLinkSession() && !next.startsWith("#/bookings/");
+  if ((!show.waiting_room_active || mustSignIn) && !signal.aborted) {
+    location.replace(show.waiting_room_active ? signInLink() : `#/shows/${id}`);
+  }
   const number = h("strong");
   const position = h("p", { class: "queue-position", role: "status" }, "Your position ", number);
-  const next = `#${query.get("next") ?? `/shows/${id}`}`;
   const room = { show_id: id, position, quantity: Number(query.get("quantity")) || 1, next };
   const view = await polledView(
     {

@@ -23,6 +23,10 @@ const KINDS = {
   overpaid: ["Too much returned", "Ask the buyer for the difference, or write it off."],
   unreadable_payment: ["Payment cannot be read", "Check that it is in the provider's account."],
   unknown_payment: ["Payment without an order", "Look it up at the provider before refunding it."],
+  unbalanced: [
+    "Refund incomplete",
+    "An earlier release refunded too little. Nothing is sent until you decide.",
+  ],
 };
 
 /** @type {Record<Schema<"Resolution">, {action: string, effect: string, outcome: string}>} */

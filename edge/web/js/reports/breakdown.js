@@ -6,13 +6,12 @@ import { h } from "../ui/dom.js";
 import { dateAndTime, money } from "../ui/format.js";
 import { pager } from "../ui/layout.js";
 import { rangeOf, reportPage, tablePanel } from "./page.js";
+import { ticketFigures } from "./tickets.js";
 
 /** @typedef {import("#api").Schema<"GroupSales">} Row */
 
 /** @type {{label: string, cell: (row: Row) => string}[]} */
-const FIGURES = [
-  { label: "Tickets sold", cell: (row) => `${row.tickets}` },
-  { label: "Tickets cancelled", cell: (row) => `${row.cancelled_tickets}` },
+const AMOUNTS = [
   { label: "Paid", cell: (row) => money(row.paid, row.currency) },
   { label: "Refunded", cell: (row) => money(row.refunded, row.currency) },
   { label: "Other returns", cell: (row) => money(row.other_returns ?? 0, row.currency) },
@@ -31,7 +30,8 @@ export async function breakdownPage(context) {
   /** @param {Row} row */
   const cell = ({ name, starts_at }) =>
     h("div", {}, name, h("div", "muted", dateAndTime(starts_at, sales.time_zone)));
-  const columns = [{ label, cell }, ...FIGURES.map((column) => ({ ...column, numeric: true }))];
+  const figures = [...ticketFigures(data), ...AMOUNTS];
+  const columns = [{ label, cell }, ...figures.map((column) => ({ ...column, numeric: true }))];
   const totals = sales.currencies.map(({ currency, total }) => ({
     label: `Revenue in ${currency}`,
     value: money(total.revenue, currency),

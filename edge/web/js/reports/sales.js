@@ -6,6 +6,7 @@ import { h } from "../ui/dom.js";
 import { money } from "../ui/format.js";
 import { barChart } from "./chart.js";
 import { percent, periodLabel, rangeOf, reportPage, tablePanel } from "./page.js";
+import { ticketFigures, ticketsSold } from "./tickets.js";
 
 /** @import { Schema } from "#api" */
 /** @import { Range } from "./page.js" */
@@ -33,21 +34,21 @@ export async function salesPage(context) {
 function inCurrency({ currency, total, periods }, range, timeZone) {
   /** @param {number} amount */
   const price = (amount) => money(amount, currency);
-  /** @type {{label: string, text: (figures: Figures) => string}[]} */
+  /** @type {{label: string, cell: (figures: Figures) => string}[]} */
   const figures = [
-    { label: "Revenue", text: ({ revenue }) => price(revenue) },
-    { label: "Paid", text: ({ paid }) => price(paid) },
-    { label: "Refunded", text: ({ refunded }) => price(refunded) },
-    { label: "Tickets sold", text: ({ tickets }) => `${tickets}` },
-    { label: "Tickets cancelled", text: ({ cancelled_tickets }) => `${cancelled_tickets}` },
-    { label: "Conversion", text: ({ conversion }) => percent(conversion) },
+    { label: "Revenue", cell: ({ revenue }) => price(revenue) },
+    { label: "Paid", cell: ({ paid }) => price(paid) },
+    { label: "Refunded", cell: ({ refunded }) => price(refunded) },
+    ...ticketFigures(periods),
+    { label: "Conversion", cell: ({ conversion }) => percent(conversion) },
   ];
   if (periods.some((row) => row.other_returns)) {
-    figures.splice(3, 0, { label: "Other returns", text: (row) => price(row.other_returns ?? 0) });
+    figures.splice(3, 0, { label: "Other returns", cell: (row) => price(row.other_returns ?? 0) });
   }
   const rows = periods.map((row) => ({ ...row, label: periodLabel(row, range, timeZone) }));
-  /** @param {"revenue" | "tickets"} name */
-  const bars = (name) => rows.map((row) => ({ label: row.label, value: row[name] }));
+  /** @param {(figures: Figures) => number} value */
+  const bars = (value) => rows.map((row) => ({ label: row.label, value: value(row) }));
+  const revenue = bars((row) => row.revenue);
   const active = rows.filter(
     (row) =>
       row.reservations ||
@@ -58,14 +59,14 @@ function inCurrency({ currency, total, periods }, range, timeZone) {
       row.other_returns,
   );
   const title = `Sales in ${currency} by ${range.by}`;
-  const columns = figures.map(({ label, text }) => ({ label, cell: text, numeric: true }));
+  const columns = figures.map((figure) => ({ ...figure, numeric: true }));
   return [
-    stats(figures.map(({ label, text }) => ({ label, value: text(total) }))),
+    stats(figures.map(({ label, cell }) => ({ label, value: cell(total) }))),
     h(
       "div",
       "charts",
-      barChart(`Revenue in ${currency}`, bars("revenue"), price),
-      barChart(`Tickets sold in ${currency}`, bars("tickets"), String),
+      barChart(`Revenue in ${currency}`, revenue, price),
+      barChart(`Tickets sold in ${currency}`, bars(ticketsSold), String),
     ),
     tablePanel(
       title,

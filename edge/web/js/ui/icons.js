@@ -33,7 +33,7 @@ export function iconButton(name, label, onclick) {
   );
 }
 
-/** @param {IconName} name @param {string} text */
+/** @param {IconName} name @param {string | Node} text */
 export function iconNote(name, text) {
   return h("p", "icon-note", icon(name), text);
 }
