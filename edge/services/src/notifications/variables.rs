@@ -52,6 +52,8 @@ pub(super) async fn of(
         variables["departs"] = json!(view.departs_at.map(|at| local_time(at.timestamp(), zone)));
         // For messages that an earlier release has queued without these values.
         (variables["refund"], variables["cash"]) = (json!(view.amount), json!(0));
+        (variables["terminal"], variables["surcharge"]) = (json!(0), json!(0));
+        variables["goodwill"] = json!(false);
         variables["seats"] = json!(booking.ride.seat_labels.texts(&booking.seats));
         variables["booking"] = json!(view);
         variables["seller_lines"] = json!(sales::receipts::seller_lines(app, booking).await?);
