@@ -113,6 +113,20 @@ def test_a_closed_sale_grants_only_holds_with_after_close(client, name):
         client.confirm(hold(name, *what, after_close=True))
 
 
+def test_a_buyer_at_the_limit_gets_only_holds_that_override_it(client, name):
+    layout = Layout.grid(2)
+    layout = replace(layout, zones=[*layout.zones, sg.Zone("Floor", capacity=2)])
+    client.open_trip(name, layout, rules=sg.SaleRules(max_seats_per_buyer=1))
+    client.hold(name, "1B", buyer="ada")
+    for hold, *what in (
+        (client.hold, "1A"),
+        (client.hold_best, 1),
+        (client.hold_quantity, "Floor", 1),
+    ):
+        assert refusal(hold, name, *what, buyer="ada").code is Code.MAX_PER_BUYER_EXCEEDED
+        client.confirm(hold(name, *what, buyer="ada", override_buyer_limit=True))
+
+
 def test_a_booking_follows_its_trip(client, trip):
     booking = client.confirm(client.hold(trip, "12A", buyer="ada", reference="o-1"))
     booking = client.transfer(client.swap(booking, "12A", "12B"), "bob")

@@ -48,7 +48,8 @@ export async function joinWaitlist(
   options?: CallOptions,
 ): Promise<Joined> {
   const { id, value } = wireHoldBest(request, newId);
-  for (const option of ["splitSeats", "overrideRules", "afterClose"] as const) {
+  const unsupported = ["splitSeats", "overrideRules", "afterClose", "overrideBuyerLimit"] as const;
+  for (const option of unsupported) {
     if (value[option]) {
       throw new RefusedError("NOT_SUPPORTED", `a waitlist entry cannot have ${option}`);
     }

@@ -128,6 +128,22 @@ test("a closed sale grants only holds with afterClose", async () => {
   await assert.rejects(client.joinWaitlist(party), { code: "NOT_SUPPORTED" });
 });
 
+test("a buyer at the limit gets only holds with overrideBuyerLimit", async () => {
+  const tripId = await openTrip({ rules: { maxSeatsPerBuyer: 1 } });
+  await client.hold({ tripId, buyerId: "ada", seats: ["1B"] });
+  for (const [method, places] of [
+    ["hold", { seats: ["1A"] }],
+    ["holdBest", { quantity: 1 }],
+    ["holdQuantity", { zone: "Standing", quantity: 1 }],
+  ]) {
+    const request = { tripId, buyerId: "ada", ...places };
+    await assert.rejects(client[method](request), { code: "MAX_PER_BUYER_EXCEEDED" });
+    await client.confirm(await client[method]({ ...request, overrideBuyerLimit: true }));
+  }
+  const party = { tripId, buyerId: "ada", quantity: 1, overrideBuyerLimit: true };
+  await assert.rejects(client.joinWaitlist(party), { code: "NOT_SUPPORTED" });
+});
+
 test("a trip is moved to a smaller vehicle, cancelled and deleted", async () => {
   const tripId = await openTrip();
   const held = await client.hold({ tripId, seats: ["3B"] });

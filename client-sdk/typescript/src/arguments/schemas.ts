@@ -122,6 +122,7 @@ const newHold = {
   ...named("tripId", "holdId", "buyerId", "ttlMs", "reference", "channel", "fromStop", "toStop"),
   afterDeparture: flag,
   afterClose: flag,
+  overrideBuyerLimit: flag,
   fareClass: converted,
   cheapestClass: flag,
   overrideRules: flag,

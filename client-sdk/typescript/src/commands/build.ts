@@ -239,6 +239,7 @@ function setHoldFields(
   wire.channel = wireText("channel", request.channel);
   wire.afterDeparture = request.afterDeparture ?? false;
   wire.afterClose = request.afterClose ?? false;
+  wire.overrideBuyerLimit = request.overrideBuyerLimit ?? false;
   wire.fareClass = wireText("fareClass", request.fareClass);
   wire.cheapestClass = request.cheapestClass ?? false;
   wire.overrideRules = request.overrideRules ?? false;

@@ -46,6 +46,11 @@ export interface NewHold {
    * lost. Needs cluster version 5; older nodes refuse it like any other hold.
    */
   afterClose?: boolean;
+  /**
+   * Grants a hold although its buyer then exceeds `maxSeatsPerBuyer`, for places that replace
+   * others. They still count. Needs cluster version 5.
+   */
+  overrideBuyerLimit?: boolean;
   /** The class that the places count against. The fields from here on need cluster version 4. */
   fareClass?: string;
   /** Takes the cheapest class that is open on all legs. */

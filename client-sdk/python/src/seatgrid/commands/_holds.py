@@ -43,6 +43,7 @@ def hold(
     channel: str = "",
     after_departure: bool = False,
     after_close: bool = False,
+    override_buyer_limit: bool = False,
     fare_class: str = "",
     cheapest_class: bool = False,
     override_rules: bool = False,
@@ -59,6 +60,9 @@ def hold(
 
     `after_close` grants the hold although `set_sale` has closed the sale, for a paid booking that a
     restore has lost. It needs cluster version 5; older nodes refuse it like any other hold.
+
+    `override_buyer_limit` grants it although the buyer then exceeds `max_seats_per_buyer`, for
+    places that replace others. They still count. It also needs cluster version 5.
     """
     key = id_or_new("hold_id", hold_id)
     request = pb.HoldRequest(
@@ -74,6 +78,7 @@ def hold(
         channel=channel,
         after_departure=after_departure,
         after_close=after_close,
+        override_buyer_limit=override_buyer_limit,
         fare_class=fare_class,
         cheapest_class=cheapest_class,
         override_rules=override_rules,
@@ -102,6 +107,7 @@ def hold_best(
     channel: str = "",
     after_departure: bool = False,
     after_close: bool = False,
+    override_buyer_limit: bool = False,
     fare_class: str = "",
     cheapest_class: bool = False,
     override_rules: bool = False,
@@ -132,6 +138,7 @@ def hold_best(
         channel=channel,
         after_departure=after_departure,
         after_close=after_close,
+        override_buyer_limit=override_buyer_limit,
         fare_class=fare_class,
         cheapest_class=cheapest_class,
         override_rules=override_rules,
@@ -155,6 +162,7 @@ def hold_quantity(
     channel: str = "",
     after_departure: bool = False,
     after_close: bool = False,
+    override_buyer_limit: bool = False,
     fare_class: str = "",
     cheapest_class: bool = False,
     override_rules: bool = False,
@@ -176,6 +184,7 @@ def hold_quantity(
         channel=channel,
         after_departure=after_departure,
         after_close=after_close,
+        override_buyer_limit=override_buyer_limit,
         fare_class=fare_class,
         cheapest_class=cheapest_class,
         override_rules=override_rules,
