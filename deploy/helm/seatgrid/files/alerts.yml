@@ -299,7 +299,7 @@ groups:
       - alert: SeatgridDatabaseRefusing
         expr: |
           increase(db_errors_total{
-            job=~"seatgrid-edge.*", kind=~"read_only|disk_full|storage|denied|pooler"
+            job=~"seatgrid-edge.*", kind=~"read_only|disk_full|storage|denied|pooler|misconfigured"
           }[5m]) > 0
         labels: {severity: critical}
         annotations:
