@@ -55,8 +55,7 @@ pub(super) async fn read<'a>(app: &'a App, agent: Agent<'a>, id: &str) -> Result
     let returnable = live.iter().filter(|it| conditions.check_return(it, now).is_ok()).count();
     let exchangeable = live.iter().filter(|it| conditions.check_exchange(it, now).is_ok()).count();
     let surcharge = |ticket: &Ticket| {
-        let most = ticket.price - conditions.return_fee(ticket);
-        let all = order.season_surcharges(std::slice::from_ref(ticket), most);
+        let all = order.surcharges_on_return(std::slice::from_ref(ticket), conditions);
         all.into_iter().map(|(_, amount)| amount).reduce(|total, amount| total + amount)
     };
     let options = |ticket: Ticket| TicketOptions {

@@ -178,7 +178,7 @@ impl Change {
         let fee = conditions.exchange_fee(tickets, new.amount);
         let most = if conditions.is_overridden { 0 } else { tickets::total(tickets) - fee };
         let surcharges = self.order.season_surcharges(tickets, most);
-        let season_surcharge = surcharges.iter().map(|(_, amount)| amount).sum();
+        let season_surcharge: i64 = surcharges.iter().map(|(_, amount)| amount).sum();
         let value = tickets::total(tickets) - fee - season_surcharge;
         let credit = value.min(new.amount);
         let (policy, added) =
@@ -276,7 +276,7 @@ impl Change {
             if surcharges.iter().map(|(_, amount)| amount).sum::<i64>() != surcharge {
                 return false;
             }
-            self.surcharge_season(&old, &tickets, &mut retained);
+            self.surcharge_season(&old, surcharges, &mut retained);
         }
         retained.credits.push((Kind::Prepaid.of(new.id), credit));
         let refund = self.give_up(&old, &tickets, retained, EXCHANGED);

@@ -59,7 +59,8 @@ impl Change {
         let mut retained = Retained { fee, ..Retained::default() };
         let mut surcharge = 0;
         if keeps_others && !conditions.is_overridden {
-            surcharge = self.surcharge_season(booking, tickets, &mut retained);
+            let surcharges = self.order.surcharges_on_return(tickets, conditions);
+            surcharge = self.surcharge_season(booking, surcharges, &mut retained);
         }
         let is_whole = tickets.len() == booking.quantity as usize;
         let reason = if is_whole { CANCELLED } else { RETURNED };
@@ -74,15 +75,14 @@ impl Change {
         Ok(Returned { refund, fee })
     }
 
-    /// Applies the [surcharges](Order::season_surcharges) for giving up these tickets, and returns
-    /// their total.
+    /// Applies the [surcharges](Order::season_surcharges) for giving up tickets of `booking`, and
+    /// returns their total.
     pub(super) fn surcharge_season(
         &mut self,
         booking: &Booking,
-        given: &[Ticket],
+        surcharges: Vec<(TicketId, i64)>,
         retained: &mut Retained,
     ) -> i64 {
-        let surcharges = self.order.season_surcharges(given, tickets::total(given) - retained.fee);
         retained.credits.extend(surcharges.iter().map(|&(id, amount)| (id.into(), amount)));
         let surcharges = BTreeMap::from_iter(surcharges);
         for ticket in &mut self.order.tickets {

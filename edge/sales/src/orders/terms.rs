@@ -124,9 +124,20 @@ pub(super) fn add_fees(tickets: &mut [Ticket], policy: RefundPolicy, total: i64)
 }
 
 impl Order {
+    /// Each ticket pays its fee first.
+    pub(crate) fn surcharges_on_return(
+        &self,
+        given: &[Ticket],
+        conditions: Conditions,
+    ) -> Vec<(TicketId, i64)> {
+        let net =
+            |it: &Ticket| Ticket { price: it.price - conditions.return_fee(it), ..it.clone() };
+        self.season_surcharges(&Vec::from_iter(given.iter().map(net)), i64::MAX)
+    }
+
     /// A season ticket that loses dates loses its discount: up to `most` of these tickets' price
     /// raises the same place's other dates to their single prices.
-    pub(crate) fn season_surcharges(
+    pub(super) fn season_surcharges(
         &self,
         given: &[Ticket],
         mut most: i64,

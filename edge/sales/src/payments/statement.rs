@@ -40,9 +40,9 @@ pub struct Activity {
 
 pub struct Intent {
     pub id: String,
-    pub(super) client_secret: Option<String>,
+    pub(crate) client_secret: Option<String>,
     /// The page on which the buyer pays, if that is not the shop's.
-    pub(super) redirect_url: Option<String>,
+    pub(crate) redirect_url: Option<String>,
     pub amount: i64,
     /// In upper case.
     pub currency: String,

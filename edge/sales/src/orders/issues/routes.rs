@@ -34,8 +34,13 @@ struct PaymentIssueView {
 
 async fn view(app: &App, issue: PaymentIssue) -> Result<PaymentIssueView> {
     let (mut buyer_name, mut buyer_email, mut bookings) = (None, None, Vec::new());
+    let mut resolutions = issue.kind.resolutions().to_vec();
     if let Some(order) = issue.order_id {
         let mut order = orders::get(&app.store, order).await?;
+        let payment = issue.payment_id.and_then(|id| order.payment(id));
+        if payment.is_some_and(|payment| payment.method.is_at_counter()) {
+            resolutions.retain(|it| *it != Resolution::Refund);
+        }
         let buyer = users::get(&app.store, order.user_id()).await;
         if issue.tenant_id != tenant::PLATFORM {
             order.bookings.retain(|booking| booking.tenant_id == issue.tenant_id);
@@ -48,7 +53,6 @@ async fn view(app: &App, issue: PaymentIssue) -> Result<PaymentIssueView> {
             Err(error) => return Err(error),
         }
     }
-    let resolutions = issue.kind.resolutions().to_vec();
     Ok(PaymentIssueView { issue, resolutions, buyer_name, buyer_email, bookings })
 }
 

@@ -63,15 +63,15 @@ impl World {
     pub(super) fn act(&mut self, action: Action) {
         self.log.push(format!("{action:?} after {} entries", self.order.ledger.entries().len()));
         match action {
-            Return | ReturnAsStaff => drop(self.give_back(action == ReturnAsStaff)),
-            Exchange | StartExchange | ExchangeAsStaff => drop(self.exchange(action)),
+            Return | ReturnAsStaff => _ = self.give_back(action == ReturnAsStaff),
+            Exchange | StartExchange | ExchangeAsStaff => _ = self.exchange(action),
             FinishExchanges => self.finish_exchanges(),
             PayOut => self.pay_out(),
             GrantGoodwill | CancelAsSeller | LosePlace | CheckIn => {
-                drop(self.act_as_seller(action))
+                _ = self.act_as_seller(action)
             }
             Wait => self.now.0 += HOUR_MS,
-            ChargeBack | RefundOutside | FailRefund => drop(self.act_as_bank(action)),
+            ChargeBack | RefundOutside | FailRefund => _ = self.act_as_bank(action),
             Resolve => {
                 let resolution =
                     self.choose(&[Resolution::Refund, Resolution::Paid, Resolution::Withhold]);
