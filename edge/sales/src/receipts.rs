@@ -167,6 +167,7 @@ fn lines(order: &Order, booking: &Booking) -> Vec<ReceiptLine> {
     let balance = |kind| order.ledger.sum(booking.id, None, |it| it == kind);
     let changes = [
         (format!("{} × returned or exchanged", void.len()), -returned),
+        ("Paid for an exchange that is not complete".to_owned(), balance(Kind::Prepaid)),
         ("Fees".to_owned(), balance(Kind::Fee)),
         ("Goodwill refund".to_owned(), balance(Kind::Goodwill)),
         ("Refund withheld".to_owned(), balance(Kind::Withheld)),

@@ -10,6 +10,7 @@ from harness.client import invalid, ok, refused
 from harness.crashes import crash_at, recover, stopped_at
 from harness.fleet import Fleet, day
 from harness.order import await_saga
+from harness.payments import announce, await_issue, issues, last_mail
 from harness.restore import await_followed, await_reconciled, restore_cluster
 from harness.shop import Shop, User, address
 from harness.tickets import org_show
@@ -156,6 +157,47 @@ def test_a_guest_is_not_charged_less_than_the_providers_minimum(shop: Shop) -> N
     assert ok(sale.confirm(ok(sale.exchange(1, later), 201)))["amount"] == FARE
     ok(sale.give_back(2))
     sale.assert_left(["1C"], FARE)
+
+
+def test_a_difference_below_the_minimum_is_waived_if_staff_start_the_exchange(shop: Shop) -> None:
+    sale, later = Sale(shop), show_at(shop, FARE + 30)
+    body = {"tickets": [f"{sale.id}.1"], "show_id": later["id"]}
+    new = ok(shop.shared_org.owner.post(f"operator/{sale.path}/exchanges", **body), 201)
+    assert new["exchange"]["amount_due"] == 0
+    assert ok(sale.confirm(new))["amount"] == FARE
+
+
+def test_an_outside_refund_of_an_exchange_fee_is_goodwill(shop: Shop) -> None:
+    fleet = Fleet(shop.org().owner)
+    schedule = fleet.schedule(fleet.schedule_body(last_day=day(3), prices=[{"amount": 10_000}]))
+    policy = f"operator/schedules/{schedule['id']}/refund-policy"
+    ok(fleet.staff.put(policy, refundable=False, exchange_fee=100))
+    first, second = fleet.trips()
+    sale = Sale(shop, show=first, seats=["1A"])
+    new = ok(sale.exchange(1, second), 201)
+    fee = sale.capture(new)
+    ok(sale.confirm(new))
+    shop.stripe.refund(fee, amount=100)
+    shop.stripe.deliver(shop.edge, shop.stripe.event(fee))
+    await_saga(shop)
+    order = ok(sale.user.get(f"orders/{sale.id}"))
+    assert [it["other_returns"] for it in order["payments"]] == [0, 100]
+    assert [it["state"] for it in order["tickets"]].count("valid") == 1
+    assert (shop.stripe.refunds(sale.payment), issues(sale, fleet.staff)) == ([], [])
+
+
+def test_goodwill_is_sent_after_a_partial_chargeback_and_within_what_is_left(shop: Shop) -> None:
+    sale, staff = Sale(shop), shop.shared_org.owner
+    announce(shop, "charge.dispute.closed", shop.stripe.dispute(sale.payment, "lost", amount=FARE))
+    await_issue(sale, "partial_chargeback", staff)
+    path = f"operator/{sale.path}/refunds"
+    assert "only 30.00 EUR is left" in staff.post(path, amount=2 * FARE + 1).text
+    ok(staff.post(path, amount=500))
+    sale.assert_left(["1A", "1B", "1C"], 500)
+    assert "We refunded 5.00 EUR" in last_mail(sale)
+    assert "given up" not in last_mail(sale)
+    issue = await_issue(sale, "partial_chargeback", staff)
+    ok(staff.post(f"operator/payment-issues/{issue['id']}/resolve", resolution="dismiss"))
 
 
 def test_the_exchange_message_says_what_the_buyer_has_paid(shop: Shop) -> None:

@@ -184,7 +184,10 @@ def test_the_list_has_every_passenger_and_each_is_admitted_once(shop: Shop) -> N
     )
     assert ok(buyer.get(f"bookings/{booking['id']}/options"))["wheelchair"]
     exchange = {"tickets": [f"{booking['id']}.1"], "show_id": later["id"]}
-    assert ok(buyer.post(f"bookings/{booking['id']}/exchanges", **exchange), 201)["seats"] == ["7A"]
+    path = f"bookings/{booking['id']}/exchanges"
+    # Only staff may leave the companion behind.
+    refused(buyer.post(path, **exchange), 403, "NOT_ENTITLED")
+    assert ok(staff.post(f"operator/{path}", **exchange), 201)["seats"] == ["7A"]
 
     [found] = ok(staff.get("operator/passengers", q="muller zoe", show_id=show["id"]))
     assert ok(staff.get("operator/passengers", q=reference.lower())) == [found]

@@ -37,6 +37,15 @@ def test_missed_webhook_among_other_payments_of_the_account(shop):
     reconcile(shop)
 
 
+def test_a_ledger_that_differs_from_the_provider_is_reported(shop):
+    order = Order(shop).buy()
+    change = "UPDATE ledger_entries SET amount = amount + ? WHERE order_id = ? AND number = 1"
+    shop.db.query(change, 1, order.booking["id"])
+    assert "the ledger differs" in reconcile(shop, unresolved=1)["unresolved"][0]
+    shop.db.query(change, -1, order.booking["id"])
+    reconcile(shop)
+
+
 def test_dead_refund_job(shop):
     order = Order(shop).buy()
     shop.stripe.failing = "POST /v1/refunds"

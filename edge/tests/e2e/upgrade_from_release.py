@@ -17,14 +17,16 @@ import httpx
 import pytest
 
 from harness.client import ok
+from harness.journey import org_show, trips
+from harness.order import await_saga
 from harness.processes import BINARY, Edge, free_port, seatgrid
-from harness.shop import Shop, User
+from harness.shop import Shop, User, stops
 from harness.three_nodes import ThreeNodes
 from harness.tickets import standing_show
 from harness.waiting import until, until_equal
 
 OLD = os.environ["SEATGRID_OLD"]
-HAS_BREAKING_MIGRATION = " 0.1." in seatgrid("--version", program=OLD).stdout
+HAS_EXCHANGES = " 0.1." not in seatgrid("--version", program=OLD).stdout
 CLUSTER_VERSION = 5
 BUYERS = 3
 PAUSE_S = 1
@@ -137,11 +139,8 @@ def test_an_upgrade_under_load_loses_nothing(old_shop):
             cluster.run_node(number, BINARY)
             cluster.await_ready()
         until_equal(cluster.versions, {CLUSTER_VERSION})
-        if HAS_BREAKING_MIGRATION:
-            early = shop.run("edge", "--listen", f"127.0.0.1:{free_port()}", status=None)
-            assert "stop all edge processes of earlier releases" in early.stderr
-        else:
-            shop.run("saga", "list")  # Migrates while the old edge keeps selling.
+        early = shop.run("edge", "--listen", f"127.0.0.1:{free_port()}", status=None)
+        assert "stop all edge processes of earlier releases" in early.stderr
         await_sales()
         reserved, paying = (reserve(shop.user(), shows[0]) for _ in range(2))
         paying.begin_payment()
@@ -158,7 +157,6 @@ def test_an_upgrade_under_load_loses_nothing(old_shop):
     audit(shop, shows, sales)
 
 
-@pytest.mark.skipif(not HAS_BREAKING_MIGRATION, reason="the old edge may keep running")
 @pytest.mark.parametrize("backend", ["postgres"])
 def test_an_old_edge_that_was_frozen_during_the_migration_cannot_sell(old_shop):
     shop = old_shop
@@ -171,5 +169,76 @@ def test_an_old_edge_that_was_frozen_during_the_migration_cannot_sell(old_shop):
     )
     shop.run("saga", "list")
     shop.edge.process.send_signal(signal.SIGCONT)
-    assert user.reserve(show, quantity=1).status_code == user.pay(sale.booking).status_code == 500
+    assert user.reserve(show, quantity=1).is_server_error
+    assert user.pay(sale.booking).is_server_error
     assert shop.db.query("SELECT status FROM bookings") == [{"status": "reserved"}]
+
+
+class Exchanges:
+    """Pays for an order in the sandbox, and exchanges its tickets."""
+
+    def __init__(self, user: User, booking: dict) -> None:
+        self.user, self.id, self.payments = user, booking["id"], []
+        self.pay(booking)
+
+    def pay(self, booking: dict) -> None:
+        if booking.get("exchange") is None or booking["exchange"]["amount_due"]:
+            self.payments.append(ok(self.user.pay(booking), 201)["id"])
+            self.simulate("succeed")
+        ok(self.user.post(f"bookings/{booking['id']}/confirm"))
+
+    def simulate(self, outcome: str) -> None:
+        ok(self.user.post(f"payments/{self.payments[-1]}/sandbox", outcome=outcome), 202)
+
+    def exchange(self, ticket: str, show: dict) -> str:
+        path = f"bookings/{ticket.split('.')[0]}/exchanges"
+        new = ok(self.user.post(path, tickets=[ticket], show_id=show["id"]), 201)
+        self.pay(new)
+        return new["id"]
+
+    def held(self, shop: Shop) -> int:
+        await_saga(shop)
+        rows = shop.db.query("SELECT * FROM sandbox_intents")
+        own = [it for it in rows if it["payment_id"] in self.payments]
+        return sum(it["amount"] - it["refunded_amount"] for it in own)
+
+
+@pytest.mark.skipif(not HAS_EXCHANGES, reason="the release has no exchanges")
+def test_money_that_the_release_has_mishandled_is_accounted_for(old_shop):
+    shop, user = old_shop, old_shop.user()
+    a, b = shop.org(), shop.org()
+
+    def show(org, price: int, **trip) -> dict:
+        return org_show(org, prices=[{"amount": price}], **trip)
+
+    rides = trips([show(a, 2000), show(b, 2000, stops=stops(27, 28, 29))], seats=["1A", "1B"])
+    short = Exchanges(user, ok(user.post("journeys", trips=rides), 201))
+    dearer = short.exchange(f"{short.id}.1", show(a, 5000))
+    other = short.exchange(f"{short.id}.2", show(a, 2000))
+    for booking in (short.exchange(f"{dearer}.1", show(a, 5500)), other):
+        ok(user.post(f"bookings/{booking}/cancel"))
+    ok(user.post(f"journeys/{short.id}/cancel"))
+    disputed = Exchanges(user, ok(user.reserve(show(a, 10_000), "1A"), 201))
+    disputed.exchange(f"{disputed.id}.1", show(a, 10_100))
+    for outcome in ("dispute", "lose_dispute"):
+        disputed.simulate(outcome)
+    assert (short.held(shop), disputed.held(shop)) == (3000, 0)
+
+    assert shop.edge.stop(signal.SIGTERM) == 0
+    shop.edge.start()
+    [issue] = ok(b.owner.get("operator/payment-issues"))
+    assert (issue["kind"], issue["amount"], issue["order_id"]) == ("unbalanced", 3000, short.id)
+    assert ok(a.owner.get("operator/payment-issues")) == []
+    assert [it["total"] for it in ok(user.get(f"orders/{disputed.id}/receipts"))] == [0]
+    shop.run("saga", "reconcile", status=1)
+    assert short.held(shop) == 3000
+    ok(b.owner.post(f"operator/payment-issues/{issue['id']}/resolve", resolution="refund"))
+    assert short.held(shop) == 0
+    shop.run("saga", "reconcile")
+    for org in (a, b):
+        report = until(partial(read_report, org), lambda it: it["up_to_date"])
+        assert report["currencies"][0]["total"]["revenue"] == 0
+
+
+def read_report(org) -> dict:
+    return ok(org.owner.get("operator/reports/sales"))

@@ -31,6 +31,8 @@ pub(super) struct NodeInfo {
 #[derive(Serialize)]
 pub(super) struct ShopInfo {
     pub(super) url: String,
+    #[serde(skip)]
+    pub(super) provider: String,
     pub(super) mail_dir: String,
     pub(super) admin_email: &'static str,
     /// `None` if the credentials file was deleted.
@@ -54,8 +56,8 @@ impl Show for Banner {
             let password = shop.admin_password.as_deref().unwrap_or("unchanged");
             lines.extend([
                 format!(
-                    "\n  shop     {}  (sandbox payments; e-mails in {})",
-                    shop.url, shop.mail_dir
+                    "\n  shop     {}  ({} payments; e-mails in {})",
+                    shop.url, shop.provider, shop.mail_dir
                 ),
                 format!("  API      {}/swagger", shop.url),
                 format!("  admin    {}  password {password}", shop.admin_email),

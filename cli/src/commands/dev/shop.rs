@@ -63,7 +63,9 @@ async fn start(
     let file = dir.join("edge.toml");
     fs::write(&file, config_text(&fs::canonicalize(dir)?, args))?;
     let client = args.client("edge", Options::default()).await?;
-    let server = Server::new(read_config(Some(&file))?, client, listener).await?;
+    let config = read_config(Some(&file))?;
+    let provider = config.payments.provider.map_or("no".into(), |name| name.to_string());
+    let server = Server::new(config, client, listener).await?;
     let (operator, url) = (server.operator(), server.url());
     let file = dir.join("credentials.env");
     let Credentials { admin, password, api_key } =
@@ -71,6 +73,7 @@ async fn start(
     samples::publish(&operator, &admin, trips).await?;
     let info = ShopInfo {
         url,
+        provider,
         mail_dir: dir.join("mail").display().to_string(),
         admin_email: ADMIN_EMAIL,
         admin_password: password,

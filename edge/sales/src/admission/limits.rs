@@ -25,6 +25,9 @@ const BUYER_LIMIT_EXCEEDED: Code = Code::new("BUYER_LIMIT_EXCEEDED", 409);
 pub(super) const COUNTED: &str = "(status = 'confirmed' OR exchange IS NULL AND (
     status IN ('confirming', 'review') OR status IN ('reserved', 'paying') AND expires_at > $3))";
 
+const LIVE: &str = "(status IN ('confirming', 'review', 'confirmed')
+    OR status IN ('reserved', 'paying') AND expires_at > $3)";
+
 /// A limit that is absent or null does not apply.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -237,9 +240,11 @@ impl Demand {
         scope: &str,
         incarnation: Option<u64>,
     ) -> Result<i64> {
+        // An open exchange may replace tickets of another show, which do not count for this one.
+        let counted = if matches!(self.limit, Limit::Show { .. }) { LIVE } else { COUNTED };
         let select = format!(
             "SELECT quantity, ride FROM bookings
-            WHERE user_id IN ({}) AND {scope} = $2 AND {COUNTED}",
+            WHERE user_id IN ({}) AND {scope} = $2 AND {counted}",
             guests::same_buyer(user)
         );
         let select = sql!(AssertSqlSafe(select), user, self.scope, Time::now());

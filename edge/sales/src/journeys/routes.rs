@@ -65,7 +65,7 @@ async fn view(app: &App, order: &Order) -> Result<JourneyView> {
 
 /// Reserve seats on several trips, all or none
 #[utoipa::path(post, path = "/api/v1/journeys", security(("token" = [])),
-    params(("Queue-Token" = Option<String>, Header, description = "The waiting room's pass"),
+    params(("Queue-Token" = Option<String>, Header, description = "A pass for each waiting room"),
         ("Prefer" = Option<String>, Header, description = "`respond-async` queues the request")),
     responses((status = 201, body = Data<JourneyView>), (status = 202, body = Data<RequestView>),
         (status = 303, description = "Queue")))]

@@ -1,5 +1,7 @@
 //! The state changes of an order. They are pure: `locked.rs` stores the result and its effects.
 
+use std::collections::BTreeMap;
+
 use base::config::ProviderName;
 use base::time::Time;
 use client_sdk::ids::HoldId;
@@ -30,6 +32,8 @@ pub struct Change {
     pub(super) now: Time,
     pub(super) effects: Vec<Effect>,
     pub(super) events: Vec<OrderEvent>,
+    /// The [other returns](Order::other_returns) that events have reported so far.
+    pub(super) other_returns: BTreeMap<HoldId, i64>,
 }
 
 pub(super) enum Effect {
@@ -50,7 +54,8 @@ pub(super) enum Effect {
 
 impl Change {
     pub(super) fn new(order: Order, now: Time) -> Self {
-        Self { order, now, effects: Vec::new(), events: Vec::new() }
+        let other_returns = order.other_returns();
+        Self { order, now, effects: Vec::new(), events: Vec::new(), other_returns }
     }
 
     /// The cluster has extended the holds until `expires_at`.
@@ -174,6 +179,7 @@ impl Change {
             self.advance(purchase, Some(EventKind::Review), Review);
         } else if self.settle_exchange(lead) {
             self.confirm(purchase);
+            self.end_stale_exchanges();
         } else {
             self.cancel(purchase.booking(), STALE);
         }

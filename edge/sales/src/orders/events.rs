@@ -37,7 +37,7 @@ pub enum EventKind {
     Expired,
     /// The money for places has gone back. The amount is negative if that has failed since.
     Refunded,
-    /// Goodwill from staff, or a change of the payment's `other_returns`.
+    /// Goodwill from staff, or a change of the booking's part of a payment's `other_returns`.
     OtherReturn,
     /// An exchange has moved money between two bookings. The old one's amount is negative.
     Exchanged,

@@ -29,6 +29,7 @@ const MAX_EXCHANGES: usize = 50;
 const EXCHANGED: &str = "the tickets were exchanged";
 pub(super) const STALE: &str = "the tickets to be exchanged were used or are no longer valid";
 const SUPERSEDED: &str = "another exchange was started for these tickets";
+const REPRICED: &str = "another date of the season ticket was given up, which changes the price";
 const OVERDUE: &str = "the deadline for this exchange has passed";
 
 /// Amounts are in minor units.
@@ -58,12 +59,13 @@ pub struct Exchange {
     /// What a return of the old tickets would have cost beyond `fee`.
     #[serde(default)]
     return_fee: i64,
-    /// The new show's policy, if it is not that of the old tickets. It applies to `amount_due`.
+    /// The new show's policy, if it is stricter than the old tickets' in any way. It applies to
+    /// `amount_due`.
     #[serde(default)]
     pub(super) added_policy: Option<RefundPolicy>,
-    /// Whether staff have lifted the deadline.
+    /// False if staff have overridden the policy, or an earlier release has started it.
     #[serde(default)]
-    is_overridden: bool,
+    follows_policy: bool,
 }
 stored_as!(Exchange, String, to_json, from_json);
 
@@ -82,8 +84,11 @@ impl Booking {
     /// Gives an exchange's new tickets the return fees of the old ones and of the money added.
     pub(super) fn add_exchange_terms(&self, tickets: &mut [Ticket]) {
         let Some(exchange) = &self.exchange else { return };
-        let fee = |policy| terms::fee_of(policy, exchange.amount_due, self.quantity.into());
-        let total = exchange.return_fee + exchange.added_policy.map_or(0, fee);
+        // A fixed fee counts once, however often money is added.
+        let (due, count) = (exchange.amount_due, self.quantity.into());
+        let total = exchange.added_policy.map_or(exchange.return_fee, |added| {
+            (exchange.return_fee + added.share_of(due)).max(terms::fee_of(added, due, count))
+        });
         terms::add_fees(tickets, self.refund_policy.unwrap_or_default(), total);
     }
 
@@ -132,9 +137,30 @@ impl Order {
 
     /// The time until which an exchange can be paid or accepted.
     pub fn exchange_deadline(&self, new: &Booking) -> Option<Time> {
-        let exchange = new.exchange.as_ref().filter(|exchange| !exchange.is_overridden)?;
+        let exchange = new.exchange.as_ref().filter(|exchange| exchange.follows_policy)?;
         let old = self.booking(exchange.from).ok()?;
         Some(old.refund_policy.unwrap_or_default().deadline(old.ride.starts_at?))
+    }
+
+    /// What the exchange of these old tickets would add to the season's other dates now.
+    fn surcharges_of(&self, exchange: &Exchange, old: &[Ticket]) -> Vec<(TicketId, i64)> {
+        let most = if exchange.follows_policy { tickets::total(old) - exchange.fee } else { 0 };
+        self.season_surcharges(old, most)
+    }
+
+    /// Why an exchange under way can no longer be completed as it was priced.
+    fn obstacle(&self, new: &Booking, now: Time) -> Option<&'static str> {
+        let exchange = new.exchange.as_ref().filter(|it| !it.completed && !new.has_ended())?;
+        let ids = BTreeSet::from_iter(exchange.old_tickets());
+        let old = Vec::from_iter(self.tickets.iter().filter(|it| ids.contains(&it.id)).cloned());
+        let surcharge: i64 = self.surcharges_of(exchange, &old).iter().map(|it| it.1).sum();
+        if old.iter().any(Ticket::is_void) {
+            Some(STALE)
+        } else if new.is_unpaid() && self.exchange_deadline(new).is_some_and(|at| at <= now) {
+            Some(OVERDUE)
+        } else {
+            (surcharge != exchange.season_surcharge).then_some(REPRICED)
+        }
     }
 
     pub(crate) fn was_replaced(&self, ticket: TicketId) -> bool {
@@ -183,7 +209,7 @@ impl Change {
         let credit = value.min(new.amount);
         let (policy, added) =
             (old.refund_policy.unwrap_or_default(), new.refund_policy.unwrap_or_default());
-        let added_policy = (new.amount > credit && added != policy).then_some(added);
+        let added_policy = (new.amount > credit && terms::adds_to(added, policy)).then_some(added);
         let return_fee = |it: &Ticket| terms::fee_of(policy, it.price, 1) + it.extra_fee;
         new.exchange = Some(Exchange {
             number: self.order.exchange_count(),
@@ -199,7 +225,7 @@ impl Change {
             season_surcharge,
             return_fee: (tickets.iter().map(return_fee).sum::<i64>() - fee).max(0),
             added_policy,
-            is_overridden: conditions.is_overridden,
+            follows_policy: !conditions.is_overridden,
         });
         let policy = added_policy.map_or(policy, |added| terms::stricter(policy, added));
         new.refund_policy =
@@ -270,14 +296,7 @@ impl Change {
         };
         let Exchange { fee, credit, amount_due, season_surcharge: surcharge, .. } = *exchange;
         let mut retained = Retained { kind: RefundKind::Exchange, fee, credits: Vec::new() };
-        if !exchange.is_overridden {
-            // A change of the season's other dates has outdated the amounts.
-            let surcharges = self.order.season_surcharges(&tickets, tickets::total(&tickets) - fee);
-            if surcharges.iter().map(|(_, amount)| amount).sum::<i64>() != surcharge {
-                return false;
-            }
-            self.surcharge_season(&old, surcharges, &mut retained);
-        }
+        self.surcharge_season(&old, self.order.surcharges_of(exchange, &tickets), &mut retained);
         retained.credits.push((Kind::Prepaid.of(new.id), credit));
         let refund = self.give_up(&old, &tickets, retained, EXCHANGED);
         (exchange.refund, exchange.completed) = (refund, true);
@@ -293,17 +312,12 @@ impl Change {
         true
     }
 
-    /// Ends the exchanges under way that have lost an old ticket, or are unpaid at their deadline.
     pub(super) fn end_stale_exchanges(&mut self) {
-        let void = Vec::from_iter(self.order.tickets.iter().filter(|it| it.is_void()).cloned());
-        for booking in self.order.exchanges_of(&void) {
-            self.end_booking(booking, BookingStatus::Cancelled, Retained::default(), STALE);
-        }
-        let is_overdue = |it: &&Booking| {
-            it.is_unpaid() && self.order.exchange_deadline(it).is_some_and(|at| at <= self.now)
-        };
-        for booking in Vec::from_iter(self.order.bookings.iter().filter(is_overdue).cloned()) {
-            self.end_booking(booking, BookingStatus::Cancelled, Retained::default(), OVERDUE);
+        for index in 0..self.order.bookings.len() {
+            if let Some(reason) = self.order.obstacle(&self.order.bookings[index], self.now) {
+                let booking = self.order.bookings[index].clone();
+                self.end_booking(booking, BookingStatus::Cancelled, Retained::default(), reason);
+            }
         }
     }
 }

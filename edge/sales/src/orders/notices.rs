@@ -19,7 +19,7 @@ pub(super) enum Notice {
     Returned { tickets: Vec<Ticket>, fee: i64, surcharge: i64 },
     Exchanged { tickets: Vec<Ticket>, fee: i64, surcharge: i64, paid: i64 },
     RefundDelayed { reason: String, disputed: bool },
-    Refunded { amount: i64, earlier: i64, reason: String, method: PaymentMethod, is_goodwill: bool },
+    Refunded { amount: i64, earlier: i64, reason: String, method: PaymentMethod, goodwill: bool },
 }
 
 impl Notice {
@@ -95,12 +95,12 @@ impl Notice {
             Self::RefundDelayed { reason, disputed } => {
                 message("refund_delayed").value("reason", reason).value("disputed", disputed)
             }
-            Self::Refunded { amount, earlier, reason, method, is_goodwill } => {
+            Self::Refunded { amount, earlier, reason, method, goodwill } => {
                 message("payment_refunded")
                     .value("refund", amount)
                     .value("cash", if method == PaymentMethod::Cash { amount } else { 0 })
                     .value("terminal", if method == PaymentMethod::Terminal { amount } else { 0 })
-                    .value("goodwill", is_goodwill)
+                    .value("goodwill", goodwill)
                     .value("earlier", earlier)
                     .value("reason", reason)
             }

@@ -43,7 +43,7 @@ pub struct Reconciliation {
     /// In a dry run, the payments that a real run would refund.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub would_refund: Vec<String>,
-    /// In a dry run, what else a real run would change.
+    /// What was left out, or what else a real run would change after a dry run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
 }
@@ -115,6 +115,13 @@ pub async fn extend(app: &App, mut report: Reconciliation) -> Result<Reconciliat
                 }
             }
         }
+    }
+    let select = "SELECT DISTINCT provider FROM payments
+        WHERE created_at >= $2 AND method = 'online' AND provider <> $1";
+    for (other,) in sql!(select, provider, since).all::<(String,)>(&app.store.reader).await? {
+        report.notes.push(format!(
+            "payments of the provider {other} were not checked, because it is not configured"
+        ));
     }
     unknown::update_issues(app, &activity).await?;
     for issue in issues::list_open(&app.store, MAX_LISTED_ISSUES).await? {
@@ -215,7 +222,7 @@ async fn against_ledger(
     if listed.zip(held(order)).is_none_or(|(listed, held)| listed == held) && order.is_funded() {
         return Ok(Finding::Consistent);
     }
-    // The listing and the order were read at different times, so both are read again under the lock.
+    // The listing is older than the order, so the payment is read again, and then the locked order.
     saga::sync_payment(app, id).await?;
     let order = Locked::begin(app, order.id()).await?.change.order;
     let payment = order.payment(id).filter(|it| it.captured_amount == Some(it.amount));

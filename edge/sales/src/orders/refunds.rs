@@ -107,7 +107,8 @@ pub(super) async fn save(tx: &mut Transaction, refund: &Refund) -> Result<()> {
             $12, $13, $14, $15
         FROM bookings WHERE id = $3
         ON CONFLICT (id) DO UPDATE
-            SET amount = $5, state = $7, returned_earlier = $9, transaction_id = $10, delayed_since = $11";
+            SET amount = $5, state = $7, returned_earlier = $9, transaction_id = $10,
+                delayed_since = $11";
     let Refund { id, payment_id, booking_id, quantity, amount, reason, state, created_at, .. } =
         refund;
     let row = sql!(upsert, id, payment_id, booking_id, quantity, amount, reason, state, created_at);

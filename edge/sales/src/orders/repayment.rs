@@ -78,7 +78,7 @@ impl Change {
     }
 
     /// Refunds paid places, which have these `tickets` if they are confirmed. Fees and credits take
-    /// the oldest money. Returns what goes back.
+    /// their money first. Returns what goes back.
     pub(super) fn repay(
         &mut self,
         places: &Booking,
@@ -150,7 +150,7 @@ impl Change {
         }
         let id = refund.payment_id;
         let Some(payment) = self.order.payment_mut(id) else { return };
-        payment.add_due(refund.kind, refund.amount);
+        payment.add_due(refund.amount, refund.kind == RefundKind::Goodwill);
         if payment.refund_due >= payment.amount {
             (payment.status, payment.failed_reason) =
                 (PaymentStatus::Refunding, Some(refund.reason.clone()));

@@ -94,14 +94,7 @@ impl Change {
         let covered = payment.covered();
         self.reopen_refunds(&mut payment, covered);
         self.complete_refunds(&mut payment, before, covered);
-        let other_returns = (payment.settled().returned() - payment.refunded_amount).max(0);
-        if other_returns != payment.other_returns {
-            let amount = other_returns - payment.other_returns;
-            let paid_for = self.order.bookings_of(self.order.purchase_of(payment.id))[0];
-            let part = Booking { quantity: 0, amount, ..paid_for.clone() };
-            self.log(EventKind::OtherReturn, &part);
-            payment.other_returns = other_returns;
-        }
+        payment.other_returns = (payment.settled().returned() - payment.refunded_amount).max(0);
         self.update_statuses(&mut payment);
         self.update_issues(before, &payment);
         self.announce_delays(&payment);
@@ -178,7 +171,7 @@ impl Change {
                 earlier,
                 reason: refund.reason.clone(),
                 method: payment.method,
-                is_goodwill,
+                goodwill: is_goodwill,
             };
             self.effects.push(Effect::Announce(refund.booking_id, notice));
             self.log_refund(&self.order.refunds[index].clone(), 1);

@@ -110,6 +110,12 @@ pub(super) fn stricter(old: RefundPolicy, added: RefundPolicy) -> RefundPolicy {
     }
 }
 
+pub(super) fn adds_to(added: RefundPolicy, old: RefundPolicy) -> bool {
+    let keeps_more =
+        !added.refundable || added.fee > old.fee || added.fee_percent > old.fee_percent;
+    stricter(old, added) != old || old.refundable && keeps_more
+}
+
 /// Raises the return fees of new tickets until they add up to `total`, each in proportion to what
 /// the policy would refund.
 pub(super) fn add_fees(tickets: &mut [Ticket], policy: RefundPolicy, total: i64) {

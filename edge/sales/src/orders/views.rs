@@ -89,10 +89,10 @@ struct ExchangeView {
     amount_due: i64,
     /// What goes back of the old price.
     refund: i64,
-    /// The part of the old price that the season ticket's other dates now cost more. Absent if zero.
+    /// The part of the old price that goes to the season ticket's other dates. Absent if zero.
     #[serde(skip_serializing_if = "Option::is_none")]
     season_surcharge: Option<i64>,
-    /// Applies to `amount_due` on a return. Absent if it is the booking's own.
+    /// Also applies to `amount_due` on a return. Absent if it is no stricter than the booking's.
     #[serde(skip_serializing_if = "Option::is_none")]
     added_refund_policy: Option<RefundPolicy>,
     /// Until then the old tickets are valid.

@@ -9,7 +9,6 @@ use utoipa::ToSchema;
 
 use super::statement::{Dispute, Intent, ProviderRefund};
 use crate::ids::{OrderId, PaymentId};
-use crate::orders::refunds::RefundKind;
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -115,9 +114,9 @@ row!(Payment: id, tenant_id, booking_id, attempt, status, amount, refund_due, re
 
 impl Payment {
     /// The amount is negative for a refund that is withheld.
-    pub(crate) fn add_due(&mut self, kind: RefundKind, amount: i64) {
+    pub(crate) fn add_due(&mut self, amount: i64, is_goodwill: bool) {
         self.refund_due += amount;
-        if kind == RefundKind::Goodwill {
+        if is_goodwill {
             self.goodwill_due += amount;
         }
     }

@@ -66,12 +66,6 @@ impl Terms {
         let seating = shows.first().and_then(|show| show.terms.seating);
         Ok(Self { dates, prices, seating, prorated_returns })
     }
-
-    /// Whether a zone is free in the season, although it costs money on one of the dates.
-    pub(crate) fn makes_places_free(&self) -> bool {
-        let mut fares = self.dates.iter().flat_map(|date| date.fares.iter().zip(&self.prices));
-        fares.any(|(&fare, price)| fare > 0 && price.amount == 0)
-    }
 }
 
 /// A show's id is derived from that of its trip, which a later trip can have too.

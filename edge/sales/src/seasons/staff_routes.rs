@@ -72,10 +72,11 @@ async fn create_season(
     let title = validate::line("title", &body.title, 1..=200)?;
     let shows = dates(&app, &staff.org.id, &body.show_ids).await?;
     check_prices(&app, &shows[0], &body.prices)?;
-    let terms = Terms::new(&app, &shows, body.prices, body.prorated_returns).await?;
-    if terms.makes_places_free() {
+    // Also if its dates are free, because they can get prices later.
+    if body.prices.iter().any(|price| price.amount == 0) {
         free_fares::require_pricing(&staff, "prices")?;
     }
+    let terms = Terms::new(&app, &shows, body.prices, body.prorated_returns).await?;
     let id = key.command_id(&staff.user.id).unwrap_or_else(new_command_id).to_string();
     let others = "SELECT COUNT(*) FROM seasons WHERE tenant_id = $1 AND id <> $2";
     if sql!(others, staff.org.id, id).count(&app.store.reader).await? >= MAX_SEASONS {

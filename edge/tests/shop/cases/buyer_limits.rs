@@ -104,6 +104,21 @@ fn guests_with_one_address_share_the_limit_of_a_show_but_not_their_orders() -> R
 }
 
 #[test]
+fn an_open_exchange_counts_for_the_show_that_guests_share() -> Result<()> {
+    run(async |app| {
+        let festival = Festival::open(app, json!({"max_per_user": 1})).await?;
+        let [first, second, ..] = &festival.shows[..] else { unreachable!() };
+        let guest = app.guest_at(first, ADDRESS).await?;
+        let booking = reserve(&guest, first, 1).await?.text("id")?;
+        guest.pay(&booking).await?;
+        festival.exchange(&guest, &booking).await?;
+        let other = app.guest_at(second, ADDRESS).await?;
+        assert_eq!(reserve(&other, second, 1).await?.code(), OVER_SHOW);
+        Ok(())
+    })
+}
+
+#[test]
 fn guests_with_one_address_share_the_limits_and_risk_facts_of_an_organisation() -> Result<()> {
     run(async |app| {
         let (org, show) = morning_trip(app).await?;

@@ -188,8 +188,8 @@ impl Change {
                 for index in due {
                     self.order.refunds[index].state = RefundState::Withheld;
                     let Refund { booking_id, kind, amount, .. } = self.order.refunds[index];
-                    payment.add_due(kind, -amount);
                     let is_goodwill = kind == RefundKind::Goodwill;
+                    payment.add_due(-amount, is_goodwill);
                     let kept = if is_goodwill { Kind::Goodwill } else { Kind::Withheld };
                     self.post(id, Kind::Owed.of(booking_id), kept.of(booking_id), amount);
                 }

@@ -1,13 +1,39 @@
 //! Ends every change: records what has really gone back, and keeps each deduction with the money
 //! that it reduces, so that it reverses tax at that money's rate.
 
+use std::collections::BTreeMap;
+
 use client_sdk::ids::HoldId;
 
 use super::{Account, Kind};
 use crate::ids::PaymentId;
+use crate::orders::Order;
+use crate::orders::bookings::Booking;
 use crate::orders::change::Change;
+use crate::orders::events::EventKind;
 use crate::orders::refunds::RefundState;
 use crate::payments::records::Payment;
+
+impl Order {
+    /// By booking, what has gone back without completing a refund: its reversals, and what has
+    /// arrived of the refunds that are still due.
+    pub(in crate::orders) fn other_returns(&self) -> BTreeMap<HoldId, i64> {
+        let mut amounts = BTreeMap::new();
+        for payment in self.payments.iter().filter(|payment| payment.other_returns > 0) {
+            let due = self
+                .refunds
+                .iter()
+                .filter(|it| (it.payment_id, it.state) == (payment.id, RefundState::Due));
+            due.for_each(|refund| *amounts.entry(refund.booking_id).or_default() += refund.amount);
+            for booking in &self.bookings {
+                let counts = |kind| matches!(kind, Kind::Owed | Kind::Reversed);
+                *amounts.entry(booking.id).or_default() -=
+                    self.ledger.sum(booking.id, Some(payment.id), counts);
+            }
+        }
+        amounts
+    }
+}
 
 impl Change {
     /// A second call posts nothing.
@@ -21,6 +47,18 @@ impl Change {
             }
             self.post_refunds(&payment);
             self.post_reversals(&payment);
+        }
+        let before = std::mem::replace(&mut self.other_returns, self.order.other_returns());
+        for index in 0..self.order.bookings.len() {
+            let booking = &self.order.bookings[index];
+            let of = |all: &BTreeMap<HoldId, i64>| all.get(&booking.id).copied().unwrap_or(0);
+            let amount = of(&self.other_returns) - of(&before);
+            if amount != 0 {
+                self.log(
+                    EventKind::OtherReturn,
+                    &Booking { quantity: 0, amount, ..booking.clone() },
+                );
+            }
         }
     }
 
@@ -63,9 +101,7 @@ impl Change {
             bookings.extend(all.filter(|it| (it.purchase() == purchase) == is_own).map(|it| it.id));
         }
         let total = (payment.settled().returned() - payment.covered()).max(0);
-        let is_kept =
-            |kind: Kind| kind.is_share() || matches!(kind, Kind::Prepaid | Kind::Withheld);
-        let parts = self.spread(payment.id, Kind::Reversed, total, &bookings, is_kept);
+        let parts = self.spread(payment.id, Kind::Reversed, total, &bookings, Kind::is_kept);
         for (booking, part) in bookings.into_iter().zip(parts) {
             self.adjust(payment.id, Kind::Reversed.of(booking), -part, Kind::Provider.of(booking));
         }

@@ -59,9 +59,14 @@ impl Kind {
         matches!(self, Self::Ticket(_) | Self::Fee | Self::Goodwill)
     }
 
-    /// Whether it is part of what a seller has charged.
+    /// Whether it is part of what a seller has charged, and not yet lost to a reversal.
+    pub(super) fn is_kept(self) -> bool {
+        self.is_share() || matches!(self, Self::Prepaid | Self::Withheld)
+    }
+
+    /// Whether it is part of a receipt's total.
     pub(crate) fn is_charged(self) -> bool {
-        self.is_share() || matches!(self, Self::Reversed | Self::Withheld)
+        self.is_kept() || self == Self::Reversed
     }
 }
 
@@ -149,7 +154,7 @@ impl Ledger {
     }
 }
 
-/// Money that a change is about to move, oldest payment first.
+/// Money that a change is about to move.
 pub(super) struct Funds(VecDeque<(Account, PaymentId, i64)>);
 
 impl Funds {
@@ -209,9 +214,12 @@ impl Order {
         sellers
     }
 
+    /// The oldest payment comes first. Disputed ones come last, so that a refund falls on the money
+    /// that the bank takes, and what stays is money that the seller has.
     pub(super) fn funds(&self, accounts: &[Account]) -> Funds {
-        let mut funds = VecDeque::new();
-        for payment in &self.payments {
+        let (mut funds, mut payments) = (VecDeque::new(), Vec::from_iter(&self.payments));
+        payments.sort_by_key(|payment| payment.is_disputed() || payment.settled().charged_back > 0);
+        for payment in payments {
             let all =
                 accounts.iter().map(|&it| (it, payment.id, self.ledger.balance(it, payment.id)));
             funds.extend(all.filter(|&(.., balance)| balance > 0));

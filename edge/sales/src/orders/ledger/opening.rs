@@ -1,7 +1,8 @@
 //! Opens the ledger of an order of schema 29 or before from its rows. It is pure.
 //!
-//! Those releases did not record which payment funds a ticket. Each ticket gets its booking's
-//! payment if that has money left, and otherwise another. What then remains belongs to the buyer.
+//! Those releases did not record which payment funds a ticket. A ticket takes what was paid for
+//! its seller's exchanges, then the order's first payment, and another seller's money only if those
+//! have too little left. What then remains belongs to the buyer.
 
 use std::cmp::Reverse;
 
@@ -29,6 +30,12 @@ impl Change {
     pub(in crate::orders) fn open_ledger(&mut self) {
         self.order.status = self.order.representative().status;
         let before = self.order.payments.clone();
+        // Their reports have the other returns under the first booking that each payment was for.
+        self.other_returns.clear();
+        for payment in &before {
+            let booking = self.order.bookings_of(self.order.purchase_of(payment.id))[0].id;
+            *self.other_returns.entry(booking).or_default() += payment.other_returns;
+        }
         let overdrawn = self.cut_overdrafts();
         let mut sources = self.open_refunds();
         for (booking, account, amount) in self.claims() {
@@ -58,7 +65,7 @@ impl Change {
             if cut == 0 || refund.state == RefundState::Withheld {
                 continue;
             }
-            payment.add_due(refund.kind, -cut);
+            payment.add_due(-cut, refund.kind == RefundKind::Goodwill);
             if refund.state == RefundState::Refunded {
                 payment.refunded_amount -= cut;
                 self.log_refund(&Refund { quantity: 0, amount: cut, ..refund.clone() }, -1);
@@ -111,10 +118,11 @@ impl Change {
         sources
     }
 
-    /// What the sellers have kept. Places without tickets come first: only their own payment fits.
+    /// What the sellers have kept, newest first. Places without tickets come before all others,
+    /// because only their own payment fits.
     fn claims(&self) -> Vec<(Booking, Account, i64)> {
         let mut claims = Vec::new();
-        for booking in &self.order.bookings {
+        for booking in self.order.bookings.iter().rev() {
             let mut claim = |account, amount| claims.push((booking.clone(), account, amount));
             if matches!(booking.status, BookingStatus::Confirming | BookingStatus::Review) {
                 let due = booking.exchange.as_ref().map_or(booking.amount, |it| it.amount_due);
@@ -136,8 +144,13 @@ impl Change {
             None => true,
         };
         let mut sources = Vec::from_iter(sources.iter_mut().filter(fits));
-        sources.sort_by_key(|it| {
-            Reverse((it.seller.is_some(), Some(it.payment) == booking.payment_id))
+        sources.sort_by_cached_key(|it| {
+            let paid_for = self.order.lead(self.order.purchase_of(it.payment));
+            let (is_shared, is_own) =
+                (paid_for.exchange.is_none(), Some(it.payment) == booking.payment_id);
+            let is_sellers = !is_shared && paid_for.tenant_id == booking.tenant_id;
+            let is_prepayment = is_own && account.kind == Kind::Prepaid;
+            Reverse((is_prepayment, it.seller.is_some(), is_sellers, is_shared, is_own))
         });
         for source in sources {
             let amount = source.amount.clamp(0, due);

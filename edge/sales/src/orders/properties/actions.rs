@@ -67,9 +67,7 @@ impl World {
             Exchange | StartExchange | ExchangeAsStaff => _ = self.exchange(action),
             FinishExchanges => self.finish_exchanges(),
             PayOut => self.pay_out(),
-            GrantGoodwill | CancelAsSeller | LosePlace | CheckIn => {
-                _ = self.act_as_seller(action)
-            }
+            GrantGoodwill | CancelAsSeller | LosePlace | CheckIn => _ = self.act_as_seller(action),
             Wait => self.now.0 += HOUR_MS,
             ChargeBack | RefundOutside | FailRefund => _ = self.act_as_bank(action),
             Resolve => {

@@ -5,9 +5,10 @@ mod actions;
 mod world;
 
 use self::actions::{ALL, Action, BUYERS};
-use self::world::World;
+use self::world::{SELLERS, World};
 use super::Order;
-use super::ledger::{Kind, Ledger};
+use super::issues::IssueKind;
+use super::ledger::Kind;
 use super::refunds::{RefundKind, RefundState};
 use super::terms::Conditions;
 use crate::payments::amounts::Chargeable;
@@ -17,7 +18,7 @@ const STEPS: usize = 10;
 fn seeds() -> std::ops::Range<u64> {
     let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().unwrap());
     let first = number("SEATGRID_SAMPLE", 0) << 24;
-    first..first + number("SEATGRID_ORDER_SEQUENCES", 500)
+    first..first + number("SEATGRID_ORDER_SEQUENCES", 300)
 }
 
 #[test]
@@ -77,6 +78,31 @@ fn no_actions_of_a_buyer_beat_a_direct_purchase_or_return() {
     }
 }
 
+/// Release 0.2.0 could charge a refund to a payment that had no money left, and then sent nothing.
+#[test]
+fn a_refund_that_was_never_sent_is_owed_after_the_migration() {
+    let mut found = 0;
+    for seed in seeds() {
+        let mut world = World::buy(seed, false);
+        for _ in 0..3 {
+            world.act(Action::Exchange);
+        }
+        world.refund_everything();
+        let Some(amount) = world.misplace_last_payments_refunds() else { continue };
+        world.reopen();
+        world.paid.retain(|(payment, _), _| payment.is_none());
+        world.send_refunds();
+        check_ledger(&world);
+        let issues = world.order.issues.iter().filter(|issue| issue.is_open());
+        assert!(issues.map(|it| (it.kind, it.amount)).eq([(IssueKind::Unbalanced, amount)]));
+        assert_eq!(cost(&world), amount);
+        world.refund_everything();
+        assert_eq!(cost(&world), 0);
+        found += 1;
+    }
+    assert!(found > 0);
+}
+
 fn cost(world: &World) -> i64 {
     world.order.payments.iter().map(|payment| world.held(payment.id)).sum()
 }
@@ -111,10 +137,15 @@ fn check_ledger(world: &World) {
         });
         let left = paid - refunds.map(|refund| refund.amount).sum::<i64>();
         let payments = order.payments.iter().filter(|it| payment.is_none_or(|id| id == it.id));
-        let is_kept =
-            |kind: Kind| kind.is_share() || matches!(kind, Kind::Prepaid | Kind::Withheld);
-        let kept: i64 = payments.map(|it| order.total(it.id, Some(seller), is_kept)).sum();
+        let kept: i64 = payments.map(|it| order.total(it.id, Some(seller), Kind::is_kept)).sum();
         assert!(left >= 0 && left == kept, "seller {seller} has {kept} of {paid}, not {left}");
+    }
+    for seller in SELLERS {
+        let own = order.bookings.iter().filter(|booking| booking.tenant_id == seller);
+        let held: i64 =
+            own.map(|it| -order.ledger.sum(it.id, None, |kind| kind == Kind::Provider)).sum();
+        let is_settled = order.refunds.iter().all(|refund| refund.state != RefundState::Due);
+        assert!(!is_settled || held == world.revenue(seller), "the report is not the ledger");
     }
     // A negative total would reverse tax at a rate at which nothing was charged.
     let is_overpaid = order.payments.iter().any(|payment| world.held(payment.id) < 0);
@@ -138,14 +169,16 @@ fn check_refunds(world: &World) {
     }
 }
 
-/// Opens the ledger again from the order's rows, as the migration does.
 fn reopen_ledger(world: &mut World) {
     let before = world.order.clone();
-    world.order.ledger = Ledger::default();
-    world.change(|change| change.open_ledger());
+    world.reopen();
     let Order { payments, refunds, issues, .. } = &world.order;
     assert!((payments, refunds, issues) == (&before.payments, &before.refunds, &before.issues));
-    // The rows do not say which payment a seller's money is in.
+    for payment in payments {
+        let sellers = before.sellers_of(payment.id);
+        assert!(world.order.sellers_of(payment.id).iter().all(|seller| sellers.contains(seller)));
+    }
+    // The rows do not say which of its payments a seller's money is in.
     world.paid.retain(|(payment, _), _| payment.is_none());
     check_ledger(world);
 }

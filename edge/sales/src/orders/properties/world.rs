@@ -12,9 +12,11 @@ use crate::catalog::refund_policy::RefundPolicy;
 use crate::ids::{OrderId, PaymentId};
 use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::change::Change;
+use crate::orders::events::{EventKind, OrderEvent};
+use crate::orders::ledger::Ledger;
 use crate::orders::ride::{Call, Ride};
 use crate::orders::{Order, Purchase};
-use crate::payments::records::PaymentMethod;
+use crate::payments::records::{PaymentMethod, PaymentStatus};
 use crate::payments::statement::{
     Creator, Dispute, Intent, IntentState, ProviderRefund, ProviderRefundState, Statement,
 };
@@ -41,6 +43,8 @@ pub(super) struct World {
     /// What the buyer has paid to each seller, by payment and in total.
     pub(super) paid: BTreeMap<(Option<PaymentId>, &'static str), i64>,
     pub(super) log: Vec<String>,
+    /// By seller, as the sales report sums it from the events.
+    revenue: BTreeMap<String, i64>,
     /// The price and the policy of each.
     shows: Vec<(i64, RefundPolicy)>,
     /// Of one place on all dates.
@@ -113,7 +117,17 @@ impl World {
         }
         let log = vec![format!("seed {seed}: {quantity} places on {dates:?}")];
         let (order, records, paid) = (Order::new(bookings), BTreeMap::new(), BTreeMap::new());
-        let mut world = Self { order, now: Time(0), records, paid, log, shows, season_price, dice };
+        let mut world = Self {
+            order,
+            now: Time(0),
+            records,
+            paid,
+            log,
+            revenue: BTreeMap::new(),
+            shows,
+            season_price,
+            dice,
+        };
         let at_counter =
             world.choose(&[PaymentMethod::Online, PaymentMethod::Cash, PaymentMethod::Terminal]);
         world.pay(
@@ -141,8 +155,35 @@ impl World {
         let mut change = Change::new(self.order.clone(), self.now);
         let result = apply(&mut change);
         change.balance();
+        for OrderEvent { kind, tenant_id, amount, .. } in change.events {
+            *self.revenue.entry(tenant_id).or_default() += match kind {
+                EventKind::Paid | EventKind::Exchanged | EventKind::Repriced => amount,
+                EventKind::Refunded | EventKind::OtherReturn => -amount,
+                _ => 0,
+            };
+        }
         self.order = change.order;
         result
+    }
+
+    pub(super) fn revenue(&self, seller: &str) -> i64 {
+        self.revenue.get(seller).copied().unwrap_or(0)
+    }
+
+    /// Drops the ledger and opens it again from the order's rows, as the migration does.
+    pub(super) fn reopen(&mut self) {
+        // Earlier releases reported a payment's other returns for its first seller.
+        for (booking, amount) in self.order.other_returns() {
+            *self
+                .revenue
+                .entry(self.order.booking(booking).unwrap().tenant_id.clone())
+                .or_default() += amount;
+        }
+        for payment in &self.order.payments {
+            *self.revenue.entry(payment.tenant_id.clone()).or_default() -= payment.other_returns;
+        }
+        self.order.ledger = Ledger::default();
+        self.change(Change::open_ledger);
     }
 
     pub(super) fn pay(&mut self, purchase: Purchase, method: PaymentMethod) {
@@ -222,6 +263,22 @@ impl World {
             created_at,
         });
         self.read(id);
+    }
+
+    /// Moves them to the first payment, and undoes them at the provider. Returns their total.
+    pub(super) fn misplace_last_payments_refunds(&mut self) -> Option<i64> {
+        let [first, .., last] = &mut self.order.payments[..] else { return None };
+        if [first.method, last.method] != [PaymentMethod::Online; 2] || first.amount == 0 {
+            return None;
+        }
+        for refund in self.order.refunds.iter_mut().filter(|it| it.payment_id == last.id) {
+            refund.payment_id = first.id;
+        }
+        first.refund_due += std::mem::take(&mut last.refund_due);
+        first.refunded_amount += std::mem::take(&mut last.refunded_amount);
+        (last.status, last.provider_refunds) = (PaymentStatus::Success, Vec::new());
+        self.records.get_mut(&last.id)?.refunds.clear();
+        Some(last.amount)
     }
 
     pub(super) fn held(&self, id: PaymentId) -> i64 {

@@ -113,11 +113,24 @@ impl External {
             let Page { payments, next_cursor } = self.call::<Page>(&path, None).await?;
             let seen_before = seen.len();
             for payment in payments {
+                let (id, is_own) = (payment.id.clone(), payment.is_of(&self.deployment));
+                let (is_new, statement) =
+                    (seen.insert(id.clone()), payment.into_statement(&self.deployment));
+                // Another shop's invalid payment must not stop this one's reconciliation.
+                if statement.is_err() && !is_own {
+                    continue;
+                }
+                let named = |error| {
+                    Error::invalid(
+                        &format!("payment {:.100}", id.escape_debug().to_string()),
+                        error,
+                    )
+                };
                 let Statement { intent, refunds, disputes } =
-                    self.valid(payment.into_statement(&self.deployment))?;
+                    self.valid(statement.map_err(named))?;
                 all.refunds.extend(refunds.into_iter().map(|it| (intent.id.clone(), it)));
                 all.disputes.extend(disputes.into_iter().map(|it| (intent.id.clone(), it)));
-                if seen.insert(intent.id.clone()) && intent.creator == Creator::ThisDeployment {
+                if is_new && is_own {
                     all.intents.push(intent);
                 }
             }

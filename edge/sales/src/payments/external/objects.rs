@@ -32,7 +32,7 @@ pub(super) struct Page {
 
 #[derive(Deserialize)]
 pub(super) struct AdapterPayment {
-    id: String,
+    pub(super) id: String,
     order_id: Option<String>,
     deployment_id: Option<String>,
     amount: i64,
@@ -56,6 +56,10 @@ enum State {
 }
 
 impl AdapterPayment {
+    pub(super) fn is_of(&self, deployment: &str) -> bool {
+        self.deployment_id.as_deref() == Some(deployment)
+    }
+
     /// The shop's page links to it, so no other scheme may pass.
     pub(super) fn redirect_url(&self) -> Result<String> {
         let text = self.redirect_url.as_deref().unwrap_or_default();
@@ -76,7 +80,7 @@ impl AdapterPayment {
         money::format(self.amount, &self.currency)?;
         self.check_returns()?;
         let reason = self.decline_reason.as_deref().unwrap_or("The payment was declined.");
-        let is_own = self.deployment_id.as_deref() == Some(deployment);
+        let is_own = self.is_of(deployment);
         let intent = Intent {
             state: match self.state {
                 State::Open => IntentState::Open,

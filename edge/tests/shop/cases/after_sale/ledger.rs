@@ -12,6 +12,7 @@ fn each_amount_keeps_its_payment_and_seller() -> Result<()> {
     app::run(async |app| {
         Box::pin(a_seller_refunds_and_sees_only_its_share(app)).await?;
         Box::pin(a_chargeback_of_one_payment_sends_no_other(app)).await?;
+        Box::pin(a_refund_falls_on_the_money_that_was_charged_back(app)).await?;
         Box::pin(goodwill_reverses_the_tax_of_its_money(app)).await?;
         Box::pin(a_receipt_follows_a_chargeback(app)).await?;
         Box::pin(the_tax_of_each_date_adds_up_to_the_receipt(app)).await?;
@@ -60,6 +61,19 @@ async fn a_chargeback_of_one_payment_sends_no_other(app: &TestApp) -> Result<()>
     Ok(())
 }
 
+async fn a_refund_falls_on_the_money_that_was_charged_back(app: &TestApp) -> Result<()> {
+    let theatre = Theatre::open(app, json!({"fee": 500})).await?;
+    let order = Purchase::new(app, theatre.usual.seats(&["1A"])).await?;
+    let dear = order.replace(&order.booking.id, &[1], &theatre.dear).await?;
+    order.charge_back(&order.booking).await?;
+    app.settle().await?;
+    let usual = order.replace(&dear.id, &[1], &theatre.usual).await?;
+    assert_eq!(order.money().await?, [(2000, 2000), (1000, 0)]);
+    order.buyer.cancel(&usual.id).await?.ok()?;
+    assert_eq!(order.money().await?, [(2000, 2000), (1000, 500)]);
+    Ok(())
+}
+
 async fn goodwill_reverses_the_tax_of_its_money(app: &TestApp) -> Result<()> {
     for is_granted_first in [false, true] {
         let theatre = Theatre::open(app, json!({"exchange_fee": 100})).await?;
@@ -96,15 +110,7 @@ async fn the_tax_of_each_date_adds_up_to_the_receipt(app: &TestApp) -> Result<()
     let theatre = Theatre::open(app, json!({})).await?;
     let staff = &theatre.org.staff;
     staff.put("orgs/current", json!({"seller": {"tax_percent": 19}})).await?.ok()?;
-    let shows =
-        [theatre.show(5, 4000).await?, theatre.show(7, 4000).await?, theatre.show(9, 4000).await?];
-    let prices = ["Standard", "Floor"].map(|zone| json!({"zone": zone, "amount": 10_000}));
-    let season = json!({"title": "Three", "show_ids": shows.map(|show| show.id), "prices": prices});
-    let path = format!(
-        "season-tickets/{}/reserve",
-        staff.post("catalog/seasons", season).await?.text("id")?
-    );
-    let order = Purchase::through(app, &path, json!({"seats": ["1A"]})).await?;
+    let order = theatre.buy_season(app, 4000, 10_000).await?;
     assert_eq!(order.receipts().await?, [(10_000, Some(1597))]);
     let mail = app.mail(&order.buyer)?;
     let stated = mail.iter().filter_map(|text| text.split_once("Includes 19% tax: ")?.1.get(..4));

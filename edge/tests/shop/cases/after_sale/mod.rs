@@ -45,6 +45,24 @@ impl Theatre {
         add_show(&self.org, &self.event, hour, amount).await
     }
 
+    /// Buys one seat for three new shows.
+    async fn buy_season<'a>(
+        &self,
+        app: &'a TestApp,
+        single: i64,
+        price: i64,
+    ) -> Result<Purchase<'a>> {
+        let mut shows = Vec::new();
+        for hour in [5, 7, 9] {
+            shows.push(self.show(hour, single).await?.id);
+        }
+        let prices = ["Standard", "Floor"].map(|zone| json!({"zone": zone, "amount": price}));
+        let season = json!({"title": "Three", "show_ids": shows, "prices": prices});
+        let id = self.org.staff.post("catalog/seasons", season).await?.text("id")?;
+        Purchase::through(app, &format!("season-tickets/{id}/reserve"), json!({"seats": ["1A"]}))
+            .await
+    }
+
     /// The kinds of the open payment issues.
     async fn issues(&self) -> Result<Vec<Value>> {
         let issues: Vec<Value> = self.org.staff.get("operator/payment-issues").await?.parse()?;

@@ -14,6 +14,8 @@ fn tickets_keep_their_terms() -> Result<()> {
     app::run(async |app| {
         Box::pin(a_cheaper_ticket_keeps_the_return_fee(app)).await?;
         Box::pin(added_money_follows_the_new_policy(app)).await?;
+        Box::pin(a_fixed_fee_counts_once(app)).await?;
+        Box::pin(giving_up_a_date_ends_the_open_exchange_of_another(app)).await?;
         Box::pin(risk_rules_see_an_exchange(app)).await?;
         Box::pin(no_cash_is_taken_for_a_used_ticket(app)).await?;
         Box::pin(a_ticket_and_its_replacement_count_once(app)).await?;
@@ -44,6 +46,31 @@ async fn added_money_follows_the_new_policy(app: &TestApp) -> Result<()> {
     order.buyer.cancel(&same.id).await?.ok()?;
     let refunded: i64 = order.money().await?.iter().map(|(_, refunded)| refunded).sum();
     assert_eq!(refunded, 500);
+    Ok(())
+}
+
+async fn a_fixed_fee_counts_once(app: &TestApp) -> Result<()> {
+    let theatre = Theatre::open(app, json!({"fee": 400})).await?;
+    let order = Purchase::new(app, theatre.cheap.seats(&["1A"])).await?;
+    let policy = json!({"fee": 500, "deadline_minutes": 1});
+    theatre.org.staff.put(&format!("{}/refund-policy", theatre.event), policy).await?.ok()?;
+    let usual = order.replace(&order.booking.id, &[1], &theatre.usual).await?;
+    let dear = order.replace(&usual.id, &[1], &theatre.dear).await?;
+    let options = order.buyer.http.get(&format!("bookings/{}/options", dear.id)).await?.ok()?;
+    assert_eq!(options["tickets"][0]["return_fee"], 500);
+    Ok(())
+}
+
+async fn giving_up_a_date_ends_the_open_exchange_of_another(app: &TestApp) -> Result<()> {
+    let theatre = Theatre::open(app, json!({})).await?;
+    let order = theatre.buy_season(app, 2000, 5000).await?;
+    let new = order.exchange(&[1], &theatre.dear).await?;
+    let dates = order.buyer.bookings().await?;
+    let other = dates.iter().find(|it| it.is_confirmed() && it.id != order.booking.id);
+    order.buyer.cancel(&other.context("no other date")?.id).await?.ok()?;
+    assert_eq!(theatre.complete(&new.id, "cash").await?.code(), "BOOKING_CANCELLED");
+    assert_eq!(theatre.org.staff.get("operator/counter/totals").await?.ok()?, json!([]));
+    assert!(taken(app, &theatre.dear).await?.is_empty());
     Ok(())
 }
 
@@ -127,8 +154,8 @@ async fn what_stays_must_be_sellable(app: &TestApp) -> Result<()> {
         "rows": [{"from": 1, "to": 3, "pattern": "AB", "zone": "Standard"}],
         "units": [["1A", "1B", "2A", "2B"]],
         "marks": {"accessible": ["3A"], "companion": ["3B"]}});
-    let stops =
-        json!([{"name": "Doors", "departure": at(1, "20:00").to_string()}, {"name": "End"}]);
+    let stops = json!([{"name": "Doors", "departure": at(1, "20:00").to_string()},
+        {"name": "End", "arrival": at(1, "22:00").to_string()}]);
     let rules = json!({"whole_units": true, "companion_needs_accessible": true});
     let trip = json!({"trip_id": trip_id, "layout": layout, "stops": stops, "rules": rules});
     app.gateway.post("trips", trip).await?.ok()?;
