@@ -31,6 +31,9 @@ ALTER TABLE tickets ADD COLUMN single_price BIGINT;
 ALTER TABLE tickets ADD COLUMN extra_fee BIGINT NOT NULL DEFAULT 0;
 ALTER TABLE bookings ADD COLUMN wheelchair BIGINT NOT NULL DEFAULT 0;
 
+-- An earlier edge that was frozen during this migration then fails on every payment, instead of
+-- moving money without the ledger until it notices the new schema.
+ALTER TABLE payments RENAME COLUMN refund_errors TO refund_key_errors;
 ALTER TABLE payments ADD COLUMN redirect_url TEXT;
 ALTER TABLE payments ADD COLUMN goodwill_due BIGINT NOT NULL DEFAULT 0;
 UPDATE payments SET goodwill_due = (

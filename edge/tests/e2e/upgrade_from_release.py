@@ -17,12 +17,13 @@ import httpx
 import pytest
 
 from harness.client import ok
-from harness.journey import org_show, trips
+from harness.journey import trips
 from harness.order import await_saga
+from harness.payments import platform, resolve
 from harness.processes import BINARY, Edge, free_port, seatgrid
 from harness.shop import Shop, User, stops
 from harness.three_nodes import ThreeNodes
-from harness.tickets import standing_show
+from harness.tickets import org_show, standing_show
 from harness.waiting import until, until_equal
 
 OLD = os.environ["SEATGRID_OLD"]
@@ -123,6 +124,12 @@ def old_shop(backend, new_database, stripe_url, tmp_path_factory, monkeypatch):
             yield shop
 
 
+def upgrade_edge(shop: Shop) -> None:
+    assert shop.edge.stop(signal.SIGTERM) == 0
+    shop.edge.program = BINARY
+    shop.edge.start()
+
+
 def test_an_upgrade_under_load_loses_nothing(old_shop):
     shop, cluster, sales, stop = old_shop, old_shop.cluster, [], threading.Event()
     shows = [standing_show(shop, 2000) for _ in range(BUYERS)]
@@ -144,8 +151,7 @@ def test_an_upgrade_under_load_loses_nothing(old_shop):
         await_sales()
         reserved, paying = (reserve(shop.user(), shows[0]) for _ in range(2))
         paying.begin_payment()
-        assert shop.edge.stop(signal.SIGTERM) == 0
-        shop.edge.start()
+        upgrade_edge(shop)
         reserved.begin_payment()
         for sale in (reserved, paying):
             sale.finish()
@@ -158,7 +164,7 @@ def test_an_upgrade_under_load_loses_nothing(old_shop):
 
 
 @pytest.mark.parametrize("backend", ["postgres"])
-def test_an_old_edge_that_was_frozen_during_the_migration_cannot_sell(old_shop):
+def test_an_old_edge_that_was_frozen_during_the_migration_takes_no_payment(old_shop):
     shop = old_shop
     show, user = standing_show(shop, 10), shop.user()
     sale = reserve(user, show)
@@ -169,7 +175,6 @@ def test_an_old_edge_that_was_frozen_during_the_migration_cannot_sell(old_shop):
     )
     shop.run("saga", "list")
     shop.edge.process.send_signal(signal.SIGCONT)
-    assert user.reserve(show, quantity=1).is_server_error
     assert user.pay(sale.booking).is_server_error
     assert shop.db.query("SELECT status FROM bookings") == [{"status": "reserved"}]
 
@@ -209,7 +214,7 @@ def test_money_that_the_release_has_mishandled_is_accounted_for(old_shop):
     a, b = shop.org(), shop.org()
 
     def show(org, price: int, **trip) -> dict:
-        return org_show(org, prices=[{"amount": price}], **trip)
+        return org_show(shop, org, [{"amount": price}], **trip)
 
     rides = trips([show(a, 2000), show(b, 2000, stops=stops(27, 28, 29))], seats=["1A", "1B"])
     short = Exchanges(user, ok(user.post("journeys", trips=rides), 201))
@@ -224,15 +229,14 @@ def test_money_that_the_release_has_mishandled_is_accounted_for(old_shop):
         disputed.simulate(outcome)
     assert (short.held(shop), disputed.held(shop)) == (3000, 0)
 
-    assert shop.edge.stop(signal.SIGTERM) == 0
-    shop.edge.start()
-    [issue] = ok(b.owner.get("operator/payment-issues"))
+    upgrade_edge(shop)
+    # The money is in a payment to one seller, and is owed by the other.
+    [issue] = ok(platform(shop).get("operator/payment-issues"))
     assert (issue["kind"], issue["amount"], issue["order_id"]) == ("unbalanced", 3000, short.id)
-    assert ok(a.owner.get("operator/payment-issues")) == []
     assert [it["total"] for it in ok(user.get(f"orders/{disputed.id}/receipts"))] == [0]
     shop.run("saga", "reconcile", status=1)
     assert short.held(shop) == 3000
-    ok(b.owner.post(f"operator/payment-issues/{issue['id']}/resolve", resolution="refund"))
+    ok(resolve(platform(shop), issue, "refund"))
     assert short.held(shop) == 0
     shop.run("saga", "reconcile")
     for org in (a, b):

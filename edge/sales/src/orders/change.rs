@@ -96,7 +96,7 @@ impl Change {
             captured_amount: None,
             outside_credit: 0,
             unmarked_due: 0,
-            refund_errors: 0,
+            refund_key_errors: 0,
             currency: self.order.first().currency.clone(),
             method: PaymentMethod::Online,
             provider,
@@ -204,7 +204,7 @@ impl Change {
 
     pub(super) fn count_refund_errors(&mut self, id: PaymentId, count: u32) {
         if let Some(payment) = self.order.payment_mut(id) {
-            payment.refund_errors += count;
+            payment.refund_key_errors += count;
         }
     }
 

@@ -87,7 +87,7 @@ async fn refund(app: &App, id: PaymentId) -> Result<()> {
     if amount == 0 {
         return Ok(());
     }
-    let generation = payment.refund_errors / ERRORS_PER_KEY;
+    let generation = payment.refund_key_errors / ERRORS_PER_KEY;
     let sent = Provider::of(app, &payment)?.refund(&statement, amount, generation).await;
     match sent.as_ref().err().and_then(Failure::of) {
         Some(Failure::ServerError) => {

@@ -91,7 +91,7 @@ pub struct Payment {
     pub unmarked_due: i64,
     /// Counts the errors that the provider may have stored under a refund's idempotency key.
     #[serde(skip)]
-    pub refund_errors: u32,
+    pub refund_key_errors: u32,
     pub currency: String,
     pub method: PaymentMethod,
     /// Has no meaning unless the method is `online`.
@@ -110,7 +110,7 @@ pub struct Payment {
 row!(Payment: id, tenant_id, booking_id, attempt, status, amount, refund_due, refunded_amount, currency,
     provider, transaction_id, client_secret, failed_reason, created_at, other_returns,
     paid_manually, provider_refunds, disputes, delayed_since, captured_amount, outside_credit,
-    unmarked_due, method, refund_errors, goodwill_due, redirect_url);
+    unmarked_due, method, refund_key_errors, goodwill_due, redirect_url);
 
 impl Payment {
     /// The amount is negative for a refund that is withheld.
@@ -145,7 +145,7 @@ pub(crate) async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> 
             SET status = $9, failed_reason = $10, refund_due = $11, refunded_amount = $12,
                 other_returns = $13, paid_manually = $14, provider_refunds = $15, disputes = $16,
                 delayed_since = $17, captured_amount = $18, outside_credit = $19,
-                refund_errors = $20, goodwill_due = $22";
+                refund_key_errors = $20, goodwill_due = $22";
     let Payment { id, tenant_id, booking_id, attempt, amount, currency, provider, .. } = payment;
     let Payment { created_at, status, failed_reason, refund_due, refunded_amount, .. } = payment;
     let row = sql!(upsert, id, tenant_id, booking_id, attempt, amount, currency, provider);
@@ -154,7 +154,7 @@ pub(crate) async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> 
     let row = row.bind(&payment.provider_refunds).bind(&payment.disputes);
     let row = row.bind(&payment.delayed_since).bind(&payment.captured_amount);
     row.bind(&payment.outside_credit)
-        .bind(&payment.refund_errors)
+        .bind(&payment.refund_key_errors)
         .bind(&payment.method)
         .bind(&payment.goodwill_due)
         .execute(&mut **tx)
