@@ -99,8 +99,9 @@ test("a card sale is refunded to the card and totalled apart from cash", async (
   await staff.press("Pay back €20.00 to the card");
   await staff.press("Record as paid back");
   await staff.follow("Takings");
-  const name = "Test Buyer 0 0 €0.00 €0.00 €0.00 2 €40.00 €20.00 €20.00";
-  await page.getByRole("row", { name }).waitFor();
+  for (const name of ["Test Buyer 0 0 €0.00 €0.00 €0.00", "Test Buyer 2 €40.00 €20.00 €20.00"]) {
+    await page.getByRole("row", { name }).waitFor();
+  }
   await staff.audit("takings-by-card");
 });
 

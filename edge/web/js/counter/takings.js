@@ -22,7 +22,7 @@ export async function takingsPage({ org, query }) {
     submitButton("Show", "secondary"),
   );
   const content = await read(`/operator/counter/totals?${new URLSearchParams({ from, to })}`).then(
-    (totals) => [sums(totals), totalTable(totals)],
+    (totals) => [sums(totals), cashTable(totals), cardTable(totals)],
     (error) => [alertBox(describeError(error))],
   );
   const intro = org.permissions.includes("reports")
@@ -72,28 +72,42 @@ function amountColumn(label, amount) {
   return { label, cell, numeric: true };
 }
 
+const DAY_AND_STAFF = [
+  { label: "Day", cell: (/** @type {Total} */ it) => dayText(it.day) },
+  { label: "Staff member", cell: (/** @type {Total} */ it) => it.staff_name || "Deleted account" },
+];
+
 /** @param {Total[]} totals */
-function totalTable(totals) {
-  const cardTickets = (/** @type {Total} */ total) => `${total.terminal_tickets ?? 0}`;
-  const cards = [
-    { label: "Tickets by card", cell: cardTickets, numeric: true },
-    amountColumn("Taken by card", (it) => it.terminal_taken ?? 0),
-    amountColumn("Paid back to cards", (it) => it.terminal_paid_back ?? 0),
-    amountColumn("Net by card", netCard),
-  ];
+function cashTable(totals) {
   return table(
     "Takings",
     [
-      { label: "Day", cell: (it) => dayText(it.day) },
-      { label: "Staff member", cell: (it) => it.staff_name || "Deleted account" },
+      ...DAY_AND_STAFF,
       { label: "Tickets for cash", cell: (it) => `${it.tickets}`, numeric: true },
       { label: "Complimentary", cell: (it) => `${it.complimentary}`, numeric: true },
       amountColumn("Cash taken", (it) => it.taken),
       amountColumn("Cash paid back", (it) => it.paid_back),
       amountColumn("Net cash", netCash),
-      ...(hasCards(totals) ? cards : []),
     ],
     totals,
     "No sales at the counter on these days.",
+  );
+}
+
+/** @param {Total[]} totals */
+function cardTable(totals) {
+  const rows = totals.filter((total) => hasCards([total]));
+  if (rows.length === 0) return false;
+  return table(
+    "Takings by card",
+    [
+      ...DAY_AND_STAFF,
+      { label: "Tickets by card", cell: (it) => `${it.terminal_tickets ?? 0}`, numeric: true },
+      amountColumn("Taken by card", (it) => it.terminal_taken ?? 0),
+      amountColumn("Paid back to cards", (it) => it.terminal_paid_back ?? 0),
+      amountColumn("Net by card", netCard),
+    ],
+    rows,
+    "",
   );
 }
