@@ -115,6 +115,11 @@ impl Cipher {
         Ok([&nonce[..], &content].concat())
     }
 
+    /// The bytes that `seal` adds.
+    pub(crate) fn overhead(is_encrypted: bool) -> u64 {
+        (if is_encrypted { NONCE_LEN + AES_256_GCM.tag_len() } else { SHA256_OUTPUT_LEN }) as u64
+    }
+
     /// Returns the content, or `None` if the object is damaged.
     pub(crate) fn open(&self, name: &str, object: &Bytes) -> Option<Bytes> {
         let Some(keys) = &self.keys else {

@@ -7,6 +7,7 @@ use futures::{StreamExt as _, stream};
 use serde::Serialize;
 
 use crate::archive::{DESCRIPTION, END, End, Source};
+use crate::key::Cipher;
 use crate::manifest::{MANIFEST, METADATA, Manifest, STARTED};
 use crate::segments::{self, Gap, reach_ms};
 use crate::store::Store;
@@ -51,7 +52,7 @@ pub struct Entry {
     pub(crate) last_indexes: Vec<u64>,
 }
 
-/// Whether all objects exist. Their contents are not checked.
+/// Whether all objects exist and have their size. Their contents are not checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(into = "&str")]
 #[non_exhaustive]
@@ -167,16 +168,36 @@ async fn read_backup(store: &Store, started_ms: u64) -> Result<Entry, Error> {
         });
     };
     let manifest = &document.content;
-    let names = manifest.shards.iter().flat_map(|copy| copy.record_names().chain(copy.log_names()));
-    let missing = names.chain([METADATA.to_owned()]).find(|name| !sizes.contains_key(name));
+    let problem = find_shortfall(manifest, &sizes, Cipher::overhead(document.is_encrypted));
     Ok(Entry {
         cluster_id: Some(manifest.cluster_id.clone()),
         history: Some(manifest.history),
         time_ms: Some(manifest.time_ms()),
         last_indexes: manifest.shards.iter().map(|copy| copy.last_index).collect(),
         bytes,
-        ..Entry::new(store, &document, missing.map(|name| format!("{name} is missing")))
+        ..Entry::new(store, &document, problem)
     })
+}
+
+/// Describes an object that is missing or was cut short, such as by an interrupted copy.
+fn find_shortfall(
+    manifest: &Manifest,
+    sizes: &BTreeMap<String, u64>,
+    overhead: u64,
+) -> Option<String> {
+    let names = manifest.shards.iter().flat_map(|copy| copy.record_names().chain(copy.log_names()));
+    for name in names.chain([METADATA.to_owned()]) {
+        match sizes.get(&name) {
+            None => return Some(format!("{name} is missing")),
+            Some(&size) if size < overhead => return Some(format!("{name} is truncated")),
+            Some(_) => {}
+        }
+    }
+    let short = manifest.shards.iter().find(|copy| {
+        let names = copy.record_names().chain(copy.log_names());
+        names.map(|name| sizes[&name] - overhead).sum::<u64>() < copy.bytes
+    });
+    short.map(|copy| format!("an object of shard {} is truncated", copy.shard))
 }
 
 async fn read_archive(store: &Store) -> Result<Entry, Error> {

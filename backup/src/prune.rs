@@ -18,6 +18,8 @@ const RUNNING_MS: u64 = 86_400_000;
 
 const CONCURRENT_DELETES: usize = 8;
 
+const OUTSIDE: &str = "a symbolic link leads to it, and it is outside the prefix";
+
 /// Which backups stay.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
@@ -96,7 +98,13 @@ impl Plan {
         for backup in listing.backups {
             match &backup.store {
                 Some(store) if !ids.contains(&backup.id) => {
-                    plan.removed.push(Removal::of_backup(store, backup.time_ms).await?);
+                    if store.leads_outside("").await? || store.leads_outside("data").await? {
+                        let location = &backup.location;
+                        plan.warnings.push(format!("the backup {location} stays: {OUTSIDE}"));
+                        plan.kept.push(backup);
+                    } else {
+                        plan.removed.push(Removal::of_backup(store, backup.time_ms).await?);
+                    }
                 }
                 _ => plan.kept.push(backup),
             }
@@ -113,6 +121,7 @@ impl Plan {
                 (None, _) => "it is unreadable".to_owned(),
                 (_, Some(why)) => format!("an unknown backup may need it: {why}"),
                 _ if served.is_empty() => "none of the kept backups has its history".to_owned(),
+                (Some(store), _) if store.leads_outside("log").await? => OUTSIDE.to_owned(),
                 (Some(store), None) => {
                     let removal = Removal::of_archive(store, &served).await?;
                     plan.removed.extend(Some(removal).filter(|it| it.objects > 0));

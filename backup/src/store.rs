@@ -3,6 +3,7 @@
 use std::fs::DirBuilder;
 use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt as _;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,6 +33,8 @@ pub struct Store {
     /// The location as the user wrote it.
     pub location: String,
     is_s3: bool,
+    /// The directory that was opened, of which this may be a child.
+    root: Option<PathBuf>,
     /// The time limit of one call with its retries.
     timeout: Duration,
 }
@@ -58,6 +61,7 @@ impl Store {
         timeout: Duration,
     ) -> Result<Self, Error> {
         let (location, path) = (path.display().to_string(), path.to_owned());
+        let root = Some(path.clone());
         let action = format!("open {location}");
         // A network file system can block without limit.
         let open = tokio::task::spawn_blocking(move || open_directory(&path, create));
@@ -66,7 +70,7 @@ impl Store {
         };
         let files = opened.map_err(|error| Error::local(action, &error))??;
         let files = files.with_fsync(true).with_automatic_cleanup(true);
-        Ok(Self { objects: Arc::new(files), location, is_s3: false, timeout })
+        Ok(Self { objects: Arc::new(files), location, is_s3: false, root, timeout })
     }
 
     /// Opens a prefix in the bucket of `builder`. This sends no request.
@@ -79,7 +83,8 @@ impl Store {
         let retry = RetryConfig { retry_timeout: RETRY_TIMEOUT, ..RetryConfig::default() };
         let s3 = builder.with_retry(retry).build();
         let s3 = s3.map_err(|error| Error::Settings(error.to_string()))?;
-        Ok(Self { objects: Arc::new(PrefixStore::new(s3, prefix)), location, is_s3: true, timeout })
+        let objects = Arc::new(PrefixStore::new(s3, prefix));
+        Ok(Self { objects, location, is_s3: true, root: None, timeout })
     }
 
     /// A directory in this one. It is created with its first object.
@@ -90,7 +95,23 @@ impl Store {
         Self {
             objects: Arc::new(PrefixStore::new(Arc::clone(&self.objects), prefix)),
             location: format!("{}/{name}", self.location.trim_end_matches('/')),
+            root: self.root.clone(),
             ..*self
+        }
+    }
+
+    /// Whether a symbolic link takes `name` out of the directory that was opened.
+    pub(crate) async fn leads_outside(&self, name: &str) -> Result<bool, Error> {
+        let Some(root) = self.root.clone() else { return Ok(false) };
+        let path = std::path::Path::new(&self.location).join(name);
+        let (action, timeout) = (format!("resolve {}", path.display()), self.timeout);
+        let resolve = tokio::task::spawn_blocking(move || {
+            let real = (root.canonicalize(), path.canonicalize());
+            matches!(real, (Ok(root), Ok(path)) if !path.starts_with(&root))
+        });
+        match tokio::time::timeout(timeout, resolve).await {
+            Ok(resolved) => resolved.map_err(|error| Error::local(action, &error)),
+            Err(_) => Err(Error::Timeout { action, timeout }),
         }
     }
 

@@ -82,3 +82,31 @@ fn a_separate_archive_is_pruned_without_a_key_unless_another_backup_may_need_it(
     assert_eq!(site.run("backup archive entries --key-file key")["gaps"], json!([]));
     site.run("backup verify all/4 --archive entries --key-file key");
 }
+
+#[test]
+fn a_truncated_backup_displaces_no_other_and_nothing_outside_the_prefix_is_removed() {
+    let (site, _nodes) = Site::source(&[1]);
+    back_up_three_times(&site, "entries", "");
+    for (inside, outside) in [("all/1", "yearly"), ("all/entries", "entries")] {
+        let [inside, outside] = [inside, outside].map(|name| site.scratch.path(name));
+        if inside.exists() {
+            fs::rename(&inside, &outside).unwrap();
+        }
+        std::os::unix::fs::symlink(outside, inside).unwrap();
+    }
+    let object = stored(&site, "all/3/data/shard-0").pop_first().unwrap();
+    let content = fs::read(&object).unwrap();
+    fs::write(&object, &content[..content.len() - 1]).unwrap();
+    let before = ["yearly", "entries"].map(|dir| stored(&site, dir));
+
+    let report = site.run("backup prune all --keep 1");
+    assert_eq!(report["removed"], json!([]));
+    assert_eq!(column(&report["kept"], "state"), json!(["complete", "complete", "incomplete"]));
+    assert_eq!(report["kept"][2]["problem"], "an object of shard 0 is truncated");
+    assert_eq!(report["warnings"].to_string().matches("outside the prefix").count(), 2, "{report}");
+
+    fs::write(&object, content).unwrap();
+    let report = site.run("backup prune all --keep 1");
+    assert_eq!(column(&report["removed"], "location"), json!(["all/2"]));
+    assert_eq!(["yearly", "entries"].map(|dir| stored(&site, dir)), before);
+}
