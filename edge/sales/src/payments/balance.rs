@@ -9,7 +9,7 @@ pub(crate) struct Balance {
     pub captured: i64,
     /// For places that the buyer has given up or never got, and as goodwill from staff.
     pub due: i64,
-    /// The part of `due` that is goodwill.
+    /// The part of `due` that no chargeback covers.
     granted: i64,
     /// Refunded by the shop or paid by staff, towards `due`.
     pub sent: i64,
@@ -87,6 +87,6 @@ impl Payment {
         // A change of the exchange rate can make a dispute larger than its payment.
         let charged_back = captured.min(self.disputes.iter().map(Dispute::lost_amount).sum());
         let sent = refunded - goodwill + self.paid_manually;
-        Balance { captured, due, granted: self.goodwill_due, sent, goodwill, charged_back }
+        Balance { captured, due, granted: self.goodwill_due.min(due), sent, goodwill, charged_back }
     }
 }

@@ -66,7 +66,7 @@ pub struct Payment {
     /// What is to be refunded in total. It is the sum of its refunds that are not withheld.
     #[serde(skip)]
     pub refund_due: i64,
-    /// The part of it that staff have granted as goodwill.
+    /// The part of it that no chargeback covers: goodwill from staff, and what was sent before it.
     #[serde(skip)]
     pub goodwill_due: i64,
     /// What has gone back for places that the buyer has given up or never got, and as goodwill
@@ -115,10 +115,14 @@ row!(Payment: id, tenant_id, booking_id, attempt, status, amount, refund_due, re
 impl Payment {
     /// The amount is negative for a refund that is withheld.
     pub(crate) fn add_due(&mut self, amount: i64, is_goodwill: bool) {
-        self.refund_due += amount;
+        if is_goodwill && amount > 0 {
+            // Otherwise a chargeback that came after those refunds would cut the goodwill.
+            self.goodwill_due = self.goodwill_due.max(self.expected().sent.min(self.refund_due));
+        }
         if is_goodwill {
             self.goodwill_due += amount;
         }
+        self.refund_due += amount;
     }
 
     pub fn awaits_refund(&self) -> bool {

@@ -193,6 +193,10 @@ impl Change {
                     let kept = if is_goodwill { Kind::Goodwill } else { Kind::Withheld };
                     self.post(id, Kind::Owed.of(booking_id), kept.of(booking_id), amount);
                 }
+                // An outside refund that replaced a part of them must not count towards later ones.
+                let surplus = payment.expected().sent - payment.refund_due;
+                payment.outside_credit -=
+                    surplus.min(payment.outside_total()).clamp(0, before.outside_credit);
             }
             Resolution::Dismiss => {}
         }

@@ -67,7 +67,14 @@ impl Change {
         let bookings = Vec::from_iter(own.map(|booking| booking.id));
         let total = -self.order.total(payment, Some(seller), |kind| kind == Kind::Goodwill);
         if total < 0 {
-            // Staff have withheld goodwill after it had already reduced a refund.
+            // Staff have withheld goodwill after it had already reduced a refund. The sum is then
+            // income, and no booking keeps a deduction.
+            let (mut left, first) = (-total, Kind::Goodwill.of(bookings[0]));
+            for account in bookings[1..].iter().map(|&booking| Kind::Goodwill.of(booking)) {
+                let part = self.order.ledger.balance(account, payment).clamp(0, left);
+                self.adjust(payment, account, part, first);
+                left -= part;
+            }
             return;
         }
         let is_income = |kind: Kind| kind.is_share() && kind != Kind::Goodwill;

@@ -23,7 +23,12 @@ fn seeds() -> std::ops::Range<u64> {
 
 #[test]
 fn money_adds_up_under_any_mix_of_actions() {
-    for seed in seeds() {
+    let goodwill_after_a_late_chargeback = 117_440_925;
+    let withheld_after_an_outside_refund = 117_453_025;
+    let withheld_goodwill = 134_219_709;
+    let known =
+        [goodwill_after_a_late_chargeback, withheld_after_an_outside_refund, withheld_goodwill];
+    for seed in known.into_iter().chain(seeds()) {
         let mut world = World::buy(seed, true);
         for _ in 0..STEPS {
             let (action, sent) = (world.choose(&ALL), world.sent_from_accepted_payments());
