@@ -22,7 +22,7 @@ export async function takingsPage({ org, query }) {
     submitButton("Show", "secondary"),
   );
   const content = await read(`/operator/counter/totals?${new URLSearchParams({ from, to })}`).then(
-    (totals) => [sums(totals), cashTable(totals), cardTable(totals)],
+    (totals) => [sums(totals), cashTable(totals), cardTable(totals) || null],
     (error) => [alertBox(describeError(error))],
   );
   const intro = org.permissions.includes("reports")
