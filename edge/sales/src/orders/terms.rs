@@ -94,7 +94,7 @@ impl Conditions {
     }
 }
 
-/// What a policy keeps on a return of so many tickets with this total price.
+/// The fee for returning `tickets` tickets whose total price is `price`.
 pub(super) fn fee_of(policy: RefundPolicy, price: i64, tickets: i64) -> i64 {
     (i64::from(policy.fee) * tickets + policy.share_of(price)).min(price)
 }
