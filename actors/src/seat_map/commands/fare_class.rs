@@ -66,7 +66,7 @@ fn new_entry(map: &SeatMap, name: &str, zone: &str) -> Result<FareClass, Refusal
 }
 
 fn changed(map: &SeatMap, mut spec: FareClass, update: &ClassUpdate) -> Result<FareClass, Refusal> {
-    let leg_limits_before = spec.leg_limits.len();
+    let leg_limits_before = spec.leg_settings();
     match update.limit {
         Some(limit) if update.names_legs() => {
             let last = map.terms.leg_count;
@@ -87,8 +87,8 @@ fn changed(map: &SeatMap, mut spec: FareClass, update: &ClassUpdate) -> Result<F
     if spec.closes_at_ms != 0 && spec.closes_at_ms <= spec.opens_at_ms {
         return Err(RejectionCode::InvalidArgument.because("the class would close before it opens"));
     }
-    let total: usize = map.classes.iter().map(|class| class.spec.leg_limits.len()).sum();
-    check_leg_limits(total - leg_limits_before + spec.leg_limits.len()).map(|()| spec)
+    let total: usize = map.classes.iter().map(|class| class.spec.leg_settings()).sum();
+    check_leg_limits(total - leg_limits_before + spec.leg_settings()).map(|()| spec)
 }
 
 /// The entries under a new definition. They follow their zones, end with them, and add their limits

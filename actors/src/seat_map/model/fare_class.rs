@@ -36,12 +36,28 @@ pub struct FareClass {
     /// The exclusive end of its sale, in Unix milliseconds; 0 for none.
     #[prost(uint64, tag = "8")]
     pub closes_at_ms: u64,
+    /// Whether it takes no new holds. Its limits still count for the other nested classes.
+    #[prost(bool, tag = "9")]
+    pub closed: bool,
+    /// The single legs on which it is closed, ascending. Empty if `closed` is set.
+    #[prost(uint32, repeated, tag = "10")]
+    pub closed_legs: Vec<u32>,
 }
 
 impl FareClass {
     /// The limit on one leg.
     pub fn limit_on(&self, leg: u16) -> Option<u32> {
         self.leg_limits.get(&leg.into()).copied().or(self.limit)
+    }
+
+    /// Whether it is closed on one leg.
+    pub fn is_closed_on(&self, leg: u16) -> bool {
+        self.closed || self.closed_legs.binary_search(&leg.into()).is_ok()
+    }
+
+    /// The number of its limits and closures for single legs.
+    pub(crate) fn leg_settings(&self) -> usize {
+        self.leg_limits.len() + self.closed_legs.len()
     }
 
     /// Whether its sale window has ended.
