@@ -16,7 +16,7 @@ use proto::problem::PROBLEM_KEY;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
-use super::forward::{CallKind, Forwarder};
+use super::forward::{Call, CallKind, Forwarder};
 use super::local::respond;
 use crate::state::peers::Client;
 use crate::state::{NodeState, closed};
@@ -50,6 +50,16 @@ impl ChangesService {
             .chain(moved)
             .boxed())
     }
+
+    /// Redirects to the shard's leader, unless that is this node or there is none.
+    async fn watch_as_leader(&self, request: pb::WatchRequest) -> Result<Events, Problem> {
+        let table = &self.node.shards;
+        let shard = table.shard_of(&wire::trip_id(&request.trip_id)?);
+        match table.live_leader(shard).filter(|&leader| leader != self.node.id) {
+            None => self.watch_local(request).await,
+            leader => Err(wire::not_leader(table.hint(shard, leader))),
+        }
+    }
 }
 
 #[tonic::async_trait]
@@ -57,10 +67,16 @@ impl Changes for ChangesService {
     type WatchStream = Events;
 
     async fn watch(&self, request: Request<pb::WatchRequest>) -> Result<Response<Events>, Status> {
-        let call =
-            self.forwarder.call(CallKind::StaleRead, &request.get_ref().trip_id, &request)?;
+        let body = request.get_ref();
+        let call = self.forwarder.call(CallKind::StaleRead, &body.trip_id, &request)?;
         let local = |body| self.watch_local(body);
-        let events = self.forwarder.run(call, request.into_inner(), local, watch_remote).await;
+        let mut events = self.forwarder.run(call, body.clone(), local, watch_remote).await;
+        // Clients do not retry this error, and a follower may not have applied the opening yet.
+        if events.as_ref().is_err_and(|problem| problem.code() == Code::TripNotFound) {
+            let call = Call::new(CallKind::Read, call.shard, &request);
+            let local = |body| self.watch_as_leader(body);
+            events = self.forwarder.run(call, body.clone(), local, watch_remote).await;
+        }
         let closing = closed(self.node.closing.clone());
         let mut response = respond(events.map(|events| events.take_until(closing).boxed()))?;
         response.metadata_mut().insert(HISTORY_KEY, self.node.history().id().into());

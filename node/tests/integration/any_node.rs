@@ -123,6 +123,20 @@ async fn a_node_without_the_shard_answers_every_call() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_node_watches_a_trip_as_soon_as_it_is_open() {
+    let (cluster, nodes) = start("").await;
+    for (number, node) in nodes.into_iter().cycle().take(18).enumerate() {
+        let request = pb::WatchRequest { trip_id: format!("t{number}"), ..Default::default() };
+        let call = |to| async { ChangesClient::new(to).watch(request.clone()).await };
+        let missing = cluster.call_service(&[node], call).await.unwrap_err();
+        assert_eq!(missing.code(), Code::TripNotFound);
+        cluster.open(&request.trip_id, 4).await;
+        cluster.call_service(&[node], call).await.unwrap();
+    }
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn listings_are_complete_or_fail_and_a_leaderless_shard_spares_the_node() {
     let (mut cluster, [outsider, first, second]) = start("").await;
     let mut expected = Vec::new();
