@@ -13,9 +13,11 @@ use sales::ids::TicketId;
 use sales::orders::ledger::{Account, Kind};
 use sales::orders::ride::Ride;
 use sales::payments::records::PaymentMethod;
+use serde::Deserialize;
 use serde_json::json;
 use sqlx::AssertSqlSafe;
 use tokio::task::spawn_blocking;
+use utoipa::IntoParams;
 use utoipa_axum::routes;
 
 use super::Seller;
@@ -53,17 +55,27 @@ pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(export_orders))
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct ExportOptions {
+    /// Adds a row for each booking that has money but never got tickets.
+    unticketed: Option<bool>,
+}
+
 /// Download the tickets of the matching orders as CSV, oldest first
 #[utoipa::path(get, path = "/api/v1/operator/orders.csv", security(("token" = ["staff:catalog"])),
-    params(OrderFilter), responses((status = 200, content_type = "text/csv", body = String)))]
+    params(OrderFilter, ExportOptions),
+    responses((status = 200, content_type = "text/csv", body = String)))]
 async fn export_orders(
     State(app): State<App>,
     seller: Seller,
     Query(filter): Query<OrderFilter>,
+    Query(options): Query<ExportOptions>,
 ) -> Result<Csv> {
     let selection = Selection::new(&app, &seller, &filter).await?;
-    let lines = read(&app.store, &selection).await?;
+    let mut lines = read(&app.store, &selection, options.unticketed == Some(true)).await?;
     let net = read_net(&app.store, &selection).await?;
+    lines.retain(|it| it.state.is_some() || net.get(&it.id).is_some_and(|net| *net != [0; 3]));
     let OrderFilter { show_id, from, to, .. } = filter;
     let details = json!({"tickets": lines.len(), "show_id": show_id, "from": from, "to": to});
     audit::submit(&app.store, seller.actor(), "orders.export", seller.tenant(), details).await?;
@@ -82,21 +94,24 @@ async fn export_orders(
     spawn_blocking(write).await.map_err(Error::internal)?
 }
 
-async fn read(store: &Store, selection: &Selection) -> Result<Vec<Line>> {
+async fn read(store: &Store, selection: &Selection, unticketed: bool) -> Result<Vec<Line>> {
     // SQLite keeps the order of a CROSS JOIN. Sorting here would read all rows despite the limit.
     // A ride has the labels of all its booking's seats, so only the first ticket brings it.
     let select = format!(
-        "SELECT o.reference, b.created_at, u.full_name AS buyer, b.currency, t.id, t.seat,
+        "SELECT o.reference, b.created_at, u.full_name AS buyer, b.currency, t.seat,
             t.zone, t.passenger, t.state, t.checked_in_at, t.price,
-            CASE WHEN t.id = b.id || '.1' THEN b.ride END AS ride,
+            COALESCE(t.id, b.id || '.1') AS id,
+            CASE WHEN t.id IS NULL OR t.id = b.id || '.1' THEN b.ride END AS ride,
             (SELECT name FROM ticket_names WHERE id = t.id) AS name,
             (SELECT event_id FROM shows WHERE id = b.show_id) AS event_id,
             (SELECT method FROM payments WHERE id = b.payment_id) AS method,
             COALESCE((SELECT email FROM order_contacts
                 WHERE order_id = o.id AND tenant_id = b.tenant_id), u.email) AS email
-        FROM (SELECT * FROM {}) AS b CROSS JOIN orders o CROSS JOIN users u CROSS JOIN tickets t
+        FROM (SELECT * FROM {}) AS b CROSS JOIN orders o CROSS JOIN users u
+            LEFT JOIN tickets t ON t.order_id = o.id AND t.booking_id = b.id
         WHERE o.id = COALESCE(b.journey_id, b.id) AND u.id = b.user_id
-            AND t.order_id = o.id AND t.booking_id = b.id
+            AND (t.id IS NOT NULL
+                OR {unticketed} AND EXISTS (SELECT 1 FROM ledger_entries WHERE order_id = o.id))
         LIMIT {}",
         selection.source(),
         MAX_TICKETS + 1
@@ -116,10 +131,10 @@ async fn read(store: &Store, selection: &Selection) -> Result<Vec<Line>> {
 async fn read_net(store: &Store, selection: &Selection) -> Result<BTreeMap<TicketId, [i64; 3]>> {
     let select = format!(
         "SELECT e.source, e.target, e.amount, p.method
-        FROM (SELECT DISTINCT COALESCE(journey_id, id) AS id
+        FROM (SELECT DISTINCT COALESCE(journey_id, id) AS id, currency
             FROM (SELECT * FROM {}) AS b WHERE payment_id IS NOT NULL) AS o
         CROSS JOIN ledger_entries e CROSS JOIN payments p
-        WHERE e.order_id = o.id AND p.id = e.payment_id",
+        WHERE e.order_id = o.id AND p.id = e.payment_id AND p.currency = o.currency",
         selection.source()
     );
     let entries: Vec<Entry> =
@@ -156,11 +171,12 @@ struct Line {
     ride: Option<Ride>,
     name: Option<Sealed>,
     seat: Option<String>,
-    zone: String,
-    passenger: String,
-    state: String,
+    zone: Option<String>,
+    passenger: Option<String>,
+    /// `None` for a booking without tickets.
+    state: Option<String>,
     checked_in_at: Option<Time>,
-    price: i64,
+    price: Option<i64>,
     currency: String,
     method: String,
     event_id: Option<String>,
@@ -192,11 +208,11 @@ impl Line {
             time(origin.time, &origin.zone()),
             Cell::Text(name.as_ref().unwrap_or(&buyer)),
             Cell::Text(&self.seat.map(|seat| ride.seat_labels.text(&seat)).unwrap_or_default()),
-            Cell::Text(&self.zone),
-            Cell::Text(&self.passenger),
-            Cell::Text(&self.state),
+            Cell::Text(&self.zone.unwrap_or_default()),
+            Cell::Text(&self.passenger.unwrap_or_default()),
+            Cell::Text(self.state.as_deref().unwrap_or("no_ticket")),
             time(self.checked_in_at, zone),
-            amount(self.price)?,
+            amount(self.price.unwrap_or(0))?,
             Cell::Text(&self.currency),
             Cell::Text(&self.method),
             amount(net[0])?,

@@ -45,7 +45,7 @@ export async function orderListPage({ query, org }) {
     ),
   );
   const save = form(
-    () => download(`/operator/orders.csv?${filter}`, "orders.csv"),
+    () => download(`/operator/orders.csv?unticketed=true&${filter}`, "orders.csv"),
     submitButton("Export as CSV", "secondary"),
   );
   const intro = "Newest first. To find a name, also choose the trip or show.";

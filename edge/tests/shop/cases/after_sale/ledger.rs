@@ -17,6 +17,7 @@ fn each_amount_keeps_its_payment_and_seller() -> Result<()> {
         Box::pin(a_receipt_follows_a_chargeback(app)).await?;
         Box::pin(the_tax_of_each_date_adds_up_to_the_receipt(app)).await?;
         Box::pin(the_export_and_the_totals_agree_by_method(app)).await?;
+        Box::pin(the_export_has_money_without_tickets(app)).await?;
         Box::pin(reports_show_exchanges_apart(app)).await?;
         erasure_waits_for_a_failed_refund(app).await
     })
@@ -162,6 +163,26 @@ async fn the_export_and_the_totals_agree_by_method(app: &TestApp) -> Result<()> 
         "terminal_paid_back",
     ];
     assert_eq!(names.map(|name| totals[0][name].clone()), [0, 1100, 0, 1, 2100, 1100]);
+    Ok(())
+}
+
+async fn the_export_has_money_without_tickets(app: &TestApp) -> Result<()> {
+    let (theatre, buyer) = (Theatre::open(app, json!({})).await?, app.buyer().await?);
+    let booking = buyer.reserve(theatre.usual.seats(&["1A"])).await?;
+    let payment = buyer.start_payment(&booking.id).await?;
+    buyer.finish_payment(&payment, "delay").await?;
+    buyer.cancel(&booking.id).await?.ok()?;
+    let rows = async |query: &str| -> Result<Vec<String>> {
+        app.settle().await?;
+        let file = theatre.org.staff.download(&format!("operator/orders.csv{query}")).await?;
+        Ok(file.lines().skip(1).map(String::from).collect())
+    };
+    buyer.finish_payment(&payment, "succeed").await?;
+    assert!(rows("?unticketed=true").await?.is_empty(), "it was refunded");
+    buyer.finish_payment(&payment, "fail_refund").await?;
+    assert!(rows("").await?.is_empty());
+    let [row] = &rows("?unticketed=true").await?[..] else { panic!("one booking has money") };
+    assert!(row.contains("no_ticket") && row.ends_with(",20.00,0.00,0.00"), "{row}");
     Ok(())
 }
 
