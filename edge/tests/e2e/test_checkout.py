@@ -6,7 +6,8 @@ from functools import partial
 import pytest
 
 from harness.client import cause, not_found, ok, refused
-from harness.order import Order
+from harness.order import Order, await_saga
+from harness.payments import last_mail
 from harness.shop import SHORT_HOLDS
 from harness.waiting import concurrently, until, until_equal
 
@@ -124,6 +125,18 @@ def test_payment_of_another_amount_is_refunded(shop):
     order.capture().webhook().await_payment("refunded")
     assert shop.stripe.refunds(order.payment) == [1]
     assert refused(order.confirm(), 402, "PAYMENT_FAILED") == {"reason": "refunded"}
+
+
+def test_payment_in_another_currency_is_recorded_as_it_was_paid(shop):
+    order = Order(shop).begin()
+    intent = f"/v1/payment_intents/{order.payment['transaction_id']}"
+    shop.stripe.api.post(intent, amount=99900, currency="usd")
+    payment = order.capture().webhook().await_payment("refunded")
+    assert shop.stripe.refunds(order.payment) == [99900]
+    assert (payment["refunded_amount"], payment["other_returns"]) == (99900, 0)
+    assert payment["currency"] == "USD"
+    await_saga(shop)
+    assert "We refunded 999.00 USD" in last_mail(order)
 
 
 def test_cancel_racing_payment(shop):

@@ -130,7 +130,8 @@ impl Change {
             return;
         };
         (payment.status, payment.failed_reason) = (PaymentStatus::Processing, None);
-        let (amount, purchase) = (payment.amount, self.order.purchase_of(id));
+        let (mut left, currency) = (payment.amount, payment.currency.clone());
+        let purchase = self.order.purchase_of(id);
         self.end_stale_exchanges();
         let objection = objection.or(match self.order.lead(purchase).status {
             Reserved | Paying => None,
@@ -138,11 +139,17 @@ impl Change {
             Cancelled => Some(CANCELLED),
             Expired => Some(SEATS_LOST),
         });
-        for booking in Vec::from_iter(self.order.bookings_of(purchase).into_iter().cloned()) {
-            let priced = match purchase {
+        let bookings = Vec::from_iter(self.order.bookings_of(purchase).into_iter().cloned());
+        let last = bookings.last().map(|booking| booking.id);
+        for booking in bookings {
+            let booking = match purchase {
                 Purchase::Original => self.order.as_priced(booking),
-                Purchase::Exchange(_) => Booking { amount, ..booking },
+                Purchase::Exchange(_) => booking,
             };
+            // The shares add up to the capture, also if that is not the price.
+            let amount = if Some(booking.id) == last { left } else { booking.amount.min(left) };
+            left -= amount;
+            let priced = Booking { amount, currency: currency.clone(), ..booking };
             self.log(EventKind::Paid, &priced);
             let account = if objection.is_some() { Kind::Owed } else { Kind::Prepaid };
             self.post(id, Kind::Provider.of(priced.id), account.of(priced.id), priced.amount);

@@ -9,6 +9,7 @@ use super::bookings::{Booking, BookingStatus};
 use super::refunds::Refund;
 use super::ride::{Call, Ride};
 use super::tickets::{self, Ticket, TicketState};
+use crate::ids::PaymentId;
 use crate::payments::records::PaymentMethod;
 
 pub(super) enum Notice {
@@ -19,7 +20,7 @@ pub(super) enum Notice {
     Returned { tickets: Vec<Ticket>, fee: i64, surcharge: i64 },
     Exchanged { tickets: Vec<Ticket>, fee: i64, surcharge: i64, paid: i64 },
     RefundDelayed { reason: String, disputed: bool },
-    Refunded { amount: i64, earlier: i64, reason: String, method: PaymentMethod, goodwill: bool },
+    Refunded { amount: i64, earlier: i64, reason: String, payment: PaymentId, goodwill: bool },
 }
 
 impl Notice {
@@ -95,11 +96,15 @@ impl Notice {
             Self::RefundDelayed { reason, disputed } => {
                 message("refund_delayed").value("reason", reason).value("disputed", disputed)
             }
-            Self::Refunded { amount, earlier, reason, method, goodwill } => {
+            Self::Refunded { amount, earlier, reason, payment, goodwill } => {
+                let payment = order.payment(payment);
+                let through =
+                    |method| payment.filter(|it| it.method == method).map_or(0, |_| amount);
                 message("payment_refunded")
                     .value("refund", amount)
-                    .value("cash", if method == PaymentMethod::Cash { amount } else { 0 })
-                    .value("terminal", if method == PaymentMethod::Terminal { amount } else { 0 })
+                    .value("cash", through(PaymentMethod::Cash))
+                    .value("terminal", through(PaymentMethod::Terminal))
+                    .value("currency", payment.map_or(&booking.currency, |it| &it.currency))
                     .value("goodwill", goodwill)
                     .value("earlier", earlier)
                     .value("reason", reason)

@@ -214,7 +214,7 @@ async fn against_ledger(
     id: PaymentId,
     listed: Option<i64>,
 ) -> Result<Finding> {
-    // A payment of another amount than its price is refunded whole, and funds nothing.
+    // For a capture of another amount, earlier releases recorded the price. It funds nothing.
     let held = |order: &Order| {
         let payment = order.payment(id).filter(|it| it.captured_amount == Some(it.amount))?;
         Some(order.held(id) + payment.paid_manually)

@@ -67,6 +67,9 @@ impl Change {
         } else {
             (!read.intent.matches(payment)).then_some("the amount paid differs from the price")
         };
+        if !payment.status.is_captured() {
+            (payment.amount, payment.currency) = (read.intent.amount, read.intent.currency.clone());
+        }
         self.payment_captured(id, objection);
         // The shop's own refund ends no other ticket, even if it takes the last of the money.
         if read.kept() == 0 && new.unrequested() > old.unrequested() && self.order.is_paid_by(id) {
@@ -92,7 +95,7 @@ impl Change {
     pub(super) fn settle(&mut self, before: &Payment) {
         let Some(mut payment) = self.order.payment(before.id).cloned() else { return };
         let covered = payment.covered();
-        self.reopen_refunds(&mut payment, covered);
+        self.reopen_refunds(&mut payment, before, covered);
         self.complete_refunds(&mut payment, before, covered);
         payment.other_returns = (payment.settled().returned() - payment.refunded_amount).max(0);
         self.update_statuses(&mut payment);
@@ -125,7 +128,7 @@ impl Change {
 
     /// Takes first the refunds whose transaction has failed, then goodwill that a chargeback was
     /// counted for, and then the newest.
-    fn reopen_refunds(&mut self, payment: &mut Payment, covered: i64) {
+    fn reopen_refunds(&mut self, payment: &mut Payment, before: &Payment, covered: i64) {
         let mut done = self.refunds_in(payment.id, RefundState::Refunded);
         done.retain(|&index| self.order.refunds[index].amount > 0);
         done.sort_by_key(|&index| {
@@ -134,15 +137,32 @@ impl Change {
             let has_failed = failed.any(|it| Some(&it.id) == transaction_id.as_ref());
             (has_failed, *kind == RefundKind::Goodwill && *returned_earlier > 0)
         });
+        // `covered` includes chargebacks, which cannot replace goodwill that has come back.
+        let balance = payment.settled();
+        if balance.returned() < before.settled().returned() && balance.owed() > 0 {
+            let refunds = &self.order.refunds;
+            let all = done.iter().filter(|&&at| refunds[at].kind == RefundKind::Goodwill);
+            let mut goodwill = Vec::from_iter(all.map(|&at| (at, refunds[at].amount)));
+            while goodwill.iter().map(|(_, amount)| amount).sum::<i64>() > balance.sent
+                && let Some((index, _)) = goodwill.pop()
+            {
+                done.retain(|&other| other != index);
+                self.reopen_refund(payment, index);
+            }
+        }
         while payment.refunded_amount > covered
             && let Some(index) = done.pop()
         {
-            let refund = &mut self.order.refunds[index];
-            (refund.state, refund.returned_earlier) = (RefundState::Due, 0);
-            (refund.transaction_id, refund.delayed_since) = (None, None);
-            payment.refunded_amount -= refund.amount;
-            self.log_refund(&self.order.refunds[index].clone(), -1);
+            self.reopen_refund(payment, index);
         }
+    }
+
+    fn reopen_refund(&mut self, payment: &mut Payment, index: usize) {
+        let refund = &mut self.order.refunds[index];
+        (refund.state, refund.returned_earlier) = (RefundState::Due, 0);
+        (refund.transaction_id, refund.delayed_since) = (None, None);
+        payment.refunded_amount -= refund.amount;
+        self.log_refund(&self.order.refunds[index].clone(), -1);
     }
 
     fn complete_refunds(&mut self, payment: &mut Payment, before: &Payment, covered: i64) {
@@ -170,7 +190,7 @@ impl Change {
                 amount,
                 earlier,
                 reason: refund.reason.clone(),
-                method: payment.method,
+                payment: payment.id,
                 goodwill: is_goodwill,
             };
             self.effects.push(Effect::Announce(refund.booking_id, notice));
@@ -199,8 +219,11 @@ impl Change {
         let Refund { booking_id, quantity, amount, kind, .. } = *refund;
         let kind =
             if kind == RefundKind::Goodwill { EventKind::OtherReturn } else { EventKind::Refunded };
-        if let Ok(booking) = self.order.booking(booking_id).cloned() {
-            self.log(kind, &Booking { quantity, amount: sign * amount, ..booking });
+        if let Ok(booking) = self.order.booking(booking_id).cloned()
+            && let Some(payment) = self.order.payment(refund.payment_id)
+        {
+            let currency = payment.currency.clone();
+            self.log(kind, &Booking { quantity, amount: sign * amount, currency, ..booking });
         }
     }
 }

@@ -149,7 +149,7 @@ pub(crate) async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> 
             SET status = $9, failed_reason = $10, refund_due = $11, refunded_amount = $12,
                 other_returns = $13, paid_manually = $14, provider_refunds = $15, disputes = $16,
                 delayed_since = $17, captured_amount = $18, outside_credit = $19,
-                refund_key_errors = $20, goodwill_due = $22";
+                refund_key_errors = $20, goodwill_due = $22, amount = $5, currency = $6";
     let Payment { id, tenant_id, booking_id, attempt, amount, currency, provider, .. } = payment;
     let Payment { created_at, status, failed_reason, refund_due, refunded_amount, .. } = payment;
     let row = sql!(upsert, id, tenant_id, booking_id, attempt, amount, currency, provider);

@@ -54,6 +54,7 @@ pub(super) async fn of(
         (variables["refund"], variables["cash"]) = (json!(view.amount), json!(0));
         (variables["terminal"], variables["surcharge"]) = (json!(0), json!(0));
         variables["goodwill"] = json!(false);
+        variables["currency"] = json!(view.currency);
         variables["seats"] = json!(booking.ride.seat_labels.texts(&booking.seats));
         variables["booking"] = json!(view);
         variables["seller_lines"] = json!(sales::receipts::seller_lines(app, booking).await?);

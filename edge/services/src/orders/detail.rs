@@ -77,6 +77,7 @@ struct PaymentSummary {
     status: PaymentStatus,
     /// In minor units. For a journey, it includes other organisations' trips.
     amount: i64,
+    currency: String,
     /// The provider's id for this payment.
     transaction_id: Option<String>,
     created_at: Time,
@@ -84,8 +85,9 @@ struct PaymentSummary {
 
 impl From<Payment> for PaymentSummary {
     fn from(payment: Payment) -> Self {
-        let Payment { id, method, status, amount, transaction_id, created_at, .. } = payment;
-        Self { id: id.to_string(), method, status, amount, transaction_id, created_at }
+        let Payment { id, method, status, amount, currency, transaction_id, created_at, .. } =
+            payment;
+        Self { id: id.to_string(), method, status, amount, currency, transaction_id, created_at }
     }
 }
 

@@ -69,17 +69,17 @@ async fn get_order_history(
 
 async fn events(store: &Store, order: &Order) -> Result<Vec<Entry>> {
     // The index leaves reservations out, so their entries come from the bookings.
-    let select = "SELECT at, kind, booking_id, quantity, amount FROM order_events
+    let select = "SELECT at, kind, booking_id, quantity, amount, currency FROM order_events
         WHERE order_id = $1 AND kind <> 'reserved' AND tenant_id = $2
             AND kind NOT IN ('exchange_started', 'exchanged_in', 'exchanged_out')
         ORDER BY at DESC, arrival DESC, seq DESC LIMIT $3";
-    let rows: Vec<(i64, String, String, i64, i64)> =
+    let rows: Vec<(i64, String, String, i64, i64, String)> =
         sql!(select, order.id(), order.first().tenant_id, MAX_ENTRIES).all(&store.reader).await?;
     let reserved = order.bookings.iter().map(|booking| {
         Entry::new(booking.created_at, "event", "reserved", Some(booking.id.to_string()), json!({}))
     });
-    let later = rows.into_iter().rev().map(|(at, kind, booking, quantity, amount)| {
-        let details = json!({"quantity": quantity, "amount": amount});
+    let later = rows.into_iter().rev().map(|(at, kind, booking, quantity, amount, currency)| {
+        let details = json!({"quantity": quantity, "amount": amount, "currency": currency});
         Entry::new(Time(at), "event", &kind, Some(booking), details)
     });
     Ok(reserved.chain(later).collect())

@@ -82,10 +82,19 @@ function expiryText(order) {
 }
 
 /** Empty if no money goes back and there was no fee. @param {Order} order */
-function refundText({ bookings: [{ currency }], payments, refunds }) {
+function refundText(order) {
+  const currencies = [...new Set(order.payments.map(({ currency }) => currency))];
+  const texts = currencies.map((currency) => refundTextIn(order, currency));
+  return texts.filter(Boolean).join(" ");
+}
+
+/** @param {Order} order @param {string} currency */
+function refundTextIn({ payments, refunds }, currency) {
   const totals = { refunded: 0, due: 0, withheld: 0, cash: 0, terminal: 0, fees: 0 };
   for (const { state, amount, fee, payment_id } of refunds) {
-    const method = payments.find(({ id }) => id === payment_id)?.method;
+    const payment = payments.find(({ id }) => id === payment_id);
+    if (payment?.currency !== currency) continue;
+    const { method } = payment;
     if (state === "due" && (method === "cash" || method === "terminal")) totals[method] += amount;
     else totals[state] += amount;
     totals.fees += fee;

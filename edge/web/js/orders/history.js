@@ -57,13 +57,14 @@ export function historyPanel({ bookings }, entries, timeZone) {
 function describe({ source, kind, details }, currency, timeZone) {
   const { status, quantity, amount } =
     /** @type {{status?: string, quantity?: number, amount?: number}} */ (details);
+  const own = /** @type {{currency?: string}} */ (details).currency;
   if (source === "email" || source === "sms") {
     return [`${source === "sms" ? "SMS" : "E-mail"} ${status}: ${MESSAGES[kind] ?? words(kind)}`];
   }
   if (source === "event") {
     const title = kind === "refunded" && Number(amount) < 0 ? "Refund failed" : EVENTS[kind];
     // For an exchange, this event has the new price, not the difference that is being paid.
-    const sum = amount !== undefined && kind !== "paying" && money(amount, currency);
+    const sum = amount !== undefined && kind !== "paying" && money(amount, own ?? currency);
     return [
       joined(title ?? capitalised(words(kind)), !!quantity && count(quantity, "ticket"), sum),
     ];

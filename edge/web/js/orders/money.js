@@ -18,9 +18,12 @@ const METHODS = {
 
 /** @param {Schema<"SoldOrder">} order @param {string} timeZone */
 export function moneyPanel({ id, bookings: [{ currency }], payments, refunds }, timeZone) {
+  /** @param {Schema<"Refund">} refund */
+  const currencyOf = (refund) =>
+    payments.find((payment) => payment.id === refund.payment_id)?.currency ?? currency;
   const rows = [
     ...payments.map(paymentRow),
-    ...refunds.filter((it) => it.amount || it.fee).map((it) => refundRow(it, currency)),
+    ...refunds.filter((it) => it.amount || it.fee).map((it) => refundRow(it, currencyOf(it))),
   ].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
   /** @param {"cash" | "terminal"} method */
   const payout = (method) => {
@@ -39,7 +42,7 @@ export function moneyPanel({ id, bookings: [{ currency }], payments, refunds }, 
         { label: "Time", cell: ({ at }) => dateAndTime(at, timeZone) },
         { label: "Item", cell: ({ item }) => item },
         { label: "State", cell: ({ state }) => state },
-        { label: "Amount", cell: ({ amount }) => money(amount, currency), numeric: true },
+        { label: "Amount", cell: (row) => money(row.amount, row.currency), numeric: true },
       ],
       rows,
       "Nothing has been paid.",
@@ -49,10 +52,10 @@ export function moneyPanel({ id, bookings: [{ currency }], payments, refunds }, 
 }
 
 /** @param {Schema<"PaymentSummary">} payment */
-function paymentRow({ created_at, method, status, amount }) {
+function paymentRow({ created_at, method, status, amount, currency }) {
   const isUnpaid = status === "pending" || status === "failed";
   const state = isUnpaid ? badge(capitalised(status), "warning") : badge("Paid", "success");
-  return { at: created_at, item: METHODS[method], state, amount };
+  return { at: created_at, item: METHODS[method], state, amount, currency };
 }
 
 /** @param {Schema<"Refund">} refund @param {string} currency */
@@ -66,5 +69,6 @@ function refundRow({ created_at, reason, fee, state, amount }, currency) {
     ),
     state: badge(amount ? capitalised(state) : "Kept", state === "due" ? "warning" : "neutral"),
     amount: amount && -amount,
+    currency,
   };
 }

@@ -26,8 +26,13 @@ fn money_adds_up_under_any_mix_of_actions() {
     let goodwill_after_a_late_chargeback = 117_440_925;
     let withheld_after_an_outside_refund = 117_453_025;
     let withheld_goodwill = 134_219_709;
-    let known =
-        [goodwill_after_a_late_chargeback, withheld_after_an_outside_refund, withheld_goodwill];
+    let goodwill_that_failed_twice = 218_106_591;
+    let known = [
+        goodwill_after_a_late_chargeback,
+        withheld_after_an_outside_refund,
+        withheld_goodwill,
+        goodwill_that_failed_twice,
+    ];
     for seed in known.into_iter().chain(seeds()) {
         let mut world = World::buy(seed, true);
         for _ in 0..STEPS {
@@ -106,6 +111,20 @@ fn a_refund_that_was_never_sent_is_owed_after_the_migration() {
         found += 1;
     }
     assert!(found > 0);
+}
+
+#[test]
+fn a_capture_of_another_amount_goes_back_as_it_was_paid() {
+    for seed in seeds() {
+        let mut world = World::new(seed, true);
+        let captured = world.choose(&[1, 2501, 999_999]);
+        let id = world.capture(captured);
+        assert_eq!(world.order.held(id), captured);
+        world.send_refunds();
+        check_ledger(&world);
+        assert_eq!((world.held(id), world.order.payments[0].refunded_amount), (0, captured));
+        assert!(world.order.refunds.iter().all(|refund| refund.state == RefundState::Refunded));
+    }
 }
 
 fn cost(world: &World) -> i64 {

@@ -88,8 +88,8 @@ impl Drop for World {
 }
 
 impl World {
-    /// Buys a single booking, a journey with two sellers, or a season ticket.
-    pub(super) fn buy(seed: u64, has_fees: bool) -> Self {
+    /// Reserves a single booking, a journey with two sellers, or a season ticket.
+    pub(super) fn new(seed: u64, has_fees: bool) -> Self {
         let mut dice = Dice(seed);
         let shows = Vec::from_iter((0..SHOWS).map(|_| {
             let price = dice.choose(&[0, 500, 1000, 2000, 2000, 3333, 5000, 10_000]);
@@ -117,7 +117,7 @@ impl World {
         }
         let log = vec![format!("seed {seed}: {quantity} places on {dates:?}")];
         let (order, records, paid) = (Order::new(bookings), BTreeMap::new(), BTreeMap::new());
-        let mut world = Self {
+        Self {
             order,
             now: Time(0),
             records,
@@ -127,12 +127,16 @@ impl World {
             shows,
             season_price,
             dice,
-        };
+        }
+    }
+
+    pub(super) fn buy(seed: u64, has_fees: bool) -> Self {
+        let mut world = Self::new(seed, has_fees);
         let at_counter =
             world.choose(&[PaymentMethod::Online, PaymentMethod::Cash, PaymentMethod::Terminal]);
         world.pay(
             Purchase::Original,
-            if dates.len() == 1 { at_counter } else { PaymentMethod::Online },
+            if world.order.bookings.len() == 1 { at_counter } else { PaymentMethod::Online },
         );
         world.change(|change| change.seats_decided(Purchase::Original, true, false));
         world
@@ -212,6 +216,15 @@ impl World {
         }
         self.records.insert(id, Record { captured: amount, ..Record::default() });
         self.read(id);
+    }
+
+    /// Pays this amount for the reservation, whatever its price.
+    pub(super) fn capture(&mut self, captured: i64) -> PaymentId {
+        let (id, now) = (self.order.id().payment(1), self.now);
+        self.change(|it| it.start_payment(Purchase::Original, 1, ProviderName::Sandbox, now));
+        self.records.insert(id, Record { captured, ..Record::default() });
+        self.read(id);
+        id
     }
 
     /// What the job does for a provider's event.
