@@ -5,9 +5,9 @@ use std::time::Duration;
 use clap::{Args, Parser, Subcommand};
 
 use crate::commands::{
-    block, booking, bundle, channel, class, cluster, completions, dev, fault, feed, hold, holds,
-    import, layout, lifecycle, manifest, member, node, sale, season, seat, show, trip, update,
-    watch,
+    availability, block, booking, bundle, channel, class, cluster, completions, dev, fault, feed,
+    hold, holds, import, layout, lifecycle, manifest, member, node, sale, season, seat, show, trip,
+    update, watch,
 };
 use crate::output::Output;
 use crate::{check, load, value};
@@ -192,6 +192,8 @@ pub(crate) enum TripCommand {
     List(trip::ListArgs),
     /// Show a trip and optionally its seats.
     Show(show::Args),
+    /// Count the places that a hold with a channel, class or entitlement can get.
+    Availability(availability::Args),
     /// Stream changes to a trip.
     Watch(watch::Args),
     /// Print the passenger list of a trip.

@@ -116,6 +116,10 @@ def arguments(request: Json) -> tuple[list[object], Json]:
         "update_trip": lambda: [trip, seatgrid.TripUpdate(layout=layout(request))],
         "set_sale": lambda: [trip, seatgrid.SaleAction[request["action"]]],
         "set_channel": lambda: [trip, seatgrid.Channel(request["channel"], fields.pop("seats"))],
+        "set_classes": lambda: [
+            trip,
+            [commands.set_class(trip, name, closed=True) for name in request["close"]],
+        ],
         "batch": lambda: [[commands.hold(trip, seats) for seats in request["holds"]]],
         "reset_group": lambda: [request["group"], request["shard"], request["start"]],
     }

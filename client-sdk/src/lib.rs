@@ -97,8 +97,8 @@ pub use self::request::{
     Batch, BeginBundlePayment, BeginPayment, Block, Cancel, CancelBundle, CancelTrip, CancelWith,
     Confirm, ConfirmBundle, DeleteTrip, Extend, ExtendBundle, Hold, HoldBest, HoldBundle,
     HoldQuantity, HoldSeason, HoldWith, JoinWaitlist, LeaveWaitlist, OpenTrip, OpenTripWith,
-    Release, ReleaseBundle, SaleAction, SetChannel, SetClass, SetSale, Swap, Transfer, Unblock,
-    UpdateTrip, source_tag,
+    Release, ReleaseBundle, SaleAction, SetChannel, SetClass, SetClasses, SetSale, Swap, SwapWith,
+    Transfer, Unblock, UpdateTrip, source_tag,
 };
 pub use self::watch::view::{Gap, SeatMapView, SeatView};
 pub use self::watch::{Event, Watch};

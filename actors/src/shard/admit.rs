@@ -116,6 +116,11 @@ impl Shard {
         if self.sequencer.version() < ClusterVersion::V4 && request.command.body.remove_geometry() {
             warn!(trip = %request.trip, "a layout's geometry is not stored below cluster version 4");
         }
+        if let CommandBody::Manage(manage) = &mut request.command.body
+            && let Manage::Update(update) = &mut **manage
+        {
+            update.may_omit_selection_rules &= self.sequencer.version() >= ClusterVersion::V5;
+        }
         let decision = if request.wanted_until_ms <= context.monotonic_ms {
             Decision::Answer(Answer::Failed(Failure::Late).into())
         } else {

@@ -82,7 +82,7 @@ pub(crate) fn kind(body: &CommandBody) -> usize {
             Manage::Transfer(_) => 23,
             Manage::JoinWaitlist(_) => 24,
             Manage::LeaveWaitlist(_) => 25,
-            Manage::SetClass(_) => 26,
+            Manage::SetClass(_) | Manage::SetClasses(_) => 26,
             Manage::Bundle(_) => 27,
         },
         CommandBody::WithOptions(with) => kind(&with.base),

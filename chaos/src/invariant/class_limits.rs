@@ -1,9 +1,9 @@
-//! No hold, offer or late confirm takes a fare class over its limit on any leg, and only
-//! `SetClass` changes a class.
+//! No hold, offer or late confirm takes a fare class over its limit on any leg, and a closed class
+//! gets no new hold. Only `SetClass` and `SetClasses` change classes, and do so atomically.
 //!
 //! The classes are tracked from the commands, and their sales are recounted from the holds. The
 //! workload keeps its zones and gives each class one entry. It does change stops, and then the
-//! limits of single legs are taken from the seat map.
+//! limits and closures of single legs are taken from the seat map.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +31,12 @@ impl GrantRule for ClassLimits {
         let classes = self.trips.entry(trip.clone()).or_default();
         let kept = match command.body.manage().filter(|_| outcome.is_ok() && !map.was_replayed()) {
             Some(Manage::SetClass(update)) => {
-                set(classes, update);
+                set(classes, update, map);
+                compare(classes, map, false)
+            }
+            Some(Manage::SetClasses(all)) => {
+                classes.retain(|_, _| !all.replace);
+                all.changes.iter().for_each(|update| set(classes, update, map));
                 compare(classes, map, false)
             }
             Some(Manage::Update(update)) => compare(classes, map, update.stops.is_some()),
@@ -40,11 +45,15 @@ impl GrantRule for ClassLimits {
         // The workload has one numbered zone, so a swap leaves all counts as they are.
         let adds = |kind| matches!(kind, ChangeKind::Held | ChangeKind::Reacquired);
         let mut grants = grants.iter().filter(|it| adds(it.change.kind));
+        // A pin reports a late confirm as a new hold, and closures do not apply to that.
+        let is_step = matches!(command.body.manage(), Some(Manage::Bundle(_)));
+        let mut holds = grants.clone().filter(|it| it.change.kind == ChangeKind::Held && !is_step);
+        holds.try_for_each(|grant| check_open(classes, grant))?;
         kept.and_then(|()| grants.try_for_each(|grant| check(classes, map, grant)))
     }
 }
 
-fn set(classes: &mut Classes, update: &ClassUpdate) {
+fn set(classes: &mut Classes, update: &ClassUpdate, map: &SeatMap) {
     if update.remove {
         classes.remove(&update.name);
         return;
@@ -57,6 +66,21 @@ fn set(classes: &mut Classes, update: &ClassUpdate) {
         (Some(limit), legs) => class.leg_limits.extend(legs.map(|leg| (leg, limit))),
     }
     class.leg_limits.retain(|_, limit| Some(*limit) != class.limit);
+    match (update.closed, update.from_stop..update.to_stop) {
+        (None, _) => {}
+        (Some(closed), legs) if legs.is_empty() => {
+            (class.closed, class.closed_legs) = (closed, vec![])
+        }
+        (Some(true), legs) => class.closed_legs.extend(legs.filter(|_| !class.closed)),
+        (Some(false), legs) => {
+            if std::mem::take(&mut class.closed) {
+                class.closed_legs.extend(0..u32::from(map.trip().leg_count()));
+            }
+            class.closed_legs.retain(|leg| !legs.contains(leg));
+        }
+    }
+    class.closed_legs.sort_unstable();
+    class.closed_legs.dedup();
     class.rank = update.rank.unwrap_or(class.rank);
     class.nested = update.nested.unwrap_or(class.nested);
     class.opens_at_ms = update.opens_at_ms.unwrap_or(class.opens_at_ms);
@@ -69,8 +93,18 @@ fn compare(classes: &mut Classes, map: &SeatMap, has_new_stops: bool) -> Result<
     let found: Classes = statuses.map(|it| (it.class.name.clone(), it.class.clone())).collect();
     for (name, class) in classes.iter_mut().filter(|_| has_new_stops) {
         class.leg_limits = found.get(name).map(|it| it.leg_limits.clone()).unwrap_or_default();
+        class.closed_legs = found.get(name).map(|it| it.closed_legs.clone()).unwrap_or_default();
     }
     if found == *classes { Ok(()) } else { Err(format!("classes are {found:?}, not {classes:?}")) }
+}
+
+fn check_open(classes: &Classes, grant: &FeedChange) -> Result<(), String> {
+    match (classes.get(&grant.options.fare_class), grant.change.legs) {
+        (Some(own), Some(legs)) if (legs.from()..legs.to()).any(|leg| own.is_closed_on(leg)) => {
+            Err(format!("class {} is closed, but got a hold on legs {legs}", own.name))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Checks the class of a grant on each of its legs. A nested class shares one limit with the

@@ -108,6 +108,9 @@ pub(crate) struct SwapArgs {
     /// Seats to take instead, as many as in --give.
     #[arg(long, required = true, value_delimiter = ',')]
     take: Vec<String>,
+    /// Skip the selection rules and the limit of the fare class.
+    #[arg(long)]
+    override_rules: bool,
     /// Require this fencing token, as printed by `hold`.
     #[arg(long)]
     fence: Option<u64>,
@@ -196,7 +199,8 @@ pub(crate) async fn swap(context: &Context, args: SwapArgs) -> Result<(), Failur
     let mut request = Swap::new(&trip, hold, args.give, args.take);
     request.fence = args.fence.map(Fence::new);
     request.id = args.key.or_new();
-    let (swapped, status) = send(&context.client().await?, Some(request.id), request).await?;
+    let request = request.override_rules(args.override_rules);
+    let (swapped, status) = send(&context.client().await?, Some(request.swap.id), request).await?;
     let fence = Some(swapped.fence.get());
     context.print(&Outcome { fence, ..Outcome::new("swapped", swapped.position, status) })
 }

@@ -1,11 +1,14 @@
 //! `seatgrid class`: limits on the places that are sold at one fare.
 
+use std::path::PathBuf;
+
 use clap::Subcommand;
 use clap::builder::NonEmptyStringValueParser;
 use client_sdk::ids::{Legs, Timestamp, TripId};
-use client_sdk::{SetClass, TripView, pb};
+use client_sdk::{Client, Error, SetClass, SetClasses, TripView, pb};
 use serde::Serialize;
 
+use super::class_file;
 use super::outcome::{Key, Outcome, send};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -19,7 +22,28 @@ pub(crate) enum ClassCommand {
     /// Options that are not given keep their value. A new class has no limit and is the most
     /// expensive. Holds and bookings stay, even above a lowered limit.
     Set(SetArgs),
+    /// Close fare classes to new holds, in one step.
+    ///
+    /// Their limits stay, so dearer nested classes can still sell those places.
+    Close(Closure),
+    /// Open closed fare classes again, in one step.
+    Open(Closure),
+    /// Apply a file of changes, all or none.
+    Apply {
+        /// Trip id.
+        trip: TripId,
+        /// A JSON array of changes, such as [{"name": "saver", "limit": 10}]. The other keys are
+        /// zone, legs, unlimited, rank, nested, opens_at, closes_at, closed and remove.
+        file: PathBuf,
+        /// Remove all classes first.
+        #[arg(long)]
+        replace: bool,
+        #[command(flatten)]
+        key: Key,
+    },
     /// List the fare classes of a trip, cheapest first.
+    ///
+    /// AVAILABLE counts general sale. For a channel, see `seatgrid trip availability`.
     List {
         /// Trip id.
         trip: TripId,
@@ -29,6 +53,50 @@ pub(crate) enum ClassCommand {
     },
     /// Remove a fare class. Its holds and bookings stay.
     Remove(Entry),
+}
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Closure {
+    /// Trip id.
+    trip: TripId,
+    /// Class names.
+    #[arg(required = true)]
+    names: Vec<String>,
+    /// Only the entries for this zone. Default: all entries of these classes.
+    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    zone: Option<String>,
+    /// Only this leg range, such as 0..2. Default: all legs.
+    #[arg(long, value_parser = value::legs)]
+    legs: Option<Legs>,
+    #[command(flatten)]
+    key: Key,
+}
+
+impl Closure {
+    /// Reads the entries first, because a change for an unknown name would create a class.
+    async fn request(self, client: &Client, closed: bool) -> Result<SetClasses, Failure> {
+        let classes = client.trip(&self.trip, TripView::default()).await?.classes;
+        let mut changes = Vec::new();
+        for name in &self.names {
+            let zones = classes.iter().filter(|it| it.name == *name).map(|it| &it.zone);
+            let zones = Vec::from_iter(
+                zones.filter(|&it| self.zone.as_ref().is_none_or(|zone| zone == it)),
+            );
+            if zones.is_empty() {
+                let message = match &self.zone {
+                    Some(zone) => format!("class {name} has no entry for zone {zone}"),
+                    None => format!("there is no fare class {name}"),
+                };
+                return Err(Error::from(pb::Problem::new(pb::Code::UnknownClass, message)).into());
+            }
+            for zone in zones {
+                let mut change = SetClass::new(&self.trip, name).zone(zone).closed(closed);
+                change.legs = self.legs;
+                changes.push(change);
+            }
+        }
+        Ok(SetClasses::new(&self.trip, changes).id(self.key.or_new()))
+    }
 }
 
 /// One entry of a class.
@@ -49,7 +117,8 @@ pub(crate) struct Entry {
 pub(crate) struct SetArgs {
     #[command(flatten)]
     entry: Entry,
-    /// Places per leg. 0 closes the class.
+    /// Places per leg. A nested class also sells the unsold places of cheaper ones, even with 0;
+    /// `seatgrid class close` stops it.
     #[arg(long, value_name = "N")]
     limit: Option<u32>,
     /// Apply --limit only to this leg range, such as 0..2. Default: all legs.
@@ -85,7 +154,7 @@ pub(super) struct Fare {
 }
 
 /// Parses one end of a sale window.
-fn bound(text: &str) -> Result<Timestamp, jiff::Error> {
+pub(super) fn bound(text: &str) -> Result<Timestamp, jiff::Error> {
     Ok(Timestamp::from_unix_ms(if text == "none" { 0 } else { value::unix_ms(text.parse()?) }))
 }
 
@@ -100,6 +169,8 @@ pub(super) struct ClassView {
     leg_limits: Vec<LegLimit>,
     opens_at_ms: Option<u64>,
     closes_at_ms: Option<u64>,
+    closed: bool,
+    closed_legs: Vec<u32>,
 }
 
 #[derive(Debug, Serialize)]
@@ -120,17 +191,23 @@ impl From<pb::FareClass> for ClassView {
             leg_limits: class.leg_limits.into_iter().map(leg_limit).collect(),
             opens_at_ms: value::non_zero(class.opens_at_ms),
             closes_at_ms: value::non_zero(class.closes_at_ms),
+            closed: class.closed,
+            closed_legs: class.closed_legs,
         }
     }
 }
 
 impl ClassView {
-    /// Formats the limits as in `10, 4 on 1..3`.
+    /// Formats the limits as in `10, 4 on 1..3, closed on 0..1`.
     fn limits(&self) -> String {
         let mut parts = vec![self.limit.map_or_else(|| "none".to_owned(), |it| it.to_string())];
         for run in self.leg_limits.chunk_by(|a, b| a.leg + 1 == b.leg && a.limit == b.limit) {
             let LegLimit { leg, limit } = run[0];
             parts.push(format!("{limit} on {leg}..{}", leg as usize + run.len()));
+        }
+        parts.extend(self.closed.then(|| "closed".to_owned()));
+        for run in self.closed_legs.chunk_by(|a, b| a + 1 == *b) {
+            parts.push(format!("closed on {}..{}", run[0], run[0] as usize + run.len()));
         }
         parts.join(", ")
     }
@@ -187,7 +264,20 @@ pub(crate) async fn run(context: &Context, command: ClassCommand) -> Result<(), 
         let zone = entry.zone.unwrap_or_default();
         SetClass::new(&entry.trip, entry.name).zone(zone).id(entry.key.or_new())
     };
+    let send_all = async |done, request: SetClasses| {
+        context.print(&Outcome::managed(done, send(&client, Some(request.id), request).await?))
+    };
     let (done, request) = match command {
+        ClassCommand::Close(args) => {
+            return send_all("classes closed", args.request(&client, true).await?).await;
+        }
+        ClassCommand::Open(args) => {
+            return send_all("classes opened", args.request(&client, false).await?).await;
+        }
+        ClassCommand::Apply { trip, file, replace, key } => {
+            let request = class_file::read(&file)?.request(&trip).replace(replace).id(key.or_new());
+            return send_all("classes set", request).await;
+        }
         ClassCommand::List { trip, legs } => {
             let trip = client.trip(&trip, TripView { legs, ..TripView::default() }).await?;
             let classes = trip.classes.into_iter().map(CountedClass::from).collect();

@@ -1,6 +1,7 @@
 //! Subcommand implementations and dispatch.
 
 pub(crate) mod audit_log;
+pub(crate) mod availability;
 #[cfg(feature = "bench")]
 pub(crate) mod bench;
 pub(crate) mod block;
@@ -12,6 +13,7 @@ pub(crate) mod capacity;
 pub(crate) mod certs;
 pub(crate) mod channel;
 pub(crate) mod class;
+mod class_file;
 pub(crate) mod cluster;
 mod cluster_health;
 pub(crate) mod cluster_init;
@@ -67,6 +69,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Trip(TripCommand::Import(args)) => import::run(context, args).await,
         Command::Trip(TripCommand::List(args)) => trip::list(context, args).await,
         Command::Trip(TripCommand::Show(args)) => show::run(context, args).await,
+        Command::Trip(TripCommand::Availability(args)) => availability::run(context, args).await,
         Command::Trip(TripCommand::Watch(args)) => watch::run(context, args).await,
         #[cfg(feature = "edge")]
         Command::Trip(TripCommand::Publish(args)) => shop::publish::run(context, args).await,

@@ -7,6 +7,7 @@ use client_sdk::{HoldSeason, new_hold_id};
 use serde::Serialize;
 use serde_json::json;
 
+use super::availability::Seller;
 use super::bundle;
 use super::hold::Wanted;
 use crate::context::Context;
@@ -53,9 +54,8 @@ pub(crate) struct ShowArgs {
     /// Also list the free seats.
     #[arg(long)]
     seats: bool,
-    /// Count the places of this channel instead of those on general sale.
-    #[arg(long)]
-    channel: Option<String>,
+    #[command(flatten)]
+    seller: Seller,
 }
 
 #[derive(Debug, clap::Args)]
@@ -177,11 +177,15 @@ fn suggest_trips(failure: Failure, season: &TripId) -> Failure {
 }
 
 async fn show(context: &Context, args: ShowArgs) -> Result<(), Failure> {
+    let pb::Seller { channel, entitlements, fare_class, cheapest_class, .. } = args.seller.into();
     let request = pb::GetSeasonRequest {
         name: args.name.to_string(),
         trip_ids: args.trips.iter().map(TripId::to_string).collect(),
         seats: args.seats,
-        channel: args.channel.unwrap_or_default(),
+        channel,
+        fare_class,
+        cheapest_class,
+        entitlements,
     };
     let found = context.client().await?.get_season(request).await;
     let found = found.map_err(|error| suggest_trips(error.into(), &args.name))?;

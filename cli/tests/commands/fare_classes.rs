@@ -2,7 +2,7 @@
 
 use client_sdk::ids::TripId;
 use client_sdk::pb::Code;
-use client_sdk::{Event, FeedStart, Hold, SetClass, TripReplica};
+use client_sdk::{Event, FeedStart, Hold, SetClass, SetClasses, TripReplica};
 
 use crate::operator::Operator;
 
@@ -91,4 +91,60 @@ async fn selection_rules_outlast_updates_and_a_split_booking_is_one_passenger() 
         cancel s #1
         trip manifest s | 0 | bookings 0",
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn classes_close_and_count_what_a_seller_can_hold() {
+    let operator = Operator::start().await;
+    operator.script(
+        "trip open t --layout coach-50.json --stops A,B,C --no-single-gaps
+        class apply t ../classes.json
+        class apply t coach-50.json | 2 | class apply --help
+        class close t saver gold | 3 | no fare class gold
+        class close t saver standard
+        class open t standard --legs 0..1
+        class list t | 0 | 6, closed 0 0 | 4, closed on 1..2 0 0
+        hold t 1A 1B --class standard | 4 | class standard is closed | next open class: flex
+        hold t 1A 1B --cheapest --legs 0..1 --id #1 | 0 | class standard
+        swap t #1 --give 1A --take 1C | 4 | --override-rules
+        swap t #1 --give 1A --take 1C --override-rules
+        channel set t agent 5A 5B
+        trip availability t --channel agent --seats | 0 | Standard 2 | none 0 2 | seats 5A 5B
+        trip availability t --class standard --legs 0..1 | 0 | Standard 8
+        trip availability t --class saver --seats | 0 | Standard 0 | seats none
+        trip availability t --channel web | 4 | no channel web",
+    );
+    let (client, trip) = (&operator.client, TripId::new("t").unwrap());
+    let read = async || client.trip(&trip, Default::default()).await.unwrap().classes;
+    let before = read().await;
+    operator.script("class apply t ../classes.json --replace");
+    assert_ne!(read().await, before);
+    client.set_classes(SetClasses::copy(&trip, &before)).await.unwrap();
+    assert_eq!(read().await, before);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_season_sells_the_zone_that_every_date_can_sell() {
+    let (operator, dir) = (Operator::start().await, tempfile::tempdir().unwrap());
+    let layout = dir.path().join("hall.json");
+    let rows = r#"[{"row": 1, "pattern": "AB", "zone": "Stalls"},
+        {"row": 2, "pattern": "ABCD", "zone": "Circle"}]"#;
+    let zones = r#"[{"name": "Stalls"}, {"name": "Circle"}]"#;
+    std::fs::write(&layout, format!(r#"{{"name": "Hall", "zones": {zones}, "rows": {rows}}}"#))
+        .unwrap();
+    let layout = layout.display();
+    operator.script(&format!(
+        "trip open a --layout {layout}
+        trip open b --layout {layout}
+        season set s --trips a,b
+        channel set a agent --zone Stalls --quota 2
+        season show s --seats | 0 | Stalls 2 0 | Circle 4 4 | !1A
+        season hold s --best 2 | 0 | 2A | !1A
+        channel remove a agent
+        class set a saver --zone Circle --limit 1
+        class set b saver
+        season show s --class saver --seats | 0 | Stalls 2 0 | Circle 4 1 | free seats 2C 2D
+        season hold s --best 1 --class saver | 0 | 2C
+        season hold s --best 1 --class saver | 4 | trip a: | class saver"
+    ));
 }

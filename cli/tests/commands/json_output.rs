@@ -36,6 +36,10 @@ waitlist list t
 waitlist leave t ID
 class set t Saver --limit 2
 class list t
+class close t Saver
+class open t Saver
+class apply t samples/classes.json
+trip availability t
 class remove t Saver
 bundle hold --trips t 7A
 bundle extend t ID --ttl 20m

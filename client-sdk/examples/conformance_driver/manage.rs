@@ -4,7 +4,7 @@ use seatgrid_client_sdk::ids::{BuyerId, ShardId};
 use seatgrid_client_sdk::pb::pipeline_reply::Reply;
 use seatgrid_client_sdk::{
     Batch, Block, CancelTrip, Client, DeleteTrip, Hold, HoldBest, JoinWaitlist, LeaveWaitlist,
-    SaleAction, SetChannel, SetClass, SetSale, Transfer, Unblock, UpdateTrip, pb,
+    SaleAction, SetChannel, SetClass, SetClasses, SetSale, Transfer, Unblock, UpdateTrip, pb,
 };
 use serde_json::{Value, json};
 
@@ -67,6 +67,10 @@ async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
             let mut set = with_id!(request, SetClass::new(&trip, &request.name));
             (set.limit, set.rank, set.nested) = (request.limit, request.rank, request.nested);
             client.set_class(set).await?
+        }
+        "set_classes" => {
+            let changes = request.close.iter().map(|name| SetClass::new(&trip, name).closed(true));
+            client.set_classes(with_id!(request, SetClasses::new(&trip, changes))).await?
         }
         "leave_waitlist" => {
             let leave = LeaveWaitlist::new(&trip, request.hold_id()?);

@@ -8,12 +8,14 @@ import pytest
 
 from seatgrid import (
     BundleRef,
+    Channel,
     Code,
     HoldState,
     InvalidRequestError,
     Layout,
     LayoutError,
     RefusedError,
+    SaleRules,
     Season,
     SeatMapView,
     TripUpdate,
@@ -156,3 +158,22 @@ def test_new_options_are_kept_from_older_nodes():
     assert commands.hold_best("trip", 1, split_seats=True).v4_field == "split_seats"
     assert commands.join_waitlist("trip", 1, cheapest_class=True).v4_field == "cheapest_class"
     assert commands.open_trip("trip", tables(["A"])).v4_field == "unit"
+
+
+def test_classes_change_together_and_count_what_a_seller_can_hold(client, name):
+    client.open_trip(name, Layout.grid(2), stops=list("xyz"))
+    saver = commands.set_class(name, "Saver", limit=3)
+    client.set_classes(name, [saver, commands.set_class(name, "Flex", closed=True)])
+    client.set_class(name, "Flex", closed=False, legs=(0, 1))
+    client.set_channel(name, Channel("agent", ["1A", "1B"]))
+    found = client.get_availability(name, channel="agent", fare_class="Saver", seats=True)
+    assert (list(found.zones.values()), found.seats) == ([2], ("1A", "1B"))
+    assert [(it.available, it.closed_legs) for it in found.classes] == [(2, ()), (0, (1,))]
+    client.set_classes(name, [], replace=True)
+    assert client.get_trip(name).classes == ()
+
+    held = client.hold(name, ["2A", "2B"])
+    client.update_trip(name, TripUpdate(rules=SaleRules(no_single_gaps=True)))
+    assert client.swap(held, "2A", "2C", override_rules=True).places.seats == ("2B", "2C")
+    client.update_trip(name, TripUpdate(rules=SaleRules(max_seats_per_hold=4)))
+    assert not client.get_trip(name).rules.no_single_gaps

@@ -11,7 +11,7 @@ use crate::reply::{
 };
 use crate::request::{
     Batch, BeginPayment, Block, CancelWith, Confirm, Extend, HoldWith, Release, SetSale, Swap,
-    Unblock,
+    SwapWith, Unblock,
 };
 
 impl Client {
@@ -83,6 +83,11 @@ impl Client {
 
     /// Atomically exchanges seats of a hold or booking.
     pub async fn swap(&self, request: Swap) -> Result<Swapped, Error> {
+        self.send(request).await?.into_current()
+    }
+
+    /// Sends a swap with optional fields.
+    pub async fn swap_with(&self, request: SwapWith) -> Result<Swapped, Error> {
         self.send(request).await?.into_current()
     }
 

@@ -16,7 +16,9 @@ use crate::credentials::Channel;
 use crate::error::Error;
 use crate::reply::Transferred;
 use crate::reply::outcome::Outcome;
-use crate::request::{CancelTrip, DeleteTrip, SetChannel, SetClass, Transfer, UpdateTrip};
+use crate::request::{
+    CancelTrip, DeleteTrip, SetChannel, SetClass, SetClasses, Transfer, UpdateTrip,
+};
 
 /// Times that a preview starts before it gives up on a trip that keeps changing.
 const PREVIEW_ATTEMPTS: usize = 3;
@@ -53,6 +55,11 @@ impl Client {
 
     /// Creates, changes or removes a fare class. [`Client::trip`] lists the classes.
     pub async fn set_class(&self, request: SetClass) -> Result<pb::Receipt, Error> {
+        self.send(request).await?.into_current()
+    }
+
+    /// Changes several fare classes, all or none.
+    pub async fn set_classes(&self, request: SetClasses) -> Result<pb::Receipt, Error> {
         self.send(request).await?.into_current()
     }
 
@@ -99,8 +106,9 @@ impl Client {
     /// Returns one page of [`Client::preview_update`].
     pub async fn preview_update_page(
         &self,
-        request: pb::PreviewUpdateRequest,
+        mut request: pb::PreviewUpdateRequest,
     ) -> Result<pb::PreviewUpdateResponse, Error> {
+        request.update.iter_mut().for_each(|update| update.knows_selection_rules = true);
         call!(self, preview_update, self.shard_of(&TripId::new(&request.trip_id)?), None, request)
     }
 
@@ -216,8 +224,22 @@ impl Operation for SetClass {
     type Output = pb::Receipt;
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
+        // An older node would ignore the field, but refuses the other method.
+        if self.closed.is_some() {
+            let (trip, id) = (self.trip.clone(), self.id);
+            return SetClasses::new(&trip, [self]).id(id).run(client).await;
+        }
         let shard = client.shard_of(&self.trip);
         outcome(call!(client, set_class, shard, Some(self.id), self.into_request())?.receipt)
+    }
+}
+
+impl Operation for SetClasses {
+    type Output = pb::Receipt;
+
+    async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
+        let shard = client.shard_of(&self.trip);
+        outcome(call!(client, set_classes, shard, Some(self.id), self.into_request())?.receipt)
     }
 }
 

@@ -13,7 +13,7 @@ use crate::reply::{
 };
 use crate::request::{
     Batch, BeginPayment, Block, Cancel, CancelWith, Confirm, Extend, Hold, HoldBest, HoldQuantity,
-    HoldWith, Release, Request as _, SetSale, Swap, Unblock,
+    HoldWith, Release, Request as _, SetSale, Swap, SwapWith, Unblock,
 };
 use crate::spans;
 
@@ -168,6 +168,14 @@ impl Operation for CancelWith {
 }
 
 impl Operation for Swap {
+    type Output = Swapped;
+
+    async fn run(self, client: &Client) -> Result<Outcome<Swapped>, Error> {
+        SwapWith::from(self).run(client).await
+    }
+}
+
+impl Operation for SwapWith {
     type Output = Swapped;
 
     async fn run(self, client: &Client) -> Result<Outcome<Swapped>, Error> {

@@ -40,7 +40,7 @@ impl TripView {
 impl Client {
     /// Returns a trip, its totals and optionally its seats.
     pub async fn trip(&self, trip: &TripId, view: TripView) -> Result<pb::GetTripResponse, Error> {
-        self.get_trip(trip, view, 0, false).await
+        self.get_trip(trip, view, 0, false, None).await
     }
 
     /// Like [`Client::trip`], with the geometry of the layout if it has one. Read with
@@ -50,7 +50,24 @@ impl Client {
         trip: &TripId,
         view: TripView,
     ) -> Result<pb::GetTripResponse, Error> {
-        self.get_trip(trip, view, 0, true).await
+        self.get_trip(trip, view, 0, true, None).await
+    }
+
+    /// Like [`Client::trip`], with the `availability` and `classes` of what this seller can hold.
+    ///
+    /// # Errors
+    /// Is refused like a hold if the trip lacks the seller's channel or class.
+    pub async fn trip_for(
+        &self,
+        trip: &TripId,
+        view: TripView,
+        seller: pb::Seller,
+    ) -> Result<pb::GetTripResponse, Error> {
+        let found = self.get_trip(trip, view, 0, false, Some(seller)).await?;
+        if found.availability.is_none() {
+            return Err(Error::invalid("seller", "the node is too old to count a seller's places"));
+        }
+        Ok(found)
     }
 
     /// Returns a trip as it was at an earlier log time, without its channels.
@@ -64,7 +81,7 @@ impl Client {
         at: Timestamp,
     ) -> Result<pb::GetTripResponse, Error> {
         // On the wire, 0 selects the present.
-        self.get_trip(trip, view, at.as_unix_ms().max(1), false).await
+        self.get_trip(trip, view, at.as_unix_ms().max(1), false, None).await
     }
 
     async fn get_trip(
@@ -73,6 +90,7 @@ impl Client {
         view: TripView,
         as_of_ms: u64,
         geometry: bool,
+        seller: Option<pb::Seller>,
     ) -> Result<pb::GetTripResponse, Error> {
         // Going back in time reads the feed from disk, and a plan can have megabytes.
         let timeout = match (as_of_ms, geometry) {
@@ -87,6 +105,7 @@ impl Client {
             legs: view.legs.map(legs),
             as_of_ms,
             geometry,
+            seller,
             ..Default::default()
         };
         let call = |node: Arc<Node>, left| {

@@ -10,7 +10,7 @@ use proto::pb::pipeline_command::Command;
 
 use super::{
     BeginPayment, Block, CancelWith, Confirm, Extend, HoldWith, Release, Request, SetSale, Swap,
-    Unblock, command_bytes,
+    SwapWith, Unblock, command_bytes,
 };
 use crate::request::id::new_command_id;
 
@@ -53,7 +53,8 @@ batch_commands! {
     confirm(Confirm) Confirm "turns a hold into a booking";
     release(Release) Release "releases a hold";
     cancel(impl Into<CancelWith>) CancelWith "cancels all or part of a booking";
-    swap(Swap) Swap "exchanges seats";
+    swap(Swap) SwapWith "exchanges seats";
+    swap_with(SwapWith) SwapWith "exchanges seats, with optional fields";
     block(Block) Block "withdraws seats from sale";
     unblock(Unblock) Unblock "puts seats back on sale";
     set_sale(SetSale) SetSale "pauses, resumes or closes the sale";

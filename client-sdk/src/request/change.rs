@@ -116,6 +116,16 @@ pub struct Swap {
     pub take: Vec<String>,
 }
 
+/// A [`Swap`] with optional fields.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SwapWith {
+    /// The hold and its seats.
+    pub swap: Swap,
+    /// See [`Swap::override_rules`].
+    pub override_rules: bool,
+}
+
 impl Extend {
     /// Extends a hold to `ttl` from now.
     #[must_use]
@@ -232,6 +242,18 @@ impl Swap {
         self.fence = Some(fence);
         self
     }
+
+    /// Skips the selection rules and the limit of the fare class. Needs cluster version 5.
+    #[must_use]
+    pub fn override_rules(self, override_rules: bool) -> SwapWith {
+        SwapWith { swap: self, override_rules }
+    }
+}
+
+impl From<Swap> for SwapWith {
+    fn from(swap: Swap) -> Self {
+        swap.override_rules(false)
+    }
 }
 
 /// Confirms the hold and checks its fencing token.
@@ -332,19 +354,20 @@ impl Request for CancelWith {
     }
 }
 
-impl Request for Swap {
+impl Request for SwapWith {
     fn trip(&self) -> &TripId {
-        &self.trip
+        &self.swap.trip
     }
 
     fn into_command(self) -> Command {
         Command::Swap(pb::SwapRequest {
-            trip_id: self.trip.as_str().to_owned(),
-            hold_id: hold_bytes(self.hold),
-            command_id: command_bytes(self.id),
-            fence: self.fence.map_or(0, Fence::get),
-            give: self.give,
-            take: self.take,
+            trip_id: self.swap.trip.as_str().to_owned(),
+            hold_id: hold_bytes(self.swap.hold),
+            command_id: command_bytes(self.swap.id),
+            fence: self.swap.fence.map_or(0, Fence::get),
+            give: self.swap.give,
+            take: self.swap.take,
+            override_rules: self.override_rules,
         })
     }
 }

@@ -1,4 +1,4 @@
-//! The request that sets a fare class.
+//! The requests that set fare classes.
 
 use proto::ids::{CommandId, Legs, Timestamp, TripId};
 use proto::pb;
@@ -23,7 +23,7 @@ pub struct SetClass {
     pub zone: String,
     /// Places per leg.
     pub limit: Option<u32>,
-    /// The legs that `limit` applies to, or `None` to replace the limits of all legs.
+    /// The legs that `limit` and `closed` apply to, or `None` for all legs.
     pub legs: Option<Legs>,
     /// Removes the limits of all legs.
     pub unlimited: bool,
@@ -37,6 +37,8 @@ pub struct SetClass {
     pub closes_at: Option<Timestamp>,
     /// Removes the entry. Its holds and bookings stay.
     pub remove: bool,
+    /// Closes or opens the class. Needs cluster version 5.
+    pub closed: Option<bool>,
 }
 
 impl SetClass {
@@ -56,6 +58,7 @@ impl SetClass {
             opens_at: None,
             closes_at: None,
             remove: false,
+            closed: None,
         }
     }
 
@@ -86,7 +89,7 @@ impl SetClass {
         self
     }
 
-    /// Applies the limit only to these legs.
+    /// Applies the limit or closure only to these legs.
     #[must_use]
     pub fn legs(mut self, legs: Legs) -> Self {
         self.legs = Some(legs);
@@ -97,6 +100,14 @@ impl SetClass {
     #[must_use]
     pub fn unlimited(mut self, unlimited: bool) -> Self {
         self.unlimited = unlimited;
+        self
+    }
+
+    /// Closes the class to new holds, or opens it again. Unlike a limit of 0, this also stops a
+    /// nested class, and leaves its places to the dearer ones. Needs cluster version 5.
+    #[must_use]
+    pub fn closed(mut self, closed: bool) -> Self {
+        self.closed = Some(closed);
         self
     }
 
@@ -142,6 +153,82 @@ impl SetClass {
             opens_at_ms: self.opens_at.map(Timestamp::as_unix_ms),
             closes_at_ms: self.closes_at.map(Timestamp::as_unix_ms),
             remove: self.remove,
+            closed: self.closed,
+        }
+    }
+}
+
+/// Changes several fare classes, all or none. Needs cluster version 5.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct SetClasses {
+    /// The trip.
+    pub trip: TripId,
+    /// The idempotency key.
+    pub id: CommandId,
+    /// Changes of the same trip, applied in order. Their ids are ignored.
+    pub changes: Vec<SetClass>,
+    /// Removes all entries first.
+    pub replace: bool,
+}
+
+impl SetClasses {
+    /// Creates the request with a new id.
+    #[must_use]
+    pub fn new(trip: &TripId, changes: impl IntoIterator<Item = SetClass>) -> Self {
+        let changes = changes.into_iter().collect();
+        Self { trip: trip.clone(), id: new_command_id(), changes, replace: false }
+    }
+
+    /// Replaces the trip's classes with these, for example those that another trip lists.
+    #[must_use]
+    pub fn copy(trip: &TripId, classes: &[pb::FareClass]) -> Self {
+        let mut changes = Vec::new();
+        for class in classes {
+            let entry = || SetClass::new(trip, &class.name).zone(&class.zone);
+            // The cluster refuses a leg that the trip does not have.
+            let on_leg = |leg: u32| {
+                let leg = leg.min(u32::from(u16::MAX - 1)) as u16;
+                Legs::new(leg, leg + 1).map(|legs| entry().legs(legs)).ok()
+            };
+            changes.push(SetClass {
+                limit: class.limit,
+                unlimited: class.limit.is_none(),
+                opens_at: Some(Timestamp::from_unix_ms(class.opens_at_ms)),
+                closes_at: Some(Timestamp::from_unix_ms(class.closes_at_ms)),
+                closed: class.closed.then_some(true),
+                ..entry().rank(class.rank).nested(class.nested)
+            });
+            changes.extend(
+                class.leg_limits.iter().filter_map(|it| Some(on_leg(it.leg)?.limit(it.limit))),
+            );
+            changes.extend(
+                class.closed_legs.iter().filter_map(|&leg| Some(on_leg(leg)?.closed(true))),
+            );
+        }
+        Self::new(trip, changes).replace(true)
+    }
+
+    /// Sets the id, for example to retry an earlier request.
+    #[must_use]
+    pub fn id(mut self, id: CommandId) -> Self {
+        self.id = id;
+        self
+    }
+
+    /// Sets whether to remove all entries first. Holds and bookings count again in those that return.
+    #[must_use]
+    pub fn replace(mut self, replace: bool) -> Self {
+        self.replace = replace;
+        self
+    }
+
+    pub(crate) fn into_request(self) -> pb::SetClassesRequest {
+        pb::SetClassesRequest {
+            trip_id: self.trip.as_str().to_owned(),
+            command_id: command_bytes(self.id),
+            changes: self.changes.into_iter().map(SetClass::into_request).collect(),
+            replace: self.replace,
         }
     }
 }

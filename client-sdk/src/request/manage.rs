@@ -82,7 +82,7 @@ impl UpdateTrip {
         pb::UpdateTripRequest {
             trip_id: self.trip.as_str().to_owned(),
             command_id: command_bytes(self.id),
-            update: Some(self.update),
+            update: Some(pb::TripUpdate { knows_selection_rules: true, ..self.update }),
             force: self.force,
             if_version: self.if_version,
             if_plan: self.if_plan,

@@ -31,8 +31,10 @@ pub use self::bundle::{
     BeginBundlePayment, CancelBundle, ConfirmBundle, ExtendBundle, HoldBundle, HoldSeason,
     ReleaseBundle,
 };
-pub use self::change::{BeginPayment, Cancel, CancelWith, Confirm, Extend, Release, Swap};
-pub use self::class::SetClass;
+pub use self::change::{
+    BeginPayment, Cancel, CancelWith, Confirm, Extend, Release, Swap, SwapWith,
+};
+pub use self::class::{SetClass, SetClasses};
 pub use self::hold::{Hold, HoldBest, HoldQuantity};
 pub use self::manage::{CancelTrip, DeleteTrip, SetChannel, Transfer, UpdateTrip};
 pub use self::options::HoldWith;

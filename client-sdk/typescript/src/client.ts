@@ -1,6 +1,7 @@
 // The public client. Each method delegates to the module of its subject.
 
 import { checkArguments, type SchemaName } from "./arguments/schemas.js";
+import { getAvailability, type Availability, type AvailabilityQuery } from "./availability.js";
 import * as bundles from "./bundles.js";
 import { buildBatch, builders } from "./commands/build.js";
 import { openTrip } from "./commands/open-trip.js";
@@ -208,6 +209,11 @@ export class Client implements AsyncDisposable {
     return this.#call("setClass", manage.setClass, request, options);
   }
 
+  /** Changes several fare classes, all or none. Needs cluster version 5. */
+  setClasses(request: manage.SetClassesRequest, options?: CallOptions): Promise<manage.Receipt> {
+    return this.#call("setClasses", manage.setClasses, request, options);
+  }
+
   /** Gives a booking to another buyer. */
   transfer(request: manage.TransferRequest, options?: CallOptions): Promise<manage.Transferred> {
     return this.#call("transfer", manage.transfer, request, options);
@@ -323,6 +329,11 @@ export class Client implements AsyncDisposable {
   /** Returns a trip, its totals and optionally its seats. Linearizable by default. */
   getTrip(query: queries.TripQuery, options?: CallOptions): Promise<Trip> {
     return this.#call("getTrip", queries.getTrip, query, options);
+  }
+
+  /** Counts the places that a hold with these fields can get. */
+  getAvailability(query: AvailabilityQuery, options?: CallOptions): Promise<Availability> {
+    return this.#call("getAvailability", getAvailability, query, options);
   }
 
   /** Returns a hold or booking, using a linearizable read. */

@@ -2,6 +2,7 @@
 
 /// <reference lib="esnext.disposable" preserve="true" />
 
+export type { Availability, AvailabilityQuery, Seller } from "./availability.js";
 export type {
   BeginBundlePaymentRequest,
   Bundle,
@@ -42,6 +43,8 @@ export type {
   DeleteTripRequest,
   Receipt,
   SetChannelRequest,
+  ClassChange,
+  SetClassesRequest,
   SetClassRequest,
   Transferred,
   TransferRequest,

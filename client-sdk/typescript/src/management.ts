@@ -69,7 +69,7 @@ export interface SetChannelRequest extends TripCommand {
 }
 
 /** Omitted fields keep their value. A new class has no limit or window, and is the dearest. */
-export interface SetClassRequest extends TripCommand {
+export interface ClassChange {
   name: string;
   /** Default: the class counts all zones together. */
   zone?: string;
@@ -87,6 +87,17 @@ export interface SetClassRequest extends TripCommand {
   closesAtMs?: number;
   /** Removes the class. Its holds and bookings stay. */
   remove?: boolean;
+  /** Stops or resumes new holds, on `legs` or else on all. Needs cluster version 5. */
+  closed?: boolean;
+}
+
+export interface SetClassRequest extends TripCommand, ClassChange {}
+
+export interface SetClassesRequest extends TripCommand {
+  /** Applied in this order. */
+  changes: readonly ClassChange[];
+  /** Removes all classes first. */
+  replace?: boolean;
 }
 
 export interface TransferRequest extends HoldCommand {
@@ -163,7 +174,27 @@ export async function setClass(
   request: SetClassRequest,
   options?: CallOptions,
 ): Promise<Receipt> {
-  const { name, zone, limit, legs, unlimited, rank, nested, remove } = request;
+  // An older node would ignore `closed`, but refuses the other method.
+  if (request.closed !== undefined) {
+    return setClasses(dispatcher, { ...request, changes: [request], replace: false }, options);
+  }
+  const wire = wireClass(request);
+  return receipt(await sendCommand(dispatcher, methods.setClass, request, wire, options));
+}
+
+export async function setClasses(
+  dispatcher: Dispatcher,
+  request: SetClassesRequest,
+  options?: CallOptions,
+): Promise<Receipt> {
+  const { changes, replace }: Partial<SetClassesRequest> = request;
+  if (!changes) throw invalid("changes", "is required");
+  const wire = pb.SetClassesRequest.create({ changes: changes.map(wireClass), replace });
+  return receipt(await sendCommand(dispatcher, methods.setClasses, request, wire, options));
+}
+
+function wireClass(request: ClassChange): pb.SetClassRequest {
+  const { name, zone, limit, legs, unlimited, rank, nested, remove, closed } = request;
   const wire = pb.SetClassRequest.create({
     name,
     zone,
@@ -173,11 +204,12 @@ export async function setClass(
     rank,
     nested,
     remove,
+    closed,
   });
   for (const bound of ["opensAtMs", "closesAtMs"] as const) {
     if (request[bound] !== undefined) wire[bound] = wireMs(bound, request[bound]);
   }
-  return receipt(await sendCommand(dispatcher, methods.setClass, request, wire, options));
+  return wire;
 }
 
 export async function transfer(
@@ -228,6 +260,7 @@ export function wireUpdate(update: TripUpdate): pb.TripUpdate {
     stops: update.stops?.map(definition.wireStop),
     renameStops: update.renameStops,
     rules: update.rules && definition.wireRules(update.rules),
+    knowsSelectionRules: true,
     capacities: update.capacities?.slice(),
     layout: update.layout && definition.wireLayout(update.layout),
     source: update.source,

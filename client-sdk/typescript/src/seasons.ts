@@ -1,5 +1,6 @@
 // Named sets of trips with one layout. Needs cluster version 4.
 
+import { wireSeller, type Seller } from "./availability.js";
 import { heldBundle, wirePart, type BundlePart, type HeldBundle } from "./bundles.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { invalid } from "./errors.js";
@@ -17,14 +18,12 @@ export interface Season {
   tripIds: readonly string[];
 }
 
-export interface SeasonQuery {
+export interface SeasonQuery extends Seller {
   name: string;
   /** Counts only these trips of the season. Default: those that are on sale. */
   onlyTripIds?: readonly string[];
   /** Whether to list the free seats. */
   seats?: boolean;
-  /** Counts the places of this channel instead of those on general sale. */
-  channel?: string;
 }
 
 /** A season, and the places that are free on all legs of all its `countedTripIds`. */
@@ -82,10 +81,15 @@ export async function* listSeasons(
 
 export async function getSeason(
   dispatcher: Dispatcher,
-  { name, onlyTripIds, seats, channel }: SeasonQuery,
+  { name, onlyTripIds, seats, ...seller }: SeasonQuery,
   options?: CallOptions,
 ): Promise<SeasonAvailability> {
-  const request = pb.GetSeasonRequest.create({ name, tripIds: only(onlyTripIds), seats, channel });
+  const request = pb.GetSeasonRequest.create({
+    name,
+    tripIds: only(onlyTripIds),
+    seats,
+    ...wireSeller(seller),
+  });
   const rpc = route(dispatcher, name);
   const { season, ...free } = await dispatcher.call(methods.getSeason, request, rpc, options);
   return { ...required("season", season), ...free };

@@ -142,3 +142,33 @@ test("a season counts and holds the selected dates", async () => {
   await assert.rejects(client.holdSeason({ name, places, tripIds }), /unknown option "tripIds"/);
   await assert.rejects(client.holdSeason({ name, places, onlyTripIds: [] }), { kind: "invalid" });
 });
+
+test("classes change together and count what a seller can hold", async () => {
+  const tripId = await openTrip({ stops, rules: { noSingleGaps: true } });
+  await client.setClasses({
+    tripId,
+    changes: [
+      { name: "Saver", limit: 3 },
+      { name: "Flex", closed: true },
+    ],
+  });
+  await client.setClass({ tripId, name: "Flex", closed: false, legs: FIRST });
+  await client.setChannel({ tripId, channel: { name: "agent", seats: ["1A", "1B"] } });
+  const found = await client.getAvailability({
+    tripId,
+    channel: "agent",
+    fareClass: "Saver",
+    seats: true,
+  });
+  assert.deepEqual([found.zones[0].available, found.seats], [2, ["1A", "1B"]]);
+  const [saver, flex] = found.classes;
+  assert.deepEqual([saver.available, flex.available, flex.closedLegs], [2, 0, [1]]);
+  await assert.rejects(client.setClasses({ tripId, replace: true }), { field: "changes" });
+
+  const { holdId } = await client.hold({ tripId, seats: ["2A", "2B"] });
+  const swap = { tripId, holdId, give: ["2A"], take: ["2C"] };
+  await assert.rejects(client.swap(swap), { code: "SELECTION_RULE" });
+  await client.swap({ ...swap, overrideRules: true });
+  await client.updateTrip({ tripId, rules: { maxSeatsPerHold: 4 } });
+  assert.equal((await client.getTrip({ tripId })).rules.noSingleGaps, false);
+});

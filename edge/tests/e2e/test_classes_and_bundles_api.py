@@ -78,6 +78,30 @@ def test_a_class_limits_each_leg_and_names_its_successor(shop):
     assert [it["name"] for it in changes[-1]["definition"]["classes"]] == ["flex"]
 
 
+def test_classes_change_together_and_count_what_a_seller_can_hold(shop):
+    trip = open_trip(shop.gateway, stops=stops(1, 2, 3))
+    changes = [{"name": "saver", "set": {"limit": 3}}, {"name": "flex", "set": {"closed": True}}]
+    unknown = {"name": "gold", "remove": True}
+    refused(trip.post("classes", changes=[*changes, unknown]), 404, "UNKNOWN_CLASS")
+    assert classes(trip) == {}
+    ok(trip.post("classes", changes=changes))
+    set_class(trip, "flex", closed=False, from_stop=0, to_stop=1)
+    ok(trip.gateway.put(f"{trip.path}/channels/agent", seats=["1A", "1B"]))
+    found = ok(trip.get("availability", channel="agent", fare_class="saver", seats="true"))
+    assert (sum(it["available"] for it in found["zones"]), found["seats"]) == (2, ["1A", "1B"])
+    assert [(it["available"], it["closed_legs"]) for it in found["classes"]] == [(2, []), (0, [1])]
+    assert invalid(trip.get("availability", entitlements="vip"))["field"] == "entitlements"
+
+
+def test_only_a_managing_key_swaps_past_the_gap_rule(shop):
+    trip = open_trip(shop.gateway, rules={"no_single_gaps": True})
+    hold, swap = trip.hold("2A", "2B"), {"give": ["2A"], "take": ["2C"]}
+    refused(trip.command(hold, "swap", **swap), 409, "SELECTION_RULE")
+    booker = Trip(shop.public.bearer(shop.api_key("book")), trip.id)
+    forbidden(booker.command(hold, "swap", **swap, override_rules=True))
+    ok(trip.command(hold, "swap", **swap, override_rules=True))
+
+
 def test_a_table_is_sold_whole_until_the_rule_is_lifted(shop):
     trip = open_trip(shop.gateway, layout=LAYOUT | {"units": [TABLE]}, rules={"whole_units": True})
     seat_map = ok(trip.get("seats"))

@@ -22,6 +22,7 @@ pub fn run(bytes: &[u8]) {
     }
     apply(managed::trip(), ClusterVersion::V4, &command);
     apply(inventory::trip(), ClusterVersion::V4, &command);
+    apply(inventory::trip(), ClusterVersion::V5, &command);
 }
 
 /// Asserts that a command round-trips.

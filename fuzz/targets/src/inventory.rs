@@ -4,9 +4,9 @@ use std::sync::{Arc, LazyLock};
 
 use actors::ids::{BuyerId, Legs};
 use actors::seat_map::{
-    Adjacent, Attributes, BundleAction, BundleStep, ClassUpdate, ClusterVersion, Command,
-    CommandBody, Hold, HoldBest, HoldOptions, LatePolicy, Layout, Manage, Rules, SeatMap, Span,
-    TripPolicy, Update,
+    Adjacent, Attributes, BundleAction, BundleStep, ClassChanges, ClassUpdate, ClusterVersion,
+    Command, CommandBody, Hold, HoldBest, HoldOptions, LatePolicy, Layout, Manage, Rules, SeatMap,
+    Span, TripPolicy, Update,
 };
 
 use crate::world;
@@ -58,6 +58,7 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
         ("bundle-commit", step(BundleAction::Commit)),
         ("bundle-confirm", step(BundleAction::Confirm)),
         ("bundle-abort", step(abort)),
+        ("classes", classes()),
     ];
     (801..).zip(bodies).map(|(number, (name, body))| (name, world::command(number, body))).collect()
 }
@@ -74,6 +75,13 @@ fn class() -> CommandBody {
     (class.name, class.zone, class.nested) = ("saver".into(), "main".into(), Some(true));
     (class.limit, class.to_stop, class.closes_at_ms) = (Some(2), 1, Some(900_000));
     Manage::SetClass(class).into()
+}
+
+fn classes() -> CommandBody {
+    let (mut all, mut class) = (ClassChanges::default(), ClassUpdate::default());
+    (class.name, class.closed, class.to_stop) = ("flex".into(), Some(true), 1);
+    (all.changes, all.replace) = (vec![class], true);
+    Manage::SetClasses(all).into()
 }
 
 fn buyer() -> BuyerId {

@@ -163,7 +163,7 @@ pub(super) fn of(path: &str) -> Option<Rule> {
 
         ("Management", "ListHolds" | "ListBlocks") => needs(READ),
         ("Management", "Transfer") => needs(BOOK),
-        ("Management", "PreviewUpdate" | "SetChannel" | "SetClass") => needs(MANAGE),
+        ("Management", "PreviewUpdate" | "SetChannel" | "SetClass" | "SetClasses") => needs(MANAGE),
         ("Management", "UpdateTrip") => audited!(MANAGE, Trips, |r: UpdateTripRequest| r.trip_id),
         ("Management", "CancelTrip") => audited!(MANAGE, Trips, |r: CancelTripRequest| r.trip_id),
         ("Management", "DeleteTrip") => audited!(MANAGE, Trips, |r: DeleteTripRequest| {

@@ -132,6 +132,21 @@ impl Management for ManagementService {
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }
 
+    async fn set_classes(
+        &self,
+        request: Request<pb::SetClassesRequest>,
+    ) -> Result<Response<pb::SetClassesResponse>, Status> {
+        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
+        let local = |body| async move {
+            Ok(pb::SetClassesResponse {
+                receipt: self.execute(manage::set_classes(body)?, call).await?,
+            })
+        };
+        let remote =
+            |to: Client, request| async move { to.management().set_classes(request).await };
+        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+    }
+
     async fn transfer(
         &self,
         request: Request<pb::TransferRequest>,

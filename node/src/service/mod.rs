@@ -18,6 +18,7 @@ mod membership;
 mod parts;
 mod pipeline;
 mod reply_sinks;
+mod season_availability;
 mod seasons;
 mod security;
 mod spans;

@@ -18,7 +18,7 @@ use crate::bundle::coordinator::Trips;
 use crate::state::NodeState;
 use crate::state::peers::Client;
 use crate::wire::query::Query;
-use crate::wire::{self, Routed, bundle, season};
+use crate::wire::{self, Routed, availability, bundle};
 
 /// Time limit for one call to another node.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -64,8 +64,9 @@ impl Leaders {
         request: pb::GetAvailabilityRequest,
     ) -> Result<pb::GetAvailabilityResponse, Problem> {
         let local = |body| async move {
-            let found = self.node().run_query(season::query(&body, self.node().now())).await?;
-            Ok(season::availability(&body, found))
+            let found =
+                self.node().run_query(availability::query(&body, self.node().now())).await?;
+            Ok(availability::response(&body, found))
         };
         let remote =
             |to: Client, request| async move { to.parts().get_availability(request).await };

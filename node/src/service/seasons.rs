@@ -3,24 +3,24 @@
 use std::sync::Arc;
 
 use actors::ids::HoldId;
-use actors::seat_map::CommandBody;
 use futures::future::join_all;
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::metadata::is_resent;
 use proto::pb::seasons_server::{Seasons, SeasonsServer};
-use proto::pb::{self, Code, GetAvailabilityResponse as Availability, Problem};
+use proto::pb::{self, Code, Problem};
 use tonic::{Request, Response, Status};
 
 use super::coordinators::{Coordinators, command_priority};
 use super::local::respond;
 use super::parts::Leaders;
-use crate::bundle::coordinator::{self, NewBundle, Trips as _};
+use super::season_availability::{check_layouts, count, exclude_unavailable};
+use crate::bundle::coordinator::{self, Trips as _};
 use crate::bundle::season_store::SeasonStore;
 use crate::security::{Priority, scope};
 use crate::state::NodeState;
 use crate::wire::bundle::bundle_id;
 use crate::wire::query::page_size;
-use crate::wire::{at_trip, season, trip_id};
+use crate::wire::{season, trip_id};
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -50,8 +50,12 @@ impl SeasonsService {
         season::check_trips(&new.trip_ids)?;
         scope::admit_trips(&new.trip_ids, Priority::Command)?;
         let trips = new.trip_ids.clone();
+        let present = match self.store.get(&new.name).await {
+            Err(why) if why.code() == Code::UnknownSeason => Vec::new(),
+            found => found?.trip_ids,
+        };
         let compare =
-            |leaders: Arc<Leaders>| async move { read_common(&leaders, &trips, "").await };
+            |leaders: Arc<Leaders>| async move { check_layouts(&leaders, &trips, &present).await };
         self.coordinators.run(Priority::Command, compare).await?;
         self.store.set(&new).await
     }
@@ -108,69 +112,6 @@ impl SeasonsService {
     }
 }
 
-fn request(trip: &str, channel: &str) -> pb::GetAvailabilityRequest {
-    pb::GetAvailabilityRequest {
-        trip_id: trip.into(),
-        channel: channel.into(),
-        ..Default::default()
-    }
-}
-
-async fn read(
-    leaders: &Leaders,
-    request: pb::GetAvailabilityRequest,
-) -> Result<Availability, Problem> {
-    let trip = request.trip_id.clone();
-    leaders.availability(request).await.map_err(|why| at_trip(&trip, why))
-}
-
-async fn read_each(
-    leaders: &Leaders,
-    trips: &[String],
-    channel: &str,
-) -> Vec<Result<Availability, Problem>> {
-    let mut reads = Vec::new();
-    for trip in trips {
-        reads.push(read(leaders, request(trip, channel)));
-    }
-    join_all(reads).await
-}
-
-/// The places that are available on all `trips`. They must exist and have one layout.
-async fn read_common(
-    leaders: &Leaders,
-    trips: &[String],
-    channel: &str,
-) -> Result<Availability, Problem> {
-    let each = read_each(leaders, trips, channel).await.into_iter();
-    let each = each.collect::<Result<Vec<_>, _>>()?;
-    season::intersect(trips.iter().map(String::as_str).zip(each).collect())
-}
-
-async fn count(
-    leaders: &Leaders,
-    trips: Vec<String>,
-    asked: pb::GetSeasonRequest,
-) -> Result<pb::GetSeasonResponse, Problem> {
-    let (mut counted, only_on_sale) = (Vec::new(), asked.trip_ids.is_empty());
-    for (trip, found) in trips.iter().zip(read_each(leaders, &trips, &asked.channel).await) {
-        match found {
-            Ok(found) if only_on_sale && found.closed => {}
-            Err(why) if only_on_sale && why.code() == Code::TripNotFound => {}
-            found => counted.push((trip.as_str(), found?)),
-        }
-    }
-    let counted_trip_ids = counted.iter().map(|(trip, _)| (*trip).to_owned()).collect();
-    // The layout is large, so only one trip sends it.
-    if let Some((trip, first)) = counted.first_mut() {
-        let mut with_layout = request(trip, &asked.channel);
-        (with_layout.seat_zones, with_layout.seat_names) = (true, asked.seats);
-        *first = read(leaders, with_layout).await?;
-    }
-    let (zones, free_seats) = season::free_places(season::intersect(counted)?);
-    Ok(pb::GetSeasonResponse { season: None, counted_trip_ids, zones, free_seats })
-}
-
 /// The trips of the bundle `id`, if it has a part on one of the `candidates`.
 async fn earlier_trips(
     leaders: &Leaders,
@@ -190,30 +131,6 @@ async fn earlier_trips(
     };
     let bundle = coordinator::get(leaders, &trips[index], id).await?;
     Ok(Some(bundle.parts.into_iter().map(|part| part.trip_id).collect()))
-}
-
-/// Makes a request for the best seats choose among those that are free on all trips.
-async fn exclude_unavailable(
-    leaders: &Leaders,
-    trips: &[String],
-    ticket: &mut NewBundle,
-) -> Result<(), Problem> {
-    let lead = ticket.parts.iter_mut().max_by_key(|part| part.trip.clone());
-    let Some(lead) = lead.filter(|lead| matches!(lead.hold, CommandBody::HoldBest(_))) else {
-        return Ok(());
-    };
-    match read_common(leaders, trips, &lead.options.channel).await {
-        Ok(common) => lead.conditions.unavailable = common.unavailable.into(),
-        // A retry needs no choice: the lead part repeats its first one.
-        Err(why) => match leaders.run(&lead.trip, ticket.id, None, false).await {
-            Ok(_) => {}
-            Err(lost) if matches!(lost.code(), Code::UnknownHold | Code::TripNotFound) => {
-                return Err(why);
-            }
-            Err(failure) => return Err(at_trip(lead.trip.as_str(), failure)),
-        },
-    }
-    Ok(())
 }
 
 #[tonic::async_trait]

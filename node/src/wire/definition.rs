@@ -105,6 +105,8 @@ pub(super) fn fare_class(class: &FareClass) -> pb::FareClass {
         closes_at_ms,
         used: 0,
         available: 0,
+        closed: class.closed,
+        closed_legs: class.closed_legs.clone(),
     }
 }
 

@@ -1,11 +1,12 @@
 //! Converts the messages of the `Management` service.
 
 use actors::seat_map::{
-    Attributes, Channel, ClassUpdate, Command, Manage, Receipt, ReplyStatus, Transfer, TripGuard,
-    Update,
+    Attributes, Channel, ClassChanges, ClassUpdate, Command, Manage, Receipt, ReplyStatus,
+    Transfer, TripGuard, Update,
 };
 use proto::pb::{self, Problem};
 
+use super::bundle::within;
 use super::request::{command_id, fence, invalid_option};
 use super::text::check_text;
 use super::{Origin, Routed, buyer_id, hold_id, holds, layout, legs, trip_id};
@@ -47,15 +48,34 @@ pub(crate) fn set_channel(r: pb::SetChannelRequest) -> Result<Routed, Problem> {
 }
 
 pub(crate) fn set_class(r: pb::SetClassRequest) -> Result<Routed, Problem> {
+    let (trip, id) = (r.trip_id.clone(), r.command_id.clone());
+    route(&trip, &id, Manage::SetClass(class_update(r)?))
+}
+
+pub(crate) fn set_classes(r: pb::SetClassesRequest) -> Result<Routed, Problem> {
+    let mut all = ClassChanges::default();
+    for (index, change) in r.changes.into_iter().enumerate() {
+        let update = match change.trip_id.is_empty() || change.trip_id == r.trip_id {
+            true => class_update(change),
+            false => Err(Problem::invalid("trip_id", "all changes must be for the same trip")),
+        };
+        all.changes.push(update.map_err(|problem| within(&format!("changes[{index}]"), problem))?);
+    }
+    all.replace = r.replace;
+    all.validate().map_err(invalid_option)?;
+    route(&r.trip_id, &r.command_id, Manage::SetClasses(all))
+}
+
+fn class_update(r: pb::SetClassRequest) -> Result<ClassUpdate, Problem> {
     legs(r.legs)?;
     let (mut update, legs) = (ClassUpdate::default(), r.legs.unwrap_or_default());
     (update.name, update.zone, update.remove) = (r.name, r.zone, r.remove);
     (update.limit, update.unlimited) = (r.limit, r.unlimited);
     (update.from_stop, update.to_stop) = (legs.from, legs.to);
-    (update.rank, update.nested) = (r.rank, r.nested);
+    (update.rank, update.nested, update.closed) = (r.rank, r.nested, r.closed);
     (update.opens_at_ms, update.closes_at_ms) = (r.opens_at_ms, r.closes_at_ms);
     update.validate().map_err(invalid_option)?;
-    route(&r.trip_id, &r.command_id, Manage::SetClass(update))
+    Ok(update)
 }
 
 pub(crate) fn transfer(r: pb::TransferRequest) -> Result<Routed, Problem> {
@@ -75,6 +95,7 @@ pub(super) fn update(wire: Option<pb::TripUpdate>) -> Result<Update, Problem> {
     update.stop_details = layout::stop_details(&wire.stops)?;
     update.stops = (!wire.stops.is_empty()).then(|| layout::stops(wire.stops)).transpose()?;
     update.rename_stops = wire.rename_stops;
+    update.may_omit_selection_rules = wire.rules.is_some() && !wire.knows_selection_rules;
     update.rules = wire.rules.map(layout::rules).transpose()?;
     update.capacities =
         wire.capacities.into_iter().map(|new| (new.zone.into(), new.capacity)).collect();

@@ -1,5 +1,6 @@
 //! Conversions between protobuf messages and seat map types.
 
+pub(crate) mod availability;
 pub(crate) mod bundle;
 mod definition;
 pub(crate) mod feed;
@@ -14,6 +15,7 @@ pub(crate) mod query;
 mod reply;
 mod request;
 pub(crate) mod season;
+pub(crate) mod shared_places;
 mod text;
 mod trip_parts;
 mod view;

@@ -8,7 +8,7 @@ use proto::ids::ShardId;
 use proto::limits::{MAX_PAGE_SIZE, MAX_SEAT_PAGE_SIZE};
 use proto::pb::{self, Problem, ReadMode};
 
-use super::{explain, geometry, hold_id, holds, legs, trip_id, trip_view};
+use super::{availability, explain, geometry, hold_id, holds, legs, trip_id, trip_view};
 
 const DEFAULT_PAGE_SIZE: u32 = 100;
 
@@ -39,11 +39,19 @@ pub(crate) fn get_trip(
     let (trip, span) = (trip_id(&request.trip_id)?, legs(request.legs)?);
     let page = seat_page(&request)?;
     let (id, stale) = (trip.clone(), request.mode() == ReadMode::Stale);
-    let now = (request.as_of_ms == 0).then_some(now);
+    let seller = request.seller.map(availability::options).transpose()?;
+    if seller.is_some() && request.as_of_ms != 0 {
+        return Err(Problem::invalid("seller", "cannot be combined with as_of_ms"));
+    }
+    let classes_at = (request.as_of_ms == 0 && seller.is_none()).then_some(now);
     let with_geometry = request.geometry && request.page_token.is_empty();
     let read = move |map: &SeatMap, shard| {
         let geometry = with_geometry.then(|| geometry::of(map.layout())).flatten();
-        Ok(pb::GetTripResponse { geometry, ..trip_view(map, &id, shard, span, page, now)? })
+        let mut trip = trip_view(map, &id, shard, span, page, classes_at)?;
+        if let Some(options) = &seller {
+            availability::add_to_trip(&mut trip, map, now.max(map.clock()), span, options)?;
+        }
+        Ok(pb::GetTripResponse { geometry, cluster_version: map.cluster_version().get(), ..trip })
     };
     Ok(Query { trip, stale, read })
 }

@@ -220,7 +220,10 @@ fn swap(r: pb::SwapRequest) -> Result<Command, Problem> {
         give: names(r.give),
         take: names(r.take),
     };
-    Ok(Command { id: command_id(&r.command_id)?, body: CommandBody::Swap(body) })
+    let mut options = HoldOptions::default();
+    options.override_rules = r.override_rules;
+    let body = CommandBody::Swap(body).with_options(options).map_err(invalid_option)?;
+    Ok(Command { id: command_id(&r.command_id)?, body })
 }
 
 fn block(r: pb::BlockRequest) -> Result<Command, Problem> {

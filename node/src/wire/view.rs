@@ -5,8 +5,8 @@ use std::ops::Range;
 
 use actors::ids::{HoldId, Legs, LogPosition, SeatNo, Timestamp};
 use actors::seat_map::{
-    Change, ChangeKind, Class, Counts, Geometry, HoldView, Layout, OwnerState, Places, SeatMap,
-    Span, ZoneKind,
+    Change, ChangeKind, Class, ClassStatus, Counts, Geometry, HoldView, Layout, OwnerState, Places,
+    SeatMap, Span, ZoneKind,
 };
 use bytes::Bytes;
 use proto::ids::{ShardId, TripId, ZoneNo};
@@ -24,7 +24,7 @@ pub(super) fn origin(shard: ShardId, position: LogPosition) -> Option<pb::Positi
 }
 
 /// Resolves a span to a leg range within the trip.
-fn resolve(map: &SeatMap, span: Span) -> Result<Legs, Problem> {
+pub(super) fn resolve(map: &SeatMap, span: Span) -> Result<Legs, Problem> {
     let last = map.trip().leg_count();
     match span {
         Span::Whole => Ok(map.trip().whole()),
@@ -74,15 +74,18 @@ pub(crate) fn trip_view(
         source_key: map.trip_details().source_key.clone(),
         owners: Vec::new(),
         live_holds: u32::try_from(view.live_holds()).unwrap_or(u32::MAX),
-        classes: now.map(|now| classes(map, now, legs)).unwrap_or_default(),
+        classes: now
+            .map(|now| classes(map.fare_classes(now.max(map.clock()), legs)))
+            .unwrap_or_default(),
         geometry_id: open.layout.geometry().map_or(0, Geometry::id),
         geometry: None,
+        availability: None,
+        cluster_version: 0,
     })
 }
 
-fn classes(map: &SeatMap, now: Timestamp, legs: Legs) -> Vec<pb::FareClass> {
-    let statuses = map.fare_classes(now.max(map.clock()), legs).into_iter();
-    let classes = statuses.map(|status| pb::FareClass {
+pub(super) fn classes(statuses: Vec<ClassStatus<'_>>) -> Vec<pb::FareClass> {
+    let classes = statuses.into_iter().map(|status| pb::FareClass {
         used: status.used,
         available: status.available,
         ..fare_class(status.class)

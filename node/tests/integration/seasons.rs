@@ -183,10 +183,11 @@ async fn dates_close_and_change(cluster: &Cluster, trips: &[String]) {
     let larger =
         pb::UpdateTripRequest { trip_id, command_id, update, force: true, ..Default::default() };
     rpc!(cluster, Management.update_trip, larger).unwrap();
-    assert_eq!(
-        rpc!(cluster, Seasons.get_season, get(NAME)).unwrap_err().code(),
-        Code::NotSupported
-    );
-    let refused = cluster.hold_season(&best_ticket(NAME, 7, 1)).await.unwrap_err();
-    assert_eq!((refused.code(), &refused.trip_id), (Code::NotSupported, &trips[1]));
+    let release = on_bundle!(ReleaseBundleRequest, trips[1], 6);
+    rpc!(cluster, Bundles.release_bundle, release).unwrap();
+    assert_eq!(cluster.free_in_season().await.0, names(&["1A", "1B"]));
+    let shared = pb::HoldSeasonRequest { bundle_id: id(7), ..rest };
+    let held = cluster.hold_season(&shared).await.unwrap().bundle.unwrap();
+    assert_eq!((held.parts.len(), &held.parts[0].seats), (19, &names(&["1A", "1B"])));
+    rpc!(cluster, Seasons.set_season, set(NAME, &trips[1..])).unwrap();
 }

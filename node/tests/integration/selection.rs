@@ -79,3 +79,20 @@ async fn splits_the_ride(cluster: &Cluster) {
     let alone = request!(CancelRequest { hold_id: later.hold_id });
     assert_eq!(rpc!(cluster, Inventory.cancel, alone).unwrap_err().code(), Code::NotSupported);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_update_from_an_older_client_keeps_the_selection_rules() {
+    let cluster = Cluster::start().await;
+    rpc!(cluster, Inventory.open_trip, with_table()).unwrap();
+    for (max_seats_per_hold, knows_selection_rules) in [(4, false), (5, true)] {
+        let kept = pb::SaleRules { max_seats_per_hold, ..cluster.trip(TRIP).await.rules.unwrap() };
+        let rules = Some(pb::SaleRules { whole_units: false, no_single_gaps: false, ..kept });
+        let update = Some(pb::TripUpdate { rules, knows_selection_rules, ..Default::default() });
+        let request =
+            request!(UpdateTripRequest { command_id: id(max_seats_per_hold.into()), update });
+        rpc!(cluster, Management.update_trip, request).unwrap();
+        let expected = if knows_selection_rules { rules } else { Some(kept) };
+        assert_eq!(cluster.trip(TRIP).await.rules, expected);
+    }
+    cluster.stop().await;
+}

@@ -42,6 +42,7 @@ impl ClassRoom {
                 && self.has(map, entry, need)
                 && in_zone(class)
                 && class.spec.is_on_sale(at)
+                && !class.spec.is_closed_within(need.legs)
         };
         !(need.cheapest_class && needs_no_class() || map.classes.iter().enumerate().any(is_open))
     }

@@ -182,7 +182,7 @@ impl SeatMap {
             CommandBody::Cancel(cancel) => {
                 cancel::check(self, at, cancel, body.conditions()).map(drop)
             }
-            CommandBody::Swap(swap) => swap::check(self, at, swap).map(drop),
+            CommandBody::Swap(swap) => swap::check(self, at, swap, options).map(drop),
             CommandBody::Block(block) => block::check(self, at, block),
             CommandBody::Unblock(unblock) => block::check_unblock(self, at, unblock).map(drop),
             CommandBody::Freeze | CommandBody::Thaw | CommandBody::CloseSales => Ok(()),
@@ -269,7 +269,7 @@ impl SeatMap {
             CommandBody::Confirm(confirm) => confirm::apply(self, ctx, confirm),
             CommandBody::Release(release) => release::apply(self, ctx, release),
             CommandBody::Cancel(cancel) => cancel::apply(self, ctx, cancel, body.conditions()),
-            CommandBody::Swap(swap) => swap::apply(self, ctx, swap),
+            CommandBody::Swap(swap) => swap::apply(self, ctx, swap, options),
             CommandBody::Block(block) => block::apply(self, ctx, id, block),
             CommandBody::Unblock(unblock) => block::apply_unblock(self, ctx, unblock),
             CommandBody::Freeze => sales::freeze(self, ctx),
@@ -305,6 +305,7 @@ impl SeatMap {
             Manage::Delete { archive, force } => lifecycle::delete(self, ctx, *archive, *force),
             Manage::ArchiveIfDue => lifecycle::archive_if_due(self, ctx),
             Manage::SetChannel(spec) => channel::set(self, ctx, spec),
+            Manage::SetClasses(changes) => fare_class::set_all(self, ctx, changes),
             Manage::SetClass(update) => fare_class::set(self, ctx, update),
             Manage::Bundle(step) => bundle::apply(self, ctx, step),
             Manage::Transfer(transfer) => transfer::apply(self, ctx, transfer),

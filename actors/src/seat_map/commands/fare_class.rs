@@ -8,9 +8,9 @@ use super::waitlist;
 use crate::seat_map::model::bounds::{invalid_option, unknown_zone};
 use crate::seat_map::model::limits::{MAX_CLASSES, MAX_LEG_LIMITS};
 use crate::seat_map::model::{
-    ClassUpdate, FareClass, Open, Receipt, Refusal, RejectionCode, Replaced,
+    ClassChanges, ClassUpdate, FareClass, Open, Receipt, Refusal, RejectionCode, Replaced,
 };
-use crate::seat_map::state::classes::overlap;
+use crate::seat_map::state::classes::{order, overlap};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Creates, changes or removes an entry. Holds and bookings stay, even above a lowered limit.
@@ -20,6 +20,40 @@ pub(super) fn set(
     update: &ClassUpdate,
 ) -> Result<Receipt, Refusal> {
     update.validate().map_err(invalid_option)?;
+    let mut specs = map.class_specs();
+    change(map, &mut specs, update)?;
+    Ok(commit(map, ctx, specs))
+}
+
+/// Like [`set`] for each change, unless one is refused. The waitlist sees only the result.
+pub(super) fn set_all(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    all: &ClassChanges,
+) -> Result<Receipt, Refusal> {
+    all.validate().map_err(invalid_option)?;
+    let mut specs = if all.replace { Vec::new() } else { map.class_specs() };
+    for (index, update) in all.changes.iter().enumerate() {
+        change(map, &mut specs, update).map_err(|mut refusal| {
+            if let Refusal::Rejected(rejection) = &mut refusal
+                && all.changes.len() > 1
+            {
+                rejection.message = format!("changes[{index}]: {}", rejection.message);
+            }
+            refusal
+        })?;
+    }
+    Ok(commit(map, ctx, specs))
+}
+
+fn commit(map: &mut SeatMap, ctx: ApplyContext, specs: Vec<FareClass>) -> Receipt {
+    map.change_classes(specs);
+    map.record_update(ctx, None, Vec::new());
+    Receipt::default()
+}
+
+/// Applies one update to a copy of the entries, and keeps them in order.
+fn change(map: &SeatMap, specs: &mut Vec<FareClass>, update: &ClassUpdate) -> Result<(), Refusal> {
     let zone = match update.zone.as_str() {
         "" => "",
         name => {
@@ -27,17 +61,15 @@ pub(super) fn set(
             &map.layout().zones()[zone.index()].name
         }
     };
-    let is_same = |spec: &FareClass| spec.name == update.name && spec.zone == zone;
-    let index = map.classes.iter().position(|class| is_same(&class.spec));
-    let spec = match (index, update.remove) {
-        (Some(_), true) => None,
+    let index = specs.iter().position(|spec| spec.name == update.name && spec.zone == zone);
+    let spec = match (index.map(|index| specs.remove(index)), update.remove) {
+        (Some(_), true) => return Ok(()),
         (None, true) => return Err(unknown_entry(&update.name, zone)),
-        (Some(index), false) => Some(changed(map, map.classes[index].spec.clone(), update)?),
-        (None, false) => Some(changed(map, new_entry(map, &update.name, zone)?, update)?),
+        (Some(old), false) => changed(map, old, update)?,
+        (None, false) => changed(map, new_entry(map, specs, &update.name, zone)?, update)?,
     };
-    map.put_class(index, spec);
-    map.record_update(ctx, None, Vec::new());
-    Ok(Receipt::default())
+    specs.insert(specs.partition_point(|other| order(other) < order(&spec)), spec);
+    check_leg_limits(specs.iter().map(FareClass::leg_settings).sum())
 }
 
 fn unknown_entry(name: &str, zone: &str) -> Refusal {
@@ -45,35 +77,54 @@ fn unknown_entry(name: &str, zone: &str) -> Refusal {
     RejectionCode::UnknownClass.because(format!("class {name} has no entry for {scope}"))
 }
 
-fn new_entry(map: &SeatMap, name: &str, zone: &str) -> Result<FareClass, Refusal> {
-    let specs = || map.classes.iter().map(|class| &class.spec);
-    let dearest = specs().map(|spec| spec.rank.saturating_add(1)).max().unwrap_or(1);
-    let rank = specs().find(|spec| spec.name == name).map_or(dearest, |spec| spec.rank);
+fn new_entry(
+    map: &SeatMap,
+    specs: &[FareClass],
+    name: &str,
+    zone: &str,
+) -> Result<FareClass, Refusal> {
+    let dearest = specs.iter().map(|spec| spec.rank.saturating_add(1)).max().unwrap_or(1);
+    let rank = specs.iter().find(|spec| spec.name == name).map_or(dearest, |spec| spec.rank);
     let new = FareClass { name: name.into(), zone: zone.into(), rank, ..FareClass::default() };
-    if specs().any(|spec| overlap(spec, &new)) {
+    if specs.iter().any(|spec| overlap(spec, &new)) {
         let cause = match zone {
             "" => format!("class {name} has limits per zone; name the zone"),
             _ => format!("class {name} has one limit for all zones; name no zone, or remove it"),
         };
         return Err(RejectionCode::InvalidArgument.because(cause));
     }
-    if map.classes.len() >= MAX_CLASSES {
+    if specs.len() >= MAX_CLASSES {
         let cause = format!("a trip has at most {MAX_CLASSES} entries of fare classes");
         return Err(RejectionCode::InvalidTrip.because(cause));
     }
-    waitlist::check_room_for_class(map)?;
+    if specs.len() >= map.classes.len() {
+        waitlist::check_room_for_classes(map, specs.len() + 1)?;
+    }
     Ok(new)
 }
 
 fn changed(map: &SeatMap, mut spec: FareClass, update: &ClassUpdate) -> Result<FareClass, Refusal> {
-    let leg_limits_before = spec.leg_settings();
+    let last = map.terms.leg_count;
+    if update.to_stop > last.into() {
+        let cause = format!("the trip ends at stop {last}, not {}", update.to_stop);
+        return Err(RejectionCode::InvalidLegs.because(cause));
+    }
+    match update.closed {
+        Some(closed) if !update.names_legs() => {
+            (spec.closed, spec.closed_legs) = (closed, Vec::new())
+        }
+        Some(closed) if !(closed && spec.closed) => {
+            let named = update.from_stop..update.to_stop;
+            let is_closed = |&leg: &u16| {
+                if named.contains(&u32::from(leg)) { closed } else { spec.is_closed_on(leg) }
+            };
+            (spec.closed, spec.closed_legs) =
+                (false, (0..last).filter(is_closed).map(u32::from).collect());
+        }
+        _ => {}
+    }
     match update.limit {
         Some(limit) if update.names_legs() => {
-            let last = map.terms.leg_count;
-            if update.to_stop > last.into() {
-                let cause = format!("the trip ends at stop {last}, not {}", update.to_stop);
-                return Err(RejectionCode::InvalidLegs.because(cause));
-            }
             spec.leg_limits.extend((update.from_stop..update.to_stop).map(|leg| (leg, limit)));
             spec.leg_limits.retain(|_, limit| Some(*limit) != spec.limit);
         }
@@ -87,8 +138,7 @@ fn changed(map: &SeatMap, mut spec: FareClass, update: &ClassUpdate) -> Result<F
     if spec.closes_at_ms != 0 && spec.closes_at_ms <= spec.opens_at_ms {
         return Err(RejectionCode::InvalidArgument.because("the class would close before it opens"));
     }
-    let total: usize = map.classes.iter().map(|class| class.spec.leg_settings()).sum();
-    check_leg_limits(total - leg_limits_before + spec.leg_settings()).map(|()| spec)
+    Ok(spec)
 }
 
 /// The entries under a new definition. They follow their zones, end with them, and add their limits

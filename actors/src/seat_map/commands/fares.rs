@@ -13,8 +13,9 @@ use crate::seat_map::state::classes::{ByClass, ClassState};
 /// What the fare classes can sell to one request.
 pub(super) struct Fares<'a> {
     map: &'a SeatMap,
-    /// The time for the sale windows; `None` ignores them.
+    /// The time for the sale windows; `None` ignores them, and closures too.
     at: Option<Timestamp>,
+    legs: Legs,
     /// `None` asks for the cheapest class.
     name: Option<&'a str>,
     remaining: ByClass<u32>,
@@ -25,6 +26,7 @@ enum Obstacle {
     NotInZone(ZoneNo),
     OpensAt(u64),
     HasClosed,
+    IsClosed,
     /// The places that it has left.
     SoldOut(u32),
 }
@@ -59,12 +61,28 @@ impl<'a> Fares<'a> {
         if InventoryMutant::ChecksClassOnFirstLeg.is_planted() {
             legs = Legs::new(legs.from(), legs.from() + 1).unwrap_or(legs);
         }
-        Self { map, at, name, remaining: map.classes.remaining(legs) }
+        Self { map, at, legs, name, remaining: map.classes.remaining(legs) }
     }
 
     fn entries(&self) -> impl Iterator<Item = (&'a ClassState, u32)> {
         let classes: &'a [ClassState] = &self.map.classes;
         classes.iter().zip(self.remaining.iter().copied())
+    }
+
+    /// Each entry with the places that it can sell.
+    pub(super) fn on_sale(&self) -> impl Iterator<Item = (&'a ClassState, u32)> {
+        let is_open = |class, left| self.refuses(class, left, 1).is_none();
+        self.entries()
+            .map(move |(class, left)| (class, if is_open(class, left) { left } else { 0 }))
+    }
+
+    /// The most places that the request can get in the zone.
+    pub(super) fn limit_in(&self, zone: ZoneNo) -> u32 {
+        let usable = self.on_sale().filter(|(class, _)| {
+            class.covers(zone) && self.name.is_none_or(|name| class.spec.name == name)
+        });
+        let without_class = if self.name.is_none() { u32::MAX } else { 0 };
+        usable.map(|(_, left)| left).max().unwrap_or(without_class)
     }
 
     /// The order in which a search visits the zone, lowest first; `None` if the class is closed
@@ -158,6 +176,7 @@ impl<'a> Fares<'a> {
     fn refuses(&self, class: &ClassState, left: u32, quantity: u32) -> Option<Obstacle> {
         match self.at {
             Some(at) if class.spec.has_closed(at) => Some(Obstacle::HasClosed),
+            Some(_) if class.spec.is_closed_within(self.legs) => Some(Obstacle::IsClosed),
             Some(at) if !class.spec.is_on_sale(at) => {
                 Some(Obstacle::OpensAt(class.spec.opens_at_ms))
             }
@@ -174,6 +193,7 @@ impl<'a> Fares<'a> {
             ),
             Obstacle::OpensAt(at_ms) => ("is not on sale yet".to_owned(), at_ms, 0),
             Obstacle::HasClosed => ("is no longer on sale".to_owned(), 0, 0),
+            Obstacle::IsClosed => ("is closed".to_owned(), 0, 0),
             Obstacle::SoldOut(0) => ("is sold out".to_owned(), 0, 0),
             Obstacle::SoldOut(left) => (format!("has only {left} left"), 0, left),
         };
@@ -215,8 +235,8 @@ fn has_class(map: &SeatMap, name: &str) -> bool {
     map.classes.iter().any(|class| class.spec.name == name)
 }
 
-/// Checks that an existing hold may take places in exchange for `given`. The sale window does not
-/// apply, and a class that has been removed has no limit.
+/// Checks that an existing hold may take places in exchange for `given`. Sale windows and
+/// closures do not apply, and a class that has been removed has no limit.
 pub(super) fn check_record(
     map: &SeatMap,
     record: &Record,

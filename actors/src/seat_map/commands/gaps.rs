@@ -35,7 +35,8 @@ impl Selection<'_> {
         for (zone, own) in by_zone {
             let is_exempt = own.iter().any(|&seat| !layout.restrictions(seat).is_empty());
             let single = self.isolated_by(&own).filter(|_| !is_exempt);
-            let run = single.and_then(|_| self.nearest_run(zone, &own, suits));
+            let is_free = |seat| self.map.occupancy.is_free(seat, self.legs) && suits(seat);
+            let run = single.and_then(|_| self.nearest_run(zone, &own, &is_free, &|_| Some(0)));
             isolated = isolated.or(single.filter(|_| run.is_some()));
             better.extend(run.unwrap_or(own));
         }
@@ -45,20 +46,31 @@ impl Selection<'_> {
 
     /// A free seat next to one of `seats` that would have no free neighbour.
     pub(super) fn isolated_by(self, seats: &[SeatNo]) -> Option<SeatNo> {
-        let is_left = |seat: &SeatNo| seats.binary_search(seat).is_err() && self.is_vacant(*seat);
-        let isolated = |(seat, side)| {
-            let next = neighbour(self.map.layout(), seat, side).filter(is_left)?;
-            neighbour(self.map.layout(), next, side).filter(is_left).is_none().then_some(next)
-        };
-        seats.iter().flat_map(|&seat| [(seat, -1), (seat, 1)]).find_map(isolated)
+        self.isolated(seats).next().map(|(single, _)| single)
     }
 
-    /// The run of as many seats that isolates none and is nearest to `seats`.
-    fn nearest_run(
+    /// Every such seat, with its neighbour among `seats`.
+    pub(super) fn isolated(self, seats: &[SeatNo]) -> impl Iterator<Item = (SeatNo, SeatNo)> {
+        let is_left =
+            move |seat: &SeatNo| seats.binary_search(seat).is_err() && self.is_vacant(*seat);
+        let isolated = move |(seat, side)| {
+            let next = neighbour(self.map.layout(), seat, side).filter(is_left)?;
+            neighbour(self.map.layout(), next, side)
+                .filter(is_left)
+                .is_none()
+                .then_some((next, seat))
+        };
+        seats.iter().flat_map(|&seat| [(seat, -1), (seat, 1)]).filter_map(isolated)
+    }
+
+    /// The run of as many suitable seats that isolates none and is nearest to `seats`. `penalty`
+    /// adds to the distance of a run, or excludes it.
+    pub(super) fn nearest_run(
         self,
         zone: ZoneNo,
         seats: &[SeatNo],
         suits: &dyn Fn(SeatNo) -> bool,
+        penalty: &dyn Fn(Piece) -> Option<usize>,
     ) -> Option<Vec<SeatNo>> {
         let layout = self.map.layout();
         let places = seats.iter().map(|&seat| Piece::of(layout, seat));
@@ -75,13 +87,15 @@ impl Selection<'_> {
             };
             let mut run = 0;
             for (last, seat) in places.iter().flatten().enumerate() {
-                let is_free = self.map.occupancy.is_free(*seat, self.legs);
-                run = if is_free && !self.is_in_unit(*seat) && suits(*seat) { run + 1 } else { 0 };
+                run = if suits(*seat) && !self.is_in_unit(*seat) { run + 1 } else { 0 };
                 if run < seats.len() {
                     continue;
                 }
                 let first = last + 1 - seats.len();
-                let distance = rows_away + (piece.start + first).abs_diff(start);
+                let mut candidate = piece;
+                (candidate.start, candidate.len) = (piece.start + first, seats.len());
+                let Some(penalty) = penalty(candidate) else { continue };
+                let distance = penalty + rows_away + candidate.start.abs_diff(start);
                 let isolates = is_vacant(first.checked_sub(1)) && !is_vacant(first.checked_sub(2))
                     || is_vacant(Some(last + 1)) && !is_vacant(Some(last + 2));
                 if !isolates && nearest.as_ref().is_none_or(|(least, _)| distance < *least) {

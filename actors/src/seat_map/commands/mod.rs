@@ -1,6 +1,7 @@
 //! Sale rules, one file per command. Each has a `check` that can refuse, and an `apply` that calls
 //! it before mutating anything.
 
+mod availability;
 mod batch;
 mod block;
 mod bundle;
@@ -46,12 +47,12 @@ mod shortage;
 mod split_ride;
 mod status;
 mod swap;
+mod swap_gaps;
 mod together;
 mod transfer;
 mod units;
 mod update;
 mod waitlist;
-mod whole_trip;
 
+pub use availability::{Availability, ClassStatus};
 pub use preview::{AllocationChange, Move, Retiming, UpdatePreview};
-pub use whole_trip::WholeTripAvailability;

@@ -42,8 +42,7 @@ impl Plan {
     pub(super) fn new(map: &SeatMap, update: &Update) -> Result<Self, Refusal> {
         check_update_details(update)?;
         let old = &map.open;
-        let (rules, policy) =
-            update.rules.clone().unwrap_or_else(|| (old.rules.clone(), map.policy));
+        let (rules, policy) = update.rules_after(&old.rules, map.policy);
         let policy = TripPolicy { source: update.source.unwrap_or(map.policy.source), ..policy };
         let open = Arc::new(Open {
             title: update.title.as_ref().unwrap_or(&old.title).clone(),

@@ -87,6 +87,7 @@ impl SeatMap {
     pub fn preview(&self, update: &Update) -> Result<UpdatePreview<'_>, Refusal> {
         let update = &mut update.clone();
         // Admission does the same to the update itself.
+        update.may_omit_selection_rules &= self.is_v5();
         if !self.is_v4() {
             update.remove_geometry();
         }

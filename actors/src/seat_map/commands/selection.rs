@@ -61,10 +61,14 @@ impl<'a> Selection<'a> {
         if let Some(seat) = self.divided_unit(seats) {
             let whole = self.with_whole_units(seats, seat);
             let whole = self.without_gaps(&whole, &is_ordinary).map_or(whole, |(_, seats)| seats);
-            let is_usable = self.given.is_empty() || whole.len() == seats.len();
+            let is_usable = (self.given.is_empty() || whole.len() == seats.len())
+                && (!self.judges_whole_party() || self.check_party(&whole, &is_ordinary).is_ok());
             let cause =
                 format!("the table or compartment of seat {} is sold as a whole", self.name(seat));
             return Err(self.refuse(cause, if is_usable { &whole } else { &[] }));
+        }
+        if self.judges_whole_party() {
+            return self.check_party(seats, &is_ordinary);
         }
         match self.without_gaps(seats, &is_ordinary) {
             Some((single, better)) => {
@@ -87,7 +91,7 @@ impl<'a> Selection<'a> {
         Rejection { alternatives, ..Rejection::new(RejectionCode::SelectionRule, cause) }.into()
     }
 
-    fn name(self, seat: SeatNo) -> &'a str {
+    pub(super) fn name(self, seat: SeatNo) -> &'a str {
         &self.map.layout().seats()[seat.index()].name
     }
 }

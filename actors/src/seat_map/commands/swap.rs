@@ -15,7 +15,12 @@ use crate::seat_map::state::registry::Found;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Checks the seats, quantity, freeze, hold, fence and availability. Returns the slot.
-pub(super) fn check(map: &SeatMap, at: Timestamp, swap: &Swap) -> Result<u32, Refusal> {
+pub(super) fn check(
+    map: &SeatMap,
+    at: Timestamp,
+    swap: &Swap,
+    options: &HoldOptions,
+) -> Result<u32, Refusal> {
     let (give, take) = (swap.give.numbers(), swap.take.numbers());
     conflicts::check_known(map, take)?;
     let count = |seats: &SeatList| u32::try_from(seats.len()).unwrap_or(u32::MAX);
@@ -40,8 +45,11 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, swap: &Swap) -> Result<u32, Re
     let (kept, taken) = (record.places.without(&given), Places::Seats(take.clone()));
     entitlement::check_record(map, &record, kept.with(&taken).seats())?;
     access.check_seats(take, give, record.legs)?;
+    if options.override_rules {
+        return Ok(slot);
+    }
     if map.policy.has_selection_rules() && !InventoryMutant::SwapsPastSelectionRules.is_planted() {
-        let rules = Selection::new(map, access, HoldOptions::NONE, record.legs);
+        let rules = Selection::new(map, access, options, record.legs);
         Selection { kept: kept.seats(), given: give, ..rules }.check(take)?;
     }
     fares::check_record(map, &record, &taken, &given)?;
@@ -49,8 +57,13 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, swap: &Swap) -> Result<u32, Re
 }
 
 /// Frees the old seats and takes the new ones.
-pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, swap: &Swap) -> Outcome {
-    let slot = check(map, ctx.at, swap)?;
+pub(super) fn apply(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    swap: &Swap,
+    options: &HoldOptions,
+) -> Outcome {
+    let slot = check(map, ctx.at, swap, options)?;
     let (give, take) = (swap.give.numbers(), swap.take.numbers());
     if !planted(Mutant::KeepsSwappedSeats) {
         map.free_places(slot, &Places::Seats(give.clone()));

@@ -110,7 +110,7 @@ impl Selection<'_> {
 
     /// Whether the unit has seats that are not blocked, all free and suitable. If so, they replace
     /// the contents of `seats`.
-    fn is_for_sale(
+    pub(super) fn is_for_sale(
         self,
         unit: &[SeatNo],
         suits: &dyn Fn(SeatNo) -> bool,

@@ -151,9 +151,9 @@ fn check_room(map: &SeatMap, request: &HoldBest) -> Result<(), Refusal> {
     Err(RejectionCode::WaitlistFull.because(format!("the waitlist is full ({length} entries)")))
 }
 
-/// Refuses another entry of a fare class if the waitlist is too long for it.
-pub(super) fn check_room_for_class(map: &SeatMap) -> Result<(), Refusal> {
-    if (map.classes.len() + 1) * waiting_legs(map) <= MAX_WAITLIST_WORK {
+/// Refuses this many entries of fare classes if the waitlist is too long for them.
+pub(super) fn check_room_for_classes(map: &SeatMap, entries: usize) -> Result<(), Refusal> {
+    if entries * waiting_legs(map) <= MAX_WAITLIST_WORK {
         return Ok(());
     }
     let length = map.waitlist().len();

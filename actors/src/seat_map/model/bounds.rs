@@ -74,6 +74,7 @@ fn check_manage(manage: &Manage) -> Result<(), Refusal> {
                 .map_err(invalid_option)?;
             join.request.zone.as_ref().map_or(Ok(()), check_zone)
         }
+        Manage::SetClasses(changes) => changes.validate().map_err(invalid_option),
         Manage::SetClass(update) => update.validate().map_err(invalid_option),
         Manage::Bundle(step) => match &step.action {
             BundleAction::Abort { failure, .. } if failure.len() > MAX_BUNDLE_FAILURE_BYTES => {

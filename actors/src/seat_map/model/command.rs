@@ -68,7 +68,7 @@ pub enum CommandBody {
     ExpireNow(ExpireNow),
     /// Several commands, all or none. They are bounded, have distinct ids and are not batches.
     Batch(Vec<Command>),
-    /// A hold or cancel with optional fields; see [`CommandBody::with_options`].
+    /// A hold, swap or cancel with optional fields; see [`CommandBody::with_options`].
     WithOptions(Box<WithOptions>),
     /// A management command.
     Manage(Box<Manage>),
@@ -84,12 +84,18 @@ pub struct WithOptions {
 }
 
 impl CommandBody {
-    /// Attaches options to a hold. Empty options leave the command, and its fingerprint, unchanged.
+    /// Attaches options to a hold, or `override_rules` to a swap. Empty options leave the command,
+    /// and its fingerprint, unchanged.
     pub fn with_options(self, options: HoldOptions) -> Result<Self, InvalidOption> {
         if options.is_empty() {
             return Ok(self);
         }
-        if !matches!(self, Self::Hold(_) | Self::HoldBest(_) | Self::HoldQuantity(_)) {
+        let applies = match self {
+            Self::Hold(_) | Self::HoldBest(_) | Self::HoldQuantity(_) => true,
+            Self::Swap(_) => HoldOptions { override_rules: false, ..options.clone() }.is_empty(),
+            _ => false,
+        };
+        if !applies {
             return Err(InvalidOption { field: "options", reason: "apply only to holds".into() });
         }
         if options.split_seats && !matches!(self, Self::HoldBest(_)) {
@@ -142,7 +148,7 @@ impl CommandBody {
         if let Self::WithOptions(with) = self { &with.base } else { self }
     }
 
-    /// The options of a hold; empty for other commands.
+    /// The options of a hold or swap; empty for other commands.
     pub(crate) fn options(&self) -> &HoldOptions {
         if let Self::WithOptions(with) = self { &with.options } else { HoldOptions::NONE }
     }
@@ -201,8 +207,12 @@ impl CommandBody {
     /// The lowest cluster version at which the command may be logged.
     pub fn min_version(&self) -> ClusterVersion {
         match self {
+            Self::Manage(manage) if manage.needs_v5() => ClusterVersion::V5,
             Self::Manage(manage) if manage.needs_v4() => ClusterVersion::V4,
-            Self::WithOptions(with) if !with.conditions.is_empty() => ClusterVersion::V4,
+            Self::WithOptions(with) if matches!(with.base, Self::Swap(_)) => ClusterVersion::V5,
+            Self::WithOptions(with) if !with.conditions.is_empty() => {
+                with.options.min_version().max(ClusterVersion::V4)
+            }
             Self::Manage(_) => ClusterVersion::V3,
             Self::Open(open) if open.layout.needs_v4() => ClusterVersion::V4,
             Self::Open(open) if open.layout.is_ranked() => ClusterVersion::V3,

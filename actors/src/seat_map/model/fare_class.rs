@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use proto::ids::Timestamp;
+use proto::ids::{Legs, Timestamp};
 
-use super::limits::{MAX_CLASS_NAME_BYTES, MAX_ZONE_NAME_BYTES};
+use super::limits::{MAX_CLASS_CHANGES, MAX_CLASS_NAME_BYTES, MAX_ZONE_NAME_BYTES};
 use super::options::InvalidOption;
 
 /// The entry of a fare class for one zone, or for all zones together.
@@ -55,6 +55,13 @@ impl FareClass {
         self.closed || self.closed_legs.binary_search(&leg.into()).is_ok()
     }
 
+    /// Whether it is closed on any of the legs.
+    #[inline]
+    pub(crate) fn is_closed_within(&self, legs: Legs) -> bool {
+        let first = self.closed_legs.partition_point(|&leg| leg < legs.from().into());
+        self.closed || self.closed_legs.get(first).is_some_and(|&leg| leg < legs.to().into())
+    }
+
     /// The number of its limits and closures for single legs.
     pub(crate) fn leg_settings(&self) -> usize {
         self.leg_limits.len() + self.closed_legs.len()
@@ -84,10 +91,10 @@ pub struct ClassUpdate {
     /// The limit between the two stops, or on all legs if both are 0.
     #[prost(uint32, optional, tag = "3")]
     pub limit: Option<u32>,
-    /// The index of the stop from which `limit` applies.
+    /// The index of the stop from which `limit` and `closed` apply.
     #[prost(uint32, tag = "4")]
     pub from_stop: u32,
-    /// The index of the stop up to which `limit` applies.
+    /// The index of the stop up to which they apply.
     #[prost(uint32, tag = "5")]
     pub to_stop: u32,
     /// Removes all limits.
@@ -108,6 +115,10 @@ pub struct ClassUpdate {
     /// Removes the entry. The other fields are then ignored.
     #[prost(bool, tag = "11")]
     pub remove: bool,
+    /// Closes or opens the class between the two stops, or on all legs if both are 0. Needs cluster
+    /// version 5.
+    #[prost(bool, optional, tag = "12")]
+    pub closed: Option<bool>,
 }
 
 impl ClassUpdate {
@@ -122,7 +133,8 @@ impl ClassUpdate {
         if self.unlimited && self.limit.is_some() {
             return invalid("unlimited", "cannot be combined with a limit");
         }
-        if self.names_legs() && (self.from_stop >= self.to_stop || self.limit.is_none()) {
+        let changes_legs = self.limit.is_some() || self.closed.is_some() && !self.unlimited;
+        if self.names_legs() && (self.from_stop >= self.to_stop || !changes_legs) {
             return invalid("legs", "need a limit, and must end after they begin");
         }
         Ok(())
@@ -130,5 +142,29 @@ impl ClassUpdate {
 
     pub(crate) fn names_legs(&self) -> bool {
         (self.from_stop, self.to_stop) != (0, 0)
+    }
+}
+
+/// Changes of several fare classes, all or none. Needs cluster version 5.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct ClassChanges {
+    /// Applied in this order.
+    #[prost(message, repeated, tag = "1")]
+    pub changes: Vec<ClassUpdate>,
+    /// Removes all entries first.
+    #[prost(bool, tag = "2")]
+    pub replace: bool,
+}
+
+impl ClassChanges {
+    /// Checks what does not depend on the trip.
+    pub fn validate(&self) -> Result<(), InvalidOption> {
+        let (count, least) = (self.changes.len(), usize::from(!self.replace));
+        if !(least..=MAX_CLASS_CHANGES).contains(&count) {
+            let reason = format!("must have {least} to {MAX_CLASS_CHANGES} entries, not {count}");
+            return Err(InvalidOption { field: "changes", reason });
+        }
+        self.changes.iter().try_for_each(ClassUpdate::validate)
     }
 }

@@ -127,6 +127,9 @@ pub const MAX_CLASSES: usize = 256;
 /// Maximum limits for single legs that can be set on a trip. The feed repeats them at each update.
 pub const MAX_LEG_LIMITS: usize = 4096;
 
+/// Changes of fare classes in one command. This many can define any set of classes.
+pub const MAX_CLASS_CHANGES: usize = MAX_CLASSES + MAX_LEG_LIMITS;
+
 /// Longest name of a fare class, in bytes. Each hold of the class stores it.
 pub const MAX_CLASS_NAME_BYTES: usize = 32;
 

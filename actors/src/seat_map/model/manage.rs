@@ -8,7 +8,7 @@ use super::attributes::Attributes;
 use super::bundle::BundleStep;
 use super::command::CommandBody;
 use super::details::{StopDetails, TripDetails};
-use super::fare_class::ClassUpdate;
+use super::fare_class::{ClassChanges, ClassUpdate};
 use super::layout::Layout;
 use super::layout_match::ZoneMapping;
 use super::open::{Open, Rules, Stop, TripFault};
@@ -50,6 +50,8 @@ pub enum Manage {
     SetClass(ClassUpdate),
     /// Pin, commit, confirm or abort a part of a bundle. Not deduplicated.
     Bundle(BundleStep),
+    /// Change several fare classes, all or none.
+    SetClasses(ClassChanges),
 }
 
 impl Manage {
@@ -61,10 +63,19 @@ impl Manage {
         }
     }
 
+    pub(super) fn needs_v5(&self) -> bool {
+        match self {
+            Self::SetClasses(_) => true,
+            Self::SetClass(update) => update.closed.is_some(),
+            Self::Update(update) => update.may_omit_selection_rules,
+            _ => false,
+        }
+    }
+
     pub(super) fn needs_v4(&self) -> bool {
         match self {
             Self::OpenDetailed(..) | Self::CancelTripIf(_) => true,
-            Self::SetClass(_) | Self::Bundle(_) => true,
+            Self::SetClass(_) | Self::SetClasses(_) | Self::Bundle(_) => true,
             Self::Open(open, policy) => open.layout.needs_v4() || policy.has_selection_rules(),
             Self::Update(update) => update.needs_v4(),
             Self::JoinWaitlist(join) => {
@@ -154,6 +165,9 @@ pub struct Update {
     pub rename_stops: bool,
     /// All sale rules.
     pub rules: Option<(Rules, TripPolicy)>,
+    /// Whether the client may not know the selection rules. If `rules` has both off and changes
+    /// another rule, they then keep their value. It is not part of the fingerprint.
+    pub may_omit_selection_rules: bool,
     /// New capacities of general-admission zones, by name.
     pub capacities: Vec<(Box<str>, u32)>,
     /// The new vehicle.
@@ -175,6 +189,18 @@ pub struct Update {
 }
 
 impl Update {
+    /// The rules after the update.
+    pub(crate) fn rules_after(&self, rules: &Rules, old: TripPolicy) -> (Rules, TripPolicy) {
+        let Some((new_rules, new)) = self.rules.clone() else { return (rules.clone(), old) };
+        let TripPolicy { whole_units, no_single_gaps, source, .. } = old;
+        let kept = TripPolicy { whole_units, no_single_gaps, source, ..new };
+        // A client that knows the selection rules turns them off with the same bytes.
+        let is_omitted = self.may_omit_selection_rules
+            && !new.has_selection_rules()
+            && (&new_rules, kept) != (rules, old);
+        (new_rules, if is_omitted { kept } else { new })
+    }
+
     pub(crate) fn needs_v4(&self) -> bool {
         !self.stop_details.is_empty()
             || self.source_key.is_some()

@@ -40,7 +40,7 @@ pub use command::{
 pub use conditions::Conditions;
 pub(super) use details::Route;
 pub use details::{StopDetails, TripDetails};
-pub use fare_class::{ClassUpdate, FareClass};
+pub use fare_class::{ClassChanges, ClassUpdate, FareClass};
 pub use geometry::Geometry;
 pub(crate) use geometry::without_geometry;
 pub use layout::{Layout, LayoutDigest, LayoutSpec, Place, SeatSpec, ZoneKind, ZoneSpec};

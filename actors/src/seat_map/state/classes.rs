@@ -2,7 +2,7 @@
 
 use std::ops::Deref;
 
-use proto::ids::{Legs, Timestamp, ZoneNo};
+use proto::ids::{Legs, ZoneNo};
 use smallvec::SmallVec;
 
 use super::channels::by_zone;
@@ -34,18 +34,6 @@ struct LegCount {
     /// `u32::MAX` for none.
     limit: u32,
     used: u32,
-}
-
-/// A fare class and its counts over some legs.
-#[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
-pub struct ClassStatus<'a> {
-    /// Its definition.
-    pub class: &'a FareClass,
-    /// The places that it has held or booked on the fullest leg.
-    pub used: u32,
-    /// The free places that it can still sell; 0 outside its window. Channels are not considered.
-    pub available: u32,
 }
 
 impl Deref for Classes {
@@ -137,6 +125,12 @@ impl ClassState {
         self.zone.is_none_or(|own| own == zone)
     }
 
+    /// The places that it has held or booked on the fullest of the legs.
+    pub(crate) fn used(&self, legs: Legs) -> u32 {
+        let counts = self.legs[legs.from().into()..legs.to().into()].iter();
+        counts.map(|count| count.used).max().unwrap_or(0)
+    }
+
     /// How many of the places are in its zone.
     #[inline]
     pub(crate) fn share_of(&self, layout: &Layout, places: &Places) -> u32 {
@@ -145,7 +139,8 @@ impl ClassState {
     }
 }
 
-fn order(spec: &FareClass) -> (&str, u32, &str) {
+/// The order of a trip's entries.
+pub(crate) fn order(spec: &FareClass) -> (&str, u32, &str) {
     (&spec.zone, spec.rank, &spec.name)
 }
 
@@ -159,7 +154,12 @@ pub(crate) fn are_valid(specs: &[FareClass], open: &Open) -> bool {
     let is_valid = |(index, spec): (usize, &FareClass)| {
         (1..=MAX_CLASS_NAME_BYTES).contains(&spec.name.len())
             && (spec.zone.is_empty() || open.layout.zone_named(&spec.zone).is_some())
-            && spec.leg_limits.keys().all(|&leg| leg < open.leg_count().into())
+            && spec
+                .leg_limits
+                .keys()
+                .chain(&spec.closed_legs)
+                .all(|&leg| leg < open.leg_count().into())
+            && spec.closed_legs.is_sorted_by(|a, b| a < b)
             && !specs[..index].iter().any(|other| overlap(spec, other))
     };
     specs.len() <= MAX_CLASSES
@@ -168,26 +168,6 @@ pub(crate) fn are_valid(specs: &[FareClass], open: &Open) -> bool {
 }
 
 impl SeatMap {
-    /// The fare classes at `at`, ordered by zone and then cheapest first. `legs` must exist.
-    pub fn fare_classes(&self, at: Timestamp, legs: Legs) -> Vec<ClassStatus<'_>> {
-        if self.classes.is_empty() {
-            return Vec::new();
-        }
-        let zones = (0..).map(ZoneNo::new).take(self.layout().zones().len());
-        let free: Vec<_> = zones.map(|zone| self.view().free(zone, legs)).collect();
-        let with_remaining = self.classes.iter().zip(self.classes.remaining(legs));
-        let statuses = with_remaining.map(|(class, remaining)| {
-            let free = class.zone.map_or_else(|| free.iter().sum(), |zone| free[zone.index()]);
-            let counts = class.legs[legs.from().into()..legs.to().into()].iter();
-            ClassStatus {
-                class: &class.spec,
-                used: counts.map(|count| count.used).max().unwrap_or(0),
-                available: if class.spec.is_on_sale(at) { remaining.min(free) } else { 0 },
-            }
-        });
-        statuses.collect()
-    }
-
     pub(crate) fn class_specs(&self) -> Vec<FareClass> {
         self.classes.iter().map(|class| class.spec.clone()).collect()
     }
@@ -197,19 +177,26 @@ impl SeatMap {
         self.classes = self.resolve_classes(specs);
     }
 
-    /// Replaces the entry at `index`, or adds or removes one. Only a new entry visits the records,
+    /// Like [`SeatMap::set_classes`] under the same definition. Only new entries visit the records,
     /// because limits can change often.
-    pub(in crate::seat_map) fn put_class(&mut self, index: Option<usize>, spec: Option<FareClass>) {
-        let mut list = self.classes.0.take().map_or_else(Vec::new, |list| list.0);
-        match (index.map(|index| list.remove(index)), spec) {
-            (Some(old), Some(spec)) => {
-                let mut new = ClassState::new(spec, &self.open);
-                new.legs.iter_mut().zip(old.legs).for_each(|(new, old)| new.used = old.used);
-                list.push(new);
+    pub(in crate::seat_map) fn change_classes(&mut self, specs: Vec<FareClass>) {
+        let mut old = self.classes.0.take().map_or_else(Vec::new, |list| list.0);
+        let (mut list, mut added) = (Vec::new(), Vec::new());
+        // From the end, an unchanged entry is found and removed in one step.
+        for spec in specs.into_iter().rev() {
+            let is_same =
+                |old: &ClassState| old.spec.name == spec.name && old.spec.zone == spec.zone;
+            match old.iter().rposition(is_same).map(|index| old.remove(index)) {
+                Some(old) if old.spec == spec => list.push(old),
+                Some(old) => {
+                    let mut new = ClassState::new(spec, &self.open);
+                    new.legs.iter_mut().zip(old.legs).for_each(|(new, old)| new.used = old.used);
+                    list.push(new);
+                }
+                None => added.push(spec),
             }
-            (None, Some(spec)) => list.extend_from_slice(&self.resolve_classes(vec![spec])),
-            (_, None) => {}
         }
+        list.extend_from_slice(&self.resolve_classes(added));
         self.classes = Classes::new(list);
     }
 

@@ -176,6 +176,15 @@ impl SeatMap {
         self.settings.version >= ClusterVersion::V4
     }
 
+    pub(crate) fn is_v5(&self) -> bool {
+        self.settings.version >= ClusterVersion::V5
+    }
+
+    /// The cluster version whose rules it applies.
+    pub fn cluster_version(&self) -> ClusterVersion {
+        self.settings.version
+    }
+
     /// The number of live holds, bookings and blocks.
     pub(crate) fn record_count(&self) -> usize {
         self.registry.record_count()

@@ -30,7 +30,6 @@ pub(super) mod terms;
 mod view;
 pub(super) mod waitlist;
 
-pub use classes::ClassStatus;
 pub use journal::Journal;
 pub(super) use map::ApplyContext;
 pub use map::SeatMap;

@@ -1,6 +1,7 @@
 //! Scenarios for the rules of cluster versions 3 to 5.
 
 mod after_close;
+mod availability;
 mod channels;
 mod encodings;
 mod guards;
@@ -8,6 +9,7 @@ mod inventory;
 mod retries;
 mod sale_rules;
 mod seating;
+mod selection;
 mod stops;
 mod trip;
 mod updates;

@@ -21,6 +21,9 @@ pub(crate) struct Entry {
     /// The limit of a leg that is added at either end.
     limit: u32,
     pub(crate) by_leg: Vec<u32>,
+    /// Whether it is closed also on legs that are added later.
+    closed: bool,
+    pub(crate) closed_by_leg: Vec<bool>,
 }
 
 impl Entry {
@@ -28,8 +31,8 @@ impl Entry {
         self.zone.is_empty() || self.zone == zone
     }
 
-    pub(crate) fn is_on_sale(&self, now_ms: u64) -> bool {
-        self.window.contains(&now_ms)
+    pub(crate) fn is_on_sale(&self, now_ms: u64, legs: Legs) -> bool {
+        self.window.contains(&now_ms) && !self.closed_by_leg[each_leg(legs)].contains(&true)
     }
 
     pub(crate) fn share(&self, places: &ZoneCounts) -> u32 {
@@ -54,13 +57,32 @@ impl Classes {
         let index = self.0.iter().position(|one| one.name == name && one.zone == zone);
         let mut entry = index.map(|index| self.0.remove(index)).unwrap_or_else(|| {
             let (window, by_leg) = (0..u64::MAX, vec![PLENTY; leg_count]);
-            Entry { zone, rank, name, nested: false, window, limit: PLENTY, by_leg }
+            Entry {
+                zone,
+                rank,
+                name,
+                nested: false,
+                window,
+                limit: PLENTY,
+                by_leg,
+                closed: false,
+                closed_by_leg: vec![false; leg_count],
+            }
         });
         match update.limit.or(update.unlimited.then_some(PLENTY)) {
             Some(limit) if update.to_stop > 0 => {
                 entry.by_leg[update.from_stop as usize..update.to_stop as usize].fill(limit);
             }
             Some(limit) => (entry.limit, entry.by_leg) = (limit, vec![limit; leg_count]),
+            None => {}
+        }
+        match update.closed {
+            Some(closed) if update.to_stop > 0 => {
+                entry.closed_by_leg[update.from_stop as usize..update.to_stop as usize]
+                    .fill(closed);
+                entry.closed &= closed;
+            }
+            Some(closed) => (entry.closed, entry.closed_by_leg) = (closed, vec![closed; leg_count]),
             None => {}
         }
         entry.rank = update.rank.unwrap_or(entry.rank);
@@ -84,6 +106,12 @@ impl Classes {
             };
             entry.by_leg =
                 (0..new.len() - 1).map(|leg| limit(leg).unwrap_or(entry.limit)).collect();
+            let is_closed = |leg: usize| {
+                let from = new[..=leg].iter().rev().find_map(was).unwrap_or(0);
+                let to = new[leg + 1..].iter().find_map(was).unwrap_or(old.len() - 1);
+                entry.closed || entry.closed_by_leg[from..to].contains(&true)
+            };
+            entry.closed_by_leg = (0..new.len() - 1).map(is_closed).collect();
         }
     }
 
@@ -95,6 +123,8 @@ impl Classes {
                 entry.zone = zone.to_string();
             }
             let add = |into: &mut Entry| {
+                into.closed |= entry.closed;
+                into.closed_by_leg.iter_mut().zip(&entry.closed_by_leg).for_each(|(a, b)| *a |= b);
                 let others = entry.by_leg.iter().chain([&entry.limit]);
                 for (own, other) in into.by_leg.iter_mut().chain([&mut into.limit]).zip(others) {
                     *own = PLENTY.min(*own + other);
@@ -151,7 +181,8 @@ impl Scene {
     }
 
     pub(crate) fn is_open(&self, name: &str, legs: Legs, places: &ZoneCounts) -> bool {
-        self.entries(name).all(|entry| entry.share(places) == 0 || entry.is_on_sale(self.now_ms))
+        self.entries(name)
+            .all(|entry| entry.share(places) == 0 || entry.is_on_sale(self.now_ms, legs))
             && self.may_exchange(name, legs, [places, &ZoneCounts::new()])
     }
 

@@ -65,7 +65,7 @@ impl World {
         let body = match self.dice.below(100) {
             0..42 => self.hold(&mut options),
             42..62 => self.change(),
-            62..66 => self.swap().unwrap_or(CommandBody::Expire),
+            62..66 => self.swap(&mut options).unwrap_or(CommandBody::Expire),
             66..70 => self.batch(),
             70..79 => self.bundle_step(),
             79..83 => self.join(),
@@ -190,12 +190,13 @@ impl World {
         }
     }
 
-    fn swap(&mut self) -> Option<CommandBody> {
+    fn swap(&mut self, options: &mut HoldOptions) -> Option<CommandBody> {
         let holds: Vec<_> = self.scene.records.values().map(|one| one.hold.clone()).collect();
         let HoldView { id: hold, places, legs, .. } = self.dice.pick(&holds)?;
         let give = places.seats().get(..1 + self.dice.below(places.count()) as usize)?;
         let (take, give) = (self.seats(legs, give.len()), Seats::Numbers(give.into()));
-        Some(CommandBody::Swap(Swap { hold, fence: None, give, take }))
+        options.override_rules = self.dice.one_in(10);
+        CommandBody::Swap(Swap { hold, fence: None, give, take }).with_options(options.clone()).ok()
     }
 
     fn batch(&mut self) -> CommandBody {
@@ -230,6 +231,16 @@ impl World {
     }
 
     fn set_class(&mut self) -> CommandBody {
+        if !self.dice.one_in(4) {
+            return Manage::SetClass(self.class_update()).into();
+        }
+        let mut all = ClassChanges::default();
+        all.changes = (0..3).map(|_| self.class_update()).collect();
+        all.replace = self.dice.one_in(5);
+        Manage::SetClasses(all).into()
+    }
+
+    fn class_update(&mut self) -> ClassUpdate {
         let (mut update, now_ms) = (ClassUpdate::default(), self.venue.now.as_unix_ms());
         update.name = self.dice.pick(&CLASSES).unwrap().into();
         let zone = self.zone();
@@ -251,7 +262,8 @@ impl World {
             8 => update.remove = true,
             _ => {}
         }
-        Manage::SetClass(update).into()
+        update.closed = self.dice.one_in(3).then(|| self.dice.one_in(3));
+        update
     }
 
     fn update(&mut self) -> CommandBody {

@@ -67,6 +67,9 @@ impl World {
                     None => self.judge_no_seats(sale, best, outcome),
                 }
             }
+            CommandBody::Swap(_) if reached_rules && options.override_rules => {
+                assert_eq!(result, "OK")
+            }
             CommandBody::Swap(swap) if reached_rules => self.judge_swap(before, swap, outcome),
             CommandBody::Confirm(confirm) if ["OK", "HOLD_LOST"].contains(&result) => {
                 self.judge_late_confirm(before, confirm.hold, outcome);
@@ -108,7 +111,11 @@ impl World {
     ) {
         let Rejection { alternatives, message, .. } = rejection(outcome);
         if alternatives.is_empty() {
-            return assert!(message.contains("table"), "an avoidable gap has an alternative");
+            let is_move = !sale.given.is_empty() && message.contains("the party can move");
+            return assert!(
+                is_move || message.contains("table"),
+                "an avoidable gap has an alternative"
+            );
         }
         let layout = &sale.scene.open.layout;
         let seats: Vec<_> = alternatives.iter().map(|one| layout.find_seat(one).unwrap()).collect();
@@ -264,6 +271,10 @@ impl World {
             (_, _, Ok(Reply::Cancelled { left: 1.., .. })) => {
                 let class = &record(body).unwrap().options.fare_class;
                 self.note("class: partly cancelled", before.entries(class).next().is_some());
+            }
+            (_, Some(Manage::SetClasses(_)), _) => {
+                self.note("class: several changed", outcome.is_ok());
+                self.note("class: several refused", outcome.is_err());
             }
             (_, Some(Manage::Transfer(_)), Ok(_)) => {
                 self.note("split: transferred", is_split(body))

@@ -2,12 +2,14 @@
 //! kinds. After each command the seat map is compared with brute-force answers, and with a replica
 //! that restarts from its snapshot.
 
+mod availability;
 mod classes;
 mod demand;
 mod generate;
 mod judge;
 mod parts;
 mod scene;
+mod swaps;
 mod world;
 
 use std::collections::BTreeMap;
@@ -33,6 +35,10 @@ const SITUATIONS: &[&str] = &[
     "class: offered to a waiting party",
     "class: sold by a channel",
     "class: partly cancelled",
+    "class: several changed",
+    "class: several refused",
+    "class: closed on a leg",
+    "availability: held in full",
     "class: zone renamed",
     "class: zones merged",
     "class: leg limits on new stops",

@@ -157,8 +157,12 @@ impl Sale<'_> {
     }
 
     pub(crate) fn can_take(self, seat: SeatNo) -> bool {
+        self.scene.is_free(seat, self.legs) && self.may_sell(seat)
+    }
+
+    pub(crate) fn may_sell(self, seat: SeatNo) -> bool {
         let needs_listing = self.own_channel().is_some_and(|channel| channel.quota == 0);
-        self.scene.is_free(seat, self.legs) && self.scene.is_listed(seat) == needs_listing
+        self.scene.is_listed(seat) == needs_listing
     }
 
     /// The unit that must be sold with the seat, or 0.
@@ -195,23 +199,33 @@ impl Sale<'_> {
 
     /// Whether the choice leaves a free seat next to it without a free neighbour.
     pub(crate) fn isolates(self, seats: &[SeatNo]) -> bool {
+        !self.isolated(seats).is_empty()
+    }
+
+    pub(crate) fn isolated(self, seats: &[SeatNo]) -> Vec<SeatNo> {
         let is_left = |seat: SeatNo| {
             (self.scene.is_free(seat, self.legs) || self.given.contains(&seat))
                 && self.unit(seat) == 0
                 && !seats.contains(&seat)
         };
-        self.scene.open.layout.rows().iter().any(|row| {
-            (0..row.len()).filter(|&at| row[at].is_some_and(is_left)).any(|at| {
+        let mut found = Vec::new();
+        for row in self.scene.open.layout.rows() {
+            let alone = (0..row.len()).filter(|&at| row[at].is_some_and(is_left)).filter(|&at| {
                 let beside = [at.wrapping_sub(1), at + 1].map(|at| row.get(at).copied().flatten());
                 beside.iter().flatten().any(|seat| seats.contains(seat))
                     && !beside.into_iter().flatten().any(is_left)
-            })
-        })
+            });
+            found.extend(alone.filter_map(|at| row[at]));
+        }
+        found
     }
 
     pub(crate) fn leaves_avoidable_gap(self, seats: &[SeatNo]) -> bool {
         let follows_lead = self.options.bundle.as_ref().is_some_and(|mark| mark.follows_lead);
         let in_zone = |zone| {
+            if !self.given.is_empty() {
+                return self.swap_leaves_gap(zone, seats);
+            }
             let own = |seat: &SeatNo| self.scene.zone_of(*seat) == zone && self.unit(*seat) == 0;
             let own: Vec<_> = seats.iter().copied().filter(own).collect();
             self.isolates(&own) && self.runs(zone, own.len()).iter().any(|run| !self.isolates(run))
@@ -219,7 +233,7 @@ impl Sale<'_> {
         self.scene.policy.no_single_gaps
             && !self.options.override_rules
             && !follows_lead
-            && seats.iter().any(|&seat| in_zone(self.scene.zone_of(seat)))
+            && seats.iter().chain(self.kept).any(|&seat| in_zone(self.scene.zone_of(seat)))
     }
 
     fn fits_outside_units(self, zone: ZoneNo, quantity: usize, adjacent: Adjacent) -> bool {

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use proto::ids::{CommandId, HoldId, Legs, ZoneNo};
+use proto::ids::{CommandId, HoldId, Legs};
 use seatgrid_actors::seat_map::*;
 
 use super::classes::{Classes, Entry};
@@ -177,6 +177,10 @@ impl World {
     fn follow(&mut self, classes: &mut Classes, before: &Scene, body: &CommandBody) {
         match body.manage() {
             Some(Manage::SetClass(update)) => classes.set(update, before.open.stops.len() - 1),
+            Some(Manage::SetClasses(all)) => {
+                classes.0.retain(|_| !all.replace);
+                all.changes.iter().for_each(|one| classes.set(one, before.open.stops.len() - 1));
+            }
             Some(Manage::Update(update)) => {
                 self.known.clear();
                 if let Some(stops) = &update.stops {
@@ -219,6 +223,9 @@ impl World {
     fn check_state(&self, map: &SeatMap, before: &Scene, after: &Scene, is_override: bool) {
         let rides = journeys(after.open.leg_count());
         self.check_classes(map, after, rides[self.trace.len() % rides.len()]);
+        if self.trace.len().is_multiple_of(4) {
+            self.check_availability(map, after, rides[self.trace.len() / 4 % rides.len()]);
+        }
         self.check_waitlist(after);
         self.check_segments(map, before, after);
         for (id, record) in after.records.iter().filter(|(id, _)| !before.records.contains_key(id))
@@ -237,14 +244,9 @@ impl World {
         let statuses = map.fare_classes(map.clock(), legs);
         assert_eq!(statuses.len(), scene.classes.0.len());
         for (status, entry) in statuses.iter().zip(&scene.classes.0) {
-            let zones = (0..map.layout().zones().len() as u16).map(ZoneNo::new);
-            let zones = zones.filter(|&zone| entry.covers(scene.zone_name(zone)));
-            let free: u32 = zones.map(|zone| map.view().free(zone, legs)).sum();
-            let sells = |more| {
-                more <= free && entry.is_on_sale(scene.now_ms) && scene.admits(entry, legs, more)
-            };
             let is_the_most =
-                (status.available == 0 || sells(status.available)) && !sells(status.available + 1);
+                scene.sale(&HoldOptions::default(), legs).is_count_of(entry, status.available);
+            self.note("class: closed on a leg", !status.class.closed_legs.is_empty());
             let used = each_leg(legs).map(|leg| scene.sold(entry, leg)).max().unwrap();
             let FareClass { name, zone, rank, .. } = status.class;
             assert_eq!(

@@ -4,7 +4,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use actors::seat_map::{
-    Channel, ClassUpdate, CommandBody, Layout, Manage, Open, SeatMap, TripPolicy, Update,
+    Channel, ClassChanges, ClassUpdate, CommandBody, Layout, Manage, Open, SeatMap, TripPolicy,
+    Update,
 };
 
 use super::super::call::Called;
@@ -67,9 +68,25 @@ impl Caller {
                 update.to_stop = update.from_stop + 1;
                 update.limit = Some(self.below(4) as u32);
             }
+            5 => return self.change_classes(number).await,
             _ => update.limit = Some(1 + self.below(6) as u32),
         }
         self.call(&trip, Manage::SetClass(update)).await;
+    }
+
+    /// Closes or opens every class on some legs. A leg that the trip lacks refuses all changes.
+    async fn change_classes(&mut self, number: u64) {
+        let mut all = ClassChanges::default();
+        all.replace = self.below(3) == 0;
+        for mut update in (0..CLASSES.len()).map(class) {
+            update.closed = Some(self.below(3) == 0);
+            if self.below(2) == 0 {
+                update.from_stop = self.below(u64::from(LEGS) + 1) as u32;
+                update.to_stop = update.from_stop + 1;
+            }
+            all.changes.push(update);
+        }
+        self.call(&trip(number), Manage::SetClasses(all)).await;
     }
 
     async fn change_channel(&mut self, number: u64) {

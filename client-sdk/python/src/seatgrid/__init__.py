@@ -2,6 +2,7 @@
 
 from seatgrid import commands
 from seatgrid._async_client import AsyncClient, AsyncPages
+from seatgrid._availability import Availability
 from seatgrid._blocking import Consumer, Delivery, HoldGuard, Tail, Watch
 from seatgrid._bundles import Bundle, BundleRef, Season, SeasonAvailability, SeasonZone
 from seatgrid._client import Client
@@ -95,6 +96,7 @@ __all__ = [
     "AsyncTail",
     "AsyncWatch",
     "Attribute",
+    "Availability",
     "Batched",
     "BlockInfo",
     "Blocked",

@@ -13,12 +13,13 @@ from seatgrid import _views as views
 from seatgrid import _wire as wire
 from seatgrid import commands
 from seatgrid._arguments import check, checked
+from seatgrid._availability import Availability, availability_of
 from seatgrid._bundles import Bundle, Season, SeasonAvailability, from_availability, from_bundle
 from seatgrid._command import Command
 from seatgrid._compatibility import LIST_BLOCKS
 from seatgrid._consumer import AsyncConsumer
 from seatgrid._definition import TripUpdate
-from seatgrid._enums import Code, HoldState
+from seatgrid._enums import Attribute, Code, HoldState
 from seatgrid._errors import RefusedError, invalid
 from seatgrid._feed import AsyncTail, FeedBatch, FeedStart, GroupState, ShardFeed
 from seatgrid._guard import AsyncHoldGuard
@@ -139,6 +140,7 @@ class AsyncClient:
     set_sale = _sends(commands.set_sale)
     set_channel = _sends(commands.set_channel)
     set_class = _sends(commands.set_class)
+    set_classes = _sends(commands.set_classes)
     open_trip = _sends(commands.open_trip)
     update_trip = _sends(commands.update_trip)
     cancel_trip = _sends(commands.cancel_trip)
@@ -197,6 +199,30 @@ class AsyncClient:
         return views.from_trip(await self._session.call(trip, _GET_TRIP, request, timeout=timeout))
 
     @checked
+    async def get_availability(
+        self,
+        trip: str,
+        *,
+        seats: bool = False,
+        legs: tuple[int, int] | None = None,
+        channel: str = "",
+        entitlements: Attribute = Attribute.NONE,
+        fare_class: str = "",
+        cheapest_class: bool = False,
+    ) -> Availability:
+        """Counts the places that a hold with these arguments can get."""
+        seller = pb.Seller(
+            channel=channel,
+            entitlements=entitlements,
+            fare_class=fare_class,
+            cheapest_class=cheapest_class,
+        )
+        request = pb.GetTripRequest(
+            trip_id=trip, seats=seats, legs=wire.to_legs(legs), seller=seller
+        )
+        return availability_of(await self._session.call(trip, _GET_TRIP, request))
+
+    @checked
     async def get_hold(self, trip: str, hold_id: Id) -> HoldInfo:
         """Returns a hold or booking."""
         request = pb.GetHoldRequest(trip_id=trip, hold_id=parse_id("hold_id", hold_id).bytes)
@@ -218,10 +244,19 @@ class AsyncClient:
         seats: bool = False,
         trips: Iterable[str] | None = None,
         channel: str = "",
+        entitlements: Attribute = Attribute.NONE,
+        fare_class: str = "",
+        cheapest_class: bool = False,
     ) -> SeasonAvailability:
-        """Returns the places that are free on all of `trips`, or on all trips that are on sale."""
+        """Returns what such a hold can get on all of `trips`, or on all trips that are on sale."""
         request = seasons_pb2.GetSeasonRequest(
-            name=name, trip_ids=wire.to_trips(trips), seats=seats, channel=channel
+            name=name,
+            trip_ids=wire.to_trips(trips),
+            seats=seats,
+            channel=channel,
+            entitlements=entitlements,
+            fare_class=fare_class,
+            cheapest_class=cheapest_class,
         )
         response = await self._session.call(name, _GET_SEASON, request, timeout=self._scan_timeout)
         return from_availability(response)

@@ -157,6 +157,9 @@ class FareClass:
     #: Only from `get_trip`: the places held or booked on the fullest leg, and those still on sale.
     used: int
     available: int
+    #: Whether it takes no new holds, and otherwise the single legs on which it takes none.
+    closed: bool = False
+    closed_legs: tuple[int, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -365,6 +368,8 @@ def from_class(it: types_pb2.FareClass) -> FareClass:
         closes_at=wire.from_optional_unix_ms(it.closes_at_ms),
         used=it.used,
         available=it.available,
+        closed=it.closed,
+        closed_legs=tuple(it.closed_legs),
     )
 
 
@@ -374,6 +379,7 @@ def to_update(update: TripUpdate) -> management_pb2.TripUpdate:
         stops=to_stops(update.stops),
         rename_stops=update.rename_stops,
         rules=to_rules(update.rules),
+        knows_selection_rules=True,
         capacities=[
             management_pb2.ZoneCapacity(zone=zone, capacity=wire.to_uint("capacities", capacity))
             for zone, capacity in update.capacities.items()

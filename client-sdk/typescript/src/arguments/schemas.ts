@@ -1,5 +1,6 @@
 // The options of every method.
 
+import type { AvailabilityQuery } from "../availability.js";
 import type * as bundles from "../bundles.js";
 import type * as api from "../commands/types.js";
 import type { GroupOptions } from "../feed/consumer.js";
@@ -118,6 +119,19 @@ const update = {
   capacities: list(object({ zone: text, capacity: count }, zoneTotals)),
   zoneMapping: list(object<definition.ZoneMapping>({ oldZone: text, newZone: text })),
 };
+const classChange = {
+  ...named("opensAtMs", "closesAtMs"),
+  name: text,
+  zone: text,
+  limit: count,
+  legs,
+  unlimited: flag,
+  rank: count,
+  nested: flag,
+  remove: flag,
+  closed: flag,
+};
+const seller = { channel: text, entitlements: names, fareClass: text, cheapestClass: flag };
 const newHold = {
   ...named("tripId", "holdId", "buyerId", "ttlMs", "reference", "channel", "fromStop", "toStop"),
   afterDeparture: flag,
@@ -177,7 +191,10 @@ const commands: Record<keyof api.Commands, Check> = {
   confirm: object<api.ConfirmRequest>({ ...holdCommand, fence: uint64, late: converted }, sale),
   release: object<api.HoldCommand>(holdCommand, sale),
   cancel: object<api.CancelRequest>({ ...holdCommand, ...part, ifFence: uint64 }, reducing),
-  swap: object<api.SwapRequest>({ ...holdCommand, ...named("give", "take"), fence: uint64 }, sale),
+  swap: object<api.SwapRequest>(
+    { ...holdCommand, ...named("give", "take"), fence: uint64, overrideRules: flag },
+    sale,
+  ),
   block: object<api.BlockRequest>(
     { ...tripCommand, ...part, ...named("zone", "reason"), legs },
     inherits(SALE, { seatNumbers: [], fromStop: ["legs"], toStop: ["legs"] }),
@@ -241,20 +258,14 @@ const schemas = {
     { ...inherits(TRIP), required: ["channel"] },
   ),
   setClass: object<manage.SetClassRequest>(
-    {
-      ...tripCommand,
-      ...named("opensAtMs", "closesAtMs"),
-      name: text,
-      zone: text,
-      limit: count,
-      legs,
-      unlimited: flag,
-      rank: count,
-      nested: flag,
-      remove: flag,
-    },
+    { ...tripCommand, ...classChange },
     { required: ["name"] },
   ),
+  setClasses: object<manage.SetClassesRequest>({
+    ...tripCommand,
+    changes: list(object<manage.ClassChange>(classChange, { required: ["name"] })),
+    replace: flag,
+  }),
   holdBundle: object<bundles.HoldBundleRequest>(
     { bundleId: converted, parts: list(bundlePart) },
     { required: ["parts"] },
@@ -275,7 +286,7 @@ const schemas = {
   deleteSeason: object({ name: text }, ofSeason),
   listSeasons: object(named("prefix")),
   getSeason: object<seasons.SeasonQuery>(
-    { name: text, onlyTripIds: converted, seats: flag, channel: text },
+    { name: text, onlyTripIds: converted, seats: flag, ...seller },
     { required: ["name"] },
   ),
   holdSeason: object<seasons.HoldSeasonRequest>(
@@ -294,6 +305,7 @@ const schemas = {
     { ...named("tripId", "seats", "asOfMs", "geometry"), legs, stale: flag },
     inherits(READ, { seat: ["seats"], fromStop: ["legs"], toStop: ["legs"] }),
   ),
+  getAvailability: object<AvailabilityQuery>({ ...seller, tripId: converted, legs, seats: flag }),
   getHold: holdRef,
   explainSeat: object<SeatQuery>({ ...named("tripId", "seat"), legs }, read),
   listTrips: object(named("prefix")),

@@ -115,6 +115,7 @@ export const builders: Builders = {
       fence: request.fence,
       give: wireNames("give", request.give),
       take: wireNames("take", request.take),
+      overrideRules: request.overrideRules,
     });
     return command(id, { $case: "swap", value }, "swapped", (reply) => ({
       ...holdResult(reply),

@@ -121,6 +121,8 @@ export interface SwapRequest extends HoldCommand {
   give: readonly string[];
   /** As many seats as in `give`. */
   take: readonly string[];
+  /** Skips the selection rules and the limit of the fare class. Needs cluster version 5. */
+  overrideRules?: boolean;
   /** The expected fencing token. Default: no check. */
   fence?: bigint;
 }

@@ -157,6 +157,10 @@ export interface FareClass {
   nested: boolean;
   opensAtMs: number | undefined;
   closesAtMs: number | undefined;
+  /** Set if it takes no new holds. */
+  closed?: boolean;
+  /** Set if it is closed on single legs. */
+  closedLegs?: number[];
 }
 
 export function wireLayout(layout: Layout): pb.Layout {
@@ -318,9 +322,10 @@ export function channel({ name, seats, zone, quota, releaseAtMs }: pb.Channel): 
 }
 
 export function fareClass(wire: pb.FareClass): FareClass {
-  const { name, zone, limit, legLimits, rank, nested } = wire;
+  const { name, zone, limit, legLimits, rank, nested, closed, closedLegs } = wire;
   const [opensAtMs, closesAtMs] = [wire.opensAtMs, wire.closesAtMs].map(optionalMs);
-  return { name, zone, limit, legLimits, rank, nested, opensAtMs, closesAtMs };
+  const closures = { ...(closed && { closed }), ...(closedLegs.length > 0 && { closedLegs }) };
+  return { name, zone, limit, legLimits, rank, nested, opensAtMs, closesAtMs, ...closures };
 }
 
 export function tripDefinition({ classes, ...wire }: WireDefinition): TripDefinition {

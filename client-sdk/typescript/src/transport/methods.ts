@@ -48,6 +48,7 @@ export const methods = {
   deleteTrip: method(management, management.methods.deleteTrip),
   setChannel: method(management, management.methods.setChannel),
   setClass: method(management, management.methods.setClass),
+  setClasses: method(management, management.methods.setClasses),
   transfer: method(management, management.methods.transfer),
   listHolds: method(management, management.methods.listHolds),
   listBlocks: method(management, management.methods.listBlocks),

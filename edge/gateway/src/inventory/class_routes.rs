@@ -4,8 +4,8 @@ use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Data, Json, Path, Query};
 use base::time::Time;
-use client_sdk::SetClass;
-use client_sdk::ids::Timestamp;
+use client_sdk::ids::{Timestamp, TripId};
+use client_sdk::{SetClass, SetClasses};
 use identity::auth::Reader;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::json;
@@ -21,7 +21,7 @@ use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
-        .routes(routes!(list_trip_classes))
+        .routes(routes!(list_trip_classes, change_trip_classes))
         .routes(routes!(put_trip_class, delete_trip_class))
 }
 
@@ -50,7 +50,7 @@ struct TripClassRequest {
     #[serde(deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u32>)]
     limit: Option<Option<u32>>,
-    /// With `to_stop`: applies `limit` only to these legs.
+    /// With `to_stop`: applies `limit` and `closed` only to these legs.
     #[serde(skip_serializing_if = "Option::is_none")]
     from_stop: Option<u16>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -69,6 +69,24 @@ struct TripClassRequest {
     #[serde(deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Time>)]
     closes_at: Option<Option<Time>>,
+    /// Stops or resumes new holds. The limit still counts for the other nested classes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    closed: Option<bool>,
+}
+
+impl TripClassRequest {
+    fn into_change(self, trip: &TripId, name: String) -> Result<SetClass> {
+        let mut set = SetClass::new(trip, name).zone(self.zone.unwrap_or_default());
+        (set.limit, set.unlimited) = (self.limit.flatten(), self.limit == Some(None));
+        set.legs = legs(self.from_stop, self.to_stop)?;
+        if set.legs.is_some() && set.limit.is_none() && (set.unlimited || self.closed.is_none()) {
+            return Err(Error::invalid("limit", "must be a number if stops are given"));
+        }
+        let bound = |time| Timestamp::from_unix_ms(Time::to_wire(time));
+        (set.opens_at, set.closes_at) = (self.opens_at.map(bound), self.closes_at.map(bound));
+        (set.rank, set.nested, set.closed) = (self.rank, self.nested, self.closed);
+        Ok(set)
+    }
 }
 
 /// Tells null from an absent field.
@@ -86,16 +104,47 @@ async fn put_trip_class(
 ) -> Result<Outcome<TripReceipt>> {
     let mut details = json!(body);
     details["class"] = name.as_str().into();
-    let mut set = SetClass::new(&call.trip, name).id(call.id).zone(body.zone.unwrap_or_default());
-    (set.limit, set.unlimited) = (body.limit.flatten(), body.limit == Some(None));
-    set.legs = legs(body.from_stop, body.to_stop)?;
-    if set.legs.is_some() && set.limit.is_none() {
-        return Err(Error::invalid("limit", "must be a number if stops are given"));
-    }
-    let bound = |time| Timestamp::from_unix_ms(Time::to_wire(time));
-    (set.opens_at, set.closes_at) = (body.opens_at.map(bound), body.closes_at.map(bound));
-    (set.rank, set.nested) = (body.rank, body.nested);
+    let set = body.into_change(&call.trip, name)?.id(call.id);
     call.run_with_details("class.set", details, |client| client.set_class(set)).await
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(example = json!({"changes": [{"name": "saver", "set": {"closed": true}}]}))]
+struct TripClassChanges {
+    /// Applied in this order.
+    changes: Vec<TripClassChange>,
+    /// Removes all classes first.
+    #[serde(default)]
+    replace: bool,
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct TripClassChange {
+    name: String,
+    #[serde(default)]
+    set: TripClassRequest,
+    /// Removes the entry for `set.zone`.
+    #[serde(default)]
+    remove: bool,
+}
+
+/// Change several fare classes, all or none
+#[utoipa::path(post, path = "/api/v1/trips/{trip}/classes",
+    security(("api_key" = ["manage"])), responses((status = 200, body = Data<TripReceipt>)))]
+async fn change_trip_classes(
+    call: Management,
+    Json(body): Json<TripClassChanges>,
+) -> Result<Outcome<TripReceipt>> {
+    let details = json!(body);
+    let mut request = SetClasses::new(&call.trip, []).replace(body.replace).id(call.id);
+    for TripClassChange { name, set, remove } in body.changes {
+        let mut change = set.into_change(&call.trip, name)?;
+        change.remove = remove;
+        request.changes.push(change);
+    }
+    call.run_with_details("classes.set", details, |client| client.set_classes(request)).await
 }
 
 #[derive(Deserialize, IntoParams)]

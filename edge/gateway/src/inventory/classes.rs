@@ -23,6 +23,10 @@ pub(super) struct ClassDefinition {
     nested: bool,
     opens_at: Option<Time>,
     closes_at: Option<Time>,
+    /// Takes no new holds.
+    closed: bool,
+    /// The single legs on which it is closed.
+    closed_legs: Vec<u32>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -44,6 +48,8 @@ impl From<&pb::FareClass> for ClassDefinition {
             nested: class.nested,
             opens_at: Time::from_wire(class.opens_at_ms),
             closes_at: Time::from_wire(class.closes_at_ms),
+            closed: class.closed,
+            closed_legs: class.closed_legs.clone(),
         }
     }
 }
@@ -55,7 +61,7 @@ pub struct ClassAvailability {
     definition: ClassDefinition,
     /// Places held or booked in the class on the fullest leg.
     used: u32,
-    /// Free places that the class can still sell; 0 outside its sale window.
+    /// Places that can be held in the class; 0 if it is closed or outside its sale window.
     available: u32,
 }
 

@@ -126,6 +126,9 @@ pub(super) struct SwapRequest {
     give: Vec<String>,
     take: Vec<String>,
     fence: Option<u64>,
+    /// Skips the selection rules and the limit of the fare class. Needs `manage`.
+    #[serde(default)]
+    override_rules: bool,
 }
 
 #[derive(Default, Deserialize, ToSchema)]
@@ -183,6 +186,7 @@ impl Action {
         match self {
             Self::Block { .. } | Self::Unblock { .. } | Self::Sale { .. } => Scope::Manage,
             Self::Hold { body, .. } => body.scope(),
+            Self::Swap { body, .. } if body.override_rules => Scope::Manage,
             _ => Scope::Book,
         }
     }
@@ -236,9 +240,17 @@ impl Action {
                     fence: fence.unwrap_or(0),
                 })
             }
-            Self::Swap { id, body: SwapRequest { give, take, fence } } => {
+            Self::Swap { id, body: SwapRequest { give, take, fence, override_rules } } => {
                 let (hold_id, fence) = (target(id)?, fence.unwrap_or(0));
-                Command::Swap(pb::SwapRequest { trip_id, hold_id, command_id, fence, give, take })
+                Command::Swap(pb::SwapRequest {
+                    trip_id,
+                    hold_id,
+                    command_id,
+                    fence,
+                    give,
+                    take,
+                    override_rules,
+                })
             }
             Self::Block { id, body } => Command::Block(body.into_wire(trip, chosen(id)?)?),
             Self::Unblock { id, body } => {

@@ -34,12 +34,28 @@ pub(super) async fn read_for(
     if restricts_seats && !view.seats {
         trip = cluster.call(id, |client| client.trip(id, TripView { seats: true, ..view })).await?;
     }
+    if let Some(seller) = seller_of_classes(&trip, access) {
+        let view = TripView { seats: false, ..view };
+        trip.classes = cluster.call(id, |client| client.trip_for(id, view, seller)).await?.classes;
+    }
     block_restricted(&mut trip, access);
     trip.source_key.clear();
     if !view.seats {
         trip.seats = Vec::new();
     }
     Ok(trip)
+}
+
+/// `None` if the classes have the same counts as on general sale, or the node cannot tell them apart.
+fn seller_of_classes(trip: &pb::GetTripResponse, access: &Access) -> Option<pb::Seller> {
+    let channel = trip.channels.iter().find(|it| it.name == access.channel);
+    let seller = pb::Seller {
+        channel: channel.map(|it| it.name.clone()).unwrap_or_default(),
+        entitlements: access.entitlements & trip.rules.unwrap_or_default().entitlements,
+        ..Default::default()
+    };
+    let differs = !trip.classes.is_empty() && seller != pb::Seller::default();
+    (differs && trip.cluster_version != 0).then_some(seller)
 }
 
 fn block_restricted(trip: &mut pb::GetTripResponse, access: &Access) {

@@ -1,6 +1,7 @@
 //! The inventory API: the cluster's commands and reads as REST, for gateways.
 
 pub(crate) mod access;
+mod availability_routes;
 mod bundle_routes;
 mod bundles;
 pub mod cache;
@@ -47,6 +48,7 @@ fn routes() -> Routes {
         .merge(owner_routes::routes())
         .merge(management_routes::routes())
         .merge(class_routes::routes())
+        .merge(availability_routes::routes())
         .merge(bundle_routes::routes())
         .merge(season_routes::routes())
         .merge(update_routes::routes())

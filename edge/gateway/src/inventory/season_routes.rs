@@ -15,6 +15,7 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::access::{Booker, Manager};
+use super::availability_routes::SellerQuery;
 use super::bundles::{self, HeldBundle, reachable_trips};
 use super::holds::HoldRequest;
 use super::management_routes::record;
@@ -134,8 +135,6 @@ struct SeasonQuery {
     /// Lists the free seats.
     #[serde(default)]
     seats: bool,
-    /// Counts this channel's places instead of those on general sale.
-    channel: Option<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -174,7 +173,7 @@ impl From<pb::GetSeasonResponse> for TripSeasonAvailability {
 
 /// Read a season and the places that are free on all its trips
 #[utoipa::path(get, path = "/api/v1/seasons/{season}", security(("api_key" = ["read"])),
-    params(SeasonQuery, ("trip_id" = Option<Vec<String>>, Query,
+    params(SeasonQuery, SellerQuery, ("trip_id" = Option<Vec<String>>, Query,
         description = "Counts only these trips. Defaults to those on sale.")),
     responses((status = 200, body = Data<TripSeasonAvailability>)))]
 async fn get_season(
@@ -182,14 +181,24 @@ async fn get_season(
     Reader(key): Reader,
     Path(name): Path<String>,
     Query(query): Query<SeasonQuery>,
+    Query(seller): Query<SellerQuery>,
     Query(pairs): Query<Vec<(String, String)>>,
 ) -> Result<Data<TripSeasonAvailability>> {
     let season = Target::existing(&app, &key, name.clone()).await?;
     let trip_ids = pairs.into_iter().filter_map(|(name, id)| (name == "trip_id").then_some(id));
     let trip_ids = Vec::from_iter(trip_ids);
     trip_ids.iter().try_for_each(|trip| key.require_trip(trip))?;
-    let channel = query.channel.unwrap_or_default();
-    let request = pb::GetSeasonRequest { name, trip_ids, seats: query.seats, channel };
+    let pb::Seller { channel, entitlements, fare_class, cheapest_class, .. } =
+        seller.into_wire()?;
+    let request = pb::GetSeasonRequest {
+        name,
+        trip_ids,
+        seats: query.seats,
+        channel,
+        fare_class,
+        cheapest_class,
+        entitlements,
+    };
     let scope = season.scope(&[]);
     let read = app.cluster.call_on_all(&scope, |client| client.get_season(request)).await?;
     Ok(TripSeasonAvailability::from(read).into())

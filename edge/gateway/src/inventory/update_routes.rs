@@ -72,6 +72,8 @@ impl UpdateRequest {
             stops: self.stops.iter().map(Stop::to_wire).collect::<Result<_>>()?,
             rename_stops: self.rename_stops,
             rules: self.rules.map(Into::into),
+            // The SDK sets it.
+            knows_selection_rules: false,
             capacities: self.capacities.into_iter().map(capacity).collect(),
             layout,
             source: None,

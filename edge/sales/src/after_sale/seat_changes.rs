@@ -67,7 +67,7 @@ pub(super) async fn run<'a>(
             let reason = format!("is not in {}; exchange the ticket instead", ticket.zone);
             return Err(Error::invalid("seat", reason));
         }
-        places::swap(app, &booking, present, &wanted).await?;
+        places::swap(app, &booking, present, &wanted, !agent.is_buyer()).await?;
     }
     if let Some(actor) = agent.actor(&booking) {
         let mut labels = booking.ride.seat_labels.clone();

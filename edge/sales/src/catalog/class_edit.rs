@@ -3,7 +3,7 @@
 
 use base::error::{Error, Result};
 use base::validate;
-use client_sdk::{SetClass, pb};
+use client_sdk::{SetClass, SetClasses, pb};
 
 use super::classes::{self, REGULAR};
 use super::shows::{self, Show};
@@ -39,14 +39,16 @@ pub(crate) struct ClassEdit<'a> {
     pub(crate) name: String,
     /// The entries of all classes before the change.
     before: Vec<pb::FareClass>,
+    /// Whether the cluster can change several entries in one step.
+    is_atomic: bool,
 }
 
 impl<'a> ClassEdit<'a> {
     #[base::boxed]
     pub(crate) async fn new(app: &'a App, show: &'a Show, name: &str) -> Result<Self> {
         let name = valid_name("class", name)?;
-        let before = edit::live_trip(app, show).await?.classes;
-        Ok(Self { app, show, name, before })
+        let trip = edit::live_trip(app, show).await?;
+        Ok(Self { app, show, name, before: trip.classes, is_atomic: trip.cluster_version >= 5 })
     }
 
     pub(super) fn exists_in(&self, zone: Option<&str>) -> bool {
@@ -76,54 +78,62 @@ impl<'a> ClassEdit<'a> {
             let field = if amount.is_none() { "amount" } else { "limit" };
             return Err(Error::invalid(field, "is required for a new class"));
         }
+        let (new_price, mut changes) =
+            (amount.filter(|&it| is_new || price != Some(it)), Vec::new());
         if limit.is_some() && !zones.contains(&zone) {
-            // The entry stays closed until it has its price.
-            self.send(entry(&zone).limit(0)).await?;
+            changes.push(entry(&zone).limit(0));
             zones.push(zone.clone());
         }
-        if let Some(amount) = amount.filter(|&amount| is_new || price != Some(amount)) {
-            for zone in &zones {
-                self.send(entry(zone).rank(amount.min(u32::MAX - 1))).await?;
-            }
-            self.set_price(Some(amount)).await?;
+        if let Some(amount) = new_price {
+            changes.extend(zones.iter().map(|zone| entry(zone).rank(amount.min(u32::MAX - 1))));
         }
         if amount.is_some() {
-            self.rank_unpriced_last().await?;
+            changes.extend(self.rank_unpriced_last().await?);
         }
         if self.zones(REGULAR).is_empty() {
-            self.send(SetClass::new(&show.trip_id, REGULAR).rank(u32::MAX)).await?;
+            changes.push(SetClass::new(&show.trip_id, REGULAR).rank(u32::MAX));
         }
-        match limit {
-            Some(limit) => self.send(entry(&zone).limit(limit)).await,
-            None => Ok(()),
+        if new_price.is_some() {
+            // The price is in the database. The new places go on sale only once they have it.
+            self.send(std::mem::take(&mut changes)).await?;
+            self.set_price(new_price).await?;
         }
+        changes.extend(limit.map(|limit| entry(&zone).limit(limit)));
+        self.send(changes).await
     }
 
     /// Without its last class, the show sells as if it never had one.
     #[base::boxed]
     pub(crate) async fn remove(&self) -> Result<()> {
         let is_last = self.before.iter().all(|it| it.name == self.name || it.name == REGULAR);
-        for class in self.before.iter().filter(|it| is_last || it.name == self.name) {
-            self.send(SetClass::remove(&self.show.trip_id, &class.name).zone(&class.zone)).await?;
-        }
+        let removed = self.before.iter().filter(|it| is_last || it.name == self.name);
+        let changes = removed
+            .map(|it| SetClass::remove(&self.show.trip_id, &it.name).zone(&it.zone))
+            .collect();
+        self.send(changes).await?;
         self.set_price(None).await
     }
 
     /// Another system's classes keep their order. Otherwise the cluster would choose them first.
-    async fn rank_unpriced_last(&self) -> Result<()> {
+    async fn rank_unpriced_last(&self) -> Result<Vec<SetClass>> {
         let prices = shows::get(&self.app.store, &self.show.id).await?.class_prices;
-        for class in &self.before {
-            if class.rank < FIRST_UNPRICED_RANK && prices.of(&class.name).is_none() {
-                let entry = SetClass::new(&self.show.trip_id, &class.name).zone(&class.zone);
-                self.send(entry.rank(FIRST_UNPRICED_RANK + class.rank)).await?;
-            }
-        }
-        Ok(())
+        let unpriced = self.before.iter().filter(|it| {
+            it.rank < FIRST_UNPRICED_RANK && it.name != self.name && prices.of(&it.name).is_none()
+        });
+        let entry = |it: &pb::FareClass| SetClass::new(&self.show.trip_id, &it.name).zone(&it.zone);
+        Ok(unpriced.map(|it| entry(it).rank(FIRST_UNPRICED_RANK + it.rank)).collect())
     }
 
-    async fn send(&self, request: SetClass) -> Result<()> {
-        let trip = &self.show.trip_id;
-        self.app.cluster.call(trip, |client| client.set_class(request)).await.map(drop)
+    async fn send(&self, changes: Vec<SetClass>) -> Result<()> {
+        let (cluster, trip) = (&self.app.cluster, &self.show.trip_id);
+        if self.is_atomic && changes.len() > 1 {
+            let request = SetClasses::new(trip, changes);
+            return cluster.call(trip, |client| client.set_classes(request)).await.map(drop);
+        }
+        for change in changes {
+            cluster.call(trip, |client| client.set_class(change)).await?;
+        }
+        Ok(())
     }
 
     async fn set_price(&self, amount: Option<u32>) -> Result<()> {

@@ -4,7 +4,7 @@ use base::error::{Code, Result};
 use base::time::Time;
 use base::{crash, ids};
 use client_sdk::ids::{Fence, HoldId};
-use client_sdk::{Cancel, Swap, new_command_id};
+use client_sdk::{Cancel, Swap, TripView, new_command_id};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::bookings::{self, Booking};
@@ -73,9 +73,15 @@ async fn try_release(app: &App, id: HoldId) -> Result<()> {
 }
 
 /// Swaps a seat in one command, unless the booking has changed since it was read. Its ticket then
-/// follows, as it does a swap by any other client.
+/// follows, as it does a swap by any other client. The selection rules do not bind staff.
 #[base::boxed]
-pub(crate) async fn swap(app: &App, known: &Booking, give: &str, take: &str) -> Result<()> {
+pub(crate) async fn swap(
+    app: &App,
+    known: &Booking,
+    give: &str,
+    take: &str,
+    by_staff: bool,
+) -> Result<()> {
     let Synced { booking, read, .. } = sync::run(app, known.id, None).await?;
     booking.ensure_live()?;
     let hold =
@@ -86,7 +92,10 @@ pub(crate) async fn swap(app: &App, known: &Booking, give: &str, take: &str) -> 
     }
     let trip = &read.show.trip_id;
     let swap = Swap { fence: Some(fence), ..Swap::new(trip, booking.hold(), [give], [take]) };
-    app.cluster.call(trip, |client| client.swap(swap)).await?;
+    let can_override = by_staff
+        && app.cluster.call(trip, |it| it.trip(trip, TripView::default())).await?.cluster_version
+            >= 5;
+    app.cluster.call(trip, |client| client.swap_with(swap.override_rules(can_override))).await?;
     crash::point("seat_swapped");
     sync::run(app, booking.id, None).await.map(drop)
 }

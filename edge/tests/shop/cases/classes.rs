@@ -303,3 +303,17 @@ fn selection_rules_bind_buyers_but_not_staff() -> Result<()> {
         org.staff.post("operator/counter/sales", sale).await?.ok().map(drop)
     })
 }
+
+#[test]
+fn only_staff_change_a_seat_against_the_gap_rule() -> Result<()> {
+    run(async |app| {
+        let (org, show) = morning_trip(app).await?;
+        let sold = Purchase::new(app, show.seats(&["1A", "1B"])).await?;
+        let rules = json!({"no_single_gaps": true});
+        org.staff.put(&seat_map(&show, "selection-rules"), rules).await?.ok()?;
+        let change = json!({"ticket": sold.tickets[0].id, "seat": "2A"});
+        let path = format!("bookings/{}/seat-changes", sold.booking.id);
+        assert_eq!(sold.buyer.http.post(&path, change.clone()).await?.code(), "SELECTION_RULE");
+        org.staff.post(&format!("operator/{path}"), change).await?.ok().map(drop)
+    })
+}

@@ -34,7 +34,7 @@ const EXPECTED: &str = "
     bt     Bundles.ReleaseBundle Bundles.CancelBundle Seasons.HoldSeason
     it     Inventory.OpenTrip Inventory.OpenTripStream Inventory.Block Inventory.Unblock
     it     Inventory.SetSale Management.UpdateTrip Management.PreviewUpdate Management.CancelTrip
-    it     Management.DeleteTrip Management.SetChannel Management.SetClass
+    it     Management.DeleteTrip Management.SetChannel Management.SetClass Management.SetClasses
     it     Seasons.SetSeason Seasons.DeleteSeason
     ro     Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
     ro     Membership.ListMembers Membership.GetRebalance

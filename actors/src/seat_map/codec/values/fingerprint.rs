@@ -64,7 +64,7 @@ pub(crate) fn of(body: &CommandBody) -> u64 {
         }
         CommandBody::Manage(command) => {
             hasher.word(22);
-            hasher.word(xxh3_64(&to_bytes(|out| manage::put(out, command, Layouts::ByDigest))));
+            hasher.word(xxh3_64(&to_bytes(|out| manage::put_for_fingerprint(out, command))));
         }
         CommandBody::Freeze => hasher.word(13),
         CommandBody::Thaw => hasher.word(14),

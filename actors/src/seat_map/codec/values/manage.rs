@@ -27,6 +27,8 @@ struct StoredUpdate {
     rules: Option<Vec<u8>>,
     #[prost(message, optional, tag = "5")]
     policy: Option<TripPolicy>,
+    #[prost(bool, tag = "20")]
+    may_omit_selection_rules: bool,
     #[prost(message, repeated, tag = "6")]
     capacities: Vec<StoredCapacity>,
     #[prost(bytes = "vec", optional, tag = "7")]
@@ -215,10 +217,25 @@ pub(crate) fn put(out: &mut Vec<u8>, manage: &Manage, layouts: Layouts) {
             out.push(12);
             put_message(out, update);
         }
+        Manage::SetClasses(changes) => {
+            out.push(20);
+            put_message(out, changes);
+        }
         Manage::Bundle(step) => {
             out.push(13);
             put_message(out, &StoredStep::of(step));
         }
+    }
+}
+
+/// Leaves out what an upgrade of the cluster or the client can change between two attempts.
+pub(crate) fn put_for_fingerprint(out: &mut Vec<u8>, manage: &Manage) {
+    match manage {
+        Manage::Update(update) if update.may_omit_selection_rules => {
+            let update = Update { may_omit_selection_rules: false, ..(**update).clone() };
+            put(out, &Manage::Update(Box::new(update)), Layouts::ByDigest);
+        }
+        _ => put(out, manage, Layouts::ByDigest),
     }
 }
 
@@ -252,6 +269,7 @@ pub(crate) fn get(reader: &mut Reader<'_>, resolver: Resolver<'_>) -> Result<Man
         11 => Manage::CancelTripIf(reader.message()?),
         12 => Manage::SetClass(reader.message()?),
         13 => Manage::Bundle(reader.message::<StoredStep>()?.load()?),
+        20 => Manage::SetClasses(reader.message()?),
         _ => return invalid("command"),
     })
 }
@@ -262,6 +280,7 @@ fn store_update(update: &Update) -> StoredUpdate {
         stops,
         rename_stops,
         rules,
+        may_omit_selection_rules,
         capacities,
         layout,
         force,
@@ -278,6 +297,7 @@ fn store_update(update: &Update) -> StoredUpdate {
         rename_stops: *rename_stops,
         rules: rules.as_ref().map(|(rules, _)| to_bytes(|out| open::put_rules(out, rules))),
         policy: rules.as_ref().map(|(_, policy)| *policy),
+        may_omit_selection_rules: *may_omit_selection_rules,
         capacities: capacities
             .iter()
             .map(|(zone, capacity)| StoredCapacity { zone: zone.to_string(), capacity: *capacity })
@@ -304,6 +324,7 @@ fn load_update(stored: StoredUpdate) -> Result<Update, DecodeError> {
         stops: stored.stops.map(|bytes| from_bytes(&bytes, open::get_stops)).transpose()?,
         rename_stops: stored.rename_stops,
         rules,
+        may_omit_selection_rules: stored.may_omit_selection_rules,
         capacities: stored
             .capacities
             .into_iter()

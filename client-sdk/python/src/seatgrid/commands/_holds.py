@@ -313,9 +313,17 @@ def cancel(
 
 @checked
 def swap(
-    hold: HoldRef, give: Seats, take: Seats, *, command_id: Id | None = None
+    hold: HoldRef,
+    give: Seats,
+    take: Seats,
+    *,
+    override_rules: bool = False,
+    command_id: Id | None = None,
 ) -> Command[Changed]:
-    """Exchanges seats of a hold or booking. The result has the new fencing token."""
+    """Exchanges seats of a hold or booking. The result has the new fencing token.
+
+    `override_rules` skips the selection rules and the class's limit, and needs cluster version 5.
+    """
     key = id_or_new("command_id", command_id)
     request = pb.SwapRequest(
         trip_id=hold.trip,
@@ -324,6 +332,7 @@ def swap(
         fence=wire.to_uint("fence", hold.fence, 64),
         give=wire.to_names("give", give),
         take=wire.to_names("take", take),
+        override_rules=override_rules,
     )
     message = pb.PipelineCommand(swap=request)
     return Command(

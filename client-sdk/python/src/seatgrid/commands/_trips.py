@@ -32,6 +32,7 @@ _CANCEL = Method("Management/CancelTrip", management.CancelTripResponse)
 _DELETE = Method("Management/DeleteTrip", management.DeleteTripResponse)
 _SET_CHANNEL = Method("Management/SetChannel", management.SetChannelResponse)
 _SET_CLASS = Method("Management/SetClass", management.SetClassResponse)
+_SET_CLASSES = Method("Management/SetClasses", management.SetClassesResponse)
 
 # A larger layout is streamed, so that it neither delays other commands nor hits the size limit.
 _CHUNK_BYTES = 256 << 10
@@ -275,6 +276,7 @@ def set_class(
     nested: bool | None = None,
     opens_at: datetime | Literal[0] | None = None,
     closes_at: datetime | Literal[0] | None = None,
+    closed: bool | None = None,
     remove: bool = False,
     command_id: Id | None = None,
 ) -> Command[Receipt]:
@@ -282,7 +284,8 @@ def set_class(
 
     `None` keeps a setting. `limit` counts places per leg, on `legs` or else on all. A lower `rank`
     is cheaper, and a new class is the dearest. A `nested` class may also sell the places of cheaper
-    nested ones. A time of 0 removes that bound of the sale window.
+    nested ones. A time of 0 removes that bound of the sale window. `closed` stops or resumes new
+    holds, on `legs` or else on all, and needs cluster version 5.
     """
 
     def bound(field: str, value: datetime | Literal[0] | None) -> int | None:
@@ -304,4 +307,34 @@ def set_class(
     )
     if nested is not None:
         request.nested = nested
-    return Command(trip, key, (request,), replies.receipt, _SET_CLASS)
+    if closed is None:
+        return Command(trip, key, (request,), replies.receipt, _SET_CLASS)
+    # An older node would ignore the field, but refuses the other method.
+    request.closed = closed
+    several = management.SetClassesRequest(trip_id=trip, command_id=key.bytes, changes=[request])
+    return Command(trip, key, (several,), replies.receipt, _SET_CLASSES)
+
+
+@checked
+def set_classes(
+    trip: str,
+    changes: Iterable[Command[Receipt]],
+    *,
+    replace: bool = False,
+    command_id: Id | None = None,
+) -> Command[Receipt]:
+    """Applies commands from `commands.set_class` in order, all or none. Needs cluster version 5.
+
+    `replace` removes all classes first.
+    """
+    key = id_or_new("command_id", command_id)
+    request = management.SetClassesRequest(trip_id=trip, command_id=key.bytes, replace=replace)
+    for change in changes:
+        match change.messages:
+            case (management.SetClassRequest() as one,):
+                request.changes.append(one)
+            case (management.SetClassesRequest(replace=False) as several,):
+                request.changes.extend(several.changes)
+            case _:
+                raise invalid("changes", "must be made by commands.set_class")
+    return Command(trip, key, (request,), replies.receipt, _SET_CLASSES)

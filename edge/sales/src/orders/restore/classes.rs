@@ -1,8 +1,7 @@
 //! The fare classes of a trip under repair.
 
 use base::error::Result;
-use client_sdk::ids::{Legs, Timestamp};
-use client_sdk::{SetClass, TripView, pb};
+use client_sdk::{SetClass, SetClasses, TripView, pb};
 
 use super::findings::Findings;
 use super::trip::{Trip, refusal};
@@ -25,6 +24,8 @@ impl Trip<'_> {
         for old in self.read(TripView::default()).await?.classes {
             if wanted.iter().all(|class| (&class.name, &class.zone) != (&old.name, &old.zone)) {
                 self.set_class(SetClass::remove(self.id, old.name).zone(old.zone)).await?;
+            } else if old.closed || !old.closed_legs.is_empty() {
+                self.set_class(self.entry(&old).closed(false)).await?;
             }
         }
         for class in wanted {
@@ -37,14 +38,8 @@ impl Trip<'_> {
     }
 
     async fn restore_class(self, class: &pb::FareClass) -> Result<()> {
-        let mut request = self.entry(class).rank(class.rank).nested(class.nested);
-        (request.limit, request.unlimited) = (class.limit, class.limit.is_none());
-        request.opens_at = Some(Timestamp::from_unix_ms(class.opens_at_ms));
-        request.closes_at = Some(Timestamp::from_unix_ms(class.closes_at_ms));
-        self.set_class(request).await?;
-        for &pb::LegLimit { leg, limit } in &class.leg_limits {
-            let legs = Legs::new(leg as u16, leg as u16 + 1)?;
-            self.set_class(self.entry(class).legs(legs).limit(limit)).await?;
+        for change in SetClasses::copy(self.id, std::slice::from_ref(class)).changes {
+            self.set_class(change).await?;
         }
         Ok(())
     }

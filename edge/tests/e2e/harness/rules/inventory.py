@@ -34,6 +34,8 @@ class Resources(routes.Resources):
 
 RULES = [
     Rule("GET trips/{trip}/classes", READ),
+    Rule("GET trips/{trip}/availability", READ),
+    Rule("POST trips/{trip}/classes", MANAGE, {"changes": [{"name": "saver"}]}),
     Rule("PUT trips/{trip}/classes/{new_name}", MANAGE, {"limit": 2}),
     Rule("DELETE trips/{trip}/classes/{fare_class}", MANAGE),
     Rule("POST bundles", BOOK, {"parts": Resources.parts}),

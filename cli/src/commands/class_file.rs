@@ -1,0 +1,84 @@
+//! A JSON file with changes of fare classes.
+
+use std::fs::File;
+use std::io::Read as _;
+use std::path::Path;
+
+use client_sdk::ids::{Legs, Timestamp, TripId};
+use client_sdk::{SetClass, SetClasses};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
+
+use super::class;
+use crate::failure::Failure;
+use crate::value;
+
+/// Enough for as many changes as one command can have.
+const MAX_BYTES: u64 = 4 << 20;
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct ClassFile(Vec<Change>);
+
+/// The options of `seatgrid class set`, in the same syntax.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Change {
+    name: String,
+    #[serde(default)]
+    zone: String,
+    limit: Option<u32>,
+    #[serde(default, deserialize_with = "legs")]
+    legs: Option<Legs>,
+    #[serde(default)]
+    unlimited: bool,
+    rank: Option<u32>,
+    nested: Option<bool>,
+    #[serde(default, deserialize_with = "bound")]
+    opens_at: Option<Timestamp>,
+    #[serde(default, deserialize_with = "bound")]
+    closes_at: Option<Timestamp>,
+    closed: Option<bool>,
+    #[serde(default)]
+    remove: bool,
+}
+
+pub(crate) fn read(path: &Path) -> Result<ClassFile, Failure> {
+    let mut bytes = Vec::new();
+    File::open(path)
+        .and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes))
+        .map_err(|error| Failure::new(format!("cannot read {}: {error}", path.display())))?;
+    if bytes.len() as u64 > MAX_BYTES {
+        return Err(Failure::usage(format!(
+            "{} is larger than {} MiB",
+            path.display(),
+            MAX_BYTES >> 20
+        )));
+    }
+    serde_json::from_slice(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes)).map_err(
+        |error| {
+            Failure::usage(format!("{}: {error}", path.display()))
+                .hint("see `seatgrid class apply --help`")
+        },
+    )
+}
+
+impl ClassFile {
+    pub(crate) fn request(&self, trip: &TripId) -> SetClasses {
+        let change = |it: &Change| {
+            let mut set = SetClass::new(trip, &it.name).zone(&it.zone).unlimited(it.unlimited);
+            (set.limit, set.legs, set.rank, set.nested) = (it.limit, it.legs, it.rank, it.nested);
+            (set.opens_at, set.closes_at) = (it.opens_at, it.closes_at);
+            (set.closed, set.remove) = (it.closed, it.remove);
+            set
+        };
+        SetClasses::new(trip, self.0.iter().map(change))
+    }
+}
+
+fn legs<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Legs>, D::Error> {
+    value::legs(&String::deserialize(from)?).map(Some).map_err(D::Error::custom)
+}
+
+fn bound<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Timestamp>, D::Error> {
+    class::bound(&String::deserialize(from)?).map(Some).map_err(D::Error::custom)
+}

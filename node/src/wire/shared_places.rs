@@ -1,0 +1,254 @@
+//! The places that a seller can hold on all trips of a season.
+//!
+//! Seats and zones are numbered as on the first trip. Other layouts are matched to it by name.
+
+use std::collections::{BTreeMap, HashMap};
+
+use proto::pb::{self, GetAvailabilityResponse as Trip};
+
+use super::availability::is_offered;
+
+/// Rounds in which units that overlap between trips are resolved. Longer chains stay listed.
+const MAX_UNIT_ROUNDS: usize = 4;
+
+pub(crate) struct SharedPlaces<'a> {
+    trips: &'a [Trip],
+    /// By layout hash.
+    layouts: BTreeMap<u64, MatchedLayout<'a>>,
+}
+
+struct MatchedLayout<'a> {
+    /// For each seat of the first trip, its number in this layout.
+    seats: Vec<Option<usize>>,
+    /// The zone of each seat of this layout.
+    seat_zones: &'a [u32],
+}
+
+impl<'a> SharedPlaces<'a> {
+    /// The first trip of each layout must have its `seat_zones` and, if there are several layouts,
+    /// its `seat_names`. `None` if there are no trips.
+    pub(crate) fn new(trips: &'a [Trip]) -> Option<Self> {
+        let (first, mut layouts) = (trips.first()?, BTreeMap::new());
+        for trip in trips {
+            layouts.entry(trip.layout_hash).or_insert_with(|| {
+                let seats = if trip.layout_hash == first.layout_hash {
+                    (0..first.seat_zones.len()).map(Some).collect()
+                } else {
+                    let numbers: HashMap<_, usize> = trip.seat_names.iter().zip(0..).collect();
+                    first.seat_names.iter().map(|name| numbers.get(name).copied()).collect()
+                };
+                MatchedLayout { seats, seat_zones: &trip.seat_zones }
+            });
+        }
+        Some(Self { trips, layouts })
+    }
+
+    /// The totals and the names of the free seats. Nothing is free if any sale has closed.
+    pub(crate) fn free_places(&self) -> (Vec<pb::SeasonZone>, Vec<String>) {
+        let mut free = self.free_seats(1);
+        let mut zones = self.totals(&free);
+        if self.trips.iter().any(|trip| trip.closed) {
+            zones.iter_mut().for_each(|zone| zone.free = 0);
+            free.clear();
+        }
+        let names = self.trips[0].seat_names.iter().zip(free).filter(|(_, is_free)| *is_free);
+        (zones, names.map(|(name, _)| name.clone()).collect())
+    }
+
+    /// The bitmap of the seats that the first trip must not choose for a party.
+    ///
+    /// If no zone can serve the party, quotas and classes are left to the trips, whose refusals name
+    /// the cause.
+    pub(crate) fn unavailable(&self, zone: Option<&str>, quantity: u32) -> Vec<u8> {
+        let mut free = self.free_seats(quantity);
+        self.avoid_foreign_units(&mut free);
+        let serves = |total: &pb::SeasonZone| {
+            !total.general_admission
+                && total.free >= quantity
+                && zone.is_none_or(|zone| zone == total.zone)
+        };
+        if !self.totals(&free).iter().any(serves) {
+            free = self.free_seats(0);
+        }
+        let byte =
+            |seats: &[bool]| seats.iter().rfold(0, |byte, &is_free| byte << 1 | u8::from(!is_free));
+        free.chunks(8).map(byte).collect()
+    }
+
+    fn each(&self) -> impl Iterator<Item = (&Trip, &MatchedLayout<'a>)> {
+        self.trips.iter().map(|trip| (trip, &self.layouts[&trip.layout_hash]))
+    }
+
+    fn each_with_units(&self) -> impl Iterator<Item = (&Trip, &MatchedLayout<'a>)> {
+        self.each().filter(|(trip, _)| !trip.seat_units.is_empty())
+    }
+
+    /// Which seats every trip offers, in a zone where it has at least this many places.
+    fn free_seats(&self, places: u32) -> Vec<bool> {
+        let mut free = vec![true; self.trips[0].seat_zones.len()];
+        for (trip, layout) in self.each() {
+            let is_available = |seat: usize| {
+                is_offered(&trip.unavailable, seat)
+                    && trip.zones[layout.seat_zones[seat] as usize].free >= places
+            };
+            for (is_free, seat) in free.iter_mut().zip(&layout.seats) {
+                *is_free = *is_free && seat.is_some_and(is_available);
+            }
+        }
+        for _ in 0..MAX_UNIT_ROUNDS {
+            if !self.remove_divided_units(&mut free) {
+                break;
+            }
+        }
+        free
+    }
+
+    /// Removes each unit of which some trip lacks a seat. Returns whether there was one.
+    fn remove_divided_units(&self, free: &mut [bool]) -> bool {
+        let mut has_removed = false;
+        for (trip, layout) in self.each_with_units() {
+            let mut is_shared = vec![false; trip.seat_units.len()];
+            selected(layout, free).for_each(|(_, own)| is_shared[own] = true);
+            let lacking = (0..is_shared.len())
+                .filter(|&own| !is_shared[own] && is_offered(&trip.unavailable, own));
+            let divided = lacking.map(|own| trip.seat_units[own]).collect();
+            has_removed |= remove_units(trip, layout, divided, free);
+        }
+        has_removed
+    }
+
+    /// Removes the units that the first trip does not sell as a whole, because it could divide them.
+    fn avoid_foreign_units(&self, free: &mut [bool]) {
+        let first = &self.trips[0];
+        for (trip, layout) in self.each_with_units() {
+            if (trip.layout_hash, &trip.seat_units) == (first.layout_hash, &first.seat_units) {
+                continue;
+            }
+            let (mut matching, mut foreign) = (HashMap::new(), Vec::new());
+            for (seat, own) in selected(layout, free) {
+                let (unit, on_first) = (trip.seat_units[own], first.seat_units.get(seat));
+                if matches!(on_first, None | Some(0))
+                    || *matching.entry(unit).or_insert(on_first) != on_first
+                {
+                    foreign.push(unit);
+                }
+            }
+            remove_units(trip, layout, foreign, free);
+        }
+    }
+
+    /// The zones of the first trip, with the places that all trips have and can sell.
+    fn totals(&self, free: &[bool]) -> Vec<pb::SeasonZone> {
+        let Trip { zones, seat_zones, .. } = &self.trips[0];
+        let mut zones = zones.clone();
+        for (seat, &zone) in seat_zones.iter().enumerate() {
+            let is_missing = self.layouts.values().any(|layout| layout.seats[seat].is_none());
+            zones[zone as usize].capacity -= u32::from(is_missing);
+        }
+        for (hash, layout) in &self.layouts {
+            // The free seats of each zone, by their zone in this layout.
+            let mut seats = vec![BTreeMap::<usize, u32>::new(); zones.len()];
+            for (seat, own) in selected(layout, free) {
+                *seats[seat_zones[seat] as usize]
+                    .entry(layout.seat_zones[own] as usize)
+                    .or_default() += 1;
+            }
+            for trip in self.trips.iter().filter(|trip| trip.layout_hash == *hash) {
+                let standing = trip.zones.iter().filter(|zone| zone.general_admission);
+                let standing: HashMap<_, _> =
+                    standing.map(|it| (&it.zone, (it.capacity, it.free))).collect();
+                for (zone, seats) in zones.iter_mut().zip(&seats) {
+                    let seats = seats.iter().map(|(&own, &count)| count.min(trip.zones[own].free));
+                    let (capacity, free) = match zone.general_admission {
+                        true => standing.get(&zone.zone).copied().unwrap_or_default(),
+                        false => (zone.capacity, seats.sum()),
+                    };
+                    (zone.capacity, zone.free) = (zone.capacity.min(capacity), zone.free.min(free));
+                }
+            }
+        }
+        zones
+    }
+}
+
+/// The free seats, each with its number on the first trip and in the layout.
+fn selected(layout: &MatchedLayout<'_>, free: &[bool]) -> impl Iterator<Item = (usize, usize)> {
+    let seats = layout.seats.iter().enumerate().filter(|(seat, _)| free[*seat]);
+    seats.filter_map(|(seat, own)| Some((seat, (*own)?)))
+}
+
+/// Returns whether a seat of these units of the trip was free.
+fn remove_units(
+    trip: &Trip,
+    layout: &MatchedLayout<'_>,
+    mut units: Vec<u32>,
+    free: &mut [bool],
+) -> bool {
+    units.retain(|&unit| unit != 0);
+    units.sort_unstable();
+    let is_listed = |&(_, own): &(usize, usize)| units.binary_search(&trip.seat_units[own]).is_ok();
+    let removed: Vec<_> = selected(layout, free).filter(is_listed).collect();
+    removed.iter().for_each(|&(seat, _)| free[seat] = false);
+    !removed.is_empty()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each zone has one seat per letter, and a number of places. Capitals are unavailable.
+    fn trip(zones: &[(&str, u32)]) -> Trip {
+        let (mut trip, mut unavailable) = (Trip::default(), 0);
+        for (zone, &(seats, free)) in (0..).zip(zones) {
+            for seat in seats.chars() {
+                unavailable |= u8::from(seat.is_uppercase()) << trip.seat_names.len();
+                trip.seat_names.push(seat.to_lowercase().collect());
+                trip.seat_zones.push(zone);
+            }
+            let (zone, capacity) = (zone.to_string(), seats.len() as u32);
+            trip.zones.push(pb::SeasonZone { zone, capacity, free, general_admission: false });
+        }
+        let layout = format!("{:?}", (&trip.seat_names, &trip.seat_zones));
+        let layout_hash = xxhash_rust::xxh3::xxh3_64(layout.as_bytes());
+        Trip { layout_hash, unavailable: vec![unavailable].into(), ..trip }
+    }
+
+    /// The capacity and places of each zone, and the free seats.
+    fn shown(trips: &[Trip]) -> (Vec<(u32, u32)>, String) {
+        let (zones, seats) = SharedPlaces::new(trips).unwrap().free_places();
+        (zones.iter().map(|zone| (zone.capacity, zone.free)).collect(), seats.concat())
+    }
+
+    fn candidates(trips: &[Trip], quantity: u32) -> String {
+        let unavailable = SharedPlaces::new(trips).unwrap().unavailable(None, quantity);
+        let seats = trips[0].seat_names.iter().enumerate();
+        seats.filter(|(seat, _)| is_offered(&unavailable, *seat)).map(|(_, name)| &**name).collect()
+    }
+
+    #[test]
+    fn a_party_gets_a_zone_that_every_date_can_sell() {
+        let dates = |places| [trip(&[("abc", 3), ("dE", 1)]), trip(&[("abc", places), ("de", 2)])];
+        assert_eq!(shown(&dates(0)), (vec![(3, 0), (2, 1)], "d".into()));
+        assert_eq!(shown(&dates(2)), (vec![(3, 2), (2, 1)], "abcd".into()));
+        assert_eq!(candidates(&dates(0), 1), "d");
+        assert_eq!(candidates(&dates(2), 2), "abc");
+        assert_eq!(candidates(&dates(2), 3), "abcd", "the second date refuses by itself");
+    }
+
+    #[test]
+    fn other_layouts_share_the_seats_of_the_same_name() {
+        let dates = [trip(&[("abcde", 5)]), trip(&[("xeD", 2), ("cb", 1)])];
+        assert_eq!(shown(&dates), (vec![(4, 2)], "bce".into()));
+        assert_eq!(candidates(&dates, 1), "bce");
+    }
+
+    #[test]
+    fn the_units_of_one_date_bind_the_season() {
+        let tables = Trip { seat_units: vec![1, 1, 2, 2, 0], ..trip(&[("abcde", 5)]) };
+        let mut dates = [trip(&[("Abcde", 4)]), tables];
+        assert_eq!(shown(&dates), (vec![(5, 3)], "cde".into()));
+        assert_eq!(candidates(&dates, 1), "e");
+        dates.reverse();
+        assert_eq!(candidates(&dates, 1), "cde");
+    }
+}
