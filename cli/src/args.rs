@@ -204,8 +204,8 @@ pub(crate) enum TripCommand {
     Update(Box<update::UpdateArgs>),
     /// Move a trip to another layout.
     ///
-    /// A booking keeps seats of the same name, or is reseated together in the matching zone. If a
-    /// booking would end or an allocation shrink, lists them and exits with 4, unless forced.
+    /// A booking keeps seats of the same name, or is reseated together in the matching zone. If the
+    /// plan has a loss, prints it and exits with 4, unless forced.
     SwapVehicle(update::SwapArgs),
     /// Cancel a trip and all its bookings. This cannot be undone.
     Cancel(lifecycle::CancelArgs),

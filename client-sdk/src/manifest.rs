@@ -123,7 +123,7 @@ pub fn seat_changes(segments: &[pb::SeatSegment], stops: &[pb::Stop]) -> Vec<Str
             stops.get(at as usize).map_or_else(|| format!("stop {at}"), |it| it.name.clone());
         format!("change to {} at {stop}", segment.seats.join(" "))
     };
-    segments.iter().skip(1).map(describe).collect()
+    segments.chunk_by(|a, b| a.seats == b.seats).skip(1).map(|run| describe(&run[0])).collect()
 }
 
 /// Prefixes an apostrophe if a spreadsheet would read a formula, number, date or boolean.
@@ -147,6 +147,16 @@ pub fn text_cell(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn segments_on_the_same_seat_are_no_change() {
+        let segments = [(0, "7"), (1, "7"), (2, "8")].map(|(from, seat)| pb::SeatSegment {
+            seats: vec![seat.into()],
+            legs: Some(pb::Legs { from, to: from + 1 }),
+            ..Default::default()
+        });
+        assert_eq!(seat_changes(&segments, &[]), ["change to 8 at stop 2"]);
+    }
 
     #[test]
     fn cells_stay_text_in_a_spreadsheet() {

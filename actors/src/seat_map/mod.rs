@@ -33,7 +33,9 @@ mod model;
 mod state;
 
 pub use crate::collections::InlineVec;
-pub use commands::{AllocationChange, Move, Retiming, UpdatePreview};
+pub use commands::{
+    AllocationChange, ClassChange, Move, Retiming, UnitChange, UpdatePreview, WaitlistChange,
+};
 pub use commands::{Availability, Availability as WholeTripAvailability, ClassStatus};
 #[expect(deprecated)]
 pub use deprecated::{Coming, Few, PlainHold};

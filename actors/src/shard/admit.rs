@@ -118,8 +118,10 @@ impl Shard {
         }
         if let CommandBody::Manage(manage) = &mut request.command.body
             && let Manage::Update(update) = &mut **manage
+            && self.sequencer.version() < ClusterVersion::V5
         {
-            update.may_omit_selection_rules &= self.sequencer.version() >= ClusterVersion::V5;
+            // Older nodes ignore both, so callers need not know the cluster version.
+            (update.may_omit_selection_rules, update.keep_seats) = (false, None);
         }
         let decision = if request.wanted_until_ms <= context.monotonic_ms {
             Decision::Answer(Answer::Failed(Failure::Late).into())

@@ -9,6 +9,7 @@ mod layers;
 mod layouts;
 mod limits;
 mod pages;
+mod plan_check;
 mod reference;
 mod replay;
 mod scripts;

@@ -3,7 +3,7 @@
 //! The reply for a split booking names only its first segment, and that of a bundle's step names
 //! nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use actors::ids::{HoldId, Timestamp};
 use actors::seat_map::{Change, ChangeKind, Command, Grant, Lateness, Manage, Reply};
@@ -19,6 +19,8 @@ pub(super) struct Effects {
     changes: Vec<Change>,
     /// The later segments of each split booking.
     segments: BTreeMap<HoldId, Vec<HoldId>>,
+    /// Segments that were swapped out and not in again, because an update has joined them.
+    joined: BTreeSet<HoldId>,
 }
 
 impl Effects {
@@ -28,6 +30,13 @@ impl Effects {
             Observation::Emitted { change, .. } if change.change.kind == ChangeKind::Held => {
                 if let Some(booking) = change.options.split_of() {
                     self.segments.entry(booking).or_default().extend(change.change.hold);
+                }
+            }
+            Observation::Emitted { change, .. } if change.options.split_of().is_some() => {
+                match (change.change.kind, change.change.hold) {
+                    (ChangeKind::SwappedOut, Some(hold)) => _ = self.joined.insert(hold),
+                    (ChangeKind::SwappedIn, Some(hold)) => _ = self.joined.remove(&hold),
+                    _ => {}
                 }
             }
             _ => {}
@@ -40,8 +49,11 @@ impl Effects {
             return self.changes_of(step.bundle).filter_map(of_step).collect();
         }
         let later = hold_of(reply).and_then(|hold| self.segments.get(&hold)).into_iter().flatten();
+        let later = later.filter(|segment| !self.joined.contains(segment));
         let later = later.filter_map(|&segment| self.for_segment(reply, segment));
-        [reply.clone()].into_iter().chain(later).collect()
+        let changed = self.changes.iter().filter_map(|change| change.hold);
+        let joined = changed.filter(|hold| self.joined.contains(hold));
+        joined.map(|hold| Reply::Released { hold }).chain([reply.clone()]).chain(later).collect()
     }
 
     fn changes_of(&self, hold: HoldId) -> impl Iterator<Item = &Change> {

@@ -161,8 +161,8 @@ pub(super) fn bound(text: &str) -> Result<Timestamp, jiff::Error> {
 /// The settings of a class.
 #[derive(Debug, Serialize)]
 pub(super) struct ClassView {
-    name: String,
-    zone: String,
+    pub(super) name: String,
+    pub(super) zone: String,
     rank: u32,
     nested: bool,
     limit: Option<u32>,
@@ -199,7 +199,7 @@ impl From<pb::FareClass> for ClassView {
 
 impl ClassView {
     /// Formats the limits as in `10, 4 on 1..3, closed on 0..1`.
-    fn limits(&self) -> String {
+    pub(super) fn limits(&self) -> String {
         let mut parts = vec![self.limit.map_or_else(|| "none".to_owned(), |it| it.to_string())];
         for run in self.leg_limits.chunk_by(|a, b| a.leg + 1 == b.leg && a.limit == b.limit) {
             let LegLimit { leg, limit } = run[0];

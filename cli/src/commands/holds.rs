@@ -70,7 +70,7 @@ pub(super) struct HoldView {
     seats: Vec<String>,
     zone: String,
     quantity: u32,
-    legs: Option<String>,
+    pub(super) legs: Option<String>,
     fence: u64,
     granted_at_ms: u64,
     expires_at_ms: u64,

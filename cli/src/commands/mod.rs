@@ -37,6 +37,7 @@ pub(crate) mod node;
 pub(crate) mod outcome;
 pub(crate) mod places;
 mod plan;
+mod plan_effects;
 pub(crate) mod rebalance;
 pub(crate) mod revocation;
 pub(crate) mod rules;

@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::definition::zone_names;
 use super::holds::HoldView;
+use super::plan_effects::Effects;
 use super::rules::Entitlement;
 use crate::output::{Show, Table, optional, pairs, table, table_text, unix_ms_text};
 use crate::value::{self, non_zero};
@@ -37,6 +38,8 @@ pub(super) struct Plan {
     allocations: Vec<Allocation>,
     retimings: Vec<Retiming>,
     zone_mapping: BTreeMap<String, String>,
+    #[serde(flatten)]
+    effects: Effects,
 }
 
 #[derive(Debug, Serialize)]
@@ -46,6 +49,10 @@ struct Move {
     new_seats: Vec<String>,
     unfit_reason: Option<String>,
     lost_attributes: Vec<String>,
+    new_legs: Option<String>,
+    zones: Vec<String>,
+    new_zones: Vec<String>,
+    joined: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -69,15 +76,52 @@ struct Retiming {
 }
 
 impl From<pb::Move> for Move {
-    fn from(pb::Move { hold, new_seats, unfit_reason, lost_attributes }: pb::Move) -> Self {
-        let hold = hold.unwrap_or_default();
+    fn from(one: pb::Move) -> Self {
+        let hold = one.hold.unwrap_or_default();
         let is_block = hold.state() == pb::HoldState::Unspecified;
         let mut hold = HoldView::from(hold);
         if is_block {
             hold.state = "blocked".to_owned();
         }
-        let unfit_reason = (!unfit_reason.is_empty()).then_some(unfit_reason);
-        Self { hold, new_seats, unfit_reason, lost_attributes: Entitlement::names(lost_attributes) }
+        Self {
+            hold,
+            new_seats: one.new_seats,
+            unfit_reason: (!one.unfit_reason.is_empty()).then_some(one.unfit_reason),
+            lost_attributes: Entitlement::names(one.lost_attributes),
+            new_legs: one.new_legs.map(value::legs_text),
+            zones: one.zones,
+            new_zones: one.new_zones,
+            joined: one.joined,
+        }
+    }
+}
+
+impl Move {
+    fn after(&self) -> String {
+        if let Some(reason) = &self.unfit_reason {
+            return format!("does not fit: {reason}");
+        }
+        if self.joined {
+            return "no seat change needed".to_owned();
+        }
+        let mut notes = Vec::new();
+        if !self.lost_attributes.is_empty() {
+            notes.push(format!("no longer {}", self.lost_attributes.join(", ")));
+        }
+        if self.zones != self.new_zones {
+            notes.push(format!("zone {} → {}", self.zones.join(", "), self.new_zones.join(", ")));
+        }
+        if let (Some(old), Some(new)) = (&self.hold.legs, &self.new_legs)
+            && old != new
+        {
+            notes.push(format!("legs {old} → {new}"));
+        }
+        let seats =
+            if self.new_seats.is_empty() { self.hold.places() } else { self.new_seats.join(" ") };
+        if notes.is_empty() && seats == self.hold.places() {
+            notes.push("other stops or kind of seat".to_owned());
+        }
+        notes.iter().fold(seats, |text, note| format!("{text} ({note})"))
     }
 }
 
@@ -116,6 +160,7 @@ impl From<pb::PreviewUpdateResponse> for Plan {
             allocations: plan.allocations.into_iter().map(Into::into).collect(),
             retimings: plan.retimings.into_iter().map(Into::into).collect(),
             zone_mapping: zone_names(plan.zone_mapping),
+            effects: Effects::new(plan.classes, plan.units, plan.waitlist),
         }
     }
 }
@@ -135,7 +180,8 @@ impl Plan {
             zones.add_row([old, new]);
         }
         let tables = [zones, self.move_table(), self.allocation_table(), self.retiming_table()];
-        let lists = tables.iter().filter(|table| !table.is_empty()).map(table_text);
+        let effects = self.effects.tables();
+        let lists = tables.iter().chain(&effects).filter(|table| !table.is_empty()).map(table_text);
         let dropped = non_zero(self.waitlist_dropped.into())
             .map(|count| format!("dropped from the waitlist: {count}"));
         let moved = self.moves.iter().map(|one| &one.hold);
@@ -147,15 +193,8 @@ impl Plan {
 
     fn move_table(&self) -> Table {
         let mut table = table(["HOLD", "STATE", "BUYER", "BEFORE", "AFTER"]);
-        for Move { hold, new_seats, unfit_reason, lost_attributes } in &self.moves {
-            let after = match (unfit_reason, new_seats.join(" ")) {
-                (Some(reason), _) => format!("does not fit: {reason}"),
-                (None, seats) if lost_attributes.is_empty() && seats == hold.places() => {
-                    format!("{seats} (other legs, zone or kind of seat)")
-                }
-                (None, seats) if lost_attributes.is_empty() => seats,
-                (None, seats) => format!("{seats} (no longer {})", lost_attributes.join(", ")),
-            };
+        for one in &self.moves {
+            let (hold, after) = (&one.hold, one.after());
             table.add_row([&hold.name(), &hold.state, &hold.buyer, &hold.places(), &after]);
         }
         table

@@ -62,6 +62,10 @@ pub(crate) struct SwapArgs {
     /// The new zone that replaces an old one, where names do not decide. Repeatable.
     #[arg(long, value_name = "OLD=NEW", value_parser = value::named_text)]
     map_zone: Vec<(String, String)>,
+    /// Let bookings keep seats that are now in another zone. Default: only in an edited hall.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true")]
+    keep_seats: Option<bool>,
     #[command(flatten)]
     target: Target,
 }
@@ -70,10 +74,10 @@ pub(crate) struct SwapArgs {
 struct Target {
     /// Trip id.
     trip: TripId,
-    /// List the bookings and allocations that would change, and change nothing.
+    /// List everything that would change, and change nothing.
     #[arg(long)]
     dry_run: bool,
-    /// End the holds, bookings and blocks that do not fit, and shrink allocations.
+    /// End the holds, bookings and blocks that do not fit, and accept the plan's other losses.
     #[arg(long)]
     force: bool,
     /// Apply exactly the plan that --dry-run printed, or fail. Unaffected sales may continue.
@@ -121,7 +125,8 @@ pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<()
     let (layout, trip) = (Some(document.to_wire()), args.target.trip.clone());
     let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };
     let zone_mapping = args.map_zone.into_iter().map(mapping).collect();
-    let update = pb::TripUpdate { layout, zone_mapping, ..Default::default() };
+    let update =
+        pb::TripUpdate { layout, zone_mapping, keep_seats: args.keep_seats, ..Default::default() };
     let client = context.client().await?;
     apply(context, &client, args.target, update).await?;
     if sends_geometry {
@@ -137,8 +142,13 @@ async fn apply(
     update: pb::TripUpdate,
 ) -> Result<(), Failure> {
     if target.dry_run {
-        let plan = Plan::from(preview(client, &target.trip, &update).await?);
+        let plan = preview(client, &target.trip, &update).await?;
+        let can_stay = more_could_stay(client, &target.trip, update, &plan).await;
+        let plan = Plan::from(plan);
         context.print(&plan)?;
+        if can_stay {
+            context.output.status("some of these seats still exist; --keep-seats keeps them");
+        }
         context.output.status(&format!("nothing was changed; apply with {}", plan.options()));
         return Ok(());
     }
@@ -211,12 +221,30 @@ async fn preview(
     Ok(plan)
 }
 
+/// Whether fewer bookings would lose their seats with `--keep-seats`.
+async fn more_could_stay(
+    client: &Client,
+    trip: &TripId,
+    update: pb::TripUpdate,
+    plan: &pb::PreviewUpdateResponse,
+) -> bool {
+    let displaced = |plan: &pb::PreviewUpdateResponse| {
+        plan.moves.iter().filter(|it| it.hold.iter().any(|old| old.seats != it.new_seats)).count()
+    };
+    if update.layout.is_none() || update.keep_seats.is_some() || displaced(plan) == 0 {
+        return false;
+    }
+    let keeping = pb::TripUpdate { keep_seats: Some(true), ..update };
+    client.preview_update(trip, &keeping).await.is_ok_and(|it| displaced(&it) < displaced(plan))
+}
+
 /// Whether the node checked the plan's id, or made only the plan's own changes since the preview.
 fn was_applied(plan: &pb::PreviewUpdateResponse, if_plan: u64, receipt: &pb::Receipt) -> bool {
     if if_plan != 0 {
         return plan.plan_id == if_plan;
     }
-    let changes = 1 + u64::from(plan.unfit) + 2 * u64::from(plan.moved);
+    let joined = plan.moves.iter().filter(|one| one.joined).count() as u64;
+    let changes = 1 + u64::from(plan.unfit) + 2 * u64::from(plan.moved) - joined;
     (receipt.version, receipt.ended, receipt.moved)
         == (plan.version + changes, plan.unfit, plan.moved)
 }

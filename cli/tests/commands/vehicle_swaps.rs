@@ -81,3 +81,18 @@ async fn a_plan_is_applied_only_while_it_lists_every_affected_booking() {
         {swap} --force --plan {current} | 0 | ended 2 | ann 8A | bo 5A | !cy"
     ));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_plan_lists_zones_classes_and_waiting_parties() {
+    let operator = Operator::start().await;
+    operator.script(
+        r##"trip open t --layout minibus.txt
+        hold t 1A 1B
+        trip swap-vehicle t --layout ~/rezoned.txt --dry-run | 0 | 1A 1B 2A 2B | --keep-seats
+        trip swap-vehicle t --layout ~/rezoned.txt --keep-seats | 0 | 1A 1B (zone Standard → Premium)
+        class set t Saver --zone Premium --limit 2
+        waitlist join t --zone Premium
+        trip swap-vehicle t --layout minibus.txt --keep-seats | 4 | Saver Premium: limit 2 ends with its zone | dropped: the layout does not have its zone | --force
+        trip swap-vehicle t --layout minibus.txt --keep-seats --force -o json | 0 | "shrunk":1 | "new_class":null | "new_zones":["Standard"]"##,
+    );
+}

@@ -1,6 +1,7 @@
 """Stops, plans, present places, blocks and manifests."""
 
 import csv
+import json
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
@@ -142,3 +143,22 @@ def test_a_manifest_has_the_rows_that_the_command_prints(client, cli, trip):
         csv.reader(printed.splitlines())
     )
     assert len(client.manifest(trip, legs=(0, 1)).bookings) == 9
+
+
+def test_a_plan_lists_zones_classes_units_and_waiting_parties(client, name):
+    table = sg.Layout.parse(
+        json.dumps(
+            {"name": "T", "zones": [{"name": "Box"}], "rows": [["A", "B"]], "units": [["A", "B"]]}
+        )
+    )
+    client.open_trip(name, table, rules=sg.SaleRules(whole_units=True))
+    client.set_class(name, "Saver", zone="Box", limit=1)
+    held = client.hold(name, ["A", "B"])
+    client.join_waitlist(name, 2, buyer="wim")
+    hall = sg.Layout.parse("name: H\nzone: Front\nA B C\nzone: Back\nD E")
+    plan = client.preview_update(name, TripUpdate(layout=hall, keep_seats=True))
+    [move], [lost], [unit], [party] = plan.moves, plan.classes, plan.units, plan.waitlist
+    assert (move.zones, move.new_zones, move.new_legs) == (("Box",), ("Front",), (0, 1))
+    assert (lost.old_class.name, lost.new_class, plan.needs_force) == ("Saver", None, True)
+    assert (unit.hold.id, unit.needs_force) == (held.id, True)
+    assert (party.buyer, party.quantity, party.drop_reason) == ("wim", 2, "")

@@ -94,7 +94,10 @@ impl Client {
                 };
                 plan.moves.extend(next.moves);
                 plan.allocations.extend(next.allocations);
+                plan.classes.extend(next.classes);
+                plan.units.extend(next.units);
                 plan.retimings.extend(next.retimings);
+                plan.waitlist.extend(next.waitlist);
                 plan.next_page_token = next.next_page_token;
             }
             return Ok(plan);

@@ -91,7 +91,16 @@ export type {
   TripSummary,
 } from "./model/state.js";
 export type { CallOptions, ClientOptions, TlsOptions } from "./options.js";
-export type { AllocationChange, Move, Retiming, UpdatePlan, UpdatePreview } from "./plan.js";
+export type {
+  AllocationChange,
+  ClassCarryOver,
+  Move,
+  Retiming,
+  UnitChange,
+  UpdatePlan,
+  UpdatePreview,
+  WaitlistChange,
+} from "./plan.js";
 export type { HoldFilter, SeatQuery, TripQuery } from "./queries.js";
 export type { HoldSeasonRequest, Season, SeasonAvailability, SeasonQuery } from "./seasons.js";
 export type { Subscription, SubscriptionOptions } from "./subscription.js";

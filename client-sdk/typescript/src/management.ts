@@ -39,10 +39,15 @@ export interface TripUpdate {
   sourceKey?: string;
   /** Where zones go in `layout`. Others are matched by name, or to their only replacement. */
   zoneMapping?: readonly definition.ZoneMapping[];
+  /**
+   * Whether bookings keep seats that `layout` has in another zone. By default they do only in an
+   * edited hall. Ignored before cluster version 5.
+   */
+  keepSeats?: boolean;
 }
 
 export interface UpdateTripRequest extends TripUpdate, TripCommand {
-  /** Ends the holds, bookings and blocks that do not fit and shrinks allocations. */
+  /** Accepts the losses that a preview counts as `unfit` and `shrunk`. */
   force?: boolean;
   /** Fails with `VERSION_MISMATCH` unless the trip has this version. */
   ifVersion?: bigint;
@@ -259,6 +264,7 @@ export function wireUpdate(update: TripUpdate): pb.TripUpdate {
     title: update.title,
     stops: update.stops?.map(definition.wireStop),
     renameStops: update.renameStops,
+    keepSeats: update.keepSeats,
     rules: update.rules && definition.wireRules(update.rules),
     knowsSelectionRules: true,
     capacities: update.capacities?.slice(),

@@ -76,7 +76,10 @@ async function readBookings(
 function withStops(booking: Hold, { stops }: Trip): Manifest["bookings"][number] {
   const stopName = (index: number): string => stops[index]?.name ?? "";
   const later = booking.segments?.slice(1) ?? [];
-  const seatChanges = later.map(
+  const changes = later.filter(
+    ({ seats }, index) => !isDeepStrictEqual(seats, booking.segments?.[index]?.seats),
+  );
+  const seatChanges = changes.map(
     ({ seats, legs }) => `change to ${seats.join(" ")} at ${stopName(legs.from)}`,
   );
   return {

@@ -5,8 +5,14 @@ import { hasCode, RefusedError } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/management.js";
 import { formatId } from "./ids.js";
 import { updateFeature, wireUpdate, type TripUpdate } from "./management.js";
-import { attributeNames, optionalMs, required, type SeatAttribute } from "./model/basics.js";
-import type { ZoneMapping } from "./model/definition.js";
+import {
+  attributeNames,
+  optionalMs,
+  required,
+  type Legs,
+  type SeatAttribute,
+} from "./model/basics.js";
+import { fareClass, type FareClass, type ZoneMapping } from "./model/definition.js";
 import { hold, type Hold } from "./model/state.js";
 import type { CallOptions } from "./options.js";
 import { READ_ATTEMPTS } from "./queries.js";
@@ -27,14 +33,17 @@ export interface UpdatePreview extends UpdatePlan {
   planId: bigint;
   /** The number of `retimings`. */
   retimed: number;
-  /** The number of `allocations` that lose places. These and `unfit` need `force`. */
+  /** The `allocations` that lose places and the items with `needsForce`. They need `force`. */
   shrunk: number;
-  /** The number of waitlist entries that lose their stop or zone. */
+  /** The number of items of `waitlist` that are dropped. */
   waitlistDropped: number;
   allocations: AllocationChange[];
   retimings: Retiming[];
   /** The zones whose name would change. */
   zoneMapping: ZoneMapping[];
+  classes?: ClassCarryOver[];
+  units?: UnitChange[];
+  waitlist?: WaitlistChange[];
 }
 
 export interface Move {
@@ -44,6 +53,41 @@ export interface Move {
   unfitReason: string;
   /** The accessible, companion or women-only kinds of seat that it gives up for ordinary ones. */
   lostAttributes?: SeatAttribute[];
+  /** Among the new stops. Undefined if it does not fit or is joined. */
+  newLegs?: Legs | undefined;
+  /** The zones of its places before and after the update. */
+  zones?: string[];
+  newZones?: string[];
+  /** It is a segment that its split booking no longer needs. */
+  joined?: boolean;
+}
+
+/** The entry of a fare class that gets another zone or other limits, or ends with its zone. */
+export interface ClassCarryOver {
+  oldClass: FareClass;
+  newClass: FareClass | undefined;
+  /** It ends, or loses a limit or its sale window in a merge of zones. */
+  needsForce: boolean;
+}
+
+/** A party whose new seats break the rule `wholeUnits`. */
+export interface UnitChange {
+  hold: Hold;
+  /** It had a table or compartment to itself, and gets open or shared seats instead. */
+  needsForce: boolean;
+  /** The free seats of its new units. */
+  unsellableSeats: string[];
+}
+
+/** A party that leaves the waitlist. */
+export interface WaitlistChange {
+  holdId: string;
+  buyerId: string;
+  quantity: number;
+  /** Empty if it gets an offer. */
+  dropReason: string;
+  /** The trip could still serve it, but its waitlist is too long. */
+  needsForce: boolean;
 }
 
 /** A channel that gets other or fewer places, or a block that loses some of its seats. */
@@ -125,12 +169,27 @@ function preview(pages: pb.PreviewUpdateResponse[]): UpdatePreview {
       page.allocations.map((each) => ({ ...each, blockId: formatId(each.blockId) })),
     ),
     retimings: pages.flatMap((page) => page.retimings.map(retiming)),
+    classes: pages.flatMap((page) => page.classes.map(classCarryOver)),
+    units: pages.flatMap((page) =>
+      page.units.map((each) => ({ ...each, hold: hold(required("hold", each.hold)) })),
+    ),
+    waitlist: pages.flatMap((page) =>
+      page.waitlist.map((each) => ({ ...each, holdId: formatId(each.holdId) })),
+    ),
   };
 }
 
 function move(wire: pb.Move): Move {
   const lostAttributes = attributeNames(wire.lostAttributes);
   return { ...wire, hold: hold(required("hold", wire.hold)), lostAttributes };
+}
+
+function classCarryOver({ oldClass, newClass, needsForce }: pb.ClassCarryOver): ClassCarryOver {
+  return {
+    oldClass: fareClass(required("old_class", oldClass)),
+    newClass: newClass && fareClass(newClass),
+    needsForce,
+  };
 }
 
 function retiming(wire: pb.Retiming): Retiming {

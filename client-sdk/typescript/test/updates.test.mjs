@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 
-import { manifestCsv, newId } from "seatgrid";
+import { manifestCsv, newId, parseLayout } from "seatgrid";
 
 import { COACH, collect, startNode } from "./node.mjs";
 import { BUS, fixtures } from "./support.mjs";
@@ -149,4 +149,25 @@ test("a manifest has the bookings by boarding stop, and the command line's CSV",
   const { stdout } = await cli("--endpoints", endpoint, "trip", "manifest", tripId, "--csv");
   assert.equal(manifestCsv(manifest), stdout);
   assert.equal((await client.manifest({ tripId, legs: { from: 0, to: 1 } })).bookings.length, 1);
+});
+
+test("a plan lists zones, classes, units and waiting parties", async () => {
+  const file = { name: "T", zones: [{ name: "Box" }], rows: [["A", "B"]], units: [["A", "B"]] };
+  const tripId = await openTrip({
+    layout: parseLayout(JSON.stringify(file)),
+    rules: { wholeUnits: true },
+  });
+  await client.setClass({ tripId, name: "Saver", zone: "Box", limit: 1 });
+  const booked = await book({ tripId, seats: ["A", "B"] });
+  const waiting = await client.joinWaitlist({ tripId, quantity: 2 });
+  const layout = parseLayout("name: H\nzone: Front\nA B C\nzone: Back\nD E");
+  const { moves, classes, units, waitlist, shrunk } = await client.previewUpdate({
+    tripId,
+    layout,
+    keepSeats: true,
+  });
+  assert.deepEqual([moves[0].zones, moves[0].newZones, shrunk], [["Box"], ["Front"], 2]);
+  assert.deepEqual([classes[0].oldClass.name, classes[0].newClass], ["Saver", undefined]);
+  assert.deepEqual([units[0].hold.holdId, units[0].needsForce], [booked.holdId, true]);
+  assert.deepEqual([waitlist[0].holdId, waitlist[0].dropReason], [waiting.holdId, ""]);
 });

@@ -77,3 +77,16 @@ def test_blocks_are_listed_in_pages(trip: Trip) -> None:
     listed = [(b["block_id"], b["quantity"], b["reason"]) for b in first["blocks"] + last["blocks"]]
     assert listed == sorted([(crew, 1, "crew"), (floor, 3, None)])
     assert last["next_page_token"] is None
+
+
+def test_plan_lists_the_zones_and_legs_of_a_move(trip: Trip) -> None:
+    trip.book("1A")
+    layout = "name: Van\nzone: Premium\n1A\nzone: Standard\nS1"
+    for keep_seats, seat, zone in ((True, "1A", "Premium"), (None, "S1", "Standard")):
+        [move] = ok(trip.post("update/preview", layout=layout, keep_seats=keep_seats))["moves"]
+        assert (move["zones"], move["new_zones"], move["new_seats"]) == (
+            ["Standard"],
+            [zone],
+            [seat],
+        )
+        assert (move["new_from_stop"], move["new_to_stop"]) == (0, 2)

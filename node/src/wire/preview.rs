@@ -1,16 +1,19 @@
 //! Pages of an update's dry run.
 
+use std::collections::BTreeSet;
+
 use actors::ids::{ShardId, Timestamp, TripId};
-use actors::seat_map::{AllocationChange, SeatMap, UpdatePreview};
+use actors::seat_map::{AllocationChange, Layout, Places, SeatMap, UpdatePreview};
 use prost::Message;
 use proto::pb::{self, Problem};
 
 use super::holds::{self, PAGE_BYTES};
+use super::problem::legs_out;
 use super::query::{Query, ReadFn};
 use super::view::id;
 use super::{definition, manage, refusal_problem, trip_id};
 
-/// Queries a dry run. A page token is the number of items to skip, over all three lists.
+/// Queries a dry run. A page token is the number of items to skip, over all lists.
 pub(crate) fn query(
     r: pb::PreviewUpdateRequest,
 ) -> Result<Query<impl ReadFn<pb::PreviewUpdateResponse>>, Problem> {
@@ -44,10 +47,14 @@ fn page(
         moved: (plan.moves.len() - unfit) as u32,
         unfit: unfit as u32,
         retimed: plan.retimings.len() as u32,
-        shrunk: plan.allocations.iter().filter(|change| change.shrinks()).count() as u32,
+        shrunk: plan.shrunk() as u32,
         waitlist_dropped: plan.waitlist_dropped as u32,
         zone_mapping: definition::zone_mapping(plan.zone_mapping),
         moves: pager.take(plan.moves, |one| pb::Move {
+            zones: zone_names(&one.from.hold.places, one.from.layout),
+            new_zones: one.to.iter().flat_map(|to| zone_names(to, &plan.trip.layout)).collect(),
+            new_legs: one.legs.map(legs_out),
+            joined: one.joined,
             hold: Some(holds::describe(map, trip, shard, one.from)),
             new_seats: one
                 .to
@@ -58,6 +65,19 @@ fn page(
             lost_attributes: one.lost_attributes.bits(),
         }),
         allocations: pager.take(plan.allocations, allocation),
+        classes: pager.take(plan.classes, |one| pb::ClassCarryOver {
+            old_class: Some(definition::fare_class(&one.old)),
+            new_class: one.new.as_ref().map(definition::fare_class),
+            needs_force: one.needs_force,
+        }),
+        units: pager.take(plan.units, |one| pb::UnitChange {
+            hold: holds::get(map, trip, shard, one.hold).ok(),
+            needs_force: one.needs_force,
+            unsellable_seats: holds::seat_names(
+                &Places::Seats(one.unsellable.into()),
+                &plan.trip.layout,
+            ),
+        }),
         retimings: pager.take(plan.retimings, |one| pb::Retiming {
             hold: holds::get(map, trip, shard, one.hold).ok(),
             departure_ms: ms(one.departure[0]),
@@ -65,12 +85,30 @@ fn page(
             arrival_ms: ms(one.arrival[0]),
             new_arrival_ms: ms(one.arrival[1]),
         }),
+        waitlist: pager.take(plan.waitlist, |one| pb::WaitlistChange {
+            hold_id: id(one.entry.join.hold),
+            buyer_id: one.entry.join.request.buyer.as_str().to_owned(),
+            quantity: one.entry.join.request.quantity,
+            drop_reason: one.drop_reason.unwrap_or_default().to_owned(),
+            needs_force: one.needs_force,
+        }),
         next_page_token: if pager.next < pager.total {
             pager.next.to_string()
         } else {
             String::new()
         },
     }
+}
+
+fn zone_names(places: &Places, layout: &Layout) -> Vec<String> {
+    let zones = match places {
+        Places::Seats(seats) => {
+            seats.iter().map(|seat| layout.seats()[seat.index()].zone).collect()
+        }
+        Places::Quantity { zone, .. } => vec![*zone],
+    };
+    let names = BTreeSet::from_iter(zones.iter().map(|zone| &*layout.zones()[zone.index()].name));
+    names.into_iter().map(String::from).collect()
 }
 
 fn allocation(change: AllocationChange) -> pb::AllocationChange {

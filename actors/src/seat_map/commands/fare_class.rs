@@ -1,14 +1,12 @@
-//! SetClass, and the fare classes' part in updates.
+//! SetClass and SetClasses.
 
 use std::collections::BTreeMap;
-
-use mutants::InventoryMutant;
 
 use super::waitlist;
 use crate::seat_map::model::bounds::{invalid_option, unknown_zone};
 use crate::seat_map::model::limits::{MAX_CLASSES, MAX_LEG_LIMITS};
 use crate::seat_map::model::{
-    ClassChanges, ClassUpdate, FareClass, Open, Receipt, Refusal, RejectionCode, Replaced,
+    ClassChanges, ClassUpdate, FareClass, Receipt, Refusal, RejectionCode,
 };
 use crate::seat_map::state::classes::{order, overlap};
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -141,30 +139,7 @@ fn changed(map: &SeatMap, mut spec: FareClass, update: &ClassUpdate) -> Result<F
     Ok(spec)
 }
 
-/// The entries under a new definition. They follow their zones, end with them, and add their limits
-/// up where zones merge. Refuses new stops that would multiply the limits for single legs.
-pub(super) fn carry_over(
-    map: &SeatMap,
-    old: &Replaced,
-    new: &Open,
-) -> Result<Vec<FareClass>, Refusal> {
-    let (layouts, mut carried) = (old.layouts(new), Vec::<FareClass>::new());
-    for mut spec in map.class_specs() {
-        if let Some(zone) = layouts.old.zone_named(&spec.zone) {
-            let Some(zone) = layouts.zone(zone) else { continue };
-            spec.zone = layouts.new.zones()[zone.index()].name.to_string();
-        }
-        spec.leg_limits = leg_limits_after(&spec, &old.stops, new.leg_count());
-        match carried.iter_mut().find(|other| overlap(other, &spec)) {
-            Some(other) => merge(other, &spec, new.leg_count()),
-            None if InventoryMutant::UpdateDropsClasses.is_planted() => {}
-            None => carried.push(spec),
-        }
-    }
-    check_leg_limits(carried.iter().map(|spec| spec.leg_limits.len()).sum()).map(|()| carried)
-}
-
-fn check_leg_limits(count: usize) -> Result<(), Refusal> {
+pub(super) fn check_leg_limits(count: usize) -> Result<(), Refusal> {
     if count <= MAX_LEG_LIMITS {
         return Ok(());
     }
@@ -172,33 +147,4 @@ fn check_leg_limits(count: usize) -> Result<(), Refusal> {
         "a trip has at most {MAX_LEG_LIMITS} class limits for single legs, and would have {count}"
     );
     Err(RejectionCode::InvalidTrip.because(cause))
-}
-
-/// Between two stops that remain, each new leg gets the lowest limit of the old legs.
-fn leg_limits_after(spec: &FareClass, stops: &[Option<u16>], legs: u16) -> BTreeMap<u32, u32> {
-    if spec.leg_limits.is_empty() {
-        return BTreeMap::new();
-    }
-    let kept = (0..).zip(stops).filter_map(|(old, new): (u16, _)| Some((old, (*new)?)));
-    let mut spans = Vec::new();
-    for ((old_from, from), (old_to, to)) in kept.clone().zip(kept.skip(1)) {
-        let lowest = (old_from..old_to).filter_map(|leg| spec.limit_on(leg)).min();
-        spans.extend(lowest.filter(|_| from < to).map(|limit| (limit, from, to)));
-    }
-    // Spans overlap if stops change their order. The lowest limit is written last.
-    spans.sort_unstable();
-    let mut limits = vec![None; legs.into()];
-    for (limit, from, to) in spans.into_iter().rev() {
-        limits[from.into()..to.into()].fill(Some(limit));
-    }
-    let own = (0..).zip(limits).filter(|(_, limit)| *limit != spec.limit);
-    own.filter_map(|(leg, limit)| Some((leg, limit?))).collect()
-}
-
-fn merge(into: &mut FareClass, other: &FareClass, leg_count: u16) {
-    let sum = |a: Option<u32>, b: Option<u32>| Some(a?.saturating_add(b?));
-    let limit = sum(into.limit, other.limit);
-    let on_leg = |leg| Some((u32::from(leg), sum(into.limit_on(leg), other.limit_on(leg))?));
-    let leg_limits = (0..leg_count).filter_map(on_leg).filter(|(_, own)| Some(*own) != limit);
-    (into.limit, into.leg_limits) = (limit, leg_limits.collect());
 }

@@ -5,22 +5,39 @@ use std::collections::{BTreeMap, BTreeSet};
 use proto::ids::{SeatNo, ZoneNo};
 use unicode_normalization::UnicodeNormalization as _;
 
-use crate::seat_map::model::{Layout, Refusal, RejectionCode, ZoneKind, ZoneMapping};
+use crate::seat_map::model::{
+    Layout, Refusal, RejectionCode, SeatMatch, SeatSpec, ZoneKind, ZoneMapping,
+};
 
 /// What two zones must have in common to match. `None` matches nothing.
-type Criterion = fn(&Layout, ZoneNo) -> Option<Vec<String>>;
+type Criterion<'a> = &'a dyn Fn(&Layout, ZoneNo) -> Option<Vec<String>>;
 
 /// The zones that get another name: those of `given`, and those with one evident replacement.
 pub(super) fn renamed(
     old: &Layout,
     new: &Layout,
     given: &ZoneMapping,
+    seats: &SeatMatch,
 ) -> Result<ZoneMapping, Refusal> {
     let mut matched: BTreeMap<_, _> =
         given.iter().map(|(from, to)| resolve(old, new, from, to)).collect::<Result<_, _>>()?;
     // A zone that `given` merges others into still matches its old self.
     let mut taken = BTreeSet::new();
-    let criteria: [Criterion; 4] = [exact_name, folded_name, is_only_zone, seat_names];
+    let own_names =
+        |layout: &Layout, zone: ZoneNo| seat_names(layout, zone, |seat| layout.seat(seat));
+    let new_names = |layout: &Layout, zone: ZoneNo| {
+        seat_names(layout, zone, |seat| match seats.renamed.get(&seat) {
+            Some(&renamed) => new.seat(renamed?),
+            None => layout.seat(seat),
+        })
+    };
+    // Each for an old and for a new zone.
+    let criteria: [[Criterion<'_>; 2]; 4] = [
+        [&exact_name, &exact_name],
+        [&folded_name, &folded_name],
+        [&is_only_zone, &is_only_zone],
+        [&new_names, &own_names],
+    ];
     for criterion in criteria {
         if matched.len() == old.zones().len() {
             break;
@@ -30,7 +47,7 @@ pub(super) fn renamed(
         let new_zones = zones(new).filter(|zone| !taken.contains(zone));
         for (side, zone) in old_zones.map(|zone| (0, zone)).chain(new_zones.map(|zone| (1, zone))) {
             let layout = [old, new][side];
-            if let Some(key) = criterion(layout, zone) {
+            if let Some(key) = criterion[side](layout, zone) {
                 groups.entry((is_numbered(layout, zone), key)).or_default()[side].push(zone);
             }
         }
@@ -73,10 +90,13 @@ fn is_only_zone(layout: &Layout, zone: ZoneNo) -> Option<Vec<String>> {
     (has_all_seats || layout.zones().len() == 1).then(Vec::new)
 }
 
-fn seat_names(layout: &Layout, zone: ZoneNo) -> Option<Vec<String>> {
+fn seat_names<'a>(
+    layout: &Layout,
+    zone: ZoneNo,
+    spec: impl Fn(SeatNo) -> Option<&'a SeatSpec>,
+) -> Option<Vec<String>> {
     let seats = layout.runs_of(zone).iter().cloned().flatten().map(SeatNo::new);
-    let mut names: Vec<_> =
-        seats.map(|seat| layout.seats()[seat.index()].name.to_string()).collect();
+    let mut names: Vec<_> = seats.filter_map(spec).map(|seat| seat.name.to_string()).collect();
     names.sort_unstable();
     (!names.is_empty()).then_some(names)
 }

@@ -7,6 +7,7 @@ mod block;
 mod bundle;
 mod cancel;
 pub(super) mod canonical;
+mod carry_classes;
 mod channel;
 mod choose;
 mod class_room;
@@ -27,8 +28,10 @@ mod hold_best;
 mod hold_quantity;
 mod lifecycle;
 mod lookup;
+mod match_seats;
 mod match_stops;
 mod match_zones;
+mod occupants;
 mod offer;
 mod payment;
 mod plan;
@@ -37,6 +40,8 @@ mod reallocate;
 mod release;
 mod reseat;
 mod reseat_party;
+mod reseat_split;
+mod reseat_units;
 mod ride;
 mod sales;
 mod seating;
@@ -55,4 +60,6 @@ mod update;
 mod waitlist;
 
 pub use availability::{Availability, ClassStatus};
-pub use preview::{AllocationChange, Move, Retiming, UpdatePreview};
+pub use preview::{
+    AllocationChange, ClassChange, Move, Retiming, UnitChange, UpdatePreview, WaitlistChange,
+};

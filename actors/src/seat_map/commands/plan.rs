@@ -1,22 +1,30 @@
 //! Works out what an update does, without changing the trip.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use proto::ids::ZoneNo;
+use proto::ids::{HoldId, ZoneNo};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::preview::{AllocationChange, Retiming};
+use super::occupants::{self, Occupants};
+use super::preview::{AllocationChange, ClassChange, Retiming, UnitChange};
 use super::reseat::{self, Placed, Placement};
-use super::{fare_class, match_stops, match_zones, reallocate, segments};
+use super::{
+    carry_classes, match_seats, match_stops, match_zones, reallocate, reseat_split, segments,
+    waitlist,
+};
 use crate::seat_map::codec::values::open::{self, Layouts};
-use crate::seat_map::codec::values::wire::{put_message, put_moment, put_places, put_text};
+use crate::seat_map::codec::values::wire::{
+    put_legs, put_message, put_moment, put_places, put_text,
+};
 use crate::seat_map::model::bounds::{check_update_details, unknown_zone};
 use crate::seat_map::model::limits::MAX_REVISIONS;
 use crate::seat_map::model::{
-    Channel, FareClass, HoldState, Layout, Open, Refusal, RejectionCode, Replaced, Route, Stop,
-    StopDetails, TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping,
+    Channel, FareClass, HoldState, Layout, LayoutMatch, Open, Refusal, RejectionCode, Replaced,
+    Route, SeatMatch, Stop, StopDetails, TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping,
 };
 use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::revisions::map_legs;
 
 const ARCHIVED: &str = "the new times have passed, so the trip would be archived at once";
 
@@ -36,6 +44,11 @@ pub(super) struct Plan {
     pub(super) channels: Vec<(Channel, Channel)>,
     /// All fare classes as they will be, unless `keeps_all`.
     pub(super) classes: Vec<FareClass>,
+    pub(super) class_changes: Vec<ClassChange>,
+    /// Empty before cluster version 5.
+    pub(super) unit_changes: Vec<UnitChange>,
+    /// The waiting parties that only a forced update drops.
+    pub(super) displaced: BTreeSet<HoldId>,
 }
 
 impl Plan {
@@ -52,12 +65,20 @@ impl Plan {
         });
         open.check().and(policy.check()).map_err(invalid)?;
         let stops = match_all_stops(map, update)?;
+        let seats = &match map.is_v5() && update.layout.is_some() && old.layout != open.layout {
+            true => match_seats::find(&old.layout, &open, update),
+            false => SeatMatch::default(),
+        };
         let zones = match map.is_v4() && update.layout.is_some() {
-            true => match_zones::renamed(&old.layout, &open.layout, &update.zone_mapping)?,
+            true => match_zones::renamed(&old.layout, &open.layout, &update.zone_mapping, seats)?,
             false => ZoneMapping::new(),
         };
+        let is_reused = |seat| SeatMatch::BY_NAME.find(&old.layout, &open.layout, seat).is_some();
         let keeps_stops = stops.iter().copied().eq((0..=open.leg_count()).map(Some));
-        let is_revision = !keeps_stops || !zones.is_empty() || !resolves_alike(old, &open);
+        let is_revision = !keeps_stops
+            || !zones.is_empty()
+            || !seats.renamed.is_empty()
+            || !resolves_alike(old, &open);
         if is_revision && map.revisions.len() >= MAX_REVISIONS {
             return Err(invalid(format!(
                 "seats, stops and default rules can change at most {MAX_REVISIONS} times"
@@ -70,21 +91,31 @@ impl Plan {
             details: Arc::clone(&map.trip_details),
             stops,
             zones,
+            reuses_seat_names: seats.renamed.keys().copied().any(is_reused),
         };
+        let layouts = LayoutMatch { seats, ..replaced.layouts(&open) };
         let ends_all = map.is_v4()
             && archives_early(map, Route { stops: &open.stops, details: &details }, policy);
         let keeps_all = !ends_all && !is_revision && keeps_records(map, &open);
-        let classes =
-            if keeps_all { Vec::new() } else { fare_class::carry_over(map, &replaced, &open)? };
+        let (classes, class_changes) = match keeps_all {
+            true => Default::default(),
+            false => carry_classes::carry_over(map, &replaced, &open)?,
+        };
         let mut placements = if ends_all {
             map.live_slots().into_iter().map(|slot| (slot, Err(ARCHIVED))).collect()
         } else if keeps_all {
             Vec::new()
         } else {
-            reseat::place_all(map, &open, policy, &replaced)?
+            reseat::place_all(map, &open, policy, &replaced.stops, layouts)?
         };
         segments::end_together(map, &mut placements);
-        let layouts = replaced.layouts(&open);
+        reseat_split::join_segments(map, &mut placements);
+        let (mut unit_changes, mut displaced) = (Vec::new(), BTreeSet::new());
+        if map.is_v5() {
+            let new = Occupants::none(&open.layout, open.leg_count());
+            unit_changes = occupants::changes(map, new, policy, &placements);
+            displaced = waitlist::displaced(map, &open, &replaced);
+        }
         // Rides can get longer when stops change their order.
         let changes_room = layouts.old != layouts.new
             || !layouts.zones.is_empty()
@@ -103,6 +134,9 @@ impl Plan {
             placements,
             channels,
             classes,
+            class_changes,
+            unit_changes,
+            displaced,
         })
     }
 
@@ -123,12 +157,14 @@ impl Plan {
         let blocks = self.moves().filter(|_| map.is_v4()).filter_map(|(slot, to)| {
             let (record, new) = (map.registry.record(*slot), &to.as_ref().ok()?.places);
             let names = new.seats().iter().map(|seat| &self.open.layout.seats()[seat.index()].name);
-            (new.count() < record.places.count()).then(|| AllocationChange {
-                block: Some(record.id),
-                places: record.places.count(),
-                new_places: new.count(),
-                new_seats: names.map(ToString::to_string).collect(),
-                ..AllocationChange::default()
+            (record.state.is_block() && new.count() < record.places.count()).then(|| {
+                AllocationChange {
+                    block: Some(record.id),
+                    places: record.places.count(),
+                    new_places: new.count(),
+                    new_seats: names.map(ToString::to_string).collect(),
+                    ..AllocationChange::default()
+                }
             })
         });
         channels.chain(blocks).collect()
@@ -140,9 +176,15 @@ impl Plan {
         let kept = kept.into_iter().map(|slot| (slot, map.registry.record(slot).legs));
         let placed =
             self.placements.iter().filter_map(|(slot, to)| Some((*slot, to.as_ref().ok()?.legs)));
+        let redivided = self.redivided(map);
         kept.chain(placed).filter_map(move |(slot, legs)| {
             let record = map.registry.record(slot);
-            let rides = [(map.route(), record.legs), (new, legs)];
+            let mut rides = [(map.route(), record.legs), (new, legs)];
+            if record.split().is_some_and(|split| redivided.contains(&split.booking())) {
+                let ride =
+                    reseat_split::whole_ride(map, record).filter(|_| !record.is_continuation())?;
+                rides = [(map.route(), ride), (new, map_legs(&self.replaced.stops, ride)?)];
+            }
             let departure = rides.map(|(route, legs)| route.departure(legs.from().into()));
             let arrival = rides.map(|(route, legs)| route.arrival(legs.to().into()));
             let is_retimed = departure[0] != departure[1] || arrival[0] != arrival[1];
@@ -154,7 +196,18 @@ impl Plan {
         })
     }
 
-    /// A hash of both definitions and of everything that a preview lists. It is never 0.
+    /// The split bookings that change seats at other stops. Only their whole rides are comparable.
+    fn redivided(&self, map: &SeatMap) -> BTreeSet<HoldId> {
+        let booking = |(slot, to): &Placed| {
+            let (record, to) = (map.registry.record(*slot), to.as_ref().ok()?);
+            let split = record.split()?;
+            (map_legs(&self.replaced.stops, record.legs) != Some(to.legs)).then(|| split.booking())
+        };
+        self.moves().filter_map(booking).collect()
+    }
+
+    /// A hash of both definitions and of what a preview lists. It is never 0. Of the waitlist it
+    /// covers only the losses, because the rest depends on the time and on every sale.
     pub(super) fn id(&self, map: &SeatMap) -> u64 {
         let out = &mut map.opened_at.packed().to_le_bytes().to_vec();
         open::put_replaced(out, &self.replaced);
@@ -165,6 +218,10 @@ impl Plan {
             .iter()
             .flat_map(|(old, new)| [old, new])
             .for_each(|one| put_message(out, one));
+        for ClassChange { old, new, .. } in self.class_changes.iter().filter(|_| map.is_v5()) {
+            [old].into_iter().chain(new).for_each(|class| put_message(out, class));
+        }
+        self.displaced.iter().for_each(|hold| out.extend_from_slice(hold.as_bytes()));
         // A sum does not depend on the order, which changes when a hold is confirmed.
         let mut id = xxh3_64(out);
         for (slot, to) in self.moves() {
@@ -177,11 +234,18 @@ impl Plan {
                 // Consent to ending a hold does not cover the payment or booking that it has become.
                 Err(_) => out.push(record.state as u8),
             }
+            to.iter().filter(|_| map.is_v5()).for_each(|to| put_legs(out, to.legs));
             id = id.wrapping_add(xxh3_64(out));
         }
         for Retiming { hold, departure, .. } in self.retimings(map) {
             hold.as_bytes()[..].clone_into(out);
             put_moment(out, departure[1]);
+            id = id.wrapping_add(xxh3_64(out));
+        }
+        for UnitChange { hold, needs_force, unsellable } in &self.unit_changes {
+            hold.as_bytes()[..].clone_into(out);
+            out.push((*needs_force).into());
+            out.extend(unsellable.iter().flat_map(|seat| seat.get().to_le_bytes()));
             id = id.wrapping_add(xxh3_64(out));
         }
         id.max(1)
@@ -197,6 +261,7 @@ fn keeps_records(map: &SeatMap, new: &Open) -> bool {
     let only_grows = || {
         let mut zones = (0..).map(ZoneNo::new).take(old.layout.zones().len());
         old.layout.rows() == new.layout.rows()
+            && (!map.is_v5() || old.layout.units() == new.layout.units())
             && zones.all(|zone| old.layout.capacity(zone) <= new.layout.capacity(zone))
     };
     old.stops.iter().zip(&new.stops).all(still_serves)

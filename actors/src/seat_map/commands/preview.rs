@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-use proto::ids::{HoldId, SeatNo, Timestamp};
+use proto::ids::{HoldId, Legs, SeatNo, Timestamp};
 
 use super::plan::Plan;
-use super::waitlist;
+use super::{offer, update, waitlist};
 use crate::seat_map::model::{
-    Attributes, Layout, Open, Places, Refusal, RejectionCode, Update, ZoneMapping,
+    Attributes, FareClass, Layout, Open, Places, Refusal, RejectionCode, Update, WaitlistEntry,
+    ZoneMapping,
 };
-use crate::seat_map::state::{HoldDetails, SeatMap};
+use crate::seat_map::state::{ApplyContext, HoldDetails, SeatMap};
 
 /// What an update would do.
 #[derive(Debug)]
@@ -27,10 +28,26 @@ pub struct UpdatePreview<'a> {
     pub retimings: Vec<Retiming>,
     /// The zones that get another name.
     pub zone_mapping: ZoneMapping,
-    /// Waitlist entries that lose their stop or zone.
+    /// The entries of fare classes that change or end.
+    pub classes: Vec<ClassChange>,
+    /// The parties that lose or divide a table or compartment.
+    pub units: Vec<UnitChange>,
+    /// The parties that leave the waitlist, in its order.
+    pub waitlist: Vec<WaitlistChange<'a>>,
+    /// How many of them are dropped.
     pub waitlist_dropped: usize,
     /// The value for [`Update::if_plan`]; `None` before cluster version 4.
     pub plan_id: Option<u64>,
+}
+
+impl UpdatePreview<'_> {
+    /// The changes that need [`Update::force`], apart from the records that do not fit.
+    pub fn shrunk(&self) -> usize {
+        self.allocations.iter().filter(|change| change.shrinks()).count()
+            + self.classes.iter().filter(|change| change.needs_force).count()
+            + self.units.iter().filter(|change| change.needs_force).count()
+            + self.waitlist.iter().filter(|change| change.needs_force).count()
+    }
 }
 
 /// A hold, booking or block that cannot keep its places.
@@ -41,6 +58,10 @@ pub struct Move<'a> {
     pub from: HoldDetails<'a>,
     /// Its places in the new layout, or why it does not fit.
     pub to: Result<Places, &'static str>,
+    /// Its legs in the new numbering, if it has places.
+    pub legs: Option<Legs>,
+    /// Whether it is a segment that its split booking no longer needs. It then gets no places.
+    pub joined: bool,
     /// The restricted attributes of which it gets fewer seats.
     pub lost_attributes: Attributes,
 }
@@ -68,6 +89,42 @@ impl AllocationChange {
     pub fn shrinks(&self) -> bool {
         self.new_places < self.places
     }
+}
+
+/// What an update does to the entry of a fare class.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ClassChange {
+    /// The entry before the update.
+    pub old: FareClass,
+    /// The entry after it; `None` if it ends with its zone.
+    pub new: Option<FareClass>,
+    /// Whether it ends, or loses a limit or its window in a merge. False before cluster version 5.
+    pub needs_force: bool,
+}
+
+/// A party whose new seats break the rule that tables and compartments are sold whole.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct UnitChange {
+    /// The hold or booking.
+    pub hold: HoldId,
+    /// Whether it had a unit to itself, and gets open or shared seats instead.
+    pub needs_force: bool,
+    /// The free seats of its new units, which cannot be sold on its legs.
+    pub unsellable: Vec<SeatNo>,
+}
+
+/// A party that leaves the waitlist with an update.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct WaitlistChange<'a> {
+    /// Its present entry.
+    pub entry: &'a WaitlistEntry,
+    /// Why it is dropped; `None` if it gets an offer.
+    pub drop_reason: Option<&'static str>,
+    /// Whether the trip could still serve it. False before cluster version 5.
+    pub needs_force: bool,
 }
 
 /// The times of a ride before and after an update: expected ones if known, else planned ones.
@@ -98,27 +155,56 @@ impl SeatMap {
         let plan = Plan::new(self, update)?;
         let moves = plan.moves().map(|(slot, to)| {
             let record = self.registry.record(*slot);
+            let joined = to.as_ref().is_ok_and(|to| to.is_joined());
+            let legs = to.as_ref().ok().filter(|_| !joined).map(|to| to.legs);
             let to = to.as_ref().map(|to| to.places.clone()).map_err(|reason| *reason);
             let lost_attributes = match &to {
-                Ok(new) if !record.state.is_block() => {
+                Ok(new) if !record.state.is_block() && !joined => {
                     lost((self.layout(), record.places.seats()), (&plan.open.layout, new.seats()))
                 }
                 _ => Attributes::NONE,
             };
-            Move { from: self.details(record), to, lost_attributes }
+            Move { from: self.details(record), to, legs, joined, lost_attributes }
         });
         let mut moves: Vec<_> = moves.collect();
         moves.sort_by_key(|one| one.to.is_ok());
-        Ok(UpdatePreview {
+        let mut preview = UpdatePreview {
             kept: self.registry.record_count() - moves.len(),
             moves,
             allocations: plan.allocations(self),
             retimings: plan.retimings(self).collect(),
             plan_id: self.is_v4().then(|| plan.id(self)),
-            waitlist_dropped: waitlist::count_dropped(self, &plan.open, &plan.replaced),
-            zone_mapping: plan.replaced.zones,
-            trip: plan.open,
-        })
+            classes: plan.class_changes.clone(),
+            units: plan.unit_changes.clone(),
+            zone_mapping: plan.replaced.zones.clone(),
+            trip: Arc::clone(&plan.open),
+            waitlist: self.waitlist_changes(plan),
+            waitlist_dropped: 0,
+        };
+        preview.waitlist_dropped =
+            preview.waitlist.iter().filter_map(|one| one.drop_reason).count();
+        Ok(preview)
+    }
+
+    /// Runs the plan on a copy, because offers depend on every sale rule. Only a whole `apply` writes
+    /// to the spill store that the copy shares.
+    fn waitlist_changes(&self, plan: Plan) -> Vec<WaitlistChange<'_>> {
+        if self.waitlist().is_empty() {
+            return Vec::new();
+        }
+        let reasons = waitlist::drop_reasons(self, &plan.open, &plan.replaced);
+        let (mut after, displaced) = (self.clone(), plan.displaced.clone());
+        let ctx = ApplyContext { at: self.clock, pos: self.position, fingerprint: 0 };
+        update::execute(&mut after, ctx, plan);
+        offer::scan_if_due(&mut after, ctx);
+        let entries = self.waitlist().iter().zip(reasons);
+        let gone = entries.filter(|(entry, _)| after.waitlist_entry(entry.join.hold).is_none());
+        let changes = gone.map(|(entry, reason)| WaitlistChange {
+            entry,
+            drop_reason: after.registry.live_slot(entry.join.hold).is_none().then_some(reason),
+            needs_force: displaced.contains(&entry.join.hold),
+        });
+        changes.collect()
     }
 }
 

@@ -59,7 +59,7 @@ impl<'a> Allocator<'a> {
         let mut missing = Vec::new();
         for (index, spec) in specs.iter_mut().enumerate() {
             let own = Seller::One(&channels[index].spec.name);
-            spec.seats.retain(|name| {
+            spec.seats.retain_mut(|name| {
                 let Some(seat) = old.find_seat(name) else { return false };
                 let same = self.layouts.seat(seat).filter(|same| {
                     [Seller::None, own].contains(&sellers[same.index()])
@@ -68,6 +68,10 @@ impl<'a> Allocator<'a> {
                 match same {
                     Some(same) => self.is_listed[same.index()] = true,
                     None => missing.push((index, own, seat)),
+                }
+                if let Some(same) = same.filter(|_| self.layouts.seats.renamed.contains_key(&seat))
+                {
+                    *name = new.seats()[same.index()].name.to_string();
                 }
                 same.is_some()
             });

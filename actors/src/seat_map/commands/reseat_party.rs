@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use proto::ids::{BuyerId, Legs, SeatNo, Timestamp, ZoneNo};
 
 use super::channel::Access;
-use super::choose::{self, Search};
+use super::choose::{self, IntoSorted as _, Search};
 use super::companions::{self, ROW_DISTANCE};
+use super::reseat_units::{UnitRequest, UnitSeating};
 use super::together;
 use crate::seat_map::model::{
     Adjacent, Attributes, HoldBest, LayoutMatch, Places, Record, SeatList, Span,
@@ -25,6 +26,7 @@ pub(super) struct Party<'a> {
     /// The trip under its new definition, with the places that are assigned so far.
     pub(super) new: &'a SeatMap,
     pub(super) layouts: LayoutMatch<'a>,
+    pub(super) units: Option<&'a UnitSeating<'a>>,
     pub(super) record: &'a Record,
     pub(super) legs: Legs,
     /// Whether it has both an accessible and a companion seat, alone or with its partner.
@@ -34,8 +36,16 @@ pub(super) struct Party<'a> {
 impl Party<'_> {
     /// Seats each kind of seat in turn, close to `near` or else to the first.
     pub(super) fn reseat(&self, mut near: Option<SeatNo>) -> Result<Places, &'static str> {
-        let mut places = Places::none();
-        for ((is_ordinary, _, zone), group) in self.groups()? {
+        let (mut places, mut rest) = (Places::none(), self.record.places.seats().to_vec());
+        if let Some(units) = self.units.filter(|_| near.is_none()) {
+            for share in units.old.private_units(self.record) {
+                let Some(seats) = self.replace_unit(units, &share.own, &places) else { continue };
+                rest.retain(|seat| !share.own.contains(seat));
+                near.get_or_insert(seats[0]);
+                places = places.with(&Places::Seats(seats.into_sorted()));
+            }
+        }
+        for ((is_ordinary, _, zone), group) in self.groups(&rest)? {
             let is_unused = |seat| places.seats().binary_search(&seat).is_err();
             let search = |group: &HoldBest| self.search(group, zone, near, &is_unused);
             let seats = match (group.required, near) {
@@ -60,10 +70,26 @@ impl Party<'_> {
         Ok(places)
     }
 
+    /// A unit of its own in exchange for the old `seats`, which are in one.
+    fn replace_unit(
+        &self,
+        units: &UnitSeating<'_>,
+        seats: &[SeatNo],
+        assigned: &Places,
+    ) -> Option<Vec<SeatNo>> {
+        let (old, legs) = (self.layouts.old, self.legs);
+        let zone = self.layouts.zone(old.zone_of(seats[0]))?;
+        let kinds = &Vec::from_iter(seats.iter().map(|&seat| old.restrictions(seat)));
+        let former = self.layouts.find_seat(seats[0]);
+        self.own_channel_first(&|seat| assigned.seats().binary_search(&seat).is_err(), |allowed| {
+            units.private(&UnitRequest { zone, legs, kinds, allowed }, former)
+        })
+    }
+
     /// Restricted seats that are not available become ordinary ones, where the rules allow it.
-    fn groups(&self) -> Result<Groups, &'static str> {
+    fn groups(&self, seats: &[SeatNo]) -> Result<Groups, &'static str> {
         let (mut groups, mut available) = (Groups::new(), BTreeMap::new());
-        for &seat in self.record.places.seats() {
+        for &seat in seats {
             let spec = &self.layouts.old.seats()[seat.index()];
             let zone = self.layouts.zone(spec.zone).ok_or(NO_ZONE)?;
             let mut one = self.request(spec.attributes);
@@ -118,9 +144,9 @@ impl Party<'_> {
 
     /// The party's seats by name, if they have only lost their restrictions and are side by side.
     fn formerly_restricted(&self, group: &HoldBest, zone: ZoneNo) -> Option<SeatList> {
-        let (LayoutMatch { old, new, .. }, seats) = (self.layouts, self.record.places.seats());
+        let (old, seats) = (self.layouts.old, self.record.places.seats());
         seats.iter().find(|&&seat| !old.restrictions(seat).is_empty())?;
-        let same = seats.iter().map(|seat| new.find_seat(&old.seats()[seat.index()].name));
+        let same = seats.iter().map(|&seat| self.layouts.find_seat(seat));
         let same: BTreeSet<_> = same.collect::<Option<_>>()?;
         let is_same = |seat| same.contains(&seat);
         Some(choose::side_by_side(&Search::new(self.new, group, zone, &is_same)).ok()?.1)
@@ -169,8 +195,6 @@ impl Party<'_> {
             .or(Some(seats))
     }
 
-    /// Takes seats of another channel only as a last resort. Release times are ignored, so that a
-    /// preview stays valid.
     fn search(
         &self,
         group: &HoldBest,
@@ -182,10 +206,7 @@ impl Party<'_> {
         if taken + group.quantity > self.layouts.new.capacity(zone) {
             return None;
         }
-        let access = Access::of(self.new, Timestamp::default(), self.record);
-        let filters: [&dyn Fn(SeatNo) -> bool; 2] =
-            [&|seat| access.allows(seat) && suits(seat), suits];
-        filters.into_iter().find_map(|allowed| {
+        let among = |allowed: &dyn Fn(SeatNo) -> bool| {
             let search = Search::new(self.new, group, zone, allowed);
             match near {
                 Some(seat) => together::near(&search, seat),
@@ -194,7 +215,31 @@ impl Party<'_> {
                     .map(|(_, seats)| seats)
                     .or_else(|| Some(together::closest(&search, 1)?.1)),
             }
+        };
+        self.own_channel_first(suits, |allowed| {
+            // A companion's distance matters more than a unit.
+            let units = self.units.filter(|units| units.sells_whole && !self.is_accompanied);
+            let Some(units) = units else { return among(allowed) };
+            let kinds = &vec![group.required; group.quantity as usize];
+            let in_one_unit = UnitRequest { zone, legs: self.legs, kinds, allowed };
+            among(&|seat| self.layouts.new.unit_of(seat).is_none() && allowed(seat))
+                .or_else(|| {
+                    Some(units.shared(&in_one_unit).filter(|_| near.is_none())?.into_sorted())
+                })
+                .or_else(|| among(&|seat| !units.is_private(seat) && allowed(seat)))
+                .or_else(|| among(allowed))
         })
+    }
+
+    /// Takes seats of another channel only as a last resort. Release times are ignored, so that a
+    /// preview stays valid.
+    fn own_channel_first<T>(
+        &self,
+        suits: &dyn Fn(SeatNo) -> bool,
+        find: impl Fn(&dyn Fn(SeatNo) -> bool) -> Option<T>,
+    ) -> Option<T> {
+        let access = Access::of(self.new, Timestamp::default(), self.record);
+        find(&|seat| access.allows(seat) && suits(seat)).or_else(|| find(suits))
     }
 }
 

@@ -1,7 +1,7 @@
 //! The selection rules: whole units (`units.rs`) and no single gaps (`gaps.rs`).
 //!
-//! They apply to choices: holds, swaps and offers. Blocks, cancels, late confirms and reseating do
-//! not follow them.
+//! They apply to choices: holds, swaps and offers. Blocks, cancels and late confirms do not follow
+//! them, and reseating has its own rules for units.
 
 use proto::ids::{Legs, SeatNo, ZoneNo};
 

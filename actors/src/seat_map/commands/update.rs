@@ -13,12 +13,17 @@ use crate::seat_map::model::{
 use crate::seat_map::state::revisions::Revision;
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
-/// Moved holds keep their fences, so that a payment in progress can still be confirmed.
 pub(super) fn apply(
     map: &mut SeatMap,
     ctx: ApplyContext,
     update: &Update,
 ) -> Result<Receipt, Refusal> {
+    let plan = check(map, update)?;
+    Ok(execute(map, ctx, plan))
+}
+
+/// Moved holds keep their fences, so that a payment in progress can still be confirmed.
+pub(super) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: Plan) -> Receipt {
     let Plan {
         open,
         policy,
@@ -29,8 +34,13 @@ pub(super) fn apply(
         placements,
         channels,
         classes,
-    } = check(map, update)?;
+        ..
+    } = plan;
     waitlist::redefine(map, ctx, &open, &replaced);
+    let (mut joined, placements): (Vec<_>, Vec<_>) =
+        placements.into_iter().partition(|(_, to)| to.as_ref().is_ok_and(|to| to.is_joined()));
+    joined.sort_by_key(|(slot, _)| map.registry.record(*slot).split().map(|split| split.index));
+    joined.iter().rev().for_each(|(slot, _)| map.drop_last_segment(ctx, *slot));
     let (mut moved, mut ended) = (Vec::new(), 0);
     let revision = map.revision() + u32::from(is_revision);
     for (slot, placement) in placements {
@@ -71,11 +81,12 @@ pub(super) fn apply(
         map.rebuild_indexes(classes);
     }
     map.record_update(ctx, Some(replaced), channels);
-    let receipt = Receipt { moved: moved.len() as u32, ended, ..Receipt::default() };
+    let receipt =
+        Receipt { moved: (moved.len() + joined.len()) as u32, ended, ..Receipt::default() };
     for (slot, places) in moved {
         map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedIn, slot, places);
     }
-    Ok(receipt)
+    receipt
 }
 
 fn check(map: &SeatMap, update: &Update) -> Result<Plan, Refusal> {
@@ -93,7 +104,7 @@ fn check(map: &SeatMap, update: &Update) -> Result<Plan, Refusal> {
     Ok(plan)
 }
 
-/// Refuses a plan that ends a record or shrinks an allocation.
+/// Refuses a plan that has any loss.
 fn check_lossless(map: &SeatMap, plan: &Plan) -> Result<(), Refusal> {
     let mut unfit = plan.moves().filter_map(|(slot, to)| Some((*slot, *to.as_ref().err()?)));
     let message = if let Some((slot, reason)) = unfit.next() {
@@ -103,6 +114,13 @@ fn check_lossless(map: &SeatMap, plan: &Plan) -> Result<(), Refusal> {
         let name =
             loss.block.map_or(format!("channel {}", loss.channel), |id| format!("block {id}"));
         format!("{name} would shrink from {} to {} places", loss.places, loss.new_places)
+    } else if let Some(loss) = plan.class_changes.iter().find(|change| change.needs_force) {
+        let what = if loss.new.is_some() { "lose a limit or its sale window" } else { "end" };
+        format!("class {} of zone {} would {what}", loss.old.name, loss.old.zone)
+    } else if let Some(loss) = plan.unit_changes.iter().find(|change| change.needs_force) {
+        format!("{} would no longer have a table or compartment to itself", loss.hold)
+    } else if !plan.displaced.is_empty() {
+        format!("the waitlist would lose its last parties ({})", plan.displaced.len())
     } else {
         return Ok(());
     };

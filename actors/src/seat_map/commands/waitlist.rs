@@ -2,9 +2,13 @@
 //!
 //! `offer.rs` turns entries into holds.
 
+use std::collections::BTreeSet;
+
 use proto::ids::{CommandId, HoldId, Timestamp, ZoneNo};
 
 use super::class_room::ClassRoom;
+use super::reseat::NO_STOP;
+use super::reseat_party::NO_ZONE;
 use super::shortage::Availability;
 use super::{grant, offer, release, ride};
 use crate::seat_map::codec::values::fingerprint;
@@ -16,6 +20,9 @@ use crate::seat_map::model::{
 use crate::seat_map::state::revisions::map_legs;
 use crate::seat_map::state::waitlist::Waitlist;
 use crate::seat_map::state::{ApplyContext, SeatMap};
+
+const NO_ROOM: &str = "the waitlist is too long for the new seats and stops";
+const NOT_FOR_SALE: &str = "the sale rules no longer allow its request";
 
 /// What a join does. Requests are in canonical form.
 pub(super) enum Admission {
@@ -217,7 +224,7 @@ pub(super) fn clear(map: &mut SeatMap, ctx: ApplyContext) {
 pub(super) fn redefine(map: &mut SeatMap, ctx: ApplyContext, new: &Open, old: &Replaced) {
     let mut adapt = adapter(old, new, map.classes.len());
     map.retain_waitlist(|map, entry| {
-        let Some(request) = adapt(&entry.join.request) else {
+        let Ok(request) = adapt(&entry.join.request) else {
             map.record_waitlist_change(ctx, ChangeKind::WaitlistDropped, &entry.join);
             return false;
         };
@@ -226,14 +233,25 @@ pub(super) fn redefine(map: &mut SeatMap, ctx: ApplyContext, new: &Open, old: &R
     });
 }
 
-/// The entries that an update would drop, including those that could no longer board or alight.
-pub(super) fn count_dropped(map: &SeatMap, new: &Open, old: &Replaced) -> usize {
-    let is_served = |request: HoldBest| {
+/// For each entry, the reason to give if the update drops it.
+pub(super) fn drop_reasons(map: &SeatMap, new: &Open, old: &Replaced) -> Vec<&'static str> {
+    let is_served = |request: &HoldBest| {
         let legs = request.legs.legs();
         new.stops[usize::from(legs.from())].boarding && new.stops[usize::from(legs.to())].alighting
     };
     let mut adapt = adapter(old, new, map.classes.len());
-    map.waitlist().iter().filter(|entry| !adapt(&entry.join.request).is_some_and(is_served)).count()
+    let reason = |entry: &WaitlistEntry| match adapt(&entry.join.request) {
+        Ok(request) if is_served(&request) => NOT_FOR_SALE,
+        Ok(_) => NO_STOP,
+        Err(reason) => reason,
+    };
+    map.waitlist().iter().map(reason).collect()
+}
+
+/// The entries that the trip could still serve, but that exceed the waitlist's work limits.
+pub(super) fn displaced(map: &SeatMap, new: &Open, old: &Replaced) -> BTreeSet<HoldId> {
+    let entries = map.waitlist().iter().zip(drop_reasons(map, new, old));
+    entries.filter(|(_, reason)| *reason == NO_ROOM).map(|(entry, _)| entry.join.hold).collect()
 }
 
 /// Adapts requests in the order of the waitlist, up to its work limits.
@@ -241,24 +259,24 @@ fn adapter(
     old: &Replaced,
     new: &Open,
     classes: usize,
-) -> impl FnMut(&HoldBest) -> Option<HoldBest> {
+) -> impl FnMut(&HoldBest) -> Result<HoldBest, &'static str> {
     let (mut total_work, mut class_work) = (0, 0);
     move |request| {
         let request = adapt(old, request, new)?;
         total_work += work(&new.layout, &request);
         class_work += classes * usize::from(request.legs.legs().count());
-        (usize::max(total_work, class_work) <= MAX_WAITLIST_WORK).then_some(request)
+        (usize::max(total_work, class_work) <= MAX_WAITLIST_WORK).then_some(request).ok_or(NO_ROOM)
     }
 }
 
-fn adapt(old: &Replaced, request: &HoldBest, new: &Open) -> Option<HoldBest> {
+fn adapt(old: &Replaced, request: &HoldBest, new: &Open) -> Result<HoldBest, &'static str> {
     let zone = match &request.zone {
-        Some(zone) => Some(ZoneRef::Number(old.layouts(new).zone(zone.number())?)),
+        Some(zone) => Some(ZoneRef::Number(old.layouts(new).zone(zone.number()).ok_or(NO_ZONE)?)),
         None => None,
     };
-    Some(HoldBest {
+    Ok(HoldBest {
         zone,
-        legs: Span::Legs(map_legs(&old.stops, request.legs.legs())?),
+        legs: Span::Legs(map_legs(&old.stops, request.legs.legs()).ok_or(NO_STOP)?),
         ttl_ms: request.ttl_ms.clamp(new.rules.ttl_min_ms, new.rules.ttl_max_ms),
         ..request.clone()
     })

@@ -6,7 +6,7 @@ use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 
 use super::arguments::Note;
 use super::details::TripDetails;
-use super::layout_match::{LayoutMatch, ZoneMapping};
+use super::layout_match::{LayoutMatch, SeatMatch, ZoneMapping};
 use super::manage::{Channel, TripPolicy};
 use super::open::Open;
 use super::options::HoldOptions;
@@ -162,11 +162,18 @@ pub(crate) struct Replaced {
     /// The new index of each stop; `None` if it was removed.
     pub(crate) stops: Vec<Option<u16>>,
     pub(crate) zones: ZoneMapping,
+    /// Whether a seat name has passed to another seat. False before cluster version 5.
+    pub(crate) reuses_seat_names: bool,
 }
 
 impl Replaced {
     /// Relates its layout to that of the definition that replaced it.
     pub(crate) fn layouts<'a>(&'a self, new: &'a Open) -> LayoutMatch<'a> {
-        LayoutMatch { old: &self.open.layout, new: &new.layout, zones: &self.zones }
+        LayoutMatch {
+            old: &self.open.layout,
+            new: &new.layout,
+            zones: &self.zones,
+            seats: SeatMatch::BY_NAME,
+        }
     }
 }

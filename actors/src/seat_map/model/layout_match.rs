@@ -5,11 +5,30 @@ use std::collections::BTreeMap;
 use proto::ids::{SeatNo, ZoneNo};
 use unicode_normalization::UnicodeNormalization as _;
 
+use super::attributes::Attributes;
 use super::layout::{Layout, ZoneKind};
 use super::reply::Places;
 
 /// The new name of each zone that has one, by its old name.
 pub type ZoneMapping = BTreeMap<String, String>;
+
+/// Where seats are not matched by name and zone alone. Empty before cluster version 5.
+#[derive(Default)]
+pub(crate) struct SeatMatch {
+    /// The old seats whose names have changed, or now belong to other seats.
+    pub(crate) renamed: BTreeMap<SeatNo, Option<SeatNo>>,
+    /// Whether a seat is the same in another zone or unit, or as an accessible or companion seat.
+    pub(crate) across_zones: bool,
+}
+
+impl SeatMatch {
+    pub(crate) const BY_NAME: &Self = &Self { renamed: BTreeMap::new(), across_zones: false };
+
+    /// The same seat in the new layout, whatever its zone and restrictions.
+    pub(crate) fn find(&self, old: &Layout, new: &Layout, seat: SeatNo) -> Option<SeatNo> {
+        self.renamed.get(&seat).copied().unwrap_or_else(|| new.find_seat(&old.seat(seat)?.name))
+    }
+}
 
 /// A layout and its replacement.
 #[derive(Clone, Copy)]
@@ -17,6 +36,7 @@ pub(crate) struct LayoutMatch<'a> {
     pub(crate) old: &'a Layout,
     pub(crate) new: &'a Layout,
     pub(crate) zones: &'a ZoneMapping,
+    pub(crate) seats: &'a SeatMatch,
 }
 
 impl<'a> LayoutMatch<'a> {
@@ -36,17 +56,25 @@ impl<'a> LayoutMatch<'a> {
         convert(places, |seat| self.old.find_seat(&self.new.seat(seat)?.name), old_zone)
     }
 
-    /// The new seat with the same name and restrictions, in the matching zone.
+    /// See [`SeatMatch::find`].
+    pub(crate) fn find_seat(self, seat: SeatNo) -> Option<SeatNo> {
+        self.seats.find(self.old, self.new, seat)
+    }
+
+    /// The same seat, if it has restrictions and a zone with which its owner can keep it.
     pub(crate) fn seat(self, seat: SeatNo) -> Option<SeatNo> {
         let old = self.old.seat(seat)?;
         if self.old == self.new && self.zones.is_empty() {
             return Some(seat);
         }
-        let number = self.new.find_seat(&old.name)?;
+        let number = self.find_seat(seat)?;
         let wanted = self.zone_name(old.zone)?;
         let zone = &*self.new.zone(self.new.zone_of(number))?.name;
-        let is_alike = self.old.restrictions(seat) == self.new.restrictions(number);
-        (is_alike && (wanted == zone || wanted.nfc().eq(zone.nfc()))).then_some(number)
+        let (was, is) = (self.old.restrictions(seat), self.new.restrictions(number));
+        let only_gains = is.contains(was) && !is.without(was).contains(Attributes::WOMEN_ONLY);
+        let is_alike = was == is || self.seats.across_zones && only_gains;
+        (is_alike && (self.seats.across_zones || wanted == zone || wanted.nfc().eq(zone.nfc())))
+            .then_some(number)
     }
 
     /// The matching zone, if it is of the same kind.

@@ -67,7 +67,7 @@ impl Manage {
         match self {
             Self::SetClasses(_) => true,
             Self::SetClass(update) => update.closed.is_some(),
-            Self::Update(update) => update.may_omit_selection_rules,
+            Self::Update(update) => update.may_omit_selection_rules || update.keep_seats.is_some(),
             _ => false,
         }
     }
@@ -184,6 +184,9 @@ pub struct Update {
     pub source_key: Option<String>,
     /// Where the zones go in `layout`, if that is not evident.
     pub zone_mapping: ZoneMapping,
+    /// Whether owners keep seats that `layout` has in another zone or unit. By default they do in a
+    /// hall that keeps most seats, if there is no `zone_mapping`. Needs cluster version 5.
+    pub keep_seats: Option<bool>,
     /// Refuse unless a preview has this plan id.
     pub if_plan: Option<u64>,
 }

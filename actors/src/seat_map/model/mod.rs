@@ -22,6 +22,9 @@ mod record;
 mod refusal;
 mod refusal_text;
 mod reply;
+mod seat_identity;
+#[cfg(test)]
+mod seat_identity_tests;
 mod split;
 mod units;
 mod version;
@@ -46,8 +49,8 @@ pub(crate) use geometry::without_geometry;
 pub use layout::{Layout, LayoutDigest, LayoutSpec, Place, SeatSpec, ZoneKind, ZoneSpec};
 pub(crate) use layout::{Segment, rank_cost};
 pub use layout_check::LayoutFault;
-pub(super) use layout_match::LayoutMatch;
 pub use layout_match::ZoneMapping;
+pub(super) use layout_match::{LayoutMatch, SeatMatch};
 pub use manage::{Channel, Manage, Receipt, Transfer, TripGuard, TripPolicy, Update};
 pub use open::{LatePolicy, Open, Rules, Stop, TripFault};
 pub use options::{HoldOptions, InvalidOption};
@@ -58,6 +61,7 @@ pub use refusal::{
     BatchFault, Blocking, CODES, Class, Refusal, Rejection, RejectionCode, SeatRef, Taken, Winners,
 };
 pub use reply::{Check, Grant, HoldPlaces, Lateness, Outcome, Places, Reply, ReplyStatus};
+pub(super) use seat_identity::renamed_seats;
 pub use split::SeatSegment;
 pub(super) use split::Split;
 pub use version::{ClusterVersion, EntrySettings};

@@ -19,7 +19,7 @@ pub(crate) struct Split {
     pub(crate) index: u32,
     /// The number of segments.
     #[prost(uint32, tag = "3")]
-    count: u32,
+    pub(crate) count: u32,
 }
 
 impl Split {

@@ -33,6 +33,7 @@ pub(super) mod waitlist;
 pub use journal::Journal;
 pub(super) use map::ApplyContext;
 pub use map::SeatMap;
+pub(super) use occupancy::Occupancy;
 pub use pages::{KeptPages, PagesToWrite};
 pub use prefetch::Link;
 pub use queries::{HoldDetails, HoldFilter};

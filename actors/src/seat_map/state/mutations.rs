@@ -174,6 +174,20 @@ impl SeatMap {
         self.finish((ctx.at, ctx.pos), slot, end, kind);
     }
 
+    /// Ends the last segment of a split booking, whose legs the earlier ones take over. Its change is
+    /// a swap, because the buyer loses nothing.
+    pub(in crate::seat_map) fn drop_last_segment(&mut self, ctx: ApplyContext, slot: u32) {
+        let split = self.registry.record(slot).split().expect("the record is a segment").clone();
+        self.finish((ctx.at, ctx.pos), slot, HoldState::Released, ChangeKind::SwappedOut);
+        for id in split.ids().take(split.index as usize) {
+            let slot = self.registry.live_slot(id).expect("segments are live together");
+            let own =
+                &mut self.registry.record_mut(slot).extra.get_or_insert_default().options.split;
+            own.iter_mut().for_each(|own| own.count = split.index);
+            own.take_if(|own| own.count == 1);
+        }
+    }
+
     /// Moves the deadline of a live hold.
     pub(in crate::seat_map) fn set_deadline(&mut self, slot: u32, deadline: Timestamp) {
         self.deadlines.remove(slot);

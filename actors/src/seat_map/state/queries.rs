@@ -114,7 +114,11 @@ impl SeatMap {
         record: &Record,
     ) -> impl Iterator<Item = Cow<'_, Record>> + use<'_> {
         let ids = record.split().map(|split| split.ids()).into_iter().flatten();
+        // A segment that an update has joined to another no longer belongs to the booking.
+        let count = |record: &Record| record.split().map(|split| split.count);
+        let own = count(record);
         ids.filter_map(|id| Some(self.registry.find_hold(id, self.clock)?.record))
+            .filter(move |other| count(other) == own)
     }
 
     /// The changes that led to a live hold, booking or block, without extensions. They are recorded

@@ -15,7 +15,9 @@ use super::counters::Counters;
 use super::map::SeatMap;
 use super::occupancy::Occupancy;
 use super::terms::Terms;
-use crate::seat_map::model::{FareClass, LayoutMatch, Open, Record, Replaced, ZoneMapping};
+use crate::seat_map::model::{
+    FareClass, LayoutMatch, Open, Record, Replaced, SeatMatch, ZoneMapping,
+};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Revision {
@@ -77,11 +79,18 @@ impl SeatMap {
     pub(in crate::seat_map) fn renumber(&self, record: &Record) -> Option<Record> {
         let mut current = record.clone();
         if record.ext.revision != self.revision() {
+            let mut later = self.revisions[record.ext.revision as usize..].iter();
+            if !record.places.seats().is_empty()
+                && later.any(|old| old.definition.reuses_seat_names)
+            {
+                return None;
+            }
             current.keep_first_grant();
             current.legs = self.current_legs(record.ext.revision as usize, record.legs)?;
             let (old, zones) = (&self.definition_of(record).layout, &self.zones_since(record));
             current.places =
-                LayoutMatch { old, new: self.layout(), zones }.places(&record.places)?;
+                LayoutMatch { old, new: self.layout(), zones, seats: SeatMatch::BY_NAME }
+                    .places(&record.places)?;
             current.ext.revision = self.revision();
         }
         Some(current)

@@ -6,6 +6,7 @@ mod channels;
 mod encodings;
 mod guards;
 mod inventory;
+mod plans;
 mod retries;
 mod sale_rules;
 mod seating;

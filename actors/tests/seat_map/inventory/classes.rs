@@ -100,8 +100,10 @@ impl Classes {
         let was = |stop: &Stop| old.iter().position(|other| other.name == stop.name);
         for entry in &mut self.0 {
             let limit = |leg: usize| {
-                let (from, to) =
-                    (new[..=leg].iter().rev().find_map(was)?, new[leg + 1..].iter().find_map(was)?);
+                let (from, to) = (
+                    new[..=leg].iter().rev().find_map(was).unwrap_or(0),
+                    new[leg + 1..].iter().find_map(was).unwrap_or(old.len() - 1),
+                );
                 entry.by_leg[from..to].iter().copied().min()
             };
             entry.by_leg =

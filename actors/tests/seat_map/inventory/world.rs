@@ -11,6 +11,7 @@ use super::classes::{Classes, Entry};
 use super::generate::{self, Dice};
 use super::parts::Stage;
 use super::scene::{Record, Scene, each_leg};
+use crate::plan_check::{assert_follows, needs_force};
 use crate::store::Store;
 use crate::venue::*;
 
@@ -107,6 +108,7 @@ impl World {
         self.check_retry(&command, &outcome, &after);
         if is_new {
             self.judge(&command, &outcome, [&before, &after]);
+            self.check_plan(&swept.map, &command.body, &outcome);
             self.judge_step(&command.body, &outcome, &before);
         }
         let is_override = self.options_of(&command).override_rules;
@@ -199,6 +201,19 @@ impl World {
         }
     }
 
+    fn check_plan(&self, before: &SeatMap, body: &CommandBody, outcome: &Outcome) {
+        let Some(Manage::Update(update)) = body.manage() else { return };
+        let Ok(plan) = before.preview(update) else { return assert!(outcome.is_err()) };
+        assert_eq!(code(outcome) == "BOOKINGS_AFFECTED", needs_force(&plan) && !update.force);
+        if outcome.is_ok() {
+            assert_follows(&plan, before, &self.venue.map);
+            self.note("plan: class", !plan.classes.is_empty());
+            self.note("plan: unit", !plan.units.is_empty());
+            self.note("plan: dropped party", plan.waitlist_dropped > 0);
+            self.note("plan: offer", plan.waitlist.len() > plan.waitlist_dropped);
+        }
+    }
+
     fn check_retry(&mut self, command: &Command, outcome: &Outcome, after: &Scene) {
         let is_pinned = |outcome: &Outcome| code(outcome) == "PINNED";
         let earlier = self.sent.iter().position(|(sent, _)| sent.id == command.id);
@@ -284,7 +299,18 @@ impl World {
     fn check_segments(&self, map: &SeatMap, before: &Scene, after: &Scene) {
         for (id, was) in before.records.iter().filter(|(_, one)| !one.segments.is_empty()) {
             let state = |id| map.view().hold(id).unwrap().state;
-            assert!(was.segments.iter().all(|other| state(other.hold) == state(*id)), "{was:?}");
+            let (first, last) = (&was.segments[0], was.segments.last().unwrap());
+            match after.records.get(&first.hold) {
+                // An update can join segments, but keeps the ends of the ride.
+                Some(is) => {
+                    let end = is.segments.last().map_or(is.hold.legs, |last| last.legs);
+                    let name =
+                        |scene: &Scene, stop| scene.open.stops[usize::from(stop)].name.clone();
+                    assert_eq!(name(after, is.hold.legs.from()), name(before, first.legs.from()));
+                    assert_eq!(name(after, end.to()), name(before, last.legs.to()));
+                }
+                None => assert_eq!(state(*id), state(first.hold), "{was:?}"),
+            }
             self.note(&format!("split: {:?}", state(*id)), state(*id) != was.hold.state);
         }
         for record in after.records.values() {
@@ -295,6 +321,7 @@ impl World {
             for pair in record.segments.windows(2) {
                 let [first, next] = [0, 1].map(|index| &after.records[&pair[index].hold]);
                 assert_eq!(shared(first), shared(next));
+                assert_ne!(first.hold.places, next.hold.places);
                 assert_eq!(first.hold.legs.to(), next.hold.legs.from());
                 assert_eq!(next.options.split_of(), Some(record.segments[0].hold));
             }

@@ -125,7 +125,7 @@ impl Consumer {
     }
 }
 
-pub(crate) fn names(layout: &Layout, places: &Places) -> Vec<String> {
+fn names(layout: &Layout, places: &Places) -> Vec<String> {
     let mut names = match places {
         Places::Seats(seats) => {
             seats.iter().map(|seat| layout.seats()[seat.index()].name.to_string()).collect()

@@ -173,6 +173,11 @@ impl Model {
             _ if !item.has_stops => None,
             HoldState::Blocked if item.legs == old.whole() => Some(self.open.whole()),
             HoldState::Blocked => {
+                let new = |stop| match new(stop) {
+                    None if self.v5 && stop == 0 => Some(0),
+                    None if self.v5 && stop == old.leg_count() => Some(self.open.leg_count()),
+                    same => same,
+                };
                 Legs::new((from..=to).find_map(new)?, (from..=to).rev().find_map(new)?).ok()
             }
             _ => Legs::new(new(from)?, new(to)?).ok(),

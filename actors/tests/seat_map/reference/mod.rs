@@ -182,6 +182,7 @@ fn run(
         if model.v3 {
             model.v4 = sent.len() >= old_steps;
             settings.version = if model.v4 { newest } else { ClusterVersion::V3 };
+            model.v5 = settings.version >= ClusterVersion::V5;
             settings.idempotency_window_ms = limits::REMEMBER_MS;
             settings.outage_ms += step.outage_ms;
             model.credit_outage(step.outage_ms);
@@ -285,9 +286,13 @@ proptest! {
     #[test]
     fn an_update_does_only_what_its_plan_and_the_feed_say(
         setting in setting(),
-        steps in prop::collection::vec((step(), any::<u64>()), 1..60),
+        steps in prop::collection::vec(
+            (prop_oneof![4 => step(), 1 => waitlist_step()], any::<u64>()),
+            1..60,
+        ),
+        version in prop_oneof![1 => Just(ClusterVersion::V4), 3 => Just(ClusterVersion::V5)],
     ) {
-        plans::run(&setting, &steps);
+        plans::run(&setting, &steps, version);
     }
 
     #[test]

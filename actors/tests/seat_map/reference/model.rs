@@ -25,6 +25,7 @@ pub(crate) struct Model {
     pub(crate) answers: Vec<Answer>,
     pub(crate) v3: bool,
     pub(crate) v4: bool,
+    pub(crate) v5: bool,
     pub(crate) policy: TripPolicy,
     pub(crate) channels: Vec<Channel>,
     /// The options of the hold that is being decided.
@@ -54,6 +55,7 @@ impl Model {
             answers: Vec::new(),
             v3: false,
             v4: false,
+            v5: false,
             allocations: Vec::new(),
             policy: TripPolicy::default(),
             channels: Vec::new(),

@@ -48,7 +48,15 @@ from seatgrid._ids import new_id
 from seatgrid._lease import AsyncDelivery
 from seatgrid._manifest import Manifest
 from seatgrid._options import Credentials, Options
-from seatgrid._plan import AllocationChange, Move, Retiming, UpdatePlan
+from seatgrid._plan import (
+    AllocationChange,
+    ClassCarryOver,
+    Move,
+    Retiming,
+    UnitChange,
+    UpdatePlan,
+    WaitlistChange,
+)
 from seatgrid._results import (
     Batched,
     Blocked,
@@ -107,6 +115,7 @@ __all__ = [
     "ChangeKind",
     "Changed",
     "Channel",
+    "ClassCarryOver",
     "Client",
     "Code",
     "Command",
@@ -174,8 +183,10 @@ __all__ = [
     "TripSummary",
     "TripUpdate",
     "UnavailableError",
+    "UnitChange",
     "UnknownOutcomeError",
     "UpdatePlan",
+    "WaitlistChange",
     "WaitlistEntry",
     "Watch",
     "Zone",

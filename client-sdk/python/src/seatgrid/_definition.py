@@ -181,6 +181,9 @@ class TripUpdate:
     #: See `open_trip`.
     source: int | None = None
     source_key: str | None = None
+    #: Whether bookings keep seats that `layout` has in another zone. By default they do only in
+    #: an edited hall. Ignored before cluster version 5.
+    keep_seats: bool | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -374,7 +377,7 @@ def from_class(it: types_pb2.FareClass) -> FareClass:
 
 
 def to_update(update: TripUpdate) -> management_pb2.TripUpdate:
-    return management_pb2.TripUpdate(
+    message = management_pb2.TripUpdate(
         title=update.title,
         stops=to_stops(update.stops),
         rename_stops=update.rename_stops,
@@ -392,6 +395,9 @@ def to_update(update: TripUpdate) -> management_pb2.TripUpdate:
         source=None if update.source is None else wire.to_uint("source", update.source, 64),
         source_key=update.source_key,
     )
+    if update.keep_seats is not None:
+        message.keep_seats = update.keep_seats
+    return message
 
 
 def from_zone_mapping(mapping: Iterable[types_pb2.ZoneMapping]) -> dict[str, str]:

@@ -4,6 +4,7 @@ import csv
 import io
 import re
 from dataclasses import dataclass
+from itertools import pairwise
 
 from seatgrid._definition import Stop
 from seatgrid._views import HoldInfo, Trip
@@ -34,7 +35,8 @@ class Manifest:
         """Where a split booking changes seats, as in `change to 4B at Bonn`."""
         return [
             f"change to {' '.join(it.seats)} at {self.trip.stops[it.legs.start].name}"
-            for it in booking.segments[1:]
+            for previous, it in pairwise(booking.segments)
+            if it.seats != previous.seats
         ]
 
     def to_csv(self) -> str:

@@ -7,9 +7,10 @@ from uuid import UUID
 
 from seatgrid import _wire as wire
 from seatgrid._compatibility import definition_v4_field
-from seatgrid._definition import TripUpdate, from_zone_mapping, to_update
+from seatgrid._definition import FareClass, TripUpdate, from_class, from_zone_mapping, to_update
 from seatgrid._enums import Attribute, Code
 from seatgrid._errors import RefusedError
+from seatgrid._results import Legs
 from seatgrid._session import Session
 from seatgrid._transport import Method
 from seatgrid._views import HoldInfo, from_hold
@@ -26,6 +27,47 @@ class Move:
     unfit_reason: str
     #: The kinds of seat, such as ACCESSIBLE, that it gives up for ordinary ones.
     lost_attributes: Attribute = Attribute.NONE
+    #: Among the new stops. None if it does not fit or is joined.
+    new_legs: Legs | None = None
+    #: The zones of its places before and after the update.
+    zones: tuple[str, ...] = ()
+    new_zones: tuple[str, ...] = ()
+    #: It is a segment that its split booking no longer needs.
+    joined: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClassCarryOver:
+    """The entry of a fare class that gets another zone or other limits, or ends with its zone."""
+
+    old_class: FareClass
+    new_class: FareClass | None
+    #: It ends, or loses a limit or its sale window in a merge of zones.
+    needs_force: bool
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnitChange:
+    """A party whose new seats break the rule `whole_units`."""
+
+    hold: HoldInfo
+    #: It had a table or compartment to itself, and gets open or shared seats instead.
+    needs_force: bool
+    #: The free seats of its new units.
+    unsellable_seats: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WaitlistChange:
+    """A party that leaves the waitlist."""
+
+    id: UUID
+    buyer: str
+    quantity: int
+    #: Empty if it gets an offer.
+    drop_reason: str
+    #: The trip could still serve it, but its waitlist is too long.
+    needs_force: bool
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,7 +97,7 @@ class Retiming:
 
 @dataclass(frozen=True, slots=True)
 class UpdatePlan:
-    """What an update would do to the trip's holds, bookings, blocks and channels."""
+    """Everything that an update would change."""
 
     #: The version that the plan was made for.
     version: int
@@ -67,14 +109,20 @@ class UpdatePlan:
     retimings: tuple[Retiming, ...] = ()
     #: The new name of each zone whose name would change.
     zone_mapping: Mapping[str, str] = field(default_factory=dict, hash=False)
-    #: The number of waitlist entries that would lose their stop or zone.
+    #: The number of items of `waitlist` that are dropped.
     waitlist_dropped: int = 0
+    classes: tuple[ClassCarryOver, ...] = field(default=(), hash=False)
+    units: tuple[UnitChange, ...] = ()
+    waitlist: tuple[WaitlistChange, ...] = ()
 
     @property
     def needs_force(self) -> bool:
-        """Whether the update would end a hold, booking or block, or shrink an allocation."""
-        shrinks = any(it.new_places < it.places for it in self.allocations)
-        return shrinks or any(move.unfit_reason for move in self.moves)
+        """Whether the plan has any loss."""
+        return (
+            any(it.unfit_reason for it in self.moves)
+            or any(it.new_places < it.places for it in self.allocations)
+            or any(it.needs_force for it in self.classes + self.units + self.waitlist)
+        )
 
 
 async def preview(session: Session, trip: str, update: TripUpdate, timeout: float) -> UpdatePlan:
@@ -99,12 +147,49 @@ async def preview(session: Session, trip: str, update: TripUpdate, timeout: floa
         retimings=tuple(_from_retiming(it, trip) for page in pages for it in page.retimings),
         zone_mapping=from_zone_mapping(pages[0].zone_mapping),
         waitlist_dropped=pages[0].waitlist_dropped,
+        classes=tuple(_from_class(it) for page in pages for it in page.classes),
+        units=tuple(_from_unit(it, trip) for page in pages for it in page.units),
+        waitlist=tuple(_from_party(it) for page in pages for it in page.waitlist),
     )
 
 
 def _from_move(it: pb.Move, trip: str) -> Move:
-    lost = Attribute(it.lost_attributes)
-    return Move(from_hold(it.hold, trip), tuple(it.new_seats), it.unfit_reason, lost)
+    return Move(
+        hold=from_hold(it.hold, trip),
+        new_seats=tuple(it.new_seats),
+        unfit_reason=it.unfit_reason,
+        lost_attributes=Attribute(it.lost_attributes),
+        new_legs=wire.from_legs(it.new_legs) if it.HasField("new_legs") else None,
+        zones=tuple(it.zones),
+        new_zones=tuple(it.new_zones),
+        joined=it.joined,
+    )
+
+
+def _from_class(it: pb.ClassCarryOver) -> ClassCarryOver:
+    return ClassCarryOver(
+        old_class=from_class(it.old_class),
+        new_class=from_class(it.new_class) if it.HasField("new_class") else None,
+        needs_force=it.needs_force,
+    )
+
+
+def _from_unit(it: pb.UnitChange, trip: str) -> UnitChange:
+    return UnitChange(
+        hold=from_hold(it.hold, trip),
+        needs_force=it.needs_force,
+        unsellable_seats=tuple(it.unsellable_seats),
+    )
+
+
+def _from_party(it: pb.WaitlistChange) -> WaitlistChange:
+    return WaitlistChange(
+        id=UUID(bytes=it.hold_id),
+        buyer=it.buyer_id,
+        quantity=it.quantity,
+        drop_reason=it.drop_reason,
+        needs_force=it.needs_force,
+    )
 
 
 def _from_allocation(it: pb.AllocationChange) -> AllocationChange:

@@ -29,7 +29,7 @@ const RESULTS = Object.entries({
   layout: "title stops rules source sourceKey",
   active: "tripId shard",
   moves: `version kept moved unfit planId retimed shrunk allocations retimings zoneMapping
-    waitlistDropped`,
+    waitlistDropped classes units waitlist`,
   history: "seat zone owners historyFromVersion",
   endOffset: "shard changes nextOffset firstOffset bytes groups revoked commit abandon",
   epoch: "name offset consumer leaseUntilMs skippedOffsets",
@@ -40,7 +40,7 @@ export const SALE = `tripId commandId holdId blockId buyerId legs fromStop toSto
   channel entitlements seats seatNumbers zone quantity require avoid prefer adjacent windowMs fence
   late give take reason type expiresAtMs state fareClass cheapestClass overrideRules splitSeats`;
 export const TRIP = `tripId commandId title layout stops renameStops rules capacities source
-  sourceKey zoneMapping force archive`;
+  sourceKey zoneMapping keepSeats force archive`;
 export const READ = `${SALE} ${TRIP} ifVersion ifPlan ifFence ifIncarnation action commands seat
   stale fromVersion incarnation withOwners states`;
 export const FEED = "group shard start from to leaseMs maxChanges waitMs largeLayouts";

@@ -116,6 +116,7 @@ const tripFields = {
 const update = {
   ...tripFields,
   renameStops: flag,
+  keepSeats: flag,
   capacities: list(object({ zone: text, capacity: count }, zoneTotals)),
   zoneMapping: list(object<definition.ZoneMapping>({ oldZone: text, newZone: text })),
 };

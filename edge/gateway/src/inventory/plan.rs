@@ -8,10 +8,11 @@ use client_sdk::pb;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::classes::ClassDefinition;
 use super::definition::zone_names;
 use super::views::{Entitlement, Hold, id_text, non_empty};
 
-/// What an update would do to holds, bookings, blocks and channels. The totals cover all pages.
+/// What an update would do. The totals cover all pages.
 #[derive(Serialize, ToSchema)]
 pub(super) struct UpdatePlan {
     version: u64,
@@ -21,14 +22,18 @@ pub(super) struct UpdatePlan {
     moved: u32,
     unfit: u32,
     retimed: u32,
-    /// Channels and blocks that lose places. The update needs `force` if this or `unfit` is not 0.
+    /// Channels and blocks that lose places, and items with `needs_force`. The update needs `force`
+    /// if this or `unfit` is not 0.
     shrunk: u32,
-    /// Waitlist entries that lose their stop or zone.
+    /// The items of `waitlist` that are dropped.
     waitlist_dropped: u32,
     /// Those that do not fit, then those that move.
     moves: Vec<Move>,
     allocations: Vec<AllocationChange>,
+    classes: Vec<ClassCarryOver>,
+    units: Vec<UnitChange>,
     retimings: Vec<HoldRetiming>,
+    waitlist: Vec<WaitlistChange>,
     /// New zone names by old name.
     zone_mapping: BTreeMap<String, String>,
     next_page_token: Option<String>,
@@ -41,6 +46,46 @@ struct Move {
     unfit_reason: Option<String>,
     /// Kinds of seat that it gives up for ordinary ones.
     lost_attributes: Vec<Entitlement>,
+    /// Indexes among the new stops. Null if it does not fit or is joined.
+    new_from_stop: Option<u32>,
+    new_to_stop: Option<u32>,
+    /// The zones of its places before the update.
+    zones: Vec<String>,
+    new_zones: Vec<String>,
+    /// A segment that its split booking no longer needs.
+    joined: bool,
+}
+
+/// The entry of a fare class that gets another zone or other limits, or ends with its zone.
+#[derive(Serialize, ToSchema)]
+struct ClassCarryOver {
+    old_class: ClassDefinition,
+    /// Null if it ends.
+    new_class: Option<ClassDefinition>,
+    /// It ends, or loses a limit or its sale window in a merge of zones.
+    needs_force: bool,
+}
+
+/// A party whose new seats break the rule `whole_units`.
+#[derive(Serialize, ToSchema)]
+struct UnitChange {
+    hold: Hold,
+    /// It had a table or compartment to itself, and gets open or shared seats instead.
+    needs_force: bool,
+    /// The free seats of its new units.
+    unsellable_seats: Vec<String>,
+}
+
+/// A party that leaves the waitlist.
+#[derive(Serialize, ToSchema)]
+struct WaitlistChange {
+    hold_id: String,
+    buyer_id: Option<String>,
+    quantity: u32,
+    /// Null if it gets an offer.
+    drop_reason: Option<String>,
+    /// The trip could still serve it, but its waitlist is too long.
+    needs_force: bool,
 }
 
 /// A channel that gets other or fewer places, or a block that loses some of its seats.
@@ -71,6 +116,28 @@ impl From<pb::PreviewUpdateResponse> for UpdatePlan {
             new_seats: one.new_seats,
             unfit_reason: non_empty(&one.unfit_reason),
             lost_attributes: Entitlement::from_wire(one.lost_attributes),
+            new_from_stop: one.new_legs.map(|legs| legs.from),
+            new_to_stop: one.new_legs.map(|legs| legs.to),
+            zones: one.zones,
+            new_zones: one.new_zones,
+            joined: one.joined,
+        });
+        let classes = plan.classes.into_iter().map(|one| ClassCarryOver {
+            old_class: (&one.old_class.unwrap_or_default()).into(),
+            new_class: one.new_class.as_ref().map(Into::into),
+            needs_force: one.needs_force,
+        });
+        let units = plan.units.into_iter().map(|one| UnitChange {
+            hold: one.hold.unwrap_or_default().into(),
+            needs_force: one.needs_force,
+            unsellable_seats: one.unsellable_seats,
+        });
+        let waitlist = plan.waitlist.into_iter().map(|one| WaitlistChange {
+            hold_id: id_text(&one.hold_id).unwrap_or_default(),
+            buyer_id: non_empty(&one.buyer_id),
+            quantity: one.quantity,
+            drop_reason: non_empty(&one.drop_reason),
+            needs_force: one.needs_force,
         });
         let allocations = plan.allocations.into_iter().map(|one| AllocationChange {
             channel: non_empty(&one.channel),
@@ -99,7 +166,10 @@ impl From<pb::PreviewUpdateResponse> for UpdatePlan {
             waitlist_dropped: plan.waitlist_dropped,
             moves: moves.collect(),
             allocations: allocations.collect(),
+            classes: classes.collect(),
+            units: units.collect(),
             retimings: retimings.collect(),
+            waitlist: waitlist.collect(),
             zone_mapping: zone_names(plan.zone_mapping),
             next_page_token: non_empty(&plan.next_page_token),
         }

@@ -45,8 +45,11 @@ struct UpdateRequest {
     /// The zone of `layout` for each old zone that cannot be matched by name.
     #[serde(default)]
     zone_mapping: BTreeMap<String, String>,
+    /// Whether bookings keep seats that `layout` has in another zone. By default they do only in
+    /// an edited hall. Ignored before cluster version 5.
+    keep_seats: Option<bool>,
     source_key: Option<String>,
-    /// Ends the holds, bookings and blocks that do not fit, and shrinks allocations.
+    /// Ends the holds, bookings and blocks that do not fit, and accepts the plan's other losses.
     #[serde(default)]
     force: bool,
     /// The `plan_id` of a preview, to apply exactly that plan.
@@ -71,6 +74,7 @@ impl UpdateRequest {
             title: self.title.map(|title| validate::line("title", &title, 0..=256)).transpose()?,
             stops: self.stops.iter().map(Stop::to_wire).collect::<Result<_>>()?,
             rename_stops: self.rename_stops,
+            keep_seats: self.keep_seats,
             rules: self.rules.map(Into::into),
             // The SDK sets it.
             knows_selection_rules: false,

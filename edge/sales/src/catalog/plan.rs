@@ -16,8 +16,7 @@ use super::seat_labels::SeatLabels;
 use super::shows::Show;
 use crate::app::App;
 
-/// What a change would do to the holds, bookings, blocks and channels. The counts are complete,
-/// and the lists have the first entries.
+/// What a change would do. The counts are complete, and the lists have the first entries.
 #[derive(Serialize, ToSchema)]
 #[schema(as = SwapPlan)]
 pub struct ChangePlan {
@@ -27,12 +26,17 @@ pub struct ChangePlan {
     moved: u32,
     unfit: u32,
     retimed: u32,
-    /// Allocations that lose places. The change needs `force` if this or `unfit` is not 0.
+    /// Allocations that lose places, and items with `needs_force`. The change needs `force` if
+    /// this or `unfit` is not 0.
     shrunk: u32,
     /// Those that do not fit, then those that move.
     moves: Vec<SwapMove>,
     allocations: Vec<ChangedAllocation>,
+    classes: Vec<ChangedClass>,
+    units: Vec<ChangedUnit>,
     retimings: Vec<ChangedTimes>,
+    /// The parties that leave the waitlist.
+    waitlist: Vec<ChangedWaiting>,
     /// The new name of each renamed zone.
     zone_mapping: BTreeMap<String, String>,
     /// The seasons of this date that cannot be sold with its new layout.
@@ -58,6 +62,59 @@ struct SwapMove {
     unfit_reason: Option<String>,
     /// Kinds of seat that it gives up for ordinary ones.
     lost_attributes: Vec<Entitlement>,
+    is_block: bool,
+    zones: Vec<String>,
+    new_zones: Vec<String>,
+    /// A segment that its split booking no longer needs.
+    joined: bool,
+}
+
+#[derive(Serialize, ToSchema)]
+struct ChangedClass {
+    name: String,
+    /// Null for all zones.
+    zone: Option<String>,
+    limit: Option<u32>,
+    ends: bool,
+    new_zone: Option<String>,
+    new_limit: Option<u32>,
+    /// It ends, or loses a limit or its sale window in a merge of zones.
+    needs_force: bool,
+}
+
+impl From<pb::ClassCarryOver> for ChangedClass {
+    fn from(change: pb::ClassCarryOver) -> Self {
+        let (old, new) = (change.old_class.unwrap_or_default(), change.new_class.as_ref());
+        Self {
+            name: old.name,
+            zone: non_empty(&old.zone),
+            limit: old.limit,
+            ends: new.is_none(),
+            new_zone: new.and_then(|new| non_empty(&new.zone)),
+            new_limit: new.and_then(|new| new.limit),
+            needs_force: change.needs_force,
+        }
+    }
+}
+
+#[derive(Serialize, ToSchema)]
+struct ChangedUnit {
+    /// The party's present seats.
+    seats: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seat_labels: Option<Vec<String>>,
+    /// It had a table or compartment to itself, and gets open or shared seats instead.
+    needs_force: bool,
+    /// The free seats of its new tables or compartments.
+    unsellable_seats: Vec<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct ChangedWaiting {
+    quantity: u32,
+    /// Null if it gets an offer.
+    drop_reason: Option<String>,
+    needs_force: bool,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -81,12 +138,27 @@ struct ChangedTimes {
 impl From<pb::PreviewUpdateResponse> for ChangePlan {
     fn from(plan: pb::PreviewUpdateResponse) -> Self {
         let moves = plan.moves.into_iter().map(|one| SwapMove {
+            is_block: one.hold.as_ref().is_some_and(|it| it.state() == pb::HoldState::Unspecified),
             seats: one.hold.unwrap_or_default().seats,
             seat_labels: None,
             new_seats: one.new_seats,
             new_seat_labels: None,
             unfit_reason: non_empty(&one.unfit_reason),
             lost_attributes: Entitlement::from_wire(one.lost_attributes),
+            zones: one.zones,
+            new_zones: one.new_zones,
+            joined: one.joined,
+        });
+        let units = plan.units.into_iter().map(|one| ChangedUnit {
+            seats: one.hold.unwrap_or_default().seats,
+            seat_labels: None,
+            needs_force: one.needs_force,
+            unsellable_seats: one.unsellable_seats,
+        });
+        let waitlist = plan.waitlist.into_iter().map(|one| ChangedWaiting {
+            quantity: one.quantity,
+            drop_reason: non_empty(&one.drop_reason),
+            needs_force: one.needs_force,
         });
         let allocations = plan.allocations.into_iter().map(|one| ChangedAllocation {
             channel: non_empty(&one.channel),
@@ -111,7 +183,10 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
             shrunk: plan.shrunk,
             moves: moves.collect(),
             allocations: allocations.collect(),
+            classes: plan.classes.into_iter().map(Into::into).collect(),
+            units: units.collect(),
             retimings: retimings.collect(),
+            waitlist: waitlist.collect(),
             zone_mapping: zones.collect(),
             paused_seasons: Vec::new(),
         }
@@ -128,12 +203,13 @@ impl ChangePlan {
         layout: Option<pb::Layout>,
     ) -> Result<Self> {
         let mut plan = self;
-        if plan.moves.is_empty() {
+        if plan.moves.is_empty() && plan.units.is_empty() {
             return Ok(plan);
         }
         let old = app.shows.seat_labels(&app.cluster, show).await?;
         let labels = move || layout.map(|it| SeatLabels::of_plan(&Plan::from_layout(&it)));
         let new = spawn_blocking(labels).await.map_err(Error::internal)?;
+        plan.units.iter_mut().for_each(|one| one.seat_labels = old.list(&one.seats));
         for one in &mut plan.moves {
             one.seat_labels = old.list(&one.seats);
             one.new_seat_labels = new.as_ref().unwrap_or(&old).list(&one.new_seats);

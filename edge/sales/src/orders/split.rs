@@ -65,7 +65,11 @@ pub(crate) fn of_passenger(
         let seat_label = label.filter(|label| **label != seat).cloned();
         Some(TicketSeatChange { stop: *stop, stop_name: stop_name.clone(), seat, seat_label })
     };
-    changes.iter().filter_map(own).collect()
+    let mut present = seat.cloned();
+    let moves = |change: &TicketSeatChange| {
+        present.replace(change.seat.clone()).as_ref() != Some(&change.seat)
+    };
+    changes.iter().filter_map(own).filter(moves).collect()
 }
 
 /// From the first segment's start to the last one's end.

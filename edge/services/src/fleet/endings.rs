@@ -18,7 +18,7 @@ use utoipa::ToSchema;
 #[serde(default)]
 pub(super) struct Endings {
     bookings: BTreeSet<String>,
-    /// Blocks and channels that lose places.
+    /// Blocks and channels that lose places, and lost classes, units and waiting parties.
     allocations: BTreeSet<String>,
     /// For a forced change that an earlier release stored without a list: it covers the bookings
     /// that the withdrawn trips had at this time.
@@ -52,6 +52,15 @@ impl Endings {
             let name = format!("{}/{}", one.channel, hex::encode(&one.block_id));
             endings.allocations.insert(entry(trip, &name));
         }
+        let classes =
+            plan.classes.iter().filter(|one| one.needs_force).flat_map(|one| &one.old_class);
+        let units = plan.units.iter().filter(|one| one.needs_force).flat_map(|one| &one.hold);
+        let parties = plan.waitlist.iter().filter(|one| one.needs_force);
+        let names = classes
+            .map(|class| format!("class\n{}\n{}", class.name, class.zone))
+            .chain(units.map(|hold| format!("unit\n{}", hex::encode(&hold.hold_id))))
+            .chain(parties.map(|party| format!("party\n{}", hex::encode(&party.hold_id))));
+        endings.allocations.extend(names.map(|name| entry(trip, &name)));
         endings
     }
 
@@ -84,7 +93,7 @@ pub(super) struct TimetablePlan {
     plan_id: String,
     /// Holds and bookings that end, whichever interface sold them.
     bookings: usize,
-    /// Blocks and channels that lose places.
+    /// Blocks and channels that lose places, and lost classes, units and waiting parties.
     shrunk: usize,
 }
 

@@ -19,7 +19,7 @@ use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::swap::Swap;
+use super::swap::{NewLayout, Swap};
 use super::trip_routes::{CatalogTrip, own, present};
 use crate::app::{App, Routes};
 
@@ -51,7 +51,9 @@ impl HallChangeRequest {
             return Err(Code::CONFLICT.error("only the show of an event can have a hall"));
         }
         let rules = new_rules(app, show, &source).await?;
-        let (layout, prices) = ((document.to_wire(), rules), self.prices.as_deref());
+        let keep_seats = source.is_hall_of(app, &show.id).await?;
+        let layout = NewLayout { layout: document.to_wire(), rules, keep_seats };
+        let prices = self.prices.as_deref();
         Ok((Swap::plan(app, staff, show, layout, &self.zone_mapping, prices).await?, source))
     }
 }

@@ -14,6 +14,13 @@ use sales::pricing::paused_seasons;
 
 use crate::app::App;
 
+pub(super) struct NewLayout {
+    pub(super) layout: pb::Layout,
+    pub(super) rules: Option<pb::SaleRules>,
+    /// See [`pb::TripUpdate::keep_seats`].
+    pub(super) keep_seats: Option<bool>,
+}
+
 pub(super) struct Swap {
     change: pb::TripUpdate,
     offer: Offer,
@@ -27,7 +34,7 @@ impl Swap {
         app: &App,
         staff: &Member,
         show: &Show,
-        (layout, rules): (pb::Layout, Option<pb::SaleRules>),
+        NewLayout { layout, rules, keep_seats }: NewLayout,
         zone_mapping: &BTreeMap<String, String>,
         prices: Option<&[Price]>,
     ) -> Result<Self> {
@@ -35,7 +42,8 @@ impl Swap {
         let pairs = zone_mapping.clone().into_iter();
         let pairs = pairs.map(|(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone });
         let (layout, zone_mapping) = (Some(layout), pairs.collect());
-        let change = pb::TripUpdate { layout, rules, zone_mapping, ..Default::default() };
+        let change =
+            pb::TripUpdate { layout, rules, zone_mapping, keep_seats, ..Default::default() };
         let preview = plan::preview(app, &show.trip_id, change.clone()).await?;
         let mut offer = show.terms.offer();
         pricing::follow_zones(&mut offer.prices, &preview.zone_mapping);

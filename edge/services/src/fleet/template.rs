@@ -121,6 +121,7 @@ impl<'a> Template<'a> {
             title: (!own.contains(&Aspect::Title) && trip.title != *name).then(|| name.clone()),
             stops: if trip.stops == stops { Vec::new() } else { stops },
             layout: swaps.then(|| self.layout.clone()),
+            keep_seats: swaps.then_some(false),
             ..Default::default()
         };
         let mut plan = pb::PreviewUpdateResponse::default();

@@ -22,7 +22,7 @@ use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::overlaps::{self, Demand};
-use super::swap::Swap;
+use super::swap::{NewLayout, Swap};
 use super::template::Template;
 use super::trip_routes::{CatalogTrip, own, present};
 use super::{buses, lines, named_in, schedules};
@@ -171,7 +171,10 @@ impl VehicleSwapRequest {
             demand.ensure_free(app, &staff.org).await?;
         }
         let (layout, prices) = (bus.wire_layout().await?, self.prices.as_deref());
-        Swap::plan(app, staff, show, (layout, None), &self.zone_mapping, prices).await
+        // In another vehicle, passengers keep the zone that they have paid for.
+        let keep_seats = Some(show.bus_id.as_ref() == Some(&bus.id));
+        let layout = NewLayout { layout, rules: None, keep_seats };
+        Swap::plan(app, staff, show, layout, &self.zone_mapping, prices).await
     }
 }
 

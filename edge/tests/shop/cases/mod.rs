@@ -13,6 +13,7 @@ mod reminders;
 mod seasons;
 mod split_seats;
 mod trip_changes;
+mod zone_changes;
 
 use anyhow::Result;
 use serde_json::Value;

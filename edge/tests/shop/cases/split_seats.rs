@@ -132,7 +132,7 @@ fn an_exchange_offers_and_takes_a_ride_with_a_seat_change() -> Result<()> {
 }
 
 #[test]
-fn split_tickets_follow_a_vehicle_swap_and_end_with_the_stop_of_their_change() -> Result<()> {
+fn split_tickets_follow_a_vehicle_swap_and_outlast_the_stop_of_their_change() -> Result<()> {
     run(async |app| {
         let (org, show) = fragmented_trip(app).await?;
         let sold = Purchase::new(app, pair(&show)).await?;
@@ -150,8 +150,9 @@ fn split_tickets_follow_a_vehicle_swap_and_end_with_the_stop_of_their_change() -
         let mut stops = app.gateway.get(&show.inventory("/snapshot")).await?.ok()?["stops"].take();
         update(json!({"stops": [stops[0].take(), stops[2].take()], "force": true})).await?.ok()?;
         app.settle().await?;
-        assert_eq!(sold.scan(&org, &show).await?, ["TICKET_CANCELLED"; 2]);
-        assert_eq!(sold.refunded().await?, 2 * FARE);
+        assert_eq!(passengers(&org, &show).await?, json!([["1A", 1, []], ["1B", 1, []]]));
+        assert_eq!(sold.scan(&org, &show).await?, ["OK"; 2]);
+        assert_eq!(sold.refunded().await?, 0);
         Ok(())
     })
 }

@@ -142,14 +142,15 @@ async fn edit(world: &mut World<'_>, plan: Plan) -> Result<()> {
     Ok(())
 }
 
-/// Like the console, consents only if the preview has told of bookings that do not fit.
+/// Like the console, consents only if the preview has told of a loss.
 async fn apply_plan(world: &mut World<'_>) -> Result<()> {
     let (staff, hall) = (&world.org.staff, world.hall.as_ref().context(Skipped)?);
     let path = world.shows[IN_HALL].console("/hall");
     let preview =
         staff.post(&format!("{path}/preview"), json!({"hall_id": hall.id})).await?.ok()?;
     let unfit = preview["unfit"].as_u64().context("no unfit count")?;
-    let change = json!({"hall_id": hall.id, "force": unfit > 0, "plan_id": preview["plan_id"]});
+    let force = unfit > 0 || preview["shrunk"] != 0;
+    let change = json!({"hall_id": hall.id, "force": force, "plan_id": preview["plan_id"]});
     let show = staff.post(&path, change).await?.ok()?;
     ensure!(show["capacity"] == 3 * hall.plan.rows, "{show} lacks {:?}", hall.plan);
     world.announced.end(IN_HALL, unfit);

@@ -2,15 +2,14 @@
 
 import { hasCode } from "../api/http.js";
 import { staffRequest } from "../console/api.js";
-import { checkbox, openDialog, reloadWithWarning, select } from "../console/ui.js";
+import { openDialog, reloadWithWarning, select } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
 import { describeError } from "../ui/errors.js";
 import { button, submitButton } from "../ui/form.js";
-import { count } from "../ui/format.js";
-import { seatList } from "../ui/seats.js";
 import { write } from "./api.js";
 import { PriceFields, busField, hallOptions } from "./fields.js";
 import { OverlapConsent } from "./overlap.js";
+import { planView } from "./swap-plan.js";
 
 /** @import { Input, Schema } from "#api" */
 /** @import { Bus, Trip } from "./api.js" */
@@ -140,39 +139,4 @@ function zoneFields(trip, zones) {
   return trip.zones
     .filter((zone) => !zones.includes(zone))
     .map((zone) => select(`New zone for ${zone}`, { "data-zone": zone }, options));
-}
-
-/** @param {SwapPlan} plan */
-function planView(plan) {
-  const { kept, moved, unfit, shrunk, moves, allocations, zone_mapping, paused_seasons } = plan;
-  const losses = moves.flatMap((move) => {
-    const { new_seats, new_seat_labels, unfit_reason, lost_attributes } = move;
-    const to = seatList({ seats: new_seats, seat_labels: new_seat_labels });
-    const from = seatList(move) || "Unnumbered places";
-    if (unfit_reason) return `${from}: ${unfit_reason}`;
-    const kinds = lost_attributes.join(" or ").replaceAll("_", "-");
-    return kinds ? `${from} → ${to}: no ${kinds} seat` : [];
-  });
-  const lines = [
-    ...Object.entries(zone_mapping).map(([from, to]) => `Zone ${from} becomes ${to}`),
-    ...losses,
-    ...allocations.map(
-      ({ channel, places, new_places }) =>
-        `${channel ? `Channel ${channel}` : "A block"} keeps ${new_places} of ${count(places, "place")}`,
-    ),
-  ];
-  const text = `${count(kept + moved + unfit, "booking")}: ${kept} with the same seats, ${moved} reseated, ${unfit} without a place.`;
-  const consent = [
-    unfit > 0 && `end and refund ${count(unfit, "booking")}`,
-    shrunk > 0 && `shrink ${count(shrunk, "allocation")}`,
-  ].filter(Boolean);
-  return [
-    h("p", `notice ${losses.length + shrunk > 0 ? "warning" : "info"}`, text),
-    lines.length > 0 && h("ul", {}, ...lines.map((line) => h("li", {}, line))),
-    ...paused_seasons.map(({ title, reason }) =>
-      h("p", "notice warning", `After this change, the season ${title} cannot be sold: ${reason}.`),
-    ),
-    consent.length > 0 &&
-      checkbox(`Yes, ${consent.join(" and ")}`, { name: "force", required: "" }),
-  ];
 }

@@ -45,6 +45,8 @@ struct StoredUpdate {
     source_key: Option<String>,
     #[prost(btree_map = "string, string", tag = "13")]
     zone_mapping: ZoneMapping,
+    #[prost(bool, optional, tag = "15")]
+    keep_seats: Option<bool>,
     #[prost(fixed64, optional, tag = "14")]
     if_plan: Option<u64>,
 }
@@ -279,6 +281,7 @@ fn store_update(update: &Update) -> StoredUpdate {
         title,
         stops,
         rename_stops,
+        keep_seats,
         rules,
         may_omit_selection_rules,
         capacities,
@@ -295,6 +298,7 @@ fn store_update(update: &Update) -> StoredUpdate {
         title: title.as_deref().map(String::from),
         stops: stops.as_ref().map(|stops| to_bytes(|out| open::put_stops(out, stops))),
         rename_stops: *rename_stops,
+        keep_seats: *keep_seats,
         rules: rules.as_ref().map(|(rules, _)| to_bytes(|out| open::put_rules(out, rules))),
         policy: rules.as_ref().map(|(_, policy)| *policy),
         may_omit_selection_rules: *may_omit_selection_rules,
@@ -323,6 +327,7 @@ fn load_update(stored: StoredUpdate) -> Result<Update, DecodeError> {
         title: stored.title.map(Box::from),
         stops: stored.stops.map(|bytes| from_bytes(&bytes, open::get_stops)).transpose()?,
         rename_stops: stored.rename_stops,
+        keep_seats: stored.keep_seats,
         rules,
         may_omit_selection_rules: stored.may_omit_selection_rules,
         capacities: stored

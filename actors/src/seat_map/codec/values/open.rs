@@ -144,15 +144,21 @@ struct ReplacedExt {
     details: TripDetails,
     #[prost(btree_map = "string, string", tag = "2")]
     zones: ZoneMapping,
+    #[prost(bool, tag = "3")]
+    reuses_seat_names: bool,
 }
 
 /// Writes a definition that an update replaced. A removed stop is 0, others their new index plus 1.
 pub(crate) fn put_replaced(out: &mut Vec<u8>, replaced: &Replaced) {
-    let Replaced { open, policy, details, stops, zones } = replaced;
+    let Replaced { open, policy, details, stops, zones, reuses_seat_names } = replaced;
     put(out, open, Layouts::ByDigest);
     put_message(out, policy);
     stops.iter().for_each(|stop| put_number(out, stop.map_or(0, |stop| u64::from(stop) + 1)));
-    let ext = ReplacedExt { details: TripDetails::clone(details), zones: zones.clone() };
+    let ext = ReplacedExt {
+        details: TripDetails::clone(details),
+        zones: zones.clone(),
+        reuses_seat_names: *reuses_seat_names,
+    };
     if ext != ReplacedExt::default() {
         put_message(out, &ext);
     }
@@ -173,6 +179,13 @@ pub(crate) fn get_replaced(
     if ext == Some(ReplacedExt::default()) {
         return invalid("set of tagged fields");
     }
-    let ReplacedExt { details, zones } = ext.unwrap_or_default();
-    Ok(Replaced { open: Arc::new(open), policy, details: Arc::new(details), stops, zones })
+    let ReplacedExt { details, zones, reuses_seat_names } = ext.unwrap_or_default();
+    Ok(Replaced {
+        open: Arc::new(open),
+        policy,
+        details: Arc::new(details),
+        stops,
+        zones,
+        reuses_seat_names,
+    })
 }

@@ -79,6 +79,12 @@ impl Source {
         Ok(pb::SaleRules { whole_units: base.whole_units || seats > 0, ..base })
     }
 
+    /// Whether the show has any version of this hall's layout; `None` if it has no hall.
+    pub async fn is_hall_of(&self, app: &App, show: &str) -> Result<Option<bool>> {
+        let select = sql!("SELECT hall_id FROM shows WHERE id = $1 AND hall_id IS NOT NULL", show);
+        Ok(select.optional::<(String,)>(&app.store.reader).await?.map(|(hall,)| hall == self.hall))
+    }
+
     /// Records that the show has this layout.
     pub async fn assign(&self, app: &App, show: &str) -> Result<()> {
         let update = "UPDATE shows SET hall_id = $2, hall_layout_hash = $3 WHERE id = $1";

@@ -1,0 +1,164 @@
+//! The property that the state after an update differs only by what its plan listed.
+
+use std::collections::BTreeSet;
+
+use proto::ids::{HoldId, Legs, SeatNo};
+use seatgrid_actors::seat_map::*;
+
+pub(crate) fn needs_force(plan: &UpdatePreview<'_>) -> bool {
+    plan.moves.iter().any(|one| one.to.is_err()) || plan.shrunk() > 0
+}
+
+pub(crate) fn assert_follows(plan: &UpdatePreview<'_>, before: &SeatMap, after: &SeatMap) {
+    assert_eq!(*after.trip(), plan.trip);
+    for old in before.view().live() {
+        check_record(plan, &old, [before, after]);
+    }
+    check_channels(plan, before, after);
+    check_classes(plan, before, after);
+    check_waitlist(plan, before, after);
+}
+
+fn check_record(plan: &UpdatePreview<'_>, old: &HoldView, [before, after]: [&SeatMap; 2]) {
+    let new = after.view().hold(old.id).unwrap();
+    match plan.moves.iter().find(|one| one.from.hold.id == old.id) {
+        Some(one) if one.to.is_err() || one.joined => return assert_eq!(new.state.class(), None),
+        Some(one) => assert_eq!((Ok(&new.places), Some(new.legs)), (one.to.as_ref(), one.legs)),
+        None => assert_eq!(
+            places(after.layout(), &new.places, &ZoneMapping::new()),
+            places(before.layout(), &old.places, &plan.zone_mapping)
+        ),
+    }
+    let terms = |map: &SeatMap, it: &HoldView| {
+        let HoldOptions { fare_class, channel, bundle, .. } =
+            map.hold_details(it.id).unwrap().options;
+        (it.state, it.buyer.clone(), it.fence, it.expires_at, fare_class, channel, bundle)
+    };
+    assert_eq!(terms(after, &new), terms(before, old));
+    let is_listed = plan.allocations.iter().any(|one| one.block == Some(old.id));
+    assert_eq!(new.places.count() != old.places.count(), is_listed);
+    let is_retimed = |id| plan.retimings.iter().any(|one| one.hold == id);
+    if old.state == HoldState::Blocked {
+        return assert!(!is_retimed(old.id));
+    }
+    check_units(plan, (before, old), (after, &new));
+    let segments = before.hold_details(old.id).unwrap().segments;
+    let differs = times(before, old.id) != times(after, old.id);
+    match segments.is_empty() {
+        true => assert_eq!(is_retimed(old.id), differs),
+        false => assert!(!differs || segments.iter().any(|one| is_retimed(one.hold))),
+    }
+}
+
+fn check_units(plan: &UpdatePreview<'_>, old: (&SeatMap, &HoldView), new: (&SeatMap, &HoldView)) {
+    if !old.0.policy().whole_units || !new.0.policy().whole_units {
+        return;
+    }
+    let listed = plan.units.iter().find(|one| one.hold == old.1.id);
+    // Whether the party has only units of its own, and the free seats in its units.
+    let [was, is] = [old, new].map(|(map, hold)| {
+        let unit =
+            |seat: &SeatNo| map.layout().units().get(seat.index()).filter(|&&unit| unit != 0);
+        let (own, all) =
+            (hold.places.seats(), (0..map.layout().seats().len() as u32).map(SeatNo::new));
+        let rest = all.filter(|seat| {
+            !own.contains(seat)
+                && unit(seat).is_some()
+                && own.iter().any(|own| unit(own) == unit(seat))
+        });
+        let owners = |seat| {
+            let all = map.view().owners(seat).filter(|it| it.legs.overlaps(hold.legs));
+            Vec::from_iter(all.map(|it| it.class))
+        };
+        let is_shared = rest.clone().flat_map(owners).any(|class| class != Class::Blocked);
+        let is_private = !is_shared && own.iter().all(|seat| unit(seat).is_some());
+        (is_private, BTreeSet::from_iter(rest.filter(|&seat| owners(seat).is_empty())))
+    });
+    if was.0 && was.1.is_empty() && !is.0 {
+        assert!(listed.is_some_and(|one| one.needs_force), "{:?} loses its unit", old.1);
+    }
+    match listed {
+        Some(one) => assert_eq!(BTreeSet::from_iter(one.unsellable.clone()), is.1),
+        None => assert!(is.1.len() <= was.1.len(), "{:?} divides a unit", new.1),
+    }
+}
+
+fn check_channels(plan: &UpdatePreview<'_>, before: &SeatMap, after: &SeatMap) {
+    let planned = before.channels().filter_map(|(old, _)| {
+        let mut new = old.clone();
+        if let Some(one) = plan.allocations.iter().find(|one| one.channel == old.name) {
+            (new.seats, new.zone) = (one.new_seats.clone(), one.new_zone.clone());
+            new.quota = one.new_places - one.new_seats.len() as u32;
+        }
+        (new.quota > 0 || !new.seats.is_empty()).then_some(new)
+    });
+    assert_eq!(
+        Vec::from_iter(after.channels().map(|(new, _)| new.clone())),
+        Vec::from_iter(planned)
+    );
+}
+
+fn check_classes(plan: &UpdatePreview<'_>, before: &SeatMap, after: &SeatMap) {
+    let [old, new] = [before, after].map(classes);
+    let planned =
+        old.into_iter().filter_map(|old| match plan.classes.iter().find(|one| one.old == old) {
+            Some(one) => one.new.clone(),
+            None => Some(old),
+        });
+    let mut planned = Vec::from_iter(planned);
+    planned.sort_by_key(|class| (class.zone.clone(), class.rank, class.name.clone()));
+    planned.dedup();
+    assert_eq!(new, planned);
+}
+
+pub(crate) fn classes(map: &SeatMap) -> Vec<FareClass> {
+    let statuses = map.fare_classes(map.clock(), map.trip().whole());
+    statuses.iter().map(|status| status.class.clone()).collect()
+}
+
+/// The parties keep their order, and offers are the only new records.
+fn check_waitlist(plan: &UpdatePreview<'_>, before: &SeatMap, after: &SeatMap) {
+    let party = |it: &WaitlistEntry| (it.join.hold, it.position, it.join.request.quantity);
+    let stays = |entry: &&WaitlistEntry| plan.waitlist.iter().all(|one| one.entry != *entry);
+    assert_eq!(
+        Vec::from_iter(after.waitlist().iter().map(party)),
+        Vec::from_iter(before.waitlist().iter().filter(stays).map(party))
+    );
+    let [old, new] =
+        [before, after].map(|map| BTreeSet::from_iter(map.view().live().iter().map(|it| it.id)));
+    let offers = plan.waitlist.iter().filter(|one| one.drop_reason.is_none());
+    assert_eq!(&new - &old, offers.map(|one| one.entry.join.hold).collect());
+}
+
+/// The zone, name and restrictions of each seat, or the zone of general admission.
+fn places(
+    layout: &Layout,
+    places: &Places,
+    renamed: &ZoneMapping,
+) -> BTreeSet<(String, String, u32)> {
+    let zone_name = |zone| {
+        let name = &*layout.zone(zone).unwrap().name;
+        renamed.get(name).map_or(name, String::as_str).to_owned()
+    };
+    let seat = |&seat: &SeatNo| {
+        let SeatSpec { name, zone, attributes, .. } = layout.seat(seat).unwrap();
+        (zone_name(*zone), name.to_string(), attributes.shared_with(Attributes::KEPT).bits())
+    };
+    match places {
+        Places::Seats(seats) => seats.iter().map(seat).collect(),
+        Places::Quantity { zone, .. } => [(zone_name(*zone), String::new(), 0)].into(),
+    }
+}
+
+/// The times at both ends of the whole ride. Generated stops have only departure times.
+fn times(map: &SeatMap, hold: HoldId) -> [Option<u64>; 2] {
+    let HoldDetails { hold, segments, .. } = map.hold_details(hold).unwrap();
+    let [first, last]: [Legs; 2] =
+        [segments.first(), segments.last()].map(|it| it.map_or(hold.legs, |it| it.legs));
+    [first.from(), last.to()].map(usize::from).map(|stop| {
+        match map.trip_details().stop(stop).expected_departure_ms {
+            0 => map.trip().stops[stop].departs_at.map(|at| at.as_unix_ms()),
+            expected => Some(expected),
+        }
+    })
+}

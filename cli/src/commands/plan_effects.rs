@@ -1,0 +1,110 @@
+//! What the plan of an update lists for fare classes, units and waiting parties.
+
+use client_sdk::pb;
+use serde::Serialize;
+
+use super::class::ClassView;
+use super::holds::HoldView;
+use crate::output::{Table, table};
+use crate::value;
+
+#[derive(Debug, Serialize)]
+pub(super) struct Effects {
+    classes: Vec<Class>,
+    units: Vec<Unit>,
+    waitlist: Vec<Party>,
+}
+
+#[derive(Debug, Serialize)]
+struct Class {
+    old_class: ClassView,
+    new_class: Option<ClassView>,
+    needs_force: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct Unit {
+    #[serde(flatten)]
+    hold: HoldView,
+    unsellable_seats: Vec<String>,
+    needs_force: bool,
+}
+
+#[derive(Debug, Serialize)]
+struct Party {
+    hold: String,
+    buyer: String,
+    quantity: u32,
+    drop_reason: Option<String>,
+    needs_force: bool,
+}
+
+impl Effects {
+    pub(super) fn new(
+        classes: Vec<pb::ClassCarryOver>,
+        units: Vec<pb::UnitChange>,
+        waitlist: Vec<pb::WaitlistChange>,
+    ) -> Self {
+        let classes = classes.into_iter().map(|one| Class {
+            old_class: one.old_class.unwrap_or_default().into(),
+            new_class: one.new_class.map(Into::into),
+            needs_force: one.needs_force,
+        });
+        let units = units.into_iter().map(|one| Unit {
+            hold: one.hold.unwrap_or_default().into(),
+            unsellable_seats: one.unsellable_seats,
+            needs_force: one.needs_force,
+        });
+        let waitlist = waitlist.into_iter().map(|one| Party {
+            hold: value::id_text(&one.hold_id),
+            buyer: one.buyer_id,
+            quantity: one.quantity,
+            drop_reason: (!one.drop_reason.is_empty()).then_some(one.drop_reason),
+            needs_force: one.needs_force,
+        });
+        Self { classes: classes.collect(), units: units.collect(), waitlist: waitlist.collect() }
+    }
+
+    pub(super) fn tables(&self) -> [Table; 3] {
+        [self.class_table(), self.unit_table(), self.waitlist_table()]
+    }
+
+    fn class_table(&self) -> Table {
+        let describe = |class: &ClassView| match class.zone.as_str() {
+            "" => format!("limit {}", class.limits()),
+            zone => format!("{zone}: limit {}", class.limits()),
+        };
+        let mut table = table(["CLASS", "BEFORE", "AFTER"]);
+        for Class { old_class, new_class, needs_force } in &self.classes {
+            let after = match new_class {
+                Some(new) if *needs_force => {
+                    format!("{} (loses a limit or its sale window)", describe(new))
+                }
+                Some(new) => describe(new),
+                None => "ends with its zone".to_owned(),
+            };
+            table.add_row([&old_class.name, &describe(old_class), &after]);
+        }
+        table
+    }
+
+    fn unit_table(&self) -> Table {
+        let mut table = table(["HOLD", "BUYER", "TABLE OR COMPARTMENT", "CANNOT BE SOLD"]);
+        for Unit { hold, unsellable_seats, needs_force } in &self.units {
+            let what = if *needs_force { "no longer its own" } else { "not filled" }.to_owned();
+            table.add_row([&hold.name(), &hold.buyer, &what, &unsellable_seats.join(" ")]);
+        }
+        table
+    }
+
+    fn waitlist_table(&self) -> Table {
+        let mut table = table(["WAITING", "BUYER", "PLACES", "AFTER"]);
+        for Party { hold, buyer, quantity, drop_reason, .. } in &self.waitlist {
+            let after = drop_reason
+                .as_ref()
+                .map_or("gets an offer".to_owned(), |why| format!("dropped: {why}"));
+            table.add_row([hold, buyer, &quantity.to_string(), &after]);
+        }
+        table
+    }
+}

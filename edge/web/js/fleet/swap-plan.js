@@ -1,0 +1,118 @@
+// Everything that a change of vehicle or hall would do, and the consent to its losses.
+
+import { checkbox, table } from "../console/ui.js";
+import { h } from "../ui/dom.js";
+import { count } from "../ui/format.js";
+import { seatList } from "../ui/seats.js";
+
+/** @import { Schema } from "#api" */
+
+/** @typedef {Schema<"SwapPlan">} SwapPlan */
+/** @typedef {SwapPlan["moves"][number]} Move */
+
+/** @param {SwapPlan} plan */
+export function planView(plan) {
+  const { kept, moved, unfit, shrunk, moves } = plan;
+  const staying = moves.filter(keepsSeats).length;
+  const text = `${count(kept + moved + unfit, "booking")}: ${kept + staying} with the same seats, ${moved - staying} reseated, ${unfit} without a place.`;
+  const hasLoss = unfit + shrunk > 0 || moves.some((move) => move.lost_attributes.length > 0);
+  const columns = [
+    { label: "Now", cell: before },
+    { label: "Afterwards", cell: after },
+  ];
+  const [lines, consent, unlisted] = [
+    otherChanges(plan),
+    losses(plan),
+    moved + unfit - moves.length,
+  ];
+  return [
+    h("p", `notice ${hasLoss ? "warning" : "info"}`, text),
+    moves.length > 0 && table("Changed bookings and blocks", columns, moves),
+    unlisted > 0 && h("p", "muted", `The list leaves out ${count(unlisted, "further booking")}.`),
+    lines.length > 0 && h("ul", {}, ...lines.map((line) => h("li", {}, line))),
+    ...plan.paused_seasons.map(({ title, reason }) =>
+      h("p", "notice warning", `After this change, the season ${title} cannot be sold: ${reason}.`),
+    ),
+    consent.length > 0 &&
+      checkbox(`Yes, ${consent.join(" and ")}`, { name: "force", required: "" }),
+  ];
+}
+
+/** @param {Move} move */
+function newSeats({ new_seats, new_seat_labels }) {
+  return seatList({ seats: new_seats, seat_labels: new_seat_labels });
+}
+
+/** @param {Move} move */
+function keepsSeats(move) {
+  return !move.unfit_reason && newSeats(move) === seatList(move);
+}
+
+/** @param {Move} move */
+function before(move) {
+  const places = seatList(move) || `Unnumbered places in ${move.zones.join(", ")}`;
+  return move.is_block ? `${places} (blocked)` : places;
+}
+
+/** @param {Move} move */
+function after(move) {
+  if (move.unfit_reason) return `Ends: ${move.unfit_reason}`;
+  if (move.joined) return "No seat change needed";
+  const [zones, newZones] = [move.zones.join(", "), move.new_zones.join(", ")];
+  const kinds = move.lost_attributes.join(" or ").replaceAll("_", "-");
+  const notes = [
+    zones !== newZones && `${newZones} instead of ${zones}`,
+    kinds && `no ${kinds} seat`,
+  ].filter(Boolean);
+  const places = keepsSeats(move) ? "Same places" : newSeats(move);
+  return notes.length > 0 ? `${places} (${notes.join("; ")})` : places;
+}
+
+/** @param {SwapPlan} plan */
+function otherChanges({ zone_mapping, allocations, classes, units, waitlist }) {
+  const reasons = waitlist.map((party) => party.drop_reason);
+  return [
+    ...Object.entries(zone_mapping).map(([from, to]) => `Zone ${from} becomes ${to}`),
+    ...allocations.map(
+      ({ channel, places, new_places }) =>
+        `${channel ? `Channel ${channel}` : "A block"} keeps ${new_places} of ${count(places, "place")}`,
+    ),
+    ...classes.map(classLine),
+    ...units.map((unit) => {
+      const effects = [
+        unit.needs_force && "no longer a table or compartment of their own",
+        unit.unsellable_seats.length > 0 &&
+          `${count(unit.unsellable_seats.length, "other seat")} of their table or compartment cannot be sold`,
+      ];
+      return `${seatList(unit)}: ${effects.filter(Boolean).join("; ")}`;
+    }),
+    ...[...new Set(reasons)].map((reason) => {
+      const requests = count(reasons.filter((other) => other === reason).length, "request");
+      return `Waitlist: ${requests} ${reason ? `dropped (${reason})` : "served"}`;
+    }),
+  ];
+}
+
+/** @param {SwapPlan["classes"][number]} change */
+function classLine({ name, zone, ends, new_zone, new_limit, needs_force }) {
+  const title = `Fare class ${name} in ${zone ?? "all zones"}`;
+  if (ends) return `${title} ends`;
+  const limit = typeof new_limit === "number" ? count(new_limit, "place") : "no limit";
+  const loss = needs_force ? ", and loses a limit or its sale window" : "";
+  return `${title} continues in ${new_zone ?? "all zones"} with ${limit}${loss}`;
+}
+
+/** @param {SwapPlan} plan */
+function losses({ unfit, shrunk, classes, units, waitlist }) {
+  const [limits, tables, requests] = [classes, units, waitlist].map(
+    (list) => list.filter((it) => it.needs_force).length,
+  );
+  const allocations = shrunk - limits - tables - requests;
+  return [
+    unfit > 0 && `end and refund ${count(unfit, "booking")}`,
+    allocations > 0 && `shrink ${count(allocations, "allocation")}`,
+    limits > 0 && `drop ${count(limits, "class limit")}`,
+    tables > 0 && `leave ${count(tables, "booking")} without a table or compartment`,
+    requests > 0 && `drop ${count(requests, "waitlist request")}`,
+  ].filter(Boolean);
+}
