@@ -189,6 +189,9 @@ class Driver:
             return await self.query(client, request)
         if kind == "close":
             return await call(self.objects.pop(request["client"]).close)
+        if request["op"] == "extend_season":
+            added = await call(client.add_season_trip, request["season"], request["trip"])
+            return {"served": added.served, "unserved": [it.code.name for it in added.unserved]}
         args, kwargs = arguments(request)
         return result_json(await call(getattr(client, request["op"]), *args, **kwargs))
 

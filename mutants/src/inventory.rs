@@ -53,6 +53,8 @@ inventory_mutants! {
     SkipsLastSegment = "skips-last-segment",
     /// An update ends only those segments of a split booking that do not fit.
     KeepsPartOfSplit = "keeps-part-of-split",
+    /// The coordinator cancels parts of a bundle before the others have recorded the cancel.
+    CancelsWithoutIntent = "cancels-without-intent",
 }
 
 impl InventoryMutant {

@@ -35,7 +35,7 @@ mod wire;
 #[doc(hidden)]
 pub mod simulation {
     pub use crate::bundle::coordinator;
-    pub use crate::wire::bundle::{new_bundle, part_response};
+    pub use crate::wire::bundle::{dry_run_response, new_bundle, part_response};
     pub use crate::wire::feed::change as feed_change;
     pub use crate::wire::{failure_problem, owners, read_problem};
 }

@@ -246,6 +246,7 @@ impl Node {
             archive_retention: crate::backup::ArchiveRetention::new(config, &options),
             audits: Arc::new(Outcomes::load(data_dir).into()),
             bundle_pause: Arc::default(),
+            stuck_parts: Arc::default(),
             has_caught_up: Arc::default(),
             traffic: Arc::default(),
             clock,

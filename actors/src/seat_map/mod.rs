@@ -53,6 +53,7 @@ pub use model::{
     Transfer, TripDetails, TripFault, TripGuard, TripPolicy, Unblock, Update, WaitlistEntry,
     Winners, WithOptions, ZoneKind, ZoneMapping, ZoneRef, ZoneSpec, derived_id, limits,
 };
+pub use model::{BundleIntent, BundleLinks, IntentKind, JoiningPart};
 pub(crate) use state::Rewind;
 pub use state::{
     Counts, HoldDetails, HoldFilter, HoldView, Journal, KeptPages, Link, Owner, PagesToWrite,

@@ -123,6 +123,9 @@ impl Shard {
             // Older nodes ignore both, so callers need not know the cluster version.
             (update.may_omit_selection_rules, update.keep_seats) = (false, None);
         }
+        if self.sequencer.version() < ClusterVersion::V5 {
+            request.command.body.replace_bundle_links(None);
+        }
         let decision = if request.wanted_until_ms <= context.monotonic_ms {
             Decision::Answer(Answer::Failed(Failure::Late).into())
         } else {

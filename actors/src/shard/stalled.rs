@@ -1,4 +1,4 @@
-//! The parts of bundles that have been pinned for too long, for the node to recover.
+//! The parts of bundles that have been pinned or unfinished for too long, for the node to recover.
 
 use parking_lot::Mutex;
 
@@ -6,7 +6,7 @@ use super::ShardHandle;
 use crate::ids::{HoldId, TripId};
 use crate::limits::MAX_STALLED_PARTS;
 
-/// A part is reported again while it stays pinned, so dropping one only delays its recovery.
+/// A part is reported again while it stays so, so dropping one only delays its recovery.
 #[derive(Default)]
 pub(crate) struct StalledParts(Mutex<Vec<(TripId, HoldId)>>);
 

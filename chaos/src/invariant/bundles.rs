@@ -13,7 +13,7 @@ pub(super) struct Bundles(pub(super) BTreeMap<HoldId, Bundle>);
 #[derive(Debug, Default)]
 pub(super) struct Bundle {
     pub(super) trips: BTreeSet<TripId>,
-    /// Includes the parts that were cancelled later.
+    /// Includes the parts that were cancelled later, but not the dates that were added.
     pub(super) confirmed_on: BTreeSet<TripId>,
 }
 
@@ -26,6 +26,7 @@ impl Bundles {
             Observation::Emitted { trip, change } => {
                 if matches!(change.change.kind, ChangeKind::Confirmed | ChangeKind::Reacquired)
                     && let Some(bundle) = change.change.hold.and_then(|id| self.0.get_mut(&id))
+                    && bundle.trips.contains(trip)
                 {
                     bundle.confirmed_on.insert(trip.clone());
                 }

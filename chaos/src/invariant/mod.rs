@@ -3,6 +3,7 @@
 mod acked_confirms;
 mod bundle_answers;
 mod bundle_atomicity;
+mod bundle_cancels;
 mod bundle_pins;
 mod bundles;
 mod class_limits;
@@ -324,6 +325,7 @@ impl Default for InvariantChecker {
                 Box::<deleted_trips::DeletedTrips>::default(),
                 Box::<replayed::Replayed>::default(),
                 Box::<bundle_atomicity::BundleAtomicity>::default(),
+                Box::<bundle_cancels::BundleCancels>::default(),
                 Box::<bundle_pins::BundlePins>::default(),
                 Box::<bundle_answers::BundleAnswers>::default(),
                 Box::<season_seats::SeasonSeats>::default(),

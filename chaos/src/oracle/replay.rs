@@ -89,6 +89,8 @@ impl Trip {
             let mut command = command.clone();
             // A command without a canonical form is compared unchanged.
             let _ = map.canonical(&mut command);
+            // A shard below cluster version 5 does not log these.
+            command.body.replace_bundle_links(None);
             command
         };
         canonical(first) == canonical(command)

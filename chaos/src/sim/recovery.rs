@@ -1,4 +1,4 @@
-//! Completes the confirms of bundles whose coordinator has stopped, as a real node does.
+//! Completes the commands of bundles whose coordinator has stopped, as a real node does.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -206,13 +206,25 @@ impl Client {
         trip: &TripId,
         look: impl FnOnce(&SeatMap) -> T + Clone + Send + 'static,
     ) -> Option<T> {
+        self.query_if_open(trip, look).await.flatten()
+    }
+
+    /// Like [`Client::query`], with `Some(None)` if the trip does not exist.
+    pub(super) async fn query_if_open<T: Send + 'static>(
+        &self,
+        trip: &TripId,
+        look: impl FnOnce(&SeatMap) -> T + Clone + Send + 'static,
+    ) -> Option<Option<T>> {
         let shard = self.shard(trip);
         let read = |handle: ShardHandle| {
             let look = look.clone();
             async move {
                 let hint = |leader| hint(shard.get(), leader);
                 let read = handle.read(trip.clone(), false, look).await;
-                Ok(read.map_err(|failure| read_problem(failure, hint))?)
+                match read.map_err(|failure| read_problem(failure, hint)) {
+                    Err(why) if why.code() == Code::TripNotFound => Ok(None),
+                    read => Ok(Some(read?)),
+                }
             }
         };
         self.on_leader(shard, read).await

@@ -55,12 +55,20 @@ pub(crate) enum BundleCommand {
     },
     /// Release a bundle that is not confirmed.
     Release(Target),
-    /// Cancel a confirmed bundle. `seatgrid cancel` cancels a single part.
+    /// Cancel a confirmed bundle, except transferred parts. `seatgrid cancel` cancels one part.
     Cancel(Target),
     /// Show a bundle and its parts.
     Show(Target),
     /// Find bundles that a restore has left confirmed in part. Exits with 1 if there are any.
     Check(bundle_check::Args),
+    /// Make the bundles from before cluster version 5 independent of their lead trip.
+    ///
+    /// Exits with 1 if that was not possible for all of them.
+    Upgrade {
+        /// Only bundles with a confirmed part on a trip whose id starts with this prefix.
+        #[arg(long)]
+        prefix: Option<String>,
+    },
 }
 
 #[derive(Debug, clap::Args)]
@@ -180,7 +188,7 @@ impl Show for BundleView {
             ("expires", optional(self.expires_at_ms.map(unix_ms_text))),
             ("replayed", optional(self.replayed.then_some("result of an earlier attempt"))),
         ]);
-        let mut table = table(["TRIP", "STATE", "PLACES", "LEGS", "CLASS"]);
+        let mut table = table(["TRIP", "STATE", "PLACES", "LEGS", "CLASS", "BUYER"]);
         for part in &self.parts {
             table.add_row([
                 &part.trip,
@@ -188,6 +196,7 @@ impl Show for BundleView {
                 &part.places(),
                 &part.legs(),
                 &part.fare_class,
+                &part.buyer,
             ]);
         }
         format!("{head}\n\n{}", table_text(&table))
@@ -223,7 +232,8 @@ pub(crate) async fn run(context: &Context, command: BundleCommand) -> Result<(),
                 Err(failure) if failure.has_code(Code::NotSupported) => {
                     let client = context.client().await?;
                     let found = client.get_bundle(&target.trip, target.bundle).await;
-                    let cancelled = bundle_check::cancel_parts(&client, found.or(Err(failure))?);
+                    let cancelled =
+                        bundle_check::cancel_parts(&client, &target.trip, found.or(Err(failure))?);
                     context.print(&BundleView::new(cancelled.await?, false))
                 }
                 result => result,
@@ -236,6 +246,7 @@ pub(crate) async fn run(context: &Context, command: BundleCommand) -> Result<(),
             }
         }
         BundleCommand::Check(args) => bundle_check::run(context, args).await,
+        BundleCommand::Upgrade { prefix } => bundle_check::upgrade(context, prefix).await,
     }
 }
 
@@ -253,6 +264,10 @@ impl Target {
     /// Replaces the hints that are meant for a single hold.
     async fn explain(&self, context: &Context, failure: Failure) -> Failure {
         let Self { trip, bundle } = self;
+        if failure.has_code(Code::HoldFenced) {
+            return failure
+                .hint(format!("`seatgrid bundle show {trip} {bundle}` lists the buyers"));
+        }
         let refusing = failure.trip().filter(|refusing| refusing != trip);
         if failure.has_code(Code::UnknownHold) && refusing.is_none() {
             return failure

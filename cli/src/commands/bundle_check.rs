@@ -1,10 +1,10 @@
-//! `seatgrid bundle check`: finds the bundles that a restore has left confirmed in part.
+//! `seatgrid bundle check` and `upgrade`, which search all bookings for bundles.
 
 use std::collections::BTreeMap;
 
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::{self, HoldState};
-use client_sdk::{Cancel, Client, Error};
+use client_sdk::{Cancel, Client, ConfirmBundle, Error};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use proto::limits::MAX_PAGE_SIZE;
 use serde::Serialize;
@@ -57,27 +57,70 @@ impl Show for Report {
             table.add_row([trip, bundle, &Vec::from_iter(parts).join(", ")]);
         }
         let next = "`seatgrid bundle confirm TRIP BUNDLE` completes the parts whose places are \
-                    still free; hold the others again, or cancel the bundle";
+                    still free; hold the others again, or cancel the bundle. A part that is \
+                    missing because its trip was archived needs nothing";
         format!("{}\n\n{summary}\n{next}", table_text(&table))
     }
 }
 
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let client = context.client().await?;
-    let mut bookings = std::pin::pin!(client.list_holds(all_bookings(args.prefix)));
-    let mut bundles = BTreeMap::new();
-    while let Some(part) = bookings.try_next().await? {
-        if !part.bundle_trip_id.is_empty() && part.granted_at_ms >= value::unix_ms(args.since) {
-            let id = HoldId::from_slice(&part.hold_id).map_err(Error::from)?;
-            bundles.entry((part.bundle_trip_id, id)).or_insert(part.trip_id);
-        }
-    }
+    let bundles = confirmed_bundles(&client, args.prefix, value::unix_ms(args.since)).await?;
     let checked = bundles.len();
     let reads = stream::iter(bundles).map(|((_, id), trip)| partial(&client, trip, id));
     let found: Vec<_> = reads.buffered(CONCURRENT_READS).try_collect().await?;
     let report = Report { checked, partial: found.into_iter().flatten().collect() };
     context.print(&report)?;
     if report.partial.is_empty() { Ok(()) } else { Err(Failure::silent(Exit::Failed)) }
+}
+
+pub(super) async fn upgrade(context: &Context, prefix: Option<String>) -> Result<(), Failure> {
+    let client = context.client().await?;
+    let bundles = confirmed_bundles(&client, prefix, 0).await?;
+    let checked = bundles.len();
+    let links = stream::iter(bundles).map(|((_, id), trip)| link(&client, trip, id));
+    let found: Vec<_> = links.buffered(CONCURRENT_READS).try_collect().await?;
+    let remaining = Vec::from_iter(found.iter().flatten().map(HoldId::to_string));
+    let mut text =
+        format!("{} of {checked} confirmed bundle(s) are up to date", checked - remaining.len());
+    if !remaining.is_empty() {
+        text += "; these have lost their lead part, or cluster version 5 is not active: ";
+        text += &remaining.join(", ");
+    }
+    context
+        .output
+        .done(&text, &serde_json::json!({ "checked": checked, "remaining": remaining }))?;
+    if remaining.is_empty() { Ok(()) } else { Err(Failure::silent(Exit::Failed)) }
+}
+
+/// A repeated confirm links the parts of a bundle. Returns the id if they are still not linked.
+async fn link(client: &Client, trip: String, id: HoldId) -> Result<Option<HoldId>, Error> {
+    let trip = TripId::new(&trip)?;
+    if client.get_bundle(&trip, id).await?.linked {
+        return Ok(None);
+    }
+    match client.send(ConfirmBundle::new(&trip, id)).await {
+        // A date that was given back long ago counts as lost.
+        Err(error) if error.code() != pb::Code::HoldLost => Err(error),
+        _ => Ok((!client.get_bundle(&trip, id).await?.linked).then_some(id)),
+    }
+}
+
+/// By lead trip and id, a trip on which the bundle is confirmed.
+async fn confirmed_bundles(
+    client: &Client,
+    prefix: Option<String>,
+    since_ms: u64,
+) -> Result<BTreeMap<(String, HoldId), String>, Error> {
+    let mut bookings = std::pin::pin!(client.list_holds(all_bookings(prefix)));
+    let mut bundles = BTreeMap::new();
+    while let Some(part) = bookings.try_next().await? {
+        if !part.bundle_trip_id.is_empty() && part.granted_at_ms >= since_ms {
+            let id = HoldId::from_slice(&part.hold_id)?;
+            bundles.entry((part.bundle_trip_id, id)).or_insert(part.trip_id);
+        }
+    }
+    Ok(bundles)
 }
 
 fn all_bookings(prefix: Option<String>) -> pb::ListHoldsRequest {
@@ -89,22 +132,30 @@ fn all_bookings(prefix: Option<String>) -> pb::ListHoldsRequest {
     }
 }
 
-/// Cancels a bundle whose lead part is lost. Only that lists the trips, so all are searched.
+/// Cancels a bundle from before cluster version 5 that has lost its lead part, and with it the list
+/// of its trips. Parts stay if they have another buyer than the one on `trip`.
 pub(super) async fn cancel_parts(
     client: &Client,
+    trip: &TripId,
     mut bundle: pb::Bundle,
 ) -> Result<pb::Bundle, Error> {
     let id = HoldId::from_slice(&bundle.bundle_id)?;
+    let named = bundle.parts.iter().find(|part| part.trip_id == trip.as_str());
+    let buyer = named.map(|part| part.buyer_id.clone()).unwrap_or_default();
+    bundle.set_state(HoldState::Cancelled);
     let mut bookings = std::pin::pin!(client.list_holds(all_bookings(None)));
     while let Some(mut part) = bookings.try_next().await? {
         if part.hold_id == bundle.bundle_id && part.bundle_trip_id == bundle.lead_trip_id {
-            client.cancel(Cancel::all(&TripId::new(&part.trip_id)?, id)).await?;
-            part.set_state(HoldState::Cancelled);
+            if part.buyer_id == buyer {
+                client.cancel(Cancel::all(&TripId::new(&part.trip_id)?, id)).await?;
+                part.set_state(HoldState::Cancelled);
+            } else {
+                bundle.set_state(HoldState::Confirmed);
+            }
             bundle.parts.retain(|known| known.trip_id != part.trip_id);
             bundle.parts.push(part);
         }
     }
-    bundle.set_state(HoldState::Cancelled);
     Ok(bundle)
 }
 
@@ -112,7 +163,7 @@ pub(super) async fn cancel_parts(
 async fn partial(client: &Client, trip: String, id: HoldId) -> Result<Option<Partial>, Error> {
     let pb::Bundle { lead_trip_id, parts, .. } =
         client.get_bundle(&TripId::new(&trip)?, id).await?;
-    // Without its lead part, a bundle lists only the part that was asked for.
+    // Without its lead part, an older node lists only the part that was asked for.
     let lost_lead = parts.iter().all(|part| part.trip_id != lead_trip_id);
     let lost_lead =
         lost_lead.then(|| pb::GetHoldResponse { trip_id: lead_trip_id, ..Default::default() });

@@ -44,6 +44,7 @@ pub(crate) mod rules;
 pub(crate) mod sale;
 pub(crate) mod sale_state;
 pub(crate) mod season;
+mod season_add;
 pub(crate) mod seat;
 pub(crate) mod seat_drawing;
 #[cfg(feature = "edge")]

@@ -24,6 +24,12 @@ pub(crate) enum SeasonCommand {
         #[arg(long, required = true, value_delimiter = ',', value_name = "TRIP,…")]
         trips: Vec<TripId>,
     },
+    /// Add a date to a season, and give the holders of its tickets their places on it.
+    ///
+    /// Run it before the trip's sale opens, or while the trip is frozen. Lists the tickets that
+    /// could not be served, and then exits with 1. Running it again is safe. Until the date is on
+    /// sale, `season hold` needs --trips to leave it out.
+    Add(super::season_add::Args),
     /// List seasons.
     List {
         /// Only seasons whose name starts with this prefix.
@@ -140,10 +146,21 @@ impl Show for Availability {
 pub(crate) async fn run(context: &Context, command: SeasonCommand) -> Result<(), Failure> {
     match command {
         SeasonCommand::Set { name, trips } => {
-            context.client().await?.set_season(name.as_str(), &trips).await?;
+            let client = context.client().await?;
+            let old = client.list_seasons(name.as_str()).await.unwrap_or_default();
+            client.set_season(name.as_str(), &trips).await?;
+            if let Some(old) = old.iter().find(|old| old.name == name.as_str()) {
+                for new in trips.iter().filter(|trip| !old.trip_ids.contains(&trip.to_string())) {
+                    context.output.warn(&format!(
+                        "tickets that are already sold have no places on {new}; \
+                         `seatgrid season add {name} {new}` books them"
+                    ));
+                }
+            }
             let result = json!({ "done": "season set", "season": name.as_str() });
             context.output.done(&format!("season {name} has {} trip(s)", trips.len()), &result)
         }
+        SeasonCommand::Add(args) => super::season_add::run(context, args).await,
         SeasonCommand::List { prefix } => {
             let seasons = context.client().await?.list_seasons(&optional(prefix)).await?;
             context.print(&Listing { seasons: seasons.into_iter().map(SeasonView::from).collect() })
@@ -166,7 +183,13 @@ pub(crate) async fn run(context: &Context, command: SeasonCommand) -> Result<(),
 
 /// Adds a hint if one date, which may have passed or changed, prevents the whole season.
 fn suggest_trips(failure: Failure, season: &TripId) -> Failure {
-    let codes = [Code::SaleClosed, Code::TripNotFound, Code::NotSupported];
+    let codes = [
+        Code::SaleClosed,
+        Code::SaleNotOpen,
+        Code::TripFrozen,
+        Code::TripNotFound,
+        Code::NotSupported,
+    ];
     match failure.trip().filter(|_| codes.into_iter().any(|code| failure.has_code(code))) {
         Some(trip) => failure.hint(format!(
             "name the other dates with --trips to leave out {trip}; \

@@ -46,6 +46,7 @@ pub(crate) enum Kind {
     Unreachable,
     UnderReplicated,
     FencedTrips,
+    StuckBundles,
     NotMember,
     Lag,
     SlowDisk,
@@ -132,6 +133,7 @@ impl Health {
             findings.extend(resources::disk_space(node, status));
             findings.extend(resources::certificates(node, status, limits.min_cert_validity));
             findings.extend(fenced_trips(node, status));
+            findings.extend(stuck_bundles(node, status));
             findings.extend(self.lag(node, status, limits.max_lag));
             findings.extend(slow_disk(node, status, limits.max_fsync));
         }
@@ -296,6 +298,19 @@ fn fenced_trips(node: u64, status: &pb::GetStatusResponse) -> Option<Finding> {
     })
 }
 
+fn stuck_bundles(node: u64, status: &pb::GetStatusResponse) -> Option<Finding> {
+    let pb::StuckBundles { count, trip_id, bundle_id, waits_for_trip_id } =
+        status.stuck_bundles.as_ref()?;
+    let id = crate::value::id_text(bundle_id);
+    let problem =
+        format!("{count} bundle(s) are unfinished; {id} waits for trip {waits_for_trip_id}");
+    let hint = format!(
+        "they finish once that trip is available; `seatgrid bundle release {trip_id} {id}` frees \
+         the other parts of an undecided one"
+    );
+    Some(Finding::of_node(Kind::StuckBundles, node, &problem, &hint))
+}
+
 fn slow_disk(node: u64, status: &pb::GetStatusResponse, max: Duration) -> Option<Finding> {
     let log = status.log.filter(|log| log.recent_flushes >= MIN_FLUSHES)?;
     // In a smaller sample the p99 is the maximum, and one slow write does not make a slow disk.
@@ -351,6 +366,21 @@ pub(super) mod tests {
 
     pub(in crate::health) fn messages(health: &Health) -> Vec<String> {
         health.findings(LIMITS).into_iter().map(|finding| finding.message).collect()
+    }
+
+    #[test]
+    fn a_stuck_bundle_is_named_with_the_trip_that_it_waits_for() {
+        let (trip_id, waits_for_trip_id) = ("out".to_owned(), "back".to_owned());
+        let stuck = pb::StuckBundles {
+            count: 2,
+            trip_id,
+            bundle_id: vec![1; 16].into(),
+            waits_for_trip_id,
+        };
+        let found = health(|nodes| nodes[0].stuck_bundles = Some(stuck)).findings(LIMITS).remove(0);
+        assert_eq!((found.kind, found.severity), (Kind::StuckBundles, Severity::Warning));
+        assert!(found.message.ends_with("waits for trip back"));
+        assert!(found.hint.contains("bundle release out 01010101-"));
     }
 
     #[test]

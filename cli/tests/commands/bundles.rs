@@ -1,7 +1,7 @@
 //! Bundles and seasons, through the command line and the SDK.
 
 use client_sdk::ids::TripId;
-use client_sdk::pb::{Code, HoldState};
+use client_sdk::pb::{AddSeasonTripRequest, Code, HoldState};
 use client_sdk::{Hold, HoldBundle, ReleaseBundle, new_hold_id};
 
 use crate::operator::Operator;
@@ -60,4 +60,49 @@ async fn bundles_and_season_tickets_get_all_their_trips_or_none() {
     let error = client.hold_bundle(request()).await.unwrap_err();
     assert_eq!(error.code(), Code::HoldReleased);
     assert!(error.refusal().unwrap().superseded);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn season_tickets_gain_a_date_and_outlive_their_first() {
+    let operator = Operator::start().await;
+    operator.script(
+        "trip open game-9 --layout coach-50.json
+        trip open game-10 --layout coach-50.json
+        trip open playoff --layout coach-50.json
+        season set s --trips game-9,game-10
+        season hold s 1A --buyer ann --id #1
+        bundle confirm game-9 #1
+        season hold s 2A --buyer cat --id #2
+        bundle confirm game-9 #2
+        hold playoff 2A --id #3
+        sale freeze playoff
+        season add s missing | 3
+        trip open off --layout coach-50.json
+        trip cancel off
+        season add s off | 4 | was cancelled
+        season add s playoff | 1 | 1 ticket(s) have places | cat | !ann
+        season hold s 1A --buyer ann --id #1 | 0 | replayed
+        season hold s 5A | 4 | leave out playoff
+        release playoff #3
+        trip delete game-9 --force
+        season add s playoff | 0 | 2 ticket(s) have places
+        sale thaw playoff
+        hold playoff 1A | 4
+        bundle show game-10 #1 | 0 | game-9 missing | playoff confirmed 1A | ann
+        transfer game-10 #1 --to bob
+        bundle cancel playoff #1 | 0 | game-10 confirmed | bob | playoff cancelled
+        bundle upgrade | 0 | 2 of 2",
+    );
+
+    let (name, trip_id) = ("s".to_owned(), "playoff".to_owned());
+    let mut request = AddSeasonTripRequest { name, trip_id, page_size: 1, ..Default::default() };
+    for (served, is_last) in [(0, false), (1, true)] {
+        let page = operator.client.add_season_trip_page(request.clone()).await.unwrap();
+        assert_eq!((page.served, page.next_page_token.is_empty()), (served, is_last));
+        request.page_token = page.next_page_token;
+    }
+    operator.script(
+        "trip delete game-10 --force
+        season add s playoff | 4 | archived or deleted",
+    );
 }

@@ -47,8 +47,10 @@ bundle pay t ID
 bundle confirm t ID
 bundle show t ID
 bundle check --since 2020-01-01T00:00:00Z
+bundle upgrade
 bundle cancel t ID
 season set s --trips t
+season add s t
 season list
 season show s
 season hold s 7A

@@ -76,6 +76,16 @@ def season(observer, trip):
     return {"season": trip}
 
 
+def sold_season(observer, trip):
+    opened(observer, trip)
+    first, ticket = f"{trip}-first", bytes([1] * 16)
+    opened(observer, first)
+    observer.call("Seasons/SetSeason", season={"name": trip, "trip_ids": [first]})
+    observer.call("Seasons/HoldSeason", name=trip, bundle_id=ticket, places={"seats": ONE_SEAT})
+    observer.call("Bundles/ConfirmBundle", trip_id=first, bundle_id=ticket)
+    return {"season": trip}
+
+
 def changes(observer, trip, shard):
     """Returns a function that lists the kinds of the trip's changes from now on."""
     offset = observer.read_feed(shard, end=True).next_offset
@@ -166,6 +176,9 @@ CASES = {
         {"rows": [["X", "Y"]]},
         ["SWAPPED_OUT", "UPDATED", "SWAPPED_IN"],
         {"moved": 1},
+    ),
+    "Seasons/AddSeasonTrip": Case(
+        sold_season, "extend_season", {}, ["HELD", "CONFIRMED"], {"served": 1}
     ),
     "Seasons/DeleteSeason": Case(season, "delete_season", {}, ["DELETED"], observe=season_changes),
     "Seasons/HoldSeason": Case(season, "hold_season", {"quantity": 1}, ["HELD"], {"state": "HELD"}),

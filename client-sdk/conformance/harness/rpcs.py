@@ -26,7 +26,7 @@ EXEMPT = {
     ),
     "Only nodes call it.": _names(
         Control="DescribeCluster RegisterNode ProposeMetadata OpenLink",
-        Parts="RunPart GetAvailability AwaitMetadata StepCut",
+        Parts="RunPart GetAvailability ListTickets AwaitMetadata StepCut",
         Peer="Replicate Vote HandOver Recall InstallSnapshot",
     ),
     "It carries the requests of other RPCs, whose cases run over it.": _names(Inventory="Pipeline"),

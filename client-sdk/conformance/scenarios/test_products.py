@@ -84,3 +84,15 @@ def test_a_season_ticket_has_a_seat_that_is_free_on_every_date(client, observer,
     assert client.error("hold_season", season=unique, seats=["1C"]).trip == dates[1]
     client.delete_season(season=unique)
     assert client.error("get_season", season=unique).code == "UNKNOWN_SEASON"
+
+
+def test_a_new_date_serves_the_holders_and_lists_the_others(client, observer, unique):
+    first, new = (observer.open_trip(f"{unique}-{day}", rows=1) for day in (1, 2))
+    client.set_season(season=unique, trips=[first])
+    for seat in ("1A", "1B"):
+        ticket = client.hold_season(season=unique, seats=[seat])
+        client.confirm_bundle(trip=first, bundle_id=ticket.bundle_id)
+    observer.hold(new, "1B")
+    added = client.extend_season(season=unique, trip=new)
+    assert (added.served, added.unserved) == (1, ["SEAT_TAKEN"])
+    assert observer.taken(new) == {"1A": "SOLD", "1B": "HELD"}

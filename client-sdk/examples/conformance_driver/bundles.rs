@@ -39,6 +39,12 @@ pub(crate) async fn season(client: &Client, request: &Request) -> Result<Value> 
     let name = &request.season;
     Ok(match request.op.as_str() {
         "set_season" => client.set_season(name, &request.trips()?).await.map(|()| json!({}))?,
+        "extend_season" => {
+            let added = client.add_season_trip(name, &request.trip()?).await?;
+            let codes =
+                added.unserved.iter().map(|it| it.code().as_str_name().replace("CODE_", ""));
+            json!({ "served": added.served, "unserved": Vec::from_iter(codes) })
+        }
         "delete_season" => client.delete_season(name).await.map(|()| json!({}))?,
         "list_seasons" => {
             let seasons = client.list_seasons(&request.prefix).await?;

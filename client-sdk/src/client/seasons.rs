@@ -31,6 +31,36 @@ impl Client {
         call!(self, set_season, trips.iter().max(), None, pb::SetSeasonRequest { season }).map(drop)
     }
 
+    /// Adds a date to a season, and books the places of all its confirmed tickets on that date.
+    /// Check `unserved` in the result. The trip may be frozen or not on sale yet, and repeating the
+    /// call is safe. Needs cluster version 5.
+    pub async fn add_season_trip(
+        &self,
+        name: &str,
+        trip: &TripId,
+    ) -> Result<pb::AddSeasonTripResponse, Error> {
+        let (name, trip_id) = (name.to_owned(), trip.to_string());
+        let mut request = pb::AddSeasonTripRequest { name, trip_id, ..Default::default() };
+        let (mut served, mut unserved) = (0, Vec::new());
+        loop {
+            let mut page = self.add_season_trip_page(request.clone()).await?;
+            served += page.served;
+            unserved.append(&mut page.unserved);
+            if page.next_page_token.is_empty() {
+                return Ok(pb::AddSeasonTripResponse { served, unserved, ..page });
+            }
+            request.page_token = page.next_page_token;
+        }
+    }
+
+    /// Like [`Client::add_season_trip`], for one page of the tickets.
+    pub async fn add_season_trip_page(
+        &self,
+        request: pb::AddSeasonTripRequest,
+    ) -> Result<pb::AddSeasonTripResponse, Error> {
+        call!(self, add_season_trip, None, None, request)
+    }
+
     /// Removes a season, but not its trips or tickets. Succeeds if there is none.
     pub async fn delete_season(&self, name: &str) -> Result<(), Error> {
         let request = pb::DeleteSeasonRequest { name: name.to_owned() };

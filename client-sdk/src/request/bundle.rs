@@ -257,7 +257,7 @@ impl ReleaseBundle {
     }
 }
 
-/// Cancels the remaining parts of a confirmed bundle.
+/// Cancels the remaining parts of a confirmed bundle, except those that were transferred.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct CancelBundle {

@@ -140,6 +140,10 @@ const operations = {
   get_bundle: onBundle("getBundle"),
 
   set_season: ({ season, trips }, client) => client.setSeason({ name: season, tripIds: trips }),
+  async extend_season({ season, trip }, client) {
+    const { served, unserved } = await client.addSeasonTrip({ name: season, tripId: trip });
+    return { served, unserved: unserved.map(({ code }) => code) };
+  },
   delete_season: ({ season }, client) => client.deleteSeason({ name: season }),
   list_seasons: async ({ prefix }, client) => ({
     seasons: await collect(client.listSeasons({ prefix }), (season) => season.name),

@@ -297,6 +297,17 @@ export class Client implements AsyncDisposable {
     return this.#call("setSeason", seasons.setSeason, season, options);
   }
 
+  /**
+   * Adds a date to a season, and books the places of its confirmed tickets on that date. Check
+   * `unserved` in the result. After any error, call it again. Needs cluster version 5.
+   */
+  addSeasonTrip(
+    date: { name: string; tripId: string },
+    options?: CallOptions,
+  ): Promise<seasons.AddedSeasonTrip> {
+    return this.#call("addSeasonTrip", seasons.addSeasonTrip, date, options);
+  }
+
   /** Removes a season, but not its trips or tickets. Succeeds if there is none. */
   deleteSeason(season: { name: string }, options?: CallOptions): Promise<void> {
     return this.#call("deleteSeason", seasons.deleteSeason, season, options);

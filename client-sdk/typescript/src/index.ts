@@ -102,7 +102,14 @@ export type {
   WaitlistChange,
 } from "./plan.js";
 export type { HoldFilter, SeatQuery, TripQuery } from "./queries.js";
-export type { HoldSeasonRequest, Season, SeasonAvailability, SeasonQuery } from "./seasons.js";
+export type {
+  AddedSeasonTrip,
+  HoldSeasonRequest,
+  Season,
+  SeasonAvailability,
+  SeasonQuery,
+  UnservedTicket,
+} from "./seasons.js";
 export type { Subscription, SubscriptionOptions } from "./subscription.js";
 export { SeatMapView, type ViewedTrip } from "./view/seat-map.js";
 export type { Joined, WaitlistEntry, WaitlistFilter, WaitlistStatus } from "./waitlist.js";

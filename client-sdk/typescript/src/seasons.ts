@@ -6,7 +6,8 @@ import type { Dispatcher } from "./dispatcher.js";
 import { invalid } from "./errors.js";
 import * as pb from "./generated/seatgrid/v1/seasons.js";
 import { newId, parseId } from "./ids.js";
-import { required, wireNames, wireText } from "./model/basics.js";
+import { errorCode, required, wireNames, wireText, type ErrorCode } from "./model/basics.js";
+import { hold, type Hold } from "./model/state.js";
 import type { CallOptions } from "./options.js";
 import { PAGE_SIZE } from "./queries.js";
 import { methods } from "./transport/methods.js";
@@ -47,6 +48,22 @@ export interface HoldSeasonRequest {
   onlyTripIds?: readonly string[];
 }
 
+/** A season ticket that could not get its places on a new date. */
+export interface UnservedTicket {
+  /** Its part on another date, with the bundle's id, the buyer and the places. */
+  part: Hold;
+  /** The reason, such as `SEAT_TAKEN`. */
+  code: ErrorCode;
+  message: string;
+}
+
+/** A season that has gained a date. */
+export interface AddedSeasonTrip extends Season {
+  /** The tickets that have places on the date, also from an earlier call. */
+  served: number;
+  unserved: UnservedTicket[];
+}
+
 export async function setSeason(
   dispatcher: Dispatcher,
   { name, tripIds }: Season,
@@ -55,6 +72,26 @@ export async function setSeason(
   const request = { season: { name, tripIds: wireNames("tripIds", tripIds) } };
   const rpc = { ...route(dispatcher, name), write: { id: undefined } };
   await dispatcher.call(methods.setSeason, request, rpc, options);
+}
+
+export async function addSeasonTrip(
+  dispatcher: Dispatcher,
+  { name, tripId }: { name: string; tripId: string },
+  options?: CallOptions,
+): Promise<AddedSeasonTrip> {
+  const request = pb.AddSeasonTripRequest.create({ name, tripId });
+  const rpc = { ...route(dispatcher, tripId), write: { id: undefined } };
+  const added: AddedSeasonTrip = { name, tripIds: [], served: 0, unserved: [] };
+  do {
+    const page = await dispatcher.call(methods.addSeasonTrip, request, rpc, options);
+    added.tripIds = required("season", page.season).tripIds;
+    added.served += page.served;
+    for (const { part, code, message } of page.unserved) {
+      added.unserved.push({ part: hold(required("part", part)), code: errorCode(code), message });
+    }
+    request.pageToken = page.nextPageToken;
+  } while (request.pageToken !== "");
+  return added;
 }
 
 export async function deleteSeason(

@@ -174,6 +174,24 @@ def test_a_season_sells_seats_that_are_free_on_every_date(shop):
     refused(shop.gateway.post(f"{path}/holds", hold={"quantity": 1}), 404, "UNKNOWN_SEASON")
 
 
+def test_a_season_gains_a_date(shop):
+    first, new = (open_trip(shop.gateway, layout=PAIR) for _ in range(2))
+    path = f"seasons/{unique('season')}"
+    ok(shop.gateway.put(path, trip_ids=[first.id]))
+    for seat in ("1A", "1B"):
+        ticket = ok(shop.gateway.post(f"{path}/holds", hold={"seats": [seat]}), 201)
+        ok(first.post(f"bundles/{ticket['bundle_id']}/confirm"))
+    new.book("1B")
+    for _ in range(2):
+        added = ok(shop.gateway.post(f"{path}/trips", trip_id=new.id))
+        [left] = added["unserved"]
+        assert (added["trip_ids"], added["served"]) == ([first.id, new.id], 1)
+        assert (left["code"], left["part"]["hold_id"]) == ("SEAT_TAKEN", ticket["bundle_id"])
+    assert new.taken() == {"1A": "sold", "1B": "sold"}
+    other_layout = shop.gateway.post(f"{path}/trips", trip_id=open_trip(shop.gateway).id)
+    assert "different seats or zones" in other_layout.text
+
+
 def test_an_organisation_reaches_only_its_own_bundles_and_seasons(sqlite_shop):
     shop, org = sqlite_shop, sqlite_shop.org()
     key, prefix = OrgKey(org).client, org.trip_prefix

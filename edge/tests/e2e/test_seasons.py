@@ -191,3 +191,16 @@ def test_a_season_pauses_while_its_dates_have_different_layouts(sqlite_shop):
     assert swap(shows[0], LAYOUT) == ([], None)
     assert listing in ok(shop.public.get("season-tickets"))
     assert shares(Ticket(shop, season, zone="Standard", quantity=1)) == [5000, 5000]
+
+
+def test_a_longer_season_names_the_holders_who_lack_its_new_date(shop):
+    org = shop.org()
+    shows = weekly_shows(org, 3)
+    short = new_season(org, shows[:2])
+    assert "uncovered_dates" not in short
+    ticket = Ticket(shop, short, seats=["2A"])
+    ticket.pay().assert_settled("confirmed", "confirmed")
+    path = f"seasons/{org.trip_prefix}season-{short['id']}/trips"
+    refused(shop.gateway.post(path, trip_id=shop.inventory(shows[2]).id), 409, "CONFLICT")
+    uncovered = {"show_id": shows[2]["id"], "order_ids": [ticket.id], "seats": ["2A"]}
+    assert new_season(org, shows)["uncovered_dates"] == [uncovered]

@@ -51,7 +51,10 @@ fn apply(mut map: SeatMap, version: ClusterVersion, command: &Command) {
 
 /// A command of every kind.
 pub fn seeds() -> Vec<Seed> {
-    let commands =
-        world::commands().into_iter().chain(managed::commands()).chain(inventory::commands());
+    let commands = world::commands()
+        .into_iter()
+        .chain(managed::commands())
+        .chain(inventory::commands())
+        .chain(inventory::v5_steps());
     commands.map(|(name, command)| (name, encode_command(&command, Layouts::Inline))).collect()
 }

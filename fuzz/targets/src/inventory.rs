@@ -4,9 +4,9 @@ use std::sync::{Arc, LazyLock};
 
 use actors::ids::{BuyerId, Legs};
 use actors::seat_map::{
-    Adjacent, Attributes, BundleAction, BundleStep, ClassChanges, ClassUpdate, ClusterVersion,
-    Command, CommandBody, Hold, HoldBest, HoldOptions, LatePolicy, Layout, Manage, Rules, SeatMap,
-    Span, TripPolicy, Update,
+    Adjacent, Attributes, BundleAction, BundleLinks, BundleStep, ClassChanges, ClassUpdate,
+    ClusterVersion, Command, CommandBody, Hold, HoldBest, HoldOptions, IntentKind, JoiningPart,
+    LatePolicy, Layout, Manage, Rules, SeatMap, Span, TripPolicy, Update,
 };
 
 use crate::world;
@@ -61,6 +61,21 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
         ("classes", classes()),
     ];
     (801..).zip(bodies).map(|(number, (name, body))| (name, world::command(number, body))).collect()
+}
+
+/// The steps of a bundle that need cluster version 5.
+pub(crate) fn v5_steps() -> impl Iterator<Item = (&'static str, Command)> {
+    let links = BundleLinks::new(&["a".into(), "b".into()], Some("league".into()));
+    let mut part = Box::<JoiningPart>::default();
+    part.seats = vec!["1D".into()];
+    part.options.bundle.get_or_insert_default().lead_trip = world::trip_id().to_string();
+    let steps = [
+        ("bundle-link", BundleAction::Link(links)),
+        ("bundle-begin", BundleAction::Begin(IntentKind::Cancel.into())),
+        ("bundle-suspend", BundleAction::Suspend),
+        ("bundle-join", BundleAction::Join(part)),
+    ];
+    (851..).zip(steps).map(|(number, (name, action))| (name, world::command(number, step(action))))
 }
 
 fn selection_rules() -> CommandBody {

@@ -4,3 +4,4 @@ pub mod coordinator;
 pub(crate) mod pause;
 pub(crate) mod recovery;
 pub(crate) mod season_store;
+pub(crate) mod stuck;

@@ -1,15 +1,15 @@
-//! Completes the confirms whose coordinator has stopped.
+//! Completes the commands whose coordinator has stopped.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use actors::ids::{HoldId, TripId};
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use tokio::time::{MissedTickBehavior, interval};
 use tracing::{debug, info};
 
 use super::coordinator::{self, Trips};
+use super::stuck::PartId;
 use crate::state::NodeState;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -20,18 +20,17 @@ const MAX_RUNNING: usize = 64;
 /// Maximum parts that wait for their turn. A part that is dropped is reported again.
 const MAX_WAITING: usize = 4_096;
 
-type Part = (TripId, HoldId);
-
 /// Recovers the stalled parts of the shards that this node leads.
 pub(crate) async fn run(node: NodeState, trips: impl Trips) {
     let mut polls = interval(POLL_INTERVAL);
     polls.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut waiting, mut running) = (VecDeque::new(), FuturesUnordered::new());
     // The parts that are waiting or running.
-    let mut known = BTreeSet::<Part>::new();
+    let mut known = BTreeSet::<PartId>::new();
     loop {
         tokio::select! {
             _ = polls.tick() => {
+                node.stuck_parts.forget_old(&known);
                 let shards = node.shards.local();
                 for part in shards.iter().flat_map(|shard| shard.handle.take_stalled_parts()) {
                     if waiting.len() < MAX_WAITING && known.insert(part.clone()) {
@@ -51,15 +50,18 @@ pub(crate) async fn run(node: NodeState, trips: impl Trips) {
     }
 }
 
-async fn recover(node: &NodeState, trips: &impl Trips, (trip, bundle): Part) -> Part {
+async fn recover(node: &NodeState, trips: &impl Trips, part: PartId) -> PartId {
+    let (trip, bundle) = &part;
     let _running = node.bundle_pause.coordinators.read().await;
-    match coordinator::recover(trips, &trip, bundle).await {
+    let result = coordinator::recover(trips, trip, *bundle).await;
+    node.stuck_parts.record(&part, result.as_ref().err());
+    match result {
         Ok(true) => {
             node.traffic.recovered_bundle();
-            info!(%trip, %bundle, "settled the interrupted confirm of a bundle");
+            info!(%trip, %bundle, "settled the interrupted command of a bundle");
         }
         Ok(false) => {}
         Err(why) => debug!(%trip, %bundle, why = why.sentence(), "cannot recover a bundle yet"),
     }
-    (trip, bundle)
+    part
 }

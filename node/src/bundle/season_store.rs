@@ -17,6 +17,7 @@ use crate::metadata::{self, State, Transaction};
 use crate::placement::map;
 use crate::state::NodeState;
 use crate::wire::holds::fill_page;
+use crate::wire::season::check_trips;
 
 const KEY_PREFIX: &str = "season/";
 
@@ -74,6 +75,34 @@ impl SeasonStore {
         let (key, value) = (key(&season.name), Bytes::from(season.encode_to_vec()));
         check_room(&*self.state().await?, &key, &value)?;
         self.write(Transaction::default().put(key, value)).await
+    }
+
+    /// Fails with `UNAVAILABLE` if the season has changed since it was read.
+    pub(crate) async fn add_trip(
+        &self,
+        mut season: pb::Season,
+        trip: &str,
+    ) -> Result<pb::Season, Problem> {
+        let (key, old) = (key(&season.name), Bytes::from(season.encode_to_vec()));
+        season.trip_ids.push(trip.to_owned());
+        check_trips(&season.trip_ids)?;
+        let value = Bytes::from(season.encode_to_vec());
+        check_room(&*self.state().await?, &key, &value)?;
+        self.write(Transaction::default().expect(key.clone(), Some(old)).put(key, value)).await?;
+        Ok(season)
+    }
+
+    /// The other seasons that have one of its trips.
+    pub(crate) async fn overlapping(
+        &self,
+        season: &pb::Season,
+    ) -> Result<Vec<pb::Season>, Problem> {
+        let state = self.state().await?;
+        let all = state.scan(KEY_PREFIX).filter_map(|(_, stored)| decode(stored).ok());
+        let others = all.filter(|other| other.name != season.name);
+        Ok(others
+            .filter(|it| it.trip_ids.iter().any(|trip| season.trip_ids.contains(trip)))
+            .collect())
     }
 
     pub(crate) async fn delete(&self, name: &str) -> Result<(), Problem> {

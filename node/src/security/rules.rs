@@ -184,6 +184,7 @@ pub(super) fn of(path: &str) -> Option<Rule> {
         ("Bundles", "ConfirmBundle" | "ReleaseBundle" | "CancelBundle") => needs(BOOK),
         ("Bundles", "GetBundle") => needs(READ),
         ("Parts", "RunPart" | "GetAvailability" | "AwaitMetadata" | "StepCut") => needs(NODE),
+        ("Parts", "ListTickets") => needs(NODE),
 
         ("Seasons", method) => seasons(method)?,
         ("Membership", method) => membership(method)?,
@@ -211,6 +212,9 @@ fn seasons(method: &str) -> Option<Rule> {
         "SetSeason" => audited!(MANAGE, Trips, |r: SetSeasonRequest| {
             let pb::Season { name, trip_ids } = r.season.unwrap_or_default();
             format!("{name}, trips {}", trip_ids.len())
+        }),
+        "AddSeasonTrip" => audited!(MANAGE, Trips, |r: AddSeasonTripRequest| {
+            format!("{}, trip {}", r.name, r.trip_id)
         }),
         "DeleteSeason" => audited!(MANAGE, Trips, |r: DeleteSeasonRequest| r.name),
         _ => return None,

@@ -3,18 +3,17 @@
 use std::sync::Arc;
 
 use actors::ids::{HoldId, TripId};
-use actors::seat_map::{BundleMark, Command, LatePolicy};
-use prost::Message as _;
+use actors::seat_map::{Command, LatePolicy};
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::metadata::is_resent;
 use proto::pb::bundles_server::{Bundles, BundlesServer};
-use proto::pb::{self, Code, Problem};
+use proto::pb::{self, Problem};
 use tonic::{Request, Response, Status};
 
 use super::coordinators::{Coordinators, command_priority};
 use super::local::respond;
 use super::parts::Leaders;
-use crate::bundle::coordinator::{self, Trips as _};
+use crate::bundle::coordinator;
 use crate::security::{Priority, scope};
 use crate::wire::{self, bundle};
 
@@ -100,24 +99,8 @@ impl BundlesService {
 
 /// The other trips of a bundle. A caller without a tenant may have included those of any tenant.
 async fn other_trips(trips: &Leaders, trip: &TripId, id: HoldId) -> Result<Vec<String>, Problem> {
-    let mut mark = read_mark(trips, trip, id).await?;
-    if !mark.lead_trip.is_empty() && mark.lead_trip != trip.as_str() {
-        mark.trips = match read_mark(trips, &wire::trip_id(&mark.lead_trip)?, id).await {
-            Ok(lead) if !lead.trips.is_empty() => lead.trips,
-            Err(why) if !matches!(why.code(), Code::UnknownHold | Code::TripNotFound) => {
-                return Err(why);
-            }
-            _ => vec![mark.lead_trip],
-        };
-    }
-    mark.trips.retain(|other| other != trip.as_str());
-    Ok(mark.trips)
-}
-
-async fn read_mark(trips: &Leaders, trip: &TripId, id: HoldId) -> Result<BundleMark, Problem> {
-    let part = trips.run(trip, id, None, false).await;
-    let part = part.map_err(|why| wire::at_trip(trip.as_str(), why))?;
-    BundleMark::decode(part.mark).map_err(|why| Problem::new(Code::Internal, why.to_string()))
+    let links = coordinator::locate(trips, trip, id).await?;
+    Ok(links.trips().filter(|other| *other != trip.as_str()).map(str::to_owned).collect())
 }
 
 #[tonic::async_trait]

@@ -19,6 +19,7 @@ mod parts;
 mod pipeline;
 mod reply_sinks;
 mod season_availability;
+mod season_dates;
 mod seasons;
 mod security;
 mod spans;

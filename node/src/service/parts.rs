@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use actors::ids::{HoldId, TripId};
 use actors::request::Answer;
-use actors::seat_map::codec::{Layouts, encode_command};
-use actors::seat_map::{Command, SeatMap};
-use bytes::Bytes;
+use actors::seat_map::SeatMap;
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::pb::parts_server::{Parts, PartsServer};
 use proto::pb::{self, Code, Problem};
@@ -14,7 +12,7 @@ use tonic::{Request, Response, Status};
 
 use super::forward::{Call, CallKind, Forwarder};
 use super::local::respond;
-use crate::bundle::coordinator::Trips;
+use crate::bundle::coordinator::{Call as PartCall, Trips};
 use crate::state::NodeState;
 use crate::state::peers::Client;
 use crate::wire::query::Query;
@@ -50,11 +48,19 @@ impl Leaders {
         &self,
         request: pb::GetAvailabilityRequest,
     ) -> Result<pb::GetAvailabilityResponse, Problem> {
-        let call = self.call(CallKind::Read, &wire::trip_id(&request.trip_id)?, false);
+        let call = self.own_call(CallKind::Read, &wire::trip_id(&request.trip_id)?, false);
         self.route_availability(call, request).await
     }
 
-    fn call(&self, kind: CallKind, trip: &TripId, resent: bool) -> Call {
+    pub(super) async fn tickets(
+        &self,
+        request: pb::ListTicketsRequest,
+    ) -> Result<pb::ListTicketsResponse, Problem> {
+        let call = self.own_call(CallKind::Read, &wire::trip_id(&request.trip_id)?, false);
+        self.route_tickets(call, request).await
+    }
+
+    fn own_call(&self, kind: CallKind, trip: &TripId, resent: bool) -> Call {
         Call::own(kind, self.node().shards.shard_of(trip), CALL_TIMEOUT, resent)
     }
 
@@ -70,6 +76,16 @@ impl Leaders {
         };
         let remote =
             |to: Client, request| async move { to.parts().get_availability(request).await };
+        self.forwarder.run(call, request, local, remote).await
+    }
+
+    async fn route_tickets(
+        &self,
+        call: Call,
+        request: pb::ListTicketsRequest,
+    ) -> Result<pb::ListTicketsResponse, Problem> {
+        let local = |body| self.node().run_query(bundle::list_tickets(&body));
+        let remote = |to: Client, request| async move { to.parts().list_tickets(request).await };
         self.forwarder.run(call, request, local, remote).await
     }
 
@@ -89,20 +105,15 @@ fn kind(request: &pb::RunPartRequest) -> CallKind {
 }
 
 impl Trips for Leaders {
-    async fn run(
+    async fn call(
         &self,
         trip: &TripId,
-        bundle: HoldId,
-        command: Option<Command>,
-        resent: bool,
+        id: HoldId,
+        call: PartCall,
     ) -> Result<pb::RunPartResponse, Problem> {
-        let command = command.map(|command| encode_command(&command, Layouts::ByDigest));
-        let request = pb::RunPartRequest {
-            trip_id: trip.to_string(),
-            bundle_id: Bytes::copy_from_slice(bundle.as_bytes()),
-            command: command.unwrap_or_default().into(),
-        };
-        self.route_part(self.call(kind(&request), trip, resent), request).await
+        let resent = matches!(call, PartCall::Run { resent: true, .. });
+        let request = bundle::part_request(trip, id, call);
+        self.route_part(self.own_call(kind(&request), trip, resent), request).await
     }
 }
 
@@ -114,8 +125,9 @@ impl NodeState {
     ) -> Result<pb::RunPartResponse, Problem> {
         let (trip, id) = (wire::trip_id(&request.trip_id)?, bundle::bundle_id(&request.bundle_id)?);
         let _running = self.bundle_pause.parts.read().await;
-        let Some(command) = bundle::part_command(id, &request.command)? else {
-            return self.read_part(trip, id, None).await;
+        let command = match bundle::part_call(id, &request, resent)? {
+            PartCall::Run { command, .. } => command,
+            read => return self.read_part(trip, id, read, None).await,
         };
         let (shard, (answer, status)) =
             self.execute(Routed { trip: trip.clone(), command }, resent).await?;
@@ -123,13 +135,15 @@ impl NodeState {
             return Err(self.shards.failure_problem(shard, failure));
         }
         let executed = bundle::executed(shard, &answer, status.as_deref())?;
-        self.read_part(trip, id, Some(executed)).await.map_err(|why| match why.code() {
-            Code::UnknownHold | Code::TripNotFound => why,
-            // Other errors would promise that the command was not executed.
-            _ => Problem {
-                retry_after_ms: why.retry_after_ms,
-                ..Problem::new(Code::UnknownOutcome, why.message)
-            },
+        self.read_part(trip, id, PartCall::Read, Some(executed)).await.map_err(|why| {
+            match why.code() {
+                Code::UnknownHold | Code::TripNotFound => why,
+                // Other errors would promise that the command was not executed.
+                _ => Problem {
+                    retry_after_ms: why.retry_after_ms,
+                    ..Problem::new(Code::UnknownOutcome, why.message)
+                },
+            }
         })
     }
 
@@ -138,11 +152,13 @@ impl NodeState {
         &self,
         trip: TripId,
         id: HoldId,
+        call: PartCall,
         executed: Option<pb::RunPartResponse>,
     ) -> Result<pb::RunPartResponse, Problem> {
         let (name, stale) = (trip.clone(), executed.is_some());
         let read = move |map: &SeatMap, shard| {
             bundle::read_part(map, (&name, shard), id, executed.unwrap_or_default())
+                .map(|part| bundle::dry_run_response(map, &call, part))
         };
         self.run_query(Ok(Query { trip, stale, read })).await
     }
@@ -165,6 +181,14 @@ impl Parts for Leaders {
     ) -> Result<Response<pb::GetAvailabilityResponse>, Status> {
         let call = self.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
         respond(self.route_availability(call, request.into_inner()).await)
+    }
+
+    async fn list_tickets(
+        &self,
+        request: Request<pb::ListTicketsRequest>,
+    ) -> Result<Response<pb::ListTicketsResponse>, Status> {
+        let call = self.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
+        respond(self.route_tickets(call, request.into_inner()).await)
     }
 
     async fn step_cut(

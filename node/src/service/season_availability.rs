@@ -7,7 +7,7 @@ use futures::future::join_all;
 use proto::pb::{self, Code, GetAvailabilityResponse as Availability, Problem};
 
 use super::parts::Leaders;
-use crate::bundle::coordinator::{NewBundle, Trips as _};
+use crate::bundle::coordinator::{Call, NewBundle, Trips as _};
 use crate::wire::shared_places::SharedPlaces;
 use crate::wire::{at_trip, availability};
 
@@ -82,7 +82,7 @@ pub(super) async fn exclude_unavailable(
             lead.conditions.unavailable = shared.unavailable(zone, best.quantity);
         }
         // A retry needs no choice: the lead part repeats its first one.
-        Err(why) => match leaders.run(&lead.trip, ticket.id, None, false).await {
+        Err(why) => match leaders.call(&lead.trip, ticket.id, Call::Read).await {
             Ok(_) => {}
             Err(lost) if matches!(lost.code(), Code::UnknownHold | Code::TripNotFound) => {
                 return Err(why);

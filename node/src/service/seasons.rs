@@ -14,7 +14,7 @@ use super::coordinators::{Coordinators, command_priority};
 use super::local::respond;
 use super::parts::Leaders;
 use super::season_availability::{check_layouts, count, exclude_unavailable};
-use crate::bundle::coordinator::{self, Trips as _};
+use crate::bundle::coordinator::{self, Call, Trips as _};
 use crate::bundle::season_store::SeasonStore;
 use crate::security::{Priority, scope};
 use crate::state::NodeState;
@@ -112,7 +112,7 @@ impl SeasonsService {
     }
 }
 
-/// The trips of the bundle `id`, if it has a part on one of the `candidates`.
+/// The trips on which the bundle `id` was held, if it has a part on one of the `candidates`.
 async fn earlier_trips(
     leaders: &Leaders,
     candidates: &[String],
@@ -121,7 +121,7 @@ async fn earlier_trips(
     let trips = candidates.iter().map(|trip| trip_id(trip)).collect::<Result<Vec<_>, _>>()?;
     let mut reads = Vec::new();
     for trip in &trips {
-        reads.push(leaders.run(trip, id, None, false));
+        reads.push(leaders.call(trip, id, Call::Read));
     }
     let parts = join_all(reads).await;
     let Some(index) =
@@ -129,8 +129,8 @@ async fn earlier_trips(
     else {
         return Ok(None);
     };
-    let bundle = coordinator::get(leaders, &trips[index], id).await?;
-    Ok(Some(bundle.parts.into_iter().map(|part| part.trip_id).collect()))
+    let links = coordinator::locate(leaders, &trips[index], id).await?;
+    Ok(Some(links.held().map(str::to_owned).collect()))
 }
 
 #[tonic::async_trait]
@@ -141,6 +141,15 @@ impl Seasons for SeasonsService {
     ) -> Reply<pb::SetSeasonResponse> {
         let new = request.into_inner().season.unwrap_or_default();
         respond(self.set(new).await.map(|()| pb::SetSeasonResponse {}))
+    }
+
+    async fn add_season_trip(
+        &self,
+        request: Request<pb::AddSeasonTripRequest>,
+    ) -> Reply<pb::AddSeasonTripResponse> {
+        respond(
+            super::season_dates::add(&self.store, &self.coordinators, request.into_inner()).await,
+        )
     }
 
     async fn delete_season(

@@ -51,6 +51,7 @@ pub(crate) struct NodeState {
     pub(crate) access: Arc<crate::security::Access>,
     pub(crate) tls: crate::security::NodeTls,
     pub(crate) bundle_pause: Arc<crate::bundle::pause::BundlePause>,
+    pub(crate) stuck_parts: Arc<crate::bundle::stuck::StuckParts>,
     pub(crate) started: Instant,
     /// Set once the node has reached the leaders of its shards.
     pub(crate) has_caught_up: Arc<AtomicBool>,

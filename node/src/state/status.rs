@@ -93,6 +93,7 @@ impl NodeState {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             uptime_ms: millis(self.started.elapsed()),
             clock_offset_ms: self.clock_offset_ms(),
+            stuck_bundles: self.stuck_parts.status(),
             draining: *self.draining.borrow(),
             replicas,
             log: Some(self.log()),

@@ -78,6 +78,8 @@ impl Reading {
         gauge!("seatgrid_faults_ordered").set(self.faults as f64);
         counter!("seatgrid_forwarded_calls_total").absolute(traffic.forwarded_calls());
         counter!("seatgrid_bundles_recovered_total").absolute(traffic.recovered_bundles());
+        let stuck = self.status.stuck_bundles.as_ref().map_or(0, |stuck| stuck.count);
+        gauge!("seatgrid_bundles_stuck").set(stuck as f64);
         gauge!("seatgrid_pipelines_open").set(traffic.pipelines() as f64);
         counter!("seatgrid_snapshots_written_total").absolute(self.totals.snapshots);
     }
@@ -225,7 +227,8 @@ pub(crate) fn describe() {
         "When this node last found all replicas of the shard equal, or 0."
     );
     describe_counter!("seatgrid_forwarded_calls_total", "Attempts to forward a unary call.");
-    describe_counter!("seatgrid_bundles_recovered_total", "Interrupted bundle confirms settled.");
+    describe_counter!("seatgrid_bundles_recovered_total", "Interrupted bundle commands settled.");
+    describe_gauge!("seatgrid_bundles_stuck", "Bundles that wait for an unavailable trip.");
     describe_gauge!("seatgrid_faults_ordered", "Active injected faults.");
     describe_gauge!("seatgrid_pipelines_open", "Open pipeline streams.");
     describe_counter!("seatgrid_commands_total", "Commands by type and outcome.");

@@ -41,12 +41,12 @@ impl Traffic {
         self.forwarded_calls.load(Ordering::Relaxed)
     }
 
-    /// Counts a bundle whose interrupted confirm this node has settled.
+    /// Counts a bundle whose interrupted command this node has settled.
     pub(crate) fn recovered_bundle(&self) {
         self.recovered_bundles.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Bundles whose interrupted confirm this node has settled.
+    /// Bundles whose interrupted command this node has settled.
     pub(crate) fn recovered_bundles(&self) -> u64 {
         self.recovered_bundles.load(Ordering::Relaxed)
     }

@@ -2,10 +2,10 @@
 
 use actors::ids::{HoldId, ShardId, TripId};
 use actors::request::Answer;
-use actors::seat_map::codec::decode_command;
+use actors::seat_map::codec::{Layouts, decode_command, encode_command};
 use actors::seat_map::{
-    BeginPayment, Cancel, Command, CommandBody, Extend, LatePolicy, Manage, Part, Reply,
-    ReplyStatus, SeatMap,
+    BeginPayment, BundleLinks, Cancel, ClusterVersion, Command, CommandBody, Extend, HoldFilter,
+    LatePolicy, Manage, Part, Reply, ReplyStatus, SeatMap,
 };
 use bytes::Bytes;
 use prost::Message as _;
@@ -14,11 +14,12 @@ use proto::pb::bundle_part::Hold as Wire;
 use proto::pb::{self, Code, Problem};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::query::{Query, ReadFn, page_size};
 use super::request::{self, NewHold, command_id, invalid_option, late_policy, with_id};
 use super::{
     Origin, at_trip, decided_problem, failure_problem, hold_id, holds, refusal_problem, trip_id,
 };
-use crate::bundle::coordinator::{NewBundle, NewPart};
+use crate::bundle::coordinator::{Call, NewBundle, NewPart};
 
 pub(crate) fn bundle_id(bytes: &[u8]) -> Result<HoldId, Problem> {
     hold_id(bytes).map_err(|problem| Problem { field: "bundle_id".into(), ..problem })
@@ -67,7 +68,7 @@ pub fn new_bundle(mut request: pb::HoldBundleRequest, resent: bool) -> Result<Ne
         new_part(id, trip.clone(), hold).map_err(|why| at_trip(trip.as_str(), within(&field, why)))
     };
     let parts = request.parts.into_iter().enumerate().map(part).collect::<Result<_, _>>()?;
-    Ok(NewBundle { id, parts, request_hash, same_seats: false, resent })
+    Ok(NewBundle { id, parts, request_hash, season: None, resent })
 }
 
 pub(super) fn required(hold: Option<Wire>, field: &str) -> Result<Wire, Problem> {
@@ -115,9 +116,40 @@ pub(crate) fn late(r: &pb::ConfirmBundleRequest) -> Result<Option<LatePolicy>, P
     late_policy(r.late())
 }
 
+pub(crate) fn part_request(trip: &TripId, bundle: HoldId, call: Call) -> pb::RunPartRequest {
+    let encode = |command: &Command| Bytes::from(encode_command(command, Layouts::ByDigest));
+    let (trip_id, bundle_id) = (trip.to_string(), Bytes::copy_from_slice(bundle.as_bytes()));
+    let read = pb::RunPartRequest { trip_id, bundle_id, ..Default::default() };
+    match call {
+        Call::Read => read,
+        Call::DryRun(command) => pb::RunPartRequest { dry_run: encode(&command), ..read },
+        Call::Run { mut command, .. } => {
+            let links = command.body.replace_bundle_links(None).unwrap_or_default().encode_to_vec();
+            pb::RunPartRequest { command: encode(&command), links: links.into(), ..read }
+        }
+    }
+}
+
+/// The inverse of [`part_request`].
+pub(crate) fn part_call(
+    bundle: HoldId,
+    request: &pb::RunPartRequest,
+    resent: bool,
+) -> Result<Call, Problem> {
+    let Some(mut command) = part_command(bundle, &request.command)? else {
+        return Ok(part_command(bundle, &request.dry_run)?.map_or(Call::Read, Call::DryRun));
+    };
+    if !request.links.is_empty() {
+        let links = BundleLinks::decode(&request.links[..]).ok().filter(BundleLinks::is_valid);
+        let links = links.ok_or_else(|| Problem::invalid("links", "are malformed"))?;
+        command.body.replace_bundle_links(Some(links));
+    }
+    Ok(Call::Run { command, resent })
+}
+
 /// Decodes the command of a `RunPart` call, if it has one. It must be a coordinator's command for
 /// this bundle.
-pub(crate) fn part_command(bundle: HoldId, bytes: &[u8]) -> Result<Option<Command>, Problem> {
+fn part_command(bundle: HoldId, bytes: &[u8]) -> Result<Option<Command>, Problem> {
     if bytes.is_empty() {
         return Ok(None);
     }
@@ -130,10 +162,11 @@ pub(crate) fn part_command(bundle: HoldId, bytes: &[u8]) -> Result<Option<Comman
             _,
         ) => Some(command.id.into()),
         (
+            _,
             CommandBody::Extend(Extend { hold, .. })
             | CommandBody::BeginPayment(BeginPayment { hold, .. })
             | CommandBody::Cancel(Cancel { hold, part: Part::All }),
-            ..,
+            _,
         ) => Some(*hold),
         (.., Some(Manage::Bundle(step))) => Some(step.bundle),
         _ => None,
@@ -170,12 +203,50 @@ pub(crate) fn read_part(
     map: &SeatMap,
     (trip, shard): (&TripId, ShardId),
     bundle: HoldId,
-    response: pb::RunPartResponse,
+    mut response: pb::RunPartResponse,
 ) -> Result<pb::RunPartResponse, Problem> {
     let hold = Some(holds::get(map, trip, shard, bundle)?);
     let mark = map.hold_details(bundle).and_then(|found| found.options.bundle);
     let mark = mark.map(|mark| mark.encode_to_vec().into()).unwrap_or_default();
-    Ok(pb::RunPartResponse { hold, mark, ..response })
+    if response.granted_seats.is_empty()
+        && let Some(grant) = map.history(bundle).first()
+    {
+        let layout = &map.definition_at_version(grant.version).layout;
+        response.granted_seats = holds::seat_names(&grant.places, layout);
+    }
+    let (cluster_version, transferred) = (map.cluster_version().get(), map.is_transferred(bundle));
+    Ok(pb::RunPartResponse { hold, mark, cluster_version, transferred, ..response })
+}
+
+/// Adds the result of a dry run, if `call` is one, to the response of a read.
+#[must_use]
+pub fn dry_run_response(
+    map: &SeatMap,
+    call: &Call,
+    read: pb::RunPartResponse,
+) -> pb::RunPartResponse {
+    let Call::DryRun(command) = call else { return read };
+    let result = map.dry_run(command);
+    let refusal = result.as_ref().err().map(|it| refusal_problem(it, Some(map.layout()), true));
+    pb::RunPartResponse { replayed: result == Ok(true), refusal, ..read }
+}
+
+pub(crate) fn list_tickets(
+    request: &pb::ListTicketsRequest,
+) -> Result<Query<impl ReadFn<pb::ListTicketsResponse> + use<>>, Problem> {
+    let (mut filter, limit) = (HoldFilter::default(), page_size(request.limit));
+    filter.season = Some(request.season.clone());
+    filter.after = (!request.after.is_empty()).then(|| bundle_id(&request.after)).transpose()?;
+    let read = move |map: &SeatMap, _| {
+        if map.cluster_version() < ClusterVersion::V5 {
+            let why = "adding a date needs cluster version 5; upgrade and start every node";
+            return Err(Problem::new(Code::Unavailable, why));
+        }
+        let found = map.list_holds(&filter, limit);
+        let ids = found.iter().map(|part| Bytes::copy_from_slice(part.hold.id.as_bytes()));
+        Ok(pb::ListTicketsResponse { bundle_ids: ids.collect() })
+    };
+    Ok(Query { trip: trip_id(&request.trip_id)?, stale: false, read })
 }
 
 /// The response of `RunPart`, given the answer to its command if it had one.

@@ -1,8 +1,10 @@
-//! The cluster completes a confirm whose coordinator has stopped.
+//! The cluster completes a command whose coordinator has stopped.
 
 use actors::ids::{HoldId, TripId};
 use actors::seat_map::codec::{Layouts, encode_command};
-use actors::seat_map::{BundleAction, BundleStep, Command, CommandBody, Manage, Release};
+use actors::seat_map::{
+    BundleAction, BundleStep, Command, CommandBody, IntentKind, Manage, Release,
+};
 use proto::pb::{self, Code, HoldState};
 use testkit::until;
 
@@ -13,7 +15,12 @@ use crate::support::Cluster;
 fn run_part(trip: &str, bundle: u128, body: CommandBody) -> pb::RunPartRequest {
     let command = Command { id: HoldId::from_u128(bundle).unwrap().into(), body };
     let command = encode_command(&command, Layouts::ByDigest).into();
-    pb::RunPartRequest { trip_id: trip.into(), bundle_id: id(bundle), command }
+    pb::RunPartRequest {
+        trip_id: trip.into(),
+        bundle_id: id(bundle),
+        command,
+        ..Default::default()
+    }
 }
 
 /// The steps of a confirm, in the order of a coordinator. The last trip leads.
@@ -91,6 +98,12 @@ async fn a_confirm_that_stops_after_any_step_is_completed() {
         cluster.settles(&trips, bundle, HoldState::Confirmed).await;
     }
     assert_eq!(cluster.taken(&trips).await, [9; 3]);
+
+    // A cancel that has reached only one part.
+    let (hold, lead) = (HoldId::from_u128(1).unwrap(), TripId::new(&trips[2]).unwrap());
+    let begin = BundleStep::new(hold, lead, BundleAction::Begin(IntentKind::Cancel.into()));
+    rpc!(cluster, Parts.run_part, run_part(&trips[1], 1, Manage::Bundle(begin).into())).unwrap();
+    cluster.settles(&trips, 1, HoldState::Cancelled).await;
     cluster.audit().await;
     cluster.stop().await;
 }

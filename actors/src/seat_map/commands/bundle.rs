@@ -1,4 +1,4 @@
-//! The steps that confirm or abort a part of a bundle, and the protection of pinned parts.
+//! The steps that change a part of a bundle, and the protection of pinned parts.
 //!
 //! A pinned part can end only by such a step. The lead part is confirmed last, so its decision is
 //! there for as long as another part depends on it.
@@ -6,11 +6,11 @@
 use mutants::InventoryMutant;
 use proto::ids::Timestamp;
 
-use super::confirm;
+use super::{bundle_intent, bundle_join, confirm};
 use crate::seat_map::model::limits::PIN_CHECK_MS;
 use crate::seat_map::model::{
-    BundleAction, BundleMark, BundleStage, BundleStep, ChangeKind, HoldState, LatePolicy, Lateness,
-    Receipt, Record, RecordExt, Refusal, RejectionCode,
+    BundleAction, BundleLinks, BundleMark, BundleStage, BundleStep, ChangeKind, HoldState,
+    LatePolicy, Lateness, Receipt, Record, RecordExt, Refusal, RejectionCode,
 };
 use crate::seat_map::state::registry::Found;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -24,11 +24,28 @@ pub(super) fn apply(
         found.record.bundle().is_some_and(|mark| mark.lead_trip == step.lead_trip.as_str())
     };
     let found = map.registry.find_hold(step.bundle, ctx.at).filter(is_part);
+    if let (BundleAction::Join(part), None) = (&step.action, &found) {
+        return bundle_join::apply(map, ctx, step.bundle, part).map(|()| Receipt::default());
+    }
     let Found { slot, record } = found.ok_or(Refusal::UnknownHold)?;
-    let is_committed = record.bundle().is_some_and(|mark| mark.stage() == BundleStage::Committed)
-        && !InventoryMutant::AbortsAfterCommit.is_planted();
+    let stage = record.bundle().map_or(BundleStage::Open, BundleMark::stage);
+    let is_live = record.state.class().is_some();
+    let is_committed =
+        stage == BundleStage::Committed && !InventoryMutant::AbortsAfterCommit.is_planted();
     let is_confirmed = matches!(record.state, HoldState::Sold | HoldState::Cancelled);
     match (&step.action, record.state) {
+        (BundleAction::Link(links), _) if is_live => link(mark_mut(map, slot), links)?,
+        (BundleAction::Begin(intent), _) if is_live => {
+            bundle_intent::begin(map, ctx.at, slot, intent)
+        }
+        (BundleAction::End(intent), _) if is_live => {
+            bundle_intent::end(map, slot, |own| own == intent)
+        }
+        (BundleAction::Suspend, HoldState::Paying) if stage == BundleStage::Pinned => {
+            mark_mut(map, slot).set_stage(BundleStage::Suspended);
+        }
+        (BundleAction::Link(_) | BundleAction::Begin(_) | BundleAction::End(_), _)
+        | (BundleAction::Suspend | BundleAction::Join(_), _) => {}
         (BundleAction::Abort { .. }, _) if is_confirmed || is_committed && record.is_pinned() => {
             return Err(Refusal::HoldConfirmed { fence: record.fence });
         }
@@ -53,14 +70,28 @@ pub(super) fn apply(
             mark_mut(map, slot).set_stage(BundleStage::Committed);
         }
         (BundleAction::Commit, _) => return Err(Refusal::HoldNotConfirmed),
+        (BundleAction::Confirm, _) if stage == BundleStage::Suspended => check_unpinned(&record)?,
         // Only a restore from a backup leaves a part of a committed bundle unpinned.
         (BundleAction::Confirm, _) => {
             let (slot, late) =
                 confirm::check_part(map, ctx.at, step.bundle, LatePolicy::Reacquire)?;
+            if is_live {
+                bundle_intent::end(map, slot, |_| true);
+            }
             confirm::book(map, ctx, step.bundle, (slot, late));
         }
     }
     Ok(Receipt::default())
+}
+
+fn link(mark: &mut BundleMark, links: &BundleLinks) -> Result<(), Refusal> {
+    let mut merged = mark.links.as_ref().unwrap_or(links).clone();
+    merged.merge(links);
+    if !merged.is_valid() {
+        return Err(RejectionCode::InvalidArgument.because("the bundle has too many trips"));
+    }
+    mark.links = Some(merged);
+    Ok(())
 }
 
 fn pin(
@@ -73,6 +104,7 @@ fn pin(
     let slot = match confirm::check_part(map, ctx.at, step.bundle, late.unwrap_or(map.terms.late))?
     {
         (slot, Lateness::InTime) => {
+            bundle_intent::end(map, slot, |_| true);
             map.set_deadline(slot, deadline);
             slot
         }
@@ -106,9 +138,8 @@ fn release(map: &mut SeatMap, ctx: ApplyContext, slot: u32) {
     }
 }
 
-fn mark_mut(map: &mut SeatMap, slot: u32) -> &mut BundleMark {
-    let extra = map.registry.record_mut(slot).extra.as_mut();
-    extra.and_then(|extra| extra.options.bundle.as_deref_mut()).expect("the record is a part")
+pub(super) fn mark_mut(map: &mut SeatMap, slot: u32) -> &mut BundleMark {
+    map.registry.record_mut(slot).bundle_mut().expect("the record is a part")
 }
 
 /// Refuses to change or end a pinned part.
@@ -129,15 +160,19 @@ pub(super) fn check_all_unpinned<'a>(
     first.map_or(Ok(()), check_unpinned)
 }
 
-/// Gives a pinned part that is due a new deadline, and reports it. False for any other record.
-pub(super) fn postpone_if_pinned(map: &mut SeatMap, at: Timestamp, slot: u32) -> bool {
+/// Reports a part that is pinned or has intents, and restarts its timer, which is due. False for a
+/// record that expires instead.
+pub(super) fn postpone_if_unfinished(map: &mut SeatMap, at: Timestamp, slot: u32) -> bool {
     let record = map.registry.record_mut(slot);
-    if !record.is_pinned() || InventoryMutant::ExpiresPinnedParts.is_planted() {
+    let (id, next) = (record.id, at.plus_ms(PIN_CHECK_MS));
+    if record.is_pinned() && !InventoryMutant::ExpiresPinnedParts.is_planted() {
+        record.deadline = next;
+    } else if record.intents().is_empty() || record.is_due(at) {
         return false;
+    } else {
+        mark_mut(map, slot).check_at_ms = next.as_unix_ms();
     }
-    record.deadline = at.plus_ms(PIN_CHECK_MS);
-    let (id, deadline) = (record.id, record.deadline);
-    map.deadlines.insert(slot, deadline);
+    map.reschedule(slot);
     if !std::mem::replace(&mut map.has_stalled, true) {
         map.report.stalled_mut().clear();
     }

@@ -175,8 +175,8 @@ impl SeatMap {
             CommandBody::HoldQuantity(hold) => {
                 hold_quantity::check(self, at, hold, options).map(drop)
             }
-            CommandBody::Extend(extend) => extend::check(self, at, extend).map(drop),
-            CommandBody::BeginPayment(payment) => payment::check(self, at, payment).map(drop),
+            CommandBody::Extend(extend) => extend::check(self, at, id, extend).map(drop),
+            CommandBody::BeginPayment(payment) => payment::check(self, at, id, payment).map(drop),
             CommandBody::Confirm(confirm) => confirm::check(self, at, confirm).map(drop),
             CommandBody::Release(release) => release::check(self, at, release).map(drop),
             CommandBody::Cancel(cancel) => {
@@ -264,8 +264,8 @@ impl SeatMap {
                 hold_best::apply(self, ctx, id, best, (options, body.conditions()))
             }
             CommandBody::HoldQuantity(hold) => hold_quantity::apply(self, ctx, id, hold, options),
-            CommandBody::Extend(extend) => extend::apply(self, ctx, extend),
-            CommandBody::BeginPayment(payment) => payment::apply(self, ctx, payment),
+            CommandBody::Extend(extend) => extend::apply(self, ctx, id.into(), extend),
+            CommandBody::BeginPayment(payment) => payment::apply(self, ctx, id.into(), payment),
             CommandBody::Confirm(confirm) => confirm::apply(self, ctx, confirm),
             CommandBody::Release(release) => release::apply(self, ctx, release),
             CommandBody::Cancel(cancel) => cancel::apply(self, ctx, cancel, body.conditions()),

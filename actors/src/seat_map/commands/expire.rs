@@ -31,7 +31,7 @@ fn sweep_due(map: &mut SeatMap, at: Timestamp, pos: LogPosition) -> u32 {
         let record = map.registry.record(slot);
         (record.deadline, record.fence, record.id)
     });
-    due.retain(|slot| !bundle::postpone_if_pinned(map, at, *slot));
+    due.retain(|slot| !bundle::postpone_if_unfinished(map, at, *slot));
     for &slot in &due {
         map.finish((at, pos), slot, HoldState::Expired, ChangeKind::Expired);
     }

@@ -1,9 +1,9 @@
 //! Extend: postpones a hold's expiry, up to the trip's hold cap.
 
 use mutants::{Mutant, planted};
-use proto::ids::Timestamp;
+use proto::ids::{CommandId, HoldId, Timestamp};
 
-use super::{grant, lookup};
+use super::{bundle_intent, grant, lookup};
 use crate::seat_map::model::{ChangeKind, Extend, Outcome, Refusal, Reply};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -11,8 +11,12 @@ use crate::seat_map::state::{ApplyContext, SeatMap};
 pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
+    id: CommandId,
     extend: &Extend,
 ) -> Result<(u32, Timestamp), Refusal> {
+    if bundle_intent::is_accepted(map, extend.hold, id, extend.ttl_ms) {
+        return up_to_cap(map, at, extend.hold, extend.ttl_ms);
+    }
     grant::check_ttl(map, extend.ttl_ms)?;
     if map.frozen {
         return Err(Refusal::TripFrozen);
@@ -23,12 +27,30 @@ pub(super) fn check(
 }
 
 /// Moves the expiry.
-pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, extend: &Extend) -> Outcome {
-    let (slot, expires_at) = check(map, ctx.at, extend)?;
+pub(super) fn apply(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    id: CommandId,
+    extend: &Extend,
+) -> Outcome {
+    let (slot, expires_at) = check(map, ctx.at, id, extend)?;
+    bundle_intent::end(map, slot, |intent| intent.announces(id, extend.ttl_ms));
     map.set_deadline(slot, expires_at);
     let places = map.registry.record(slot).places.clone();
     map.record_change(ctx.at, ctx.pos, ChangeKind::Extended, slot, places);
     Ok(Reply::Extended { hold: extend.hold, expires_at })
+}
+
+/// The slot and the new deadline of a live hold, for a command that no rule may refuse.
+pub(super) fn up_to_cap(
+    map: &SeatMap,
+    at: Timestamp,
+    hold: HoldId,
+    duration_ms: u64,
+) -> Result<(u32, Timestamp), Refusal> {
+    let slot = lookup::live(map, at, hold)?;
+    let deadline = capped(map, slot, at.plus_ms(duration_ms));
+    Ok((slot, deadline.unwrap_or(map.registry.record(slot).deadline)))
 }
 
 /// Clamps `wanted` between the current deadline and the hold cap. Refuses to extend a hold that is

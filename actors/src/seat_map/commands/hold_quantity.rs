@@ -52,7 +52,7 @@ pub(super) fn check_kind(map: &SeatMap, zone: ZoneNo) -> Result<(), Refusal> {
     }
 }
 
-fn request<'a>(hold: &'a HoldQuantity, options: &'a HoldOptions) -> GrantRequest<'a> {
+pub(super) fn request<'a>(hold: &'a HoldQuantity, options: &'a HoldOptions) -> GrantRequest<'a> {
     GrantRequest {
         buyer: &hold.buyer,
         quantity: hold.quantity,

@@ -5,6 +5,8 @@ mod availability;
 mod batch;
 mod block;
 mod bundle;
+mod bundle_intent;
+mod bundle_join;
 mod cancel;
 pub(super) mod canonical;
 mod carry_classes;

@@ -1,8 +1,8 @@
 //! BeginPayment: extends a hold so that it does not expire during payment.
 
-use proto::ids::Timestamp;
+use proto::ids::{CommandId, Timestamp};
 
-use super::{extend, lookup};
+use super::{bundle_intent, extend, lookup};
 use crate::seat_map::model::limits::MIN_TTL_MS;
 use crate::seat_map::model::{BeginPayment, ChangeKind, HoldState, Outcome, Refusal, Reply};
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -11,8 +11,12 @@ use crate::seat_map::state::{ApplyContext, SeatMap};
 pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
+    id: CommandId,
     payment: &BeginPayment,
 ) -> Result<(u32, Timestamp), Refusal> {
+    if bundle_intent::is_accepted(map, payment.hold, id, payment.window_ms) {
+        return extend::up_to_cap(map, at, payment.hold, payment.window_ms);
+    }
     let max_ms = map.open.rules.payment_window_ms;
     if !(MIN_TTL_MS..=max_ms).contains(&payment.window_ms) {
         let ttl_ms = payment.window_ms;
@@ -24,8 +28,14 @@ pub(super) fn check(
 }
 
 /// Starts the payment window. A second payment restarts it, subject to the same cap.
-pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, payment: &BeginPayment) -> Outcome {
-    let (slot, expires_at) = check(map, ctx.at, payment)?;
+pub(super) fn apply(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    id: CommandId,
+    payment: &BeginPayment,
+) -> Outcome {
+    let (slot, expires_at) = check(map, ctx.at, id, payment)?;
+    bundle_intent::end(map, slot, |intent| intent.announces(id, payment.window_ms));
     map.set_deadline(slot, expires_at);
     let places = map.registry.record(slot).places.clone();
     map.record_change(ctx.at, ctx.pos, ChangeKind::Paying, slot, places);

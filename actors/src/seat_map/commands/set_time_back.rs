@@ -21,6 +21,9 @@ impl SeatMap {
             let record = self.registry.record_mut(slot);
             record.granted_at = record.granted_at.min(to);
             record.deadline = record.deadline.min(to);
+            if let Some(mark) = record.bundle_mut() {
+                mark.check_at_ms = mark.check_at_ms.min(to_ms);
+            }
         }
         // The limit on a hold's life counts from its grant.
         for (slot, age_ms, left_ms) in live {

@@ -6,12 +6,11 @@
 use proto::ids::CommandId;
 
 use super::arguments::{Part, Seats, Stock, ZoneRef};
-use super::bundle::BundleAction;
 use super::command::{Command, CommandBody};
 use super::details::check_details;
 use super::limits::{
-    MAX_BATCH, MAX_BUNDLE_FAILURE_BYTES, MAX_CHANNEL_NAME_BYTES, MAX_SEAT_NAME_BYTES,
-    MAX_SEATS_PER_COMMAND, MAX_ZONE_NAME_BYTES, MAX_ZONES,
+    MAX_BATCH, MAX_CHANNEL_NAME_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND,
+    MAX_ZONE_NAME_BYTES, MAX_ZONES,
 };
 use super::manage::{Channel, Manage, Update};
 use super::open::{check_stops, check_title};
@@ -76,12 +75,9 @@ fn check_manage(manage: &Manage) -> Result<(), Refusal> {
         }
         Manage::SetClasses(changes) => changes.validate().map_err(invalid_option),
         Manage::SetClass(update) => update.validate().map_err(invalid_option),
-        Manage::Bundle(step) => match &step.action {
-            BundleAction::Abort { failure, .. } if failure.len() > MAX_BUNDLE_FAILURE_BYTES => {
-                Err(RejectionCode::InvalidArgument.because("the cause of the abort is too long"))
-            }
-            _ => Ok(()),
-        },
+        Manage::Bundle(step) if step.action.is_valid() => Ok(()),
+        Manage::Bundle(_) => Err(RejectionCode::InvalidArgument
+            .because("the step of the bundle is malformed or too long")),
         Manage::CancelTrip
         | Manage::CancelTripIf(_)
         | Manage::Delete { .. }

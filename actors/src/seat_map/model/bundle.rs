@@ -1,13 +1,16 @@
-//! The parts of a bundle, and the steps that confirm them. They need cluster version 4.
+//! The parts of a bundle, and the steps that change them. They need cluster version 4.
 
 use proto::ids::{HoldId, TripId};
 use proto::limits::MAX_BUNDLE_TRIPS;
 
-use super::limits::MAX_BUNDLE_FAILURE_BYTES;
+use super::bundle_links::{BundleIntent, BundleLinks, JoiningPart};
+use super::command::CommandBody;
+use super::limits::{MAX_BUNDLE_FAILURE_BYTES, MAX_INTENTS};
+use super::manage::Manage;
 use super::open::LatePolicy;
 use super::options::InvalidOption;
 
-/// Makes a hold a part of a bundle. The seat map sets the fields from `stage` on.
+/// Makes a hold a part of a bundle. The seat map sets the fields from `stage` on, except `links`.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
 #[non_exhaustive]
 pub struct BundleMark {
@@ -17,7 +20,7 @@ pub struct BundleMark {
     /// A hash of the request for all parts, so that a retry with other parts is refused.
     #[prost(fixed64, tag = "2")]
     pub request_hash: u64,
-    /// On the lead part, all trips of the bundle. Empty on the others.
+    /// On the lead part, the trips of the hold. Empty on the others.
     #[prost(string, repeated, tag = "3")]
     pub trips: Vec<String>,
     /// The part repeats the seats of the lead part, so the rule against single gaps does not apply.
@@ -35,6 +38,15 @@ pub struct BundleMark {
     /// Whether `failure` answered a confirm rather than the hold.
     #[prost(bool, tag = "8")]
     pub failed_to_confirm: bool,
+    /// Dropped from a hold below cluster version 5, and therefore not in its fingerprint.
+    #[prost(message, optional, tag = "9")]
+    pub links: Option<BundleLinks>,
+    /// The commands that have begun and not yet changed this part, oldest first.
+    #[prost(message, repeated, tag = "10")]
+    pub intents: Vec<BundleIntent>,
+    /// When the part next asks for their recovery, in Unix milliseconds; 0 if there are none.
+    #[prost(uint64, tag = "11")]
+    pub check_at_ms: u64,
 }
 
 /// How far a confirm has come on one part.
@@ -47,6 +59,8 @@ pub enum BundleStage {
     Pinned = 1,
     /// Like `Pinned`, and it can no longer be aborted.
     Committed = 2,
+    /// Like `Pinned`, and it is confirmed only after a `Commit` of its own.
+    Suspended = 3,
 }
 
 impl BundleMark {
@@ -61,6 +75,8 @@ impl BundleMark {
             && self.reacquires.is_none()
             && self.failure.is_empty()
             && !self.failed_to_confirm
+            && self.intents.is_empty()
+            && self.check_at_ms == 0
     }
 
     pub(super) fn validate(&self) -> Result<(), InvalidOption> {
@@ -68,6 +84,9 @@ impl BundleMark {
         if self.trips.len() > MAX_BUNDLE_TRIPS
             || self.failure.len() > MAX_BUNDLE_FAILURE_BYTES
             || BundleStage::try_from(self.stage).is_err()
+            || self.links.as_ref().is_some_and(|links| !links.is_valid())
+            || self.intents.len() > MAX_INTENTS
+            || !self.intents.iter().all(BundleIntent::is_valid)
             || trips.any(|trip| TripId::new(trip).is_err())
         {
             let reason = format!("must have at most {MAX_BUNDLE_TRIPS} trips, with valid ids");
@@ -97,7 +116,8 @@ impl BundleStep {
     }
 }
 
-/// What a [`BundleStep`] does. Only `Abort` is refused once the part is confirmed.
+/// What a [`BundleStep`] does. Only `Abort` is refused once the part is confirmed. The actions
+/// after it need cluster version 5.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum BundleAction {
@@ -114,4 +134,46 @@ pub enum BundleAction {
         /// See [`BundleMark::failed_to_confirm`].
         failed_to_confirm: bool,
     },
+    /// Adds to what the part knows about the others, unless it has ended.
+    Link(BundleLinks),
+    /// Records that a command has begun, if the command can apply to the part.
+    Begin(BundleIntent),
+    /// Removes that record from a part that the command does not change.
+    End(BundleIntent),
+    /// Makes a pinned part refuse `Confirm`, so that the bundle can be decided without its lead.
+    Suspend,
+    /// Creates the part as a booking, unless it exists.
+    Join(Box<JoiningPart>),
+}
+
+impl BundleAction {
+    /// Whether its argument is within the limits of the log.
+    pub(crate) fn is_valid(&self) -> bool {
+        match self {
+            Self::Pin(_) | Self::Commit | Self::Confirm | Self::Suspend => true,
+            Self::Abort { failure, .. } => failure.len() <= MAX_BUNDLE_FAILURE_BYTES,
+            Self::Link(links) => links.is_valid(),
+            Self::Begin(intent) | Self::End(intent) => intent.is_valid(),
+            Self::Join(part) => part.is_valid(),
+        }
+    }
+}
+
+impl CommandBody {
+    /// Replaces the [links](BundleMark::links) of a hold for a bundle, and returns the old ones.
+    pub fn replace_bundle_links(&mut self, links: Option<BundleLinks>) -> Option<BundleLinks> {
+        let Self::WithOptions(with) = self else { return None };
+        std::mem::replace(&mut with.options.bundle.as_mut()?.links, links)
+    }
+
+    /// Whether it is a step or a hold for a bundle that needs cluster version 5.
+    pub(super) fn is_v5_bundle_command(&self) -> bool {
+        use BundleAction::{Abort, Commit, Confirm, Pin};
+        match self.manage() {
+            Some(Manage::Bundle(step)) => {
+                !matches!(step.action, Pin(_) | Commit | Confirm | Abort { .. })
+            }
+            _ => self.options().bundle.as_ref().is_some_and(|mark| mark.links.is_some()),
+        }
+    }
 }

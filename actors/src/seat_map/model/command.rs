@@ -206,6 +206,9 @@ impl CommandBody {
 
     /// The lowest cluster version at which the command may be logged.
     pub fn min_version(&self) -> ClusterVersion {
+        if self.is_v5_bundle_command() {
+            return ClusterVersion::V5;
+        }
         match self {
             Self::Manage(manage) if manage.needs_v5() => ClusterVersion::V5,
             Self::Manage(manage) if manage.needs_v4() => ClusterVersion::V4,

@@ -143,6 +143,9 @@ pub const MAX_SEGMENTS: usize = 8;
 /// at which it asks again, in milliseconds. A confirm normally takes a few log entries.
 pub const PIN_CHECK_MS: u64 = 2000;
 
+/// Maximum unfinished commands that a part of a bundle records.
+pub(crate) const MAX_INTENTS: usize = 8;
+
 /// Maximum size of the refusal that an aborted bundle keeps for retries.
 pub const MAX_BUNDLE_FAILURE_BYTES: usize = 2048;
 

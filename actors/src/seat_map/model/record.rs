@@ -4,6 +4,7 @@ use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 
 use super::arguments::Note;
 use super::bundle::{BundleMark, BundleStage};
+use super::bundle_links::BundleIntent;
 use super::limits::PIN_CHECK_MS;
 use super::options::HoldOptions;
 use super::refusal::Class;
@@ -156,6 +157,35 @@ impl Record {
     #[inline]
     pub(crate) fn bundle(&self) -> Option<&BundleMark> {
         self.extra.as_ref()?.options.bundle.as_deref()
+    }
+
+    /// The unfinished commands of its bundle.
+    #[inline]
+    pub(crate) fn intents(&self) -> &[BundleIntent] {
+        self.bundle().map_or(&[], |mark| &mark.intents)
+    }
+
+    #[inline]
+    pub(crate) fn bundle_mut(&mut self) -> Option<&mut BundleMark> {
+        self.extra.as_mut()?.options.bundle.as_deref_mut()
+    }
+
+    /// This can change [`Record::timer`].
+    #[inline]
+    pub(crate) fn remove_intents(&mut self, is_done: impl Fn(&BundleIntent) -> bool) {
+        let Some(mark) = self.bundle_mut() else { return };
+        mark.intents.retain(|intent| !is_done(intent));
+        if mark.intents.is_empty() {
+            mark.check_at_ms = 0;
+        }
+    }
+
+    /// When a sweep must next visit it: at its deadline, or to report its intents.
+    #[inline]
+    pub(crate) fn timer(&self) -> Option<Timestamp> {
+        let unfinished = self.bundle().filter(|mark| !mark.intents.is_empty());
+        let check_at = unfinished.map(|mark| Timestamp::from_unix_ms(mark.check_at_ms));
+        self.state.can_expire().then_some(self.deadline).into_iter().chain(check_at).min()
     }
 
     #[inline]

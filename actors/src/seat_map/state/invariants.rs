@@ -198,13 +198,10 @@ fn check_counters(map: &SeatMap) -> Result<(), Violation> {
 }
 
 fn check_deadlines(map: &SeatMap) -> Result<(), Violation> {
-    let expected = |(slot, record): (u32, &Record)| {
-        let deadline = record.state.can_expire().then_some(record.deadline);
-        map.deadlines.get(slot) == deadline
-    };
-    let can_expire = map.registry.records().filter(|(_, record)| record.state.can_expire()).count();
+    let expected = |(slot, record): (u32, &Record)| map.deadlines.get(slot) == record.timer();
+    let timers = map.registry.records().filter_map(|(_, record)| record.timer()).count();
     let sound = map.deadlines.is_consistent()
-        && can_expire == map.deadlines.len()
+        && timers == map.deadlines.len()
         && map.registry.records().all(expected);
     if sound { Ok(()) } else { Err(Violation::Deadlines) }
 }

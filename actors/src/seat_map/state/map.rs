@@ -271,7 +271,7 @@ impl SeatMap {
         self.swept
     }
 
-    /// The parts of bundles that the last command found pinned for too long.
+    /// The parts of bundles that the last command found pinned or unfinished for too long.
     #[inline]
     pub fn stalled_parts(&self) -> &[HoldId] {
         if self.has_stalled { self.report.stalled() } else { &[] }

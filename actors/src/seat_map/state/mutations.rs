@@ -76,6 +76,7 @@ impl SeatMap {
         self.record_change(at, pos, kind, slot, places);
         let record = self.registry.record_mut(slot);
         record.state = end;
+        record.remove_intents(|_| true);
         // Only an expired hold can become live again and need its history.
         if end != HoldState::Expired {
             record.ext = RecordExt { revision: record.ext.revision, ..RecordExt::default() };
@@ -190,9 +191,18 @@ impl SeatMap {
 
     /// Moves the deadline of a live hold.
     pub(in crate::seat_map) fn set_deadline(&mut self, slot: u32, deadline: Timestamp) {
-        self.deadlines.remove(slot);
-        self.deadlines.insert(slot, deadline);
         self.registry.record_mut(slot).deadline = deadline;
+        self.reschedule(slot);
+    }
+
+    /// Updates the deadline index after a change of a live record's timer.
+    pub(in crate::seat_map) fn reschedule(&mut self, slot: u32) {
+        if self.deadlines.get(slot).is_some() {
+            self.deadlines.remove(slot);
+        }
+        if let Some(timer) = self.registry.record(slot).timer() {
+            self.deadlines.insert(slot, timer);
+        }
     }
 
     /// Writes a change record about a hold, booking or block. Call it before changing its state.

@@ -27,6 +27,8 @@ pub struct HoldFilter {
     pub legs: Option<Legs>,
     /// Only greater ids, for paging.
     pub after: Option<HoldId>,
+    /// Only parts of bundles that name this season, or have not recorded whether they have one.
+    pub season: Option<String>,
 }
 
 /// A hold with everything needed to display it.
@@ -47,6 +49,17 @@ impl SeatMap {
     /// Looks up a hold, booking or block, including finished ones that are still retained.
     pub fn hold_details(&self, id: HoldId) -> Option<HoldDetails<'_>> {
         Some(self.details(&self.registry.find_hold(id, self.clock)?.record))
+    }
+
+    /// Whether a live booking belongs to another buyer than the one who held it.
+    pub fn is_transferred(&self, id: HoldId) -> bool {
+        self.registry.live_slot(id).map(|slot| self.registry.record(slot)).is_some_and(|record| {
+            let first = history::items(&record.ext.history).find_map(|item| match item {
+                Item::BuyerReplaced(buyer) => Some(buyer),
+                Item::Step(_) | Item::Outcome(_) => None,
+            });
+            first.is_some_and(|first| first != record.buyer)
+        })
     }
 
     /// The first `limit` matches in id order.
@@ -75,7 +88,11 @@ impl SeatMap {
     }
 
     fn matches(&self, filter: &HoldFilter, record: &Record) -> bool {
-        let HoldFilter { buyer, reference, states, legs, after } = filter;
+        let HoldFilter { buyer, reference, states, legs, after, season } = filter;
+        let may_be_ticket = |season: &String| {
+            let own = record.bundle().map(|mark| mark.links.as_ref()?.season.as_ref());
+            own.is_some_and(|own| own.is_none_or(|own| own == season))
+        };
         let overlaps = |legs| {
             self.current_legs(record.ext.revision as usize, record.legs)
                 .is_some_and(|own| own.overlaps(legs))
@@ -88,6 +105,7 @@ impl SeatMap {
                 .as_ref()
                 .is_none_or(|text| record.options().is_some_and(|own| own.reference == *text))
             && legs.is_none_or(overlaps)
+            && season.as_ref().is_none_or(may_be_ticket)
     }
 
     pub(in crate::seat_map) fn details(&self, record: &Record) -> HoldDetails<'_> {

@@ -65,7 +65,7 @@ impl SeatMap {
     /// Adds a live record whose places are free, without a change record.
     pub(in crate::seat_map) fn restore_record(&mut self, record: Record) {
         let places = record.places.clone();
-        let deadline = record.state.can_expire().then_some(record.deadline);
+        let deadline = record.timer();
         let slot = self.registry.insert(record);
         self.take_places(slot, &places);
         if let Some(deadline) = deadline {

@@ -211,7 +211,10 @@ impl World {
         let pinned: Vec<_> = self.parts.keys().copied().filter(|&id| self.is_pinned(id)).collect();
         let candidates = if self.dice.one_in(2) { recent } else { pinned };
         let part = self.dice.pick(&candidates).unwrap_or_else(|| self.target());
-        let action = match (self.is_pinned(part), self.dice.below(10)) {
+        let intent = [IntentKind::Release, IntentKind::Cancel][self.parts.len() % 2].into();
+        let action = match (self.is_pinned(part), self.dice.below(13)) {
+            (_, 10 | 11) => BundleAction::Begin(intent),
+            (_, 12) => BundleAction::End(intent),
             (_, 0 | 1) => BundleAction::Abort { failure: vec![7], failed_to_confirm: true },
             (_, 2) | (true, 3..6) => BundleAction::Commit,
             (_, 6) | (true, 7 | 8) => BundleAction::Confirm,

@@ -21,7 +21,7 @@ impl World {
     }
 
     pub(crate) fn judge_step(&mut self, body: &CommandBody, outcome: &Outcome, before: &Scene) {
-        use BundleAction::{Abort, Commit, Confirm, Pin};
+        use BundleAction::{Abort, Begin, Commit, Confirm, End, Pin};
         if code(outcome) == "PINNED" {
             assert!(self.parts.keys().any(|&id| self.is_pinned(id)));
             let is_update = matches!(body.manage(), Some(Manage::Update(_)));
@@ -36,6 +36,7 @@ impl World {
         };
         let is_live = before.records.contains_key(&step.bundle);
         let (expected, next) = match (stage, &step.action) {
+            (_, Begin(_) | End(_)) => ("OK", stage),
             (Stage::Committed | Stage::Confirmed, Abort { .. }) => ("HOLD_CONFIRMED", stage),
             (_, Abort { .. }) => ("OK", Stage::Aborted),
             (Stage::Aborted, _) => ("HOLD_RELEASED", stage),
@@ -77,10 +78,16 @@ impl World {
         }
     }
 
-    /// A sweep reports exactly the pinned parts that are due.
+    /// A sweep reports exactly the parts that are due and pinned, or that outlast an intent's timer.
     pub(crate) fn check_stalled(&self, swept: &SeatMap) {
         let holds = self.scene.records.values().map(|record| &record.hold);
-        let due = holds.filter(|hold| self.is_pinned(hold.id) && hold.expires_at <= swept.clock());
+        let due = holds.filter(|hold| {
+            let is_over = hold.state.can_expire() && hold.expires_at <= swept.clock();
+            let mark = self.scene.records[&hold.id].options.bundle.as_ref();
+            let asks =
+                mark.is_some_and(|it| (1..=swept.clock().as_unix_ms()).contains(&it.check_at_ms));
+            if is_over { self.is_pinned(hold.id) } else { asks }
+        });
         let mut reported = swept.stalled_parts().to_vec();
         reported.sort_unstable();
         assert_eq!(reported, due.map(|hold| hold.id).collect::<Vec<_>>());

@@ -17,7 +17,7 @@ use super::super::trips::TTL_MIN_MS;
 use super::{BundleRequest, Caller, Coordinator, DATES, MAX_PAUSE_MS, best, trip};
 use crate::invariant::Observation;
 
-/// More calls than any request makes.
+/// More calls than most requests make.
 const MAX_CALLS: u64 = 3 * DATES + 2;
 
 /// Longer than recovery waits for a pinned part.
@@ -30,7 +30,7 @@ const HOLD_ATTEMPTS: usize = 3;
 const CANCEL_AFTER: Duration = Duration::from_secs(3);
 
 pub(super) struct Bundler {
-    caller: Caller,
+    pub(super) caller: Caller,
     /// The bundles that may be confirmed, oldest first, each with its lead trip.
     bought: Vec<(Instant, TripId, HoldId)>,
 }
@@ -128,7 +128,7 @@ impl Bundler {
         self.settle(&other).await;
     }
 
-    async fn buy(&mut self, request: &BundleRequest) {
+    pub(super) async fn buy(&mut self, request: &BundleRequest) {
         let mut held = match self.caller.below(5) {
             0 => {
                 let (one, other) = (self.coordinator(), self.coordinator());
@@ -185,15 +185,16 @@ impl Bundler {
     async fn cancel_old(&mut self) {
         let old = self.bought.partition_point(|(at, ..)| at.elapsed() >= CANCEL_AFTER);
         for (_, trip, id) in Vec::from_iter(self.bought.drain(..old)) {
-            Coordinator::new(&mut self.caller.0).cancel(&trip, id).await;
+            let calls = 2 * DATES + self.caller.below(2 * DATES);
+            Coordinator::new(&mut self.caller.0).stopping_after(calls).cancel(&trip, id).await;
         }
     }
 
-    fn any_trip<'a>(&mut self, request: &'a BundleRequest) -> &'a TripId {
+    pub(super) fn any_trip<'a>(&mut self, request: &'a BundleRequest) -> &'a TripId {
         &request.parts[self.caller.below(request.parts.len() as u64) as usize].trip
     }
 
-    fn coordinator(&mut self) -> Coordinator {
+    pub(super) fn coordinator(&mut self) -> Coordinator {
         let coordinator = Coordinator::new(&mut self.caller.0);
         match self.caller.below(10) {
             0..4 => coordinator.stopping_after(self.caller.below(MAX_CALLS)),

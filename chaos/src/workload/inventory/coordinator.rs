@@ -1,17 +1,20 @@
 //! Runs the node's bundle coordinator over the simulated network, and reports its answers.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use actors::ids::{HoldId, TripId};
 use actors::seat_map::{Command, CommandBody, Conditions, HoldOptions, LatePolicy, SeatMap};
-use node::simulation::coordinator::{self, NewBundle, NewPart, Trips};
-use node::simulation::part_response;
+use node::simulation::coordinator::{self, Call, NewBundle, NewDate, NewPart, Trips};
+use node::simulation::{dry_run_response, part_response};
 use parking_lot::Mutex;
-use proto::pb::{Code, Problem, RunPartResponse};
+use proto::pb::{Code, Problem, RunPartResponse, Season};
 
 use super::super::call::{Called, Client, IdUse};
 use crate::invariant::Observation;
+
+const SEASON: &str = "season";
 
 /// A request for a bundle, which can be repeated.
 pub(crate) struct BundleRequest {
@@ -67,7 +70,8 @@ impl Coordinator {
         let trips = Vec::from_iter(parts.iter().map(|part| part.trip.clone()));
         let oracle = self.client.lock().world().oracle.clone();
         oracle.observe(&Observation::BundleRequested { bundle: id, trips: &trips });
-        let new = NewBundle { id, parts: parts.clone(), request_hash: 1, same_seats, resent };
+        let season = same_seats.then(|| SEASON.to_owned());
+        let new = NewBundle { id, parts: parts.clone(), request_hash: 1, season, resent };
         let result = coordinator::hold(&self, new).await.map(drop);
         self.report("hold", id, &result, is_refused(&result).then_some(false))
     }
@@ -83,6 +87,7 @@ impl Coordinator {
             Ok(()) => Some(true),
             // The part may not be held yet, or may have been cancelled and forgotten.
             Err(why) if why.code() == Code::UnknownHold => None,
+            Err(why) if why.code() == Code::TripNotFound && why.trip_id == trip.as_str() => None,
             Err(_) => is_refused(&result).then_some(false),
         };
         self.report("confirm", id, &result, is_confirmed)
@@ -106,6 +111,14 @@ impl Coordinator {
     pub(super) async fn change(self, trip: &TripId, id: HoldId, command: Command) -> Option<bool> {
         let result = coordinator::change(&self, trip, id, command, false).await.map(drop);
         self.report("change", id, &result, None)
+    }
+
+    /// Adds the date `new` to a season ticket.
+    pub(super) async fn join(self, trip: &TripId, id: HoldId, new: &TripId) -> Option<bool> {
+        let season = Arc::new(Season { name: SEASON.to_owned(), trip_ids: Vec::new() });
+        let date = NewDate { trip: new.clone(), season, overlapping: Arc::default() };
+        let result = coordinator::join(&self, trip, id, date).await.map(drop);
+        self.report("join", id, &result, None)
     }
 
     pub(crate) async fn recover(self, trip: TripId, id: HoldId) -> Option<bool> {
@@ -138,12 +151,11 @@ impl Coordinator {
 }
 
 impl Trips for Coordinator {
-    async fn run(
+    async fn call(
         &self,
         trip: &TripId,
         bundle: HoldId,
-        command: Option<Command>,
-        resent: bool,
+        call: Call,
     ) -> Result<RunPartResponse, Problem> {
         let unavailable = || Problem::new(Code::Unavailable, "the trip was not reached");
         let unknown = || Problem::new(Code::UnknownOutcome, "the trip did not answer");
@@ -152,20 +164,22 @@ impl Trips for Coordinator {
         }
         let mut client = self.client.lock().fork();
         tokio::time::sleep(Duration::from_millis(client.rng().skewed(self.max_delay_ms))).await;
-        let id_use = if resent { IdUse::Resent } else { IdUse::Shared };
-        let decision = match command {
-            None => None,
-            Some(command) => match client.make(trip, command, id_use).await {
+        let mut decision = None;
+        if let Call::Run { command, resent } = &call {
+            let id_use = if *resent { IdUse::Resent } else { IdUse::Shared };
+            decision = match client.make(trip, command.clone(), id_use).await {
                 (Called::Unavailable, _) => return Err(unavailable()),
                 (_, decision) => Some(decision.ok_or_else(unknown)?),
-            },
-        };
+            };
+        }
         let (name, shard) = (trip.clone(), client.shard(trip));
         let read = move |map: &SeatMap| {
             let answered = decision.as_ref().map(|(answer, status)| (answer, Some(&**status)));
-            part_response(map, &name, shard, bundle, answered)
+            let part = part_response(map, &name, shard, bundle, answered)?;
+            Ok(dry_run_response(map, &call, part))
         };
-        client.query(trip, read).await.ok_or_else(unknown)?
+        let found = client.query_if_open(trip, read).await.ok_or_else(unknown)?;
+        found.ok_or_else(|| Problem::new(Code::TripNotFound, "the trip does not exist"))?
     }
 }
 

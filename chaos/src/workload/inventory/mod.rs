@@ -4,6 +4,7 @@ mod bundler;
 mod coordinator;
 mod operator;
 mod passenger;
+mod short_season;
 
 use std::time::Duration;
 
@@ -65,6 +66,7 @@ pub(crate) async fn run(client: Client, open: impl Fn() -> bool + Clone + Send +
     for _ in 0..BUNDLERS {
         tasks.spawn(Bundler::new(Caller(operator.0.fork())).visit_while(open.clone()));
     }
+    tasks.spawn(Bundler::new(Caller(operator.0.fork())).run_short_seasons(open.clone()));
     let oracle = operator.0.world().oracle.clone();
     tasks.spawn(operator.manage_while(open));
     while let Some(result) = tasks.join_next().await {

@@ -44,6 +44,7 @@ impl Site {
                     trip_id: TRIPS[trip].into(),
                     bundle_id: id(row).as_bytes().to_vec().into(),
                     command: encode_command(&command, Layouts::ByDigest).into(),
+                    ..Default::default()
                 };
                 client.run_part(request).await.unwrap();
             }

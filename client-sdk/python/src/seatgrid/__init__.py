@@ -4,7 +4,15 @@ from seatgrid import commands
 from seatgrid._async_client import AsyncClient, AsyncPages
 from seatgrid._availability import Availability
 from seatgrid._blocking import Consumer, Delivery, HoldGuard, Tail, Watch
-from seatgrid._bundles import Bundle, BundleRef, Season, SeasonAvailability, SeasonZone
+from seatgrid._bundles import (
+    AddedSeasonTrip,
+    Bundle,
+    BundleRef,
+    Season,
+    SeasonAvailability,
+    SeasonZone,
+    UnservedTicket,
+)
 from seatgrid._client import Client
 from seatgrid._command import Command
 from seatgrid._consumer import AsyncConsumer
@@ -95,6 +103,7 @@ from seatgrid._views import (
 from seatgrid._watch import AsyncWatch
 
 __all__ = [
+    "AddedSeasonTrip",
     "AllocationChange",
     "AsyncClient",
     "AsyncConsumer",
@@ -185,6 +194,7 @@ __all__ = [
     "UnavailableError",
     "UnitChange",
     "UnknownOutcomeError",
+    "UnservedTicket",
     "UpdatePlan",
     "WaitlistChange",
     "WaitlistEntry",

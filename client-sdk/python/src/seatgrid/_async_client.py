@@ -14,7 +14,15 @@ from seatgrid import _wire as wire
 from seatgrid import commands
 from seatgrid._arguments import check, checked
 from seatgrid._availability import Availability, availability_of
-from seatgrid._bundles import Bundle, Season, SeasonAvailability, from_availability, from_bundle
+from seatgrid._bundles import (
+    AddedSeasonTrip,
+    Bundle,
+    Season,
+    SeasonAvailability,
+    from_added,
+    from_availability,
+    from_bundle,
+)
 from seatgrid._command import Command
 from seatgrid._compatibility import LIST_BLOCKS
 from seatgrid._consumer import AsyncConsumer
@@ -52,6 +60,7 @@ _LIST_HOLDS = Method("Management/ListHolds", management.ListHoldsResponse)
 _GET_ENTRY = Method("Waitlist/GetWaitlistEntry", waitlist_pb2.GetWaitlistEntryResponse)
 _LIST_WAITLIST = Method("Waitlist/ListWaitlist", waitlist_pb2.ListWaitlistResponse)
 _GET_BUNDLE = Method("Bundles/GetBundle", bundles_pb2.GetBundleResponse)
+_ADD_SEASON_TRIP = Method("Seasons/AddSeasonTrip", seasons_pb2.AddSeasonTripResponse)
 _GET_SEASON = Method("Seasons/GetSeason", seasons_pb2.GetSeasonResponse)
 _LIST_SEASONS = Method("Seasons/ListSeasons", seasons_pb2.ListSeasonsResponse)
 _PAGE_SIZE = 1000
@@ -260,6 +269,22 @@ class AsyncClient:
         )
         response = await self._session.call(name, _GET_SEASON, request, timeout=self._scan_timeout)
         return from_availability(response)
+
+    @checked
+    async def add_season_trip(self, name: str, trip: str) -> AddedSeasonTrip:
+        """Adds a date to a season, and books the places of its confirmed tickets on that date.
+
+        Check `unserved` in the result. The trip may be frozen or not on sale yet. After any error,
+        call it again. Needs cluster version 5.
+        """
+        pages: list[seasons_pb2.AddSeasonTripResponse] = []
+        token = ""
+        while token or not pages:
+            request = seasons_pb2.AddSeasonTripRequest(name=name, trip_id=trip, page_token=token)
+            command = Command(name, None, (request,), lambda _, page: page, _ADD_SEASON_TRIP)
+            pages.append(await self._session.send(command))
+            token = pages[-1].next_page_token
+        return from_added(pages)
 
     @checked
     def list_seasons(self, prefix: str = "") -> AsyncPages[Season]:

@@ -6,7 +6,7 @@ from datetime import datetime
 from uuid import UUID
 
 from seatgrid import _wire as wire
-from seatgrid._enums import HoldState
+from seatgrid._enums import Code, HoldState
 from seatgrid._ids import Id, parse_id
 from seatgrid._views import HoldInfo, from_hold
 from seatgrid.v1 import bundles_pb2, seasons_pb2
@@ -63,6 +63,38 @@ class SeasonAvailability(Season):
     zones: Mapping[str, SeasonZone]
     #: In layout order. Empty unless requested.
     free_seats: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class UnservedTicket:
+    """A season ticket that could not get its places on a new date."""
+
+    #: Its part on another date, with the bundle's id, the buyer and the places.
+    part: HoldInfo
+    code: Code
+    message: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AddedSeasonTrip(Season):
+    """A season that has gained a date."""
+
+    #: The tickets that have places on the date, also from an earlier call.
+    served: int
+    unserved: tuple[UnservedTicket, ...]
+
+
+def from_added(pages: list[seasons_pb2.AddSeasonTripResponse]) -> AddedSeasonTrip:
+    def from_ticket(it: seasons_pb2.UnservedTicket) -> UnservedTicket:
+        part = from_hold(it.part, it.part.trip_id)
+        return UnservedTicket(part=part, code=Code(it.code), message=it.message)
+
+    return AddedSeasonTrip(
+        pages[-1].season.name,
+        tuple(pages[-1].season.trip_ids),
+        served=sum(page.served for page in pages),
+        unserved=tuple(from_ticket(it) for page in pages for it in page.unserved),
+    )
 
 
 def from_bundle(it: bundles_pb2.Bundle, *, replayed: bool = False) -> Bundle:

@@ -124,6 +124,7 @@ class Client:
     release_bundle = _blocks(AsyncClient.release_bundle)
     cancel_bundle = _blocks(AsyncClient.cancel_bundle)
     set_season = _blocks(AsyncClient.set_season)
+    add_season_trip = _blocks(AsyncClient.add_season_trip)
     delete_season = _blocks(AsyncClient.delete_season)
     hold_season = _blocks(AsyncClient.hold_season)
     shard_count = _blocks(AsyncClient.shard_count)

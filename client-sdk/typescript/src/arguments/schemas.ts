@@ -222,7 +222,7 @@ const bundle = named("tripId", "bundleId");
 const ofBundle = ignoring("state", "parts", "expiresAtMs", "replayed");
 const bundleRef = object<bundles.BundleRef>(bundle, ofBundle);
 const ofSeason = {
-  ...ignoring("tripIds", "countedTripIds", "zones", "freeSeats"),
+  ...ignoring("tripIds", "countedTripIds", "zones", "freeSeats", "served", "unserved"),
   required: ["name"],
 };
 
@@ -284,6 +284,7 @@ const schemas = {
   cancelBundle: bundleRef,
   getBundle: bundleRef,
   setSeason: object<seasons.Season>({ name: text, tripIds: converted }, ofSeason),
+  addSeasonTrip: object({ name: text, tripId: text }, { ...ofSeason, required: [] }),
   deleteSeason: object({ name: text }, ofSeason),
   listSeasons: object(named("prefix")),
   getSeason: object<seasons.SeasonQuery>(

@@ -64,6 +64,7 @@ export const methods = {
   cancelBundle: method(bundles, bundles.methods.cancelBundle),
   getBundle: method(bundles, bundles.methods.getBundle),
   setSeason: method(seasons, seasons.methods.setSeason),
+  addSeasonTrip: method(seasons, seasons.methods.addSeasonTrip),
   deleteSeason: method(seasons, seasons.methods.deleteSeason),
   listSeasons: method(seasons, seasons.methods.listSeasons),
   getSeason: method(seasons, seasons.methods.getSeason),

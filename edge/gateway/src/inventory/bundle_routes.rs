@@ -79,7 +79,7 @@ async fn read(
     let client = app.cluster.client_of(&key.tenant_id);
     app.cluster.ensure_unblocked(trip.as_str())?;
     let bundle = Box::pin(client.get_bundle(trip, id)).await?;
-    // The lead trip is not among the parts once its part is gone.
+    // An older node does not list the lead trip once its part is gone.
     key.require_trip(&bundle.lead_trip_id)?;
     let trips = reachable_trips(key, "parts", bundle.parts.iter().map(|part| &part.trip_id))?;
     Ok((bundle, trips))
@@ -179,7 +179,7 @@ async fn release_bundle(call: BundleCall, Json(_body): Json<Empty>) -> Result<Da
     call.run(ReleaseBundle::new(&call.trip, call.bundle)).await
 }
 
-/// Cancel the remaining parts of a confirmed bundle
+/// Cancel the remaining parts of a confirmed bundle, except those that were transferred
 #[utoipa::path(post, path = "/api/v1/trips/{trip}/bundles/{bundle}/cancel",
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Bundle>)))]
 async fn cancel_bundle(call: BundleCall, Json(_body): Json<Empty>) -> Result<Data<Bundle>> {

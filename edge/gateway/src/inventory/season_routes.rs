@@ -3,6 +3,7 @@
 use axum::extract::State;
 use base::error::{Code, Error, Result};
 use base::http::{Data, Empty, IdempotencyKey, Json, Path, Query};
+use base::store::sql;
 use base::validate;
 use client_sdk::ids::TripId;
 use client_sdk::{HoldSeason, new_command_id, pb};
@@ -20,7 +21,7 @@ use super::bundles::{self, HeldBundle, reachable_trips};
 use super::holds::HoldRequest;
 use super::management_routes::record;
 use super::receipt::Outcome;
-use super::views::non_empty;
+use super::views::{Hold, non_empty};
 use crate::app::{App, Routes};
 
 /// The cluster has room for 4,096 in all.
@@ -33,6 +34,7 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(list_seasons))
         .routes(routes!(get_season, set_season, delete_season))
+        .routes(routes!(add_season_trip))
         .routes(routes!(hold_season))
 }
 
@@ -245,6 +247,77 @@ async fn ensure_room(app: &App, key: &ApiKey, name: &str) -> Result<()> {
         return Err(Code::from(pb::Code::QuotaExceeded).error(message));
     }
     Ok(())
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct SeasonTripRequest {
+    /// It must have the seats and zones of the season. It may be frozen or not on sale yet.
+    trip_id: String,
+    page_token: Option<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct AddedSeasonTrip {
+    #[serde(flatten)]
+    season: TripSeason,
+    /// The tickets of this page that have places on the trip, also from an earlier request.
+    served: u32,
+    unserved: Vec<UnservedTicket>,
+    /// Unless it is null, repeat the request with it to serve the next tickets.
+    next_page_token: Option<String>,
+}
+
+#[derive(Serialize, ToSchema)]
+struct UnservedTicket {
+    /// The ticket's part on another date.
+    part: Hold,
+    /// The reason, such as `SEAT_TAKEN`.
+    code: String,
+    message: String,
+}
+
+/// Add a date to a season, and book the places of its tickets on that date
+#[utoipa::path(post, path = "/api/v1/seasons/{season}/trips",
+    security(("api_key" = ["manage"])), responses((status = 200, body = Data<AddedSeasonTrip>)))]
+async fn add_season_trip(
+    State(app): State<App>,
+    Manager(key): Manager,
+    Path(name): Path<String>,
+    Json(body): Json<SeasonTripRequest>,
+) -> Result<Data<AddedSeasonTrip>> {
+    let trips = reachable_trips(&key, "trip_id", std::iter::once(&body.trip_id))?;
+    let old = Target::existing(&app, &key, name.clone()).await?;
+    app.auth.credentials.ensure_trip_active(&trips[0])?;
+    ensure_not_in_shop(&app, &name).await?;
+    let (trip_id, page_token) = (body.trip_id, body.page_token.unwrap_or_default());
+    let is_first_page = page_token.is_empty();
+    let request = pb::AddSeasonTripRequest { name, trip_id, page_token, page_size: 0 };
+    let scope = old.scope(&trips);
+    let page = bundles::write(&app, &scope, |client| client.add_season_trip_page(request)).await?;
+    if is_first_page {
+        record(&app, &key, "season.add_trip", &old.name, json!({})).await;
+    }
+    let unserved = |ticket: pb::UnservedTicket| UnservedTicket {
+        code: ticket.code().as_str_name().replace("CODE_", ""),
+        part: ticket.part.unwrap_or_default().into(),
+        message: ticket.message,
+    };
+    Ok(Data::from(AddedSeasonTrip {
+        season: page.season.unwrap_or_default().into(),
+        served: page.served,
+        unserved: page.unserved.into_iter().map(unserved).collect(),
+        next_page_token: non_empty(&page.next_page_token),
+    }))
+}
+
+/// The shop would neither issue tickets for the new places nor free them with a refund.
+async fn ensure_not_in_shop(app: &App, name: &str) -> Result<()> {
+    let Some((_, id)) = name.rsplit_once("season-") else { return Ok(()) };
+    match sql!("SELECT COUNT(*) FROM seasons WHERE id = $1", id).count(&app.store.reader).await? {
+        0 => Ok(()),
+        _ => Err(Code::CONFLICT.error("the shop sells this season, and its dates are fixed")),
+    }
 }
 
 /// Remove a season, keeping its trips and tickets

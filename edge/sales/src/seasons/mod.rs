@@ -5,6 +5,7 @@
 
 mod shop_routes;
 mod staff_routes;
+mod uncovered;
 
 use base::error::Result;
 use serde::Serialize;
@@ -44,6 +45,7 @@ impl Season {
             prorated_returns: self.terms.prorated_returns,
             shows,
             pause: self.pause(&remaining),
+            uncovered_dates: None,
         })
     }
 }
@@ -67,4 +69,8 @@ struct SeasonView {
     shows: Vec<ShowView>,
     /// Not null while those dates cannot be sold together.
     pause: Option<Pause>,
+    /// Only when the season is created, and only if season tickets that are already sold have some
+    /// of its dates but lack these.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    uncovered_dates: Option<Vec<uncovered::UncoveredDate>>,
 }

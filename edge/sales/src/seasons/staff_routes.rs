@@ -15,7 +15,7 @@ use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::{Season, SeasonPrice, SeasonView, Terms};
+use super::{Season, SeasonPrice, SeasonView, Terms, uncovered};
 use crate::app::{App, Routes};
 use crate::catalog::pricing::{self, Price};
 use crate::catalog::shows::{self, Show};
@@ -101,7 +101,9 @@ async fn create_season(
         audit::record(&mut tx, staff.actor(), "season.create", id, details).await?;
     }
     tx.commit().await?;
-    Ok(Created(Season::get(&app.store, id).await?.view(&app).await?))
+    let view = Season::get(&app.store, id).await?.view(&app).await?;
+    let uncovered_dates = Some(uncovered::find(&app, &shows).await?).filter(|it| !it.is_empty());
+    Ok(Created(SeasonView { uncovered_dates, ..view }))
 }
 
 /// The shows in the order of their start.

@@ -115,11 +115,11 @@ function seasonForm(trips) {
   const boxes = trips.map(({ id, title, starts_at, time_zones }) =>
     checkbox(joined(dateAndTime(starts_at, time_zones[0]), title), { onchange: () => toggle(id) }),
   );
-  return form(
+  const element = form(
     async (values) => {
       const trip = first();
       if (!trip || chosen.size < 2) throw new Error("Choose at least two dates.");
-      await write("POST", "/catalog/seasons", {
+      const season = await write("POST", "/catalog/seasons", {
         title: values.title,
         show_ids: [...chosen],
         prices: trip.zones.map((zone, index) => ({
@@ -128,7 +128,8 @@ function seasonForm(trips) {
         })),
         prorated_returns: Boolean(values.prorated_returns),
       });
-      go("/seasons");
+      if (season.uncovered_dates) element.replaceWith(uncoveredNotice(season));
+      else go("/seasons");
     },
     field("Title", { name: "title", required: "", maxlength: 200 }),
     h("div", { class: "stack", role: "group", "aria-label": "Dates" }, ...boxes),
@@ -137,4 +138,20 @@ function seasonForm(trips) {
     h("small", {}, "Otherwise the dates that a buyer keeps cost their single prices."),
     submitButton("Put on sale"),
   );
+  return element;
+}
+
+/** @param {Season} season */
+function uncoveredNotice({ shows, uncovered_dates }) {
+  const dates = shows.flatMap(({ id, starts_at, time_zones }) => {
+    const date = uncovered_dates?.find(({ show_id }) => show_id === id);
+    if (!date) return [];
+    const link = h("a", { href: `#/console/trips/${id}` }, dateAndTime(starts_at, time_zones[0]));
+    const holders = joined(`${date.order_ids.length} season ticket(s)`, date.seats.join(", "));
+    return [h("li", {}, link, `: ${holders}`)];
+  });
+  const text =
+    "The season is on sale. Season tickets that were sold earlier do not include these dates, so " +
+    "other buyers can take their seats. Block the seats to keep them for their holders.";
+  return h("div", { role: "alert" }, h("p", {}, text), h("ul", {}, ...dates));
 }

@@ -1,40 +1,72 @@
 //! What the reply of a trip says about its part of a bundle.
 
-use actors::ids::TripId;
-use actors::seat_map::{BundleMark, BundleStage};
+use actors::seat_map::{BundleIntent, BundleMark, BundleStage, ClusterVersion};
 use prost::Message as _;
 use proto::pb::{self, Code, HoldState, Problem, RunPartResponse};
 
-pub(super) fn overall_state(parts: &[pb::GetHoldResponse], is_committed: bool) -> HoldState {
-    use HoldState::{Cancelled, Confirmed, Expired, Held, Paying, Released, Unspecified};
-    let has = |state: &HoldState| parts.iter().any(|part| part.state() == *state);
-    if is_committed || has(&Confirmed) || has(&Cancelled) {
-        return if has(&Confirmed) || has(&Paying) { Confirmed } else { Cancelled };
+#[derive(Clone)]
+pub(super) struct Part {
+    pub(super) hold: pb::GetHoldResponse,
+    pub(super) mark: BundleMark,
+    /// The other fields of the reply.
+    pub(super) reply: RunPartResponse,
+}
+
+impl Part {
+    pub(super) fn new(mut reply: RunPartResponse) -> Result<Self, Problem> {
+        let mark = BundleMark::decode(&reply.mark[..]).ok().filter(|it| !it.lead_trip.is_empty());
+        let plain = || Problem::new(Code::NotSupported, "the hold is not a part of a bundle");
+        Ok(Self {
+            hold: reply.hold.take().unwrap_or_default(),
+            mark: mark.ok_or_else(plain)?,
+            reply,
+        })
     }
-    [Released, Expired, Unspecified, Held].into_iter().find(has).unwrap_or(Paying)
-}
 
-fn state(part: &RunPartResponse) -> HoldState {
-    part.hold.as_ref().map(|hold| hold.state()).unwrap_or_default()
-}
+    pub(super) fn is_held(&self) -> bool {
+        matches!(self.hold.state(), HoldState::Held | HoldState::Paying)
+    }
 
-pub(super) fn is_live(part: &RunPartResponse) -> bool {
-    matches!(state(part), HoldState::Held | HoldState::Paying)
-}
+    /// Whether it is held, and no confirm has reached it.
+    pub(super) fn is_open(&self) -> bool {
+        self.is_held() && self.mark.stage() == BundleStage::Open
+    }
 
-pub(super) fn was_confirmed(part: &RunPartResponse) -> bool {
-    matches!(state(part), HoldState::Confirmed | HoldState::Cancelled)
-}
+    pub(super) fn is_pinned(&self) -> bool {
+        self.is_held() && !self.is_open()
+    }
 
-pub(super) fn is_pinned(part: &RunPartResponse) -> bool {
-    is_live(part) && mark_of(part).is_ok_and(|mark| mark.stage() != BundleStage::Open)
-}
+    pub(super) fn is_suspended(&self) -> bool {
+        self.is_held() && self.mark.stage() == BundleStage::Suspended
+    }
 
-pub(super) fn mark_of(part: &RunPartResponse) -> Result<BundleMark, Problem> {
-    let mark = BundleMark::decode(&part.mark[..]).ok().filter(|mark| !mark.lead_trip.is_empty());
-    mark.ok_or_else(|| Problem::new(Code::NotSupported, "the hold is not a part of a bundle"))
-}
+    pub(super) fn is_booked(&self) -> bool {
+        self.hold.state() == HoldState::Confirmed
+    }
 
-pub(super) fn trip_id(text: &str) -> Result<TripId, Problem> {
-    TripId::new(text).map_err(|why| Problem::new(Code::Internal, why.to_string()))
+    /// Whether it is a booking of the buyer who held it.
+    pub(super) fn is_own_booking(&self) -> bool {
+        self.is_booked() && !self.reply.transferred
+    }
+
+    pub(super) fn has_places(&self) -> bool {
+        self.is_held() || self.is_booked()
+    }
+
+    pub(super) fn was_confirmed(&self) -> bool {
+        self.is_booked() || self.hold.state() == HoldState::Cancelled
+    }
+
+    pub(super) fn proves_commit(&self) -> bool {
+        self.was_confirmed() || self.mark.stage() == BundleStage::Committed
+    }
+
+    pub(super) fn has(&self, intent: &BundleIntent) -> bool {
+        self.mark.intents.contains(intent)
+    }
+
+    /// Whether its shard stores links and intents.
+    pub(super) fn is_v5(&self) -> bool {
+        self.reply.cluster_version >= ClusterVersion::V5.get()
+    }
 }

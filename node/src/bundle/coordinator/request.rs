@@ -8,7 +8,7 @@ use mutants::InventoryMutant;
 use proto::limits::MAX_BUNDLE_TRIPS;
 use proto::pb::Problem;
 
-use super::at;
+use super::problems::at;
 
 /// A request to hold a bundle.
 pub struct NewBundle {
@@ -18,8 +18,8 @@ pub struct NewBundle {
     pub parts: Vec<NewPart>,
     /// Equal for a retry, and different for any other request.
     pub request_hash: u64,
-    /// The parts repeat the seats of the lead part, also those that it has chosen.
-    pub same_seats: bool,
+    /// The season of a ticket. Its parts repeat the seats that the lead part names or chooses.
+    pub season: Option<String>,
     /// Whether an earlier attempt may have been executed.
     pub resent: bool,
 }

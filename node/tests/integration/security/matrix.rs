@@ -35,7 +35,7 @@ const EXPECTED: &str = "
     it     Inventory.OpenTrip Inventory.OpenTripStream Inventory.Block Inventory.Unblock
     it     Inventory.SetSale Management.UpdateTrip Management.PreviewUpdate Management.CancelTrip
     it     Management.DeleteTrip Management.SetChannel Management.SetClass Management.SetClasses
-    it     Seasons.SetSeason Seasons.DeleteSeason
+    it     Seasons.SetSeason Seasons.AddSeasonTrip Seasons.DeleteSeason
     ro     Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
     ro     Membership.ListMembers Membership.GetRebalance
     o      Cluster.TransferLeader Cluster.SnapshotNow Cluster.StartAudit
@@ -158,7 +158,7 @@ fn requests_for(files: &[FileDescriptorProto], input: &str, trip: &str) -> Vec<V
                 string::encode(tag, &trip.to_owned(), &mut bytes)
             }
             "name" if input.contains("Season") => string::encode(tag, &trip.to_owned(), &mut bytes),
-            "header" | "season" | "parts" | "best" => {
+            "header" | "season" | "parts" | "best" if field.type_name.is_some() => {
                 let inner = requests_for(files, field.type_name(), trip).pop();
                 let Some(inner) = inner else { continue };
                 bytes_field::encode(tag, &inner, &mut bytes);

@@ -13,9 +13,9 @@ use super::open::Layouts;
 use super::wire::to_bytes;
 use super::{manage, open};
 use crate::seat_map::model::{
-    Adjacent, BeginPayment, Block, Cancel, Command, CommandBody, Conditions, Confirm, ExpireNow,
-    Extend, Hold, HoldBest, HoldOptions, HoldQuantity, LatePolicy, Part, Release, Seats, Span,
-    Stock, Swap, Unblock, WithOptions, ZoneRef,
+    Adjacent, BeginPayment, Block, BundleMark, Cancel, Command, CommandBody, Conditions, Confirm,
+    ExpireNow, Extend, Hold, HoldBest, HoldOptions, HoldQuantity, LatePolicy, Part, Release, Seats,
+    Span, Stock, Swap, Unblock, WithOptions, ZoneRef,
 };
 
 /// The fingerprint of a body, best taken over its canonical form.
@@ -140,6 +140,11 @@ impl Fingerprinter {
     }
 
     fn options(&mut self, base: u64, options: &HoldOptions) {
+        if let Some(mark) = options.bundle.as_deref().filter(|mark| mark.links.is_some()) {
+            // A retry must match a hold from before cluster version 5, which had no links.
+            let bundle = Some(Box::new(BundleMark { links: None, ..mark.clone() }));
+            return self.options(base, &HoldOptions { bundle, ..options.clone() });
+        }
         self.about(21, base.into(), xxh3_64(&options.encode_to_vec()));
     }
 

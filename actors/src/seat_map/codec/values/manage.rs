@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
+use prost::Message as _;
 use proto::ids::{BuyerId, Fence, HoldId, TripId};
 
 use super::error::DecodeError;
 use super::open::{self, Layouts, Resolver};
-use super::wire::{Reader, from_bytes, invalid, put_message, to_bytes};
+use super::wire::{Reader, decode_message, from_bytes, invalid, put_message, to_bytes};
 use super::{command, layout};
-use crate::seat_map::model::limits::MAX_BUNDLE_FAILURE_BYTES;
 use crate::seat_map::model::{
     Attributes, BundleAction, BundleStep, Conditions, HoldOptions, Join, LatePolicy, Manage,
     StopDetails, Transfer, TripPolicy, Update, ZoneMapping,
@@ -88,12 +88,12 @@ struct StoredStep {
     #[prost(uint32, tag = "3")]
     action: u32,
     #[prost(bytes = "vec", tag = "4")]
-    failure: Vec<u8>,
+    argument: Vec<u8>,
 }
 
 impl StoredStep {
     fn of(BundleStep { bundle, lead_trip, action }: &BundleStep) -> Self {
-        let (action, failure) = match action {
+        let (action, argument) = match action {
             BundleAction::Pin(None) => (1, Vec::new()),
             BundleAction::Pin(Some(LatePolicy::Refuse)) => (2, Vec::new()),
             BundleAction::Pin(Some(LatePolicy::Reacquire)) => (3, Vec::new()),
@@ -101,23 +101,36 @@ impl StoredStep {
             BundleAction::Confirm => (5, Vec::new()),
             BundleAction::Abort { failure, failed_to_confirm: false } => (6, failure.clone()),
             BundleAction::Abort { failure, failed_to_confirm: true } => (7, failure.clone()),
+            BundleAction::Link(links) => (8, links.encode_to_vec()),
+            BundleAction::Begin(intent) => (9, intent.encode_to_vec()),
+            BundleAction::End(intent) => (10, intent.encode_to_vec()),
+            BundleAction::Suspend => (11, Vec::new()),
+            BundleAction::Join(part) => (12, part.encode_to_vec()),
         };
         let (bundle, lead_trip) = (bundle.as_bytes().to_vec(), lead_trip.as_str().to_owned());
-        Self { bundle, lead_trip, action, failure }
+        Self { bundle, lead_trip, action, argument }
     }
 
     fn load(self) -> Result<BundleStep, DecodeError> {
-        let action = match (self.action, self.failure.len()) {
+        let action = match (self.action, self.argument.len()) {
             (1, 0) => BundleAction::Pin(None),
             (2, 0) => BundleAction::Pin(Some(LatePolicy::Refuse)),
             (3, 0) => BundleAction::Pin(Some(LatePolicy::Reacquire)),
             (4, 0) => BundleAction::Commit,
             (5, 0) => BundleAction::Confirm,
-            (6 | 7, ..=MAX_BUNDLE_FAILURE_BYTES) => {
-                BundleAction::Abort { failure: self.failure, failed_to_confirm: self.action == 7 }
+            (6 | 7, _) => {
+                BundleAction::Abort { failure: self.argument, failed_to_confirm: self.action == 7 }
             }
+            (8, _) => BundleAction::Link(decode_message(&self.argument)?),
+            (9, _) => BundleAction::Begin(decode_message(&self.argument)?),
+            (10, _) => BundleAction::End(decode_message(&self.argument)?),
+            (11, 0) => BundleAction::Suspend,
+            (12, _) => BundleAction::Join(Box::new(decode_message(&self.argument)?)),
             _ => return invalid("step of a bundle"),
         };
+        if !action.is_valid() {
+            return invalid("step of a bundle");
+        }
         Ok(BundleStep {
             bundle: HoldId::from_slice(&self.bundle).or(invalid("hold id"))?,
             lead_trip: TripId::new(&self.lead_trip).or(invalid("trip id"))?,

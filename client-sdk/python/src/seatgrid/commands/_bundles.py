@@ -110,7 +110,7 @@ def release_bundle(bundle: BundleRef) -> Command[Bundle]:
 
 @checked
 def cancel_bundle(bundle: BundleRef) -> Command[Bundle]:
-    """Cancels the remaining parts of a confirmed bundle. Retry it until it succeeds."""
+    """Cancels the remaining parts of a confirmed bundle, except those that were transferred."""
     request = pb.CancelBundleRequest(trip_id=bundle.trip, bundle_id=bundle.bundle_id.bytes)
     return Command(bundle.trip, None, (request,), replies.bundle_ended, _CANCEL)
 

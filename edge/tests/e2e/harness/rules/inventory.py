@@ -48,6 +48,7 @@ RULES = [
     Rule("GET seasons", READ),
     Rule("GET seasons/{season}", READ),
     Rule("PUT seasons/{new_name}", MANAGE, {"trip_ids": Resources.trips}),
+    Rule("POST seasons/{season}/trips", MANAGE, {"trip_id": Resources.trip}),
     Rule("DELETE seasons/{season}", MANAGE),
     Rule("POST seasons/{season}/holds", BOOK, {"hold": SEATS}),
 ]

@@ -1,0 +1,181 @@
+//! What each part knows about its bundle from cluster version 5 on.
+
+use proto::ids::{BuyerId, CommandId, HoldId, TripId};
+use proto::limits::MAX_BUNDLE_TRIPS;
+
+use super::arguments::{Seats, Span, ZoneRef};
+use super::command::{BeginPayment, Command, CommandBody, Extend, Hold, HoldQuantity};
+use super::limits::{MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_HOLD, MAX_ZONE_NAME_BYTES};
+use super::options::HoldOptions;
+
+/// Lets any part find the others. Every part has a copy, so each list is one string of ids that
+/// are separated by spaces.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct BundleLinks {
+    #[prost(string, tag = "1")]
+    held: String,
+    #[prost(string, tag = "2")]
+    added: String,
+    /// The season of a ticket, and empty for another bundle. `None` if it was not recorded.
+    #[prost(string, optional, tag = "3")]
+    pub season: Option<String>,
+}
+
+impl BundleLinks {
+    /// For a bundle that was held on these trips.
+    pub fn new(trips: &[String], season: Option<String>) -> Self {
+        Self { held: trips.join(" "), added: String::new(), season }
+    }
+
+    /// The trips of the hold, in the order of its request.
+    pub fn held(&self) -> impl Iterator<Item = &str> {
+        self.held.split_whitespace()
+    }
+
+    /// The trips of the hold, and then those that were added.
+    pub fn trips(&self) -> impl Iterator<Item = &str> {
+        self.held().chain(self.added.split_whitespace())
+    }
+
+    /// Adds a trip, unless it is listed.
+    pub fn add(&mut self, trip: &str) {
+        if self.trips().all(|own| own != trip) {
+            self.added.extend([if self.added.is_empty() { "" } else { " " }, trip]);
+        }
+    }
+
+    /// Adds what another part of the same bundle knows. Returns whether any of it was new.
+    pub fn merge(&mut self, other: &Self) -> bool {
+        let before = (self.added.len(), self.season.is_some());
+        other.added.split_whitespace().for_each(|trip| self.add(trip));
+        self.season = self.season.take().or_else(|| other.season.clone());
+        before != (self.added.len(), self.season.is_some())
+    }
+
+    /// Whether its lists are bounded and have valid ids.
+    pub fn is_valid(&self) -> bool {
+        let is_list = |list: &str, max: usize| {
+            list.split(' ').count() <= max && list.split(' ').all(|id| TripId::new(id).is_ok())
+        };
+        is_list(&self.held, MAX_BUNDLE_TRIPS)
+            && (self.added.is_empty() || is_list(&self.added, MAX_BUNDLE_TRIPS))
+            && self.season.as_ref().is_none_or(|name| name.is_empty() || is_list(name, 1))
+    }
+}
+
+/// A command for all parts that has begun. A part that keeps one for too long asks for recovery.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+pub struct BundleIntent {
+    /// An [`IntentKind`].
+    #[prost(enumeration = "IntentKind", tag = "1")]
+    kind: i32,
+    /// The id of an extension or payment.
+    #[prost(bytes = "vec", tag = "2")]
+    command_id: Vec<u8>,
+    /// Its time to live or window.
+    #[prost(uint64, tag = "3")]
+    duration_ms: u64,
+}
+
+/// The command of a [`BundleIntent`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, prost::Enumeration)]
+#[non_exhaustive]
+pub enum IntentKind {
+    /// Releases the bundle, unless a confirm commits first.
+    Release = 0,
+    /// Cancels the parts that were not transferred.
+    Cancel = 1,
+    /// Extends every part.
+    Extend = 2,
+    /// Begins the payment of every part.
+    BeginPayment = 3,
+    /// Makes a new part known to the others.
+    Join = 4,
+}
+
+impl From<IntentKind> for BundleIntent {
+    fn from(kind: IntentKind) -> Self {
+        Self { kind: kind.into(), ..Self::default() }
+    }
+}
+
+impl BundleIntent {
+    /// `None` unless the command is an extension or a payment.
+    pub fn of(command: &Command) -> Option<Self> {
+        let (kind, duration_ms) = match &command.body {
+            CommandBody::Extend(extend) => (IntentKind::Extend, extend.ttl_ms),
+            CommandBody::BeginPayment(payment) => (IntentKind::BeginPayment, payment.window_ms),
+            _ => return None,
+        };
+        Some(Self { kind: kind.into(), command_id: command.id.as_bytes().to_vec(), duration_ms })
+    }
+
+    /// The inverse of [`BundleIntent::of`].
+    pub fn command(&self, hold: HoldId) -> Option<Command> {
+        let body = match self.kind() {
+            IntentKind::Extend => CommandBody::Extend(Extend { hold, ttl_ms: self.duration_ms }),
+            IntentKind::BeginPayment => {
+                CommandBody::BeginPayment(BeginPayment { hold, window_ms: self.duration_ms })
+            }
+            IntentKind::Release | IntentKind::Cancel | IntentKind::Join => return None,
+        };
+        Some(Command { id: CommandId::from_slice(&self.command_id).ok()?, body })
+    }
+
+    /// Whether it announces this command, whose default duration has been filled in.
+    pub(crate) fn announces(&self, id: CommandId, duration_ms: u64) -> bool {
+        self.command_id == id.as_bytes() && [0, duration_ms].contains(&self.duration_ms)
+    }
+
+    pub(super) fn is_valid(&self) -> bool {
+        match IntentKind::try_from(self.kind) {
+            Ok(IntentKind::Extend | IntentKind::BeginPayment) => {
+                CommandId::from_slice(&self.command_id).is_ok()
+            }
+            kind => kind.is_ok_and(|kind| *self == kind.into()),
+        }
+    }
+}
+
+/// A booking for a whole trip that is added to a confirmed bundle.
+#[derive(Clone, PartialEq, Eq, prost::Message)]
+#[non_exhaustive]
+pub struct JoiningPart {
+    /// The buyer.
+    #[prost(string, tag = "1")]
+    pub buyer: String,
+    /// The names of its seats; empty for general admission.
+    #[prost(string, repeated, tag = "2")]
+    pub seats: Vec<String>,
+    /// The general-admission zone.
+    #[prost(string, tag = "3")]
+    pub zone: String,
+    /// The places in that zone.
+    #[prost(uint32, tag = "4")]
+    pub quantity: u32,
+    /// Its options, with a bundle mark.
+    #[prost(message, required, tag = "5")]
+    pub options: HoldOptions,
+}
+
+impl JoiningPart {
+    /// A hold of the same places, without options.
+    pub(crate) fn hold(&self) -> CommandBody {
+        let (buyer, legs, ttl_ms) = (BuyerId::new(&self.buyer).unwrap_or_default(), Span::Whole, 0);
+        if self.seats.is_empty() {
+            let (zone, quantity) = (ZoneRef::Name(self.zone.as_str().into()), self.quantity);
+            return CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms });
+        }
+        let seats = Seats::Names(self.seats.iter().map(|name| name.as_str().into()).collect());
+        CommandBody::Hold(Hold { buyer, seats, legs, ttl_ms })
+    }
+
+    pub(super) fn is_valid(&self) -> bool {
+        BuyerId::new(&self.buyer).is_ok()
+            && self.seats.len() <= MAX_SEATS_PER_HOLD as usize
+            && self.seats.iter().all(|name| name.len() <= MAX_SEAT_NAME_BYTES)
+            && self.zone.len() <= MAX_ZONE_NAME_BYTES
+            && self.options.bundle.is_some()
+            && self.options.validate_request().is_ok()
+    }
+}

@@ -1,0 +1,69 @@
+//! `seatgrid season add`: adds a date to a season and its tickets.
+
+use client_sdk::ids::TripId;
+use client_sdk::pb;
+use serde::Serialize;
+
+use super::holds::HoldView;
+use crate::context::Context;
+use crate::failure::{Exit, Failure};
+use crate::output::{Show, table, table_text};
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct Args {
+    /// Season name.
+    name: TripId,
+    /// The new date: a trip with the seats and zones of the season.
+    trip: TripId,
+}
+
+#[derive(Debug, Serialize)]
+struct Report {
+    season: String,
+    trip: String,
+    served: u32,
+    unserved: Vec<Unserved>,
+}
+
+#[derive(Debug, Serialize)]
+struct Unserved {
+    /// The ticket's part on another date.
+    part: HoldView,
+    code: &'static str,
+    message: String,
+}
+
+impl Show for Report {
+    fn text(&self) -> String {
+        let Self { season, trip, served, unserved } = self;
+        let summary =
+            format!("season {season} has trip {trip}; {served} ticket(s) have places on it");
+        if unserved.is_empty() {
+            return summary;
+        }
+        let mut table = table(["BUNDLE", "BUYER", "REFERENCE", "PLACES", "REASON"]);
+        for Unserved { part, message, .. } in unserved {
+            table.add_row([&part.hold, &part.buyer, &part.reference, &part.places(), message]);
+        }
+        let next = "remove the causes and run this command again, or sell them other places";
+        let (table, count) = (table_text(&table), unserved.len());
+        format!("{table}\n\n{summary}\n{count} ticket(s) could not be served: {next}")
+    }
+}
+
+pub(super) async fn run(context: &Context, Args { name, trip }: Args) -> Result<(), Failure> {
+    let added = context.client().await?.add_season_trip(name.as_str(), &trip).await?;
+    let unserved = |ticket: pb::UnservedTicket| Unserved {
+        code: ticket.code().as_str_name().trim_start_matches("CODE_"),
+        part: ticket.part.unwrap_or_default().into(),
+        message: ticket.message,
+    };
+    let report = Report {
+        season: name.to_string(),
+        trip: trip.to_string(),
+        served: added.served,
+        unserved: added.unserved.into_iter().map(unserved).collect(),
+    };
+    context.print(&report)?;
+    if report.unserved.is_empty() { Ok(()) } else { Err(Failure::silent(Exit::Failed)) }
+}

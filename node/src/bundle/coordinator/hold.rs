@@ -1,0 +1,117 @@
+//! Holds the lead part, and then the others. The parts of an interrupted hold expire.
+//!
+//! The other parts record their refusals, so that concurrent copies of a request agree. So does a
+//! lead part that is not the first of the request: a refusal by a later trip is then final,
+//! whichever trip leads. A sold-out season still refuses without a log write.
+
+use std::cmp::Reverse;
+
+use actors::seat_map::{BundleLinks, BundleMark};
+use proto::code::{Retry, meaning};
+use proto::pb::{self, Code, Problem};
+
+use super::abort;
+use super::machine::{Call, Goal, Machine, Step, call, finish};
+use super::part::Part;
+use super::problems::unknown;
+use super::request::{NewBundle, NewPart, check_trips};
+
+/// Bundles of up to this many parts take their trips one at a time, so that of any two that compete
+/// one succeeds. Larger ones take the lead trip first, and then all others at once.
+const MAX_SEQUENTIAL_PARTS: usize = 4;
+
+#[derive(Clone)]
+pub(super) struct Holding {
+    lead: Call,
+    /// The other parts that have not been requested yet.
+    waiting: Vec<NewPart>,
+    /// Their mark.
+    mark: BundleMark,
+}
+
+pub(super) fn machine(new: NewBundle) -> Result<Machine, Problem> {
+    let NewBundle { id, mut parts, request_hash, season, resent } = new;
+    let order = Vec::from_iter(parts.iter().map(|part| part.trip.to_string()));
+    parts.sort_by_key(|part| Reverse(part.trip.clone()));
+    check_trips(&parts)?;
+    let is_later_trip = season.is_none() && parts[0].trip.as_str() != order[0];
+    let mut mark = BundleMark::default();
+    (mark.lead_trip, mark.request_hash) = (parts[0].trip.to_string(), request_hash);
+    let links = Some(BundleLinks::new(&order, Some(season.clone().unwrap_or_default())));
+    mark.links.clone_from(&links);
+    let mut lead_mark = mark.clone();
+    (lead_mark.trips, mark.follows_lead) = (order, season.is_some());
+    let (lead_trip, command) = parts.remove(0).command(id, lead_mark)?;
+    parts.iter().try_for_each(|part| part.clone().command(id, mark.clone()).map(drop))?;
+
+    let lead = Call::Run { command, resent: resent || is_later_trip };
+    let goal = Goal::Hold(Box::new(Holding { lead, waiting: parts, mark }));
+    let mut machine = Machine::new(lead_trip, id, goal);
+    (machine.view.request_hash, machine.view.links) = (Some(request_hash), links);
+    Ok(machine)
+}
+
+fn holding(goal: &mut Goal) -> &mut Holding {
+    let Goal::Hold(holding) = goal else { unreachable!("only a hold enters these states") };
+    holding
+}
+
+pub(super) fn start(m: &mut Machine) -> Step {
+    call(vec![(m.view.lead.clone(), holding(&mut m.goal).lead.clone())], lead_answered)
+}
+
+fn lead_answered(m: &mut Machine) -> Step {
+    let may_be_lost = |why: &Problem| {
+        matches!(why.code(), Code::TripNotFound | Code::TripFenced | Code::IdReused)
+    };
+    m.fail_if(|why| !may_be_lost(why))?;
+    m.first_seen = m.view.part(&m.view.lead).cloned();
+    let Some(lead) = &m.first_seen else {
+        m.cause = m.error(|_| true);
+        return call(m.view.unread(&Call::Read), lead_lost);
+    };
+    if let Some(failure) = abort::stored_failure(lead, false) {
+        m.cause = Some(Problem { replayed: true, ..failure });
+        return abort::others(m);
+    }
+    if lead.is_open() { hold_others(m) } else { finish(m) }
+}
+
+/// A retry can come after the lead trip was archived.
+fn lead_lost(m: &mut Machine) -> Step {
+    if m.view.is_committed && m.view.part(&m.view.lead).is_none() {
+        return finish(m);
+    }
+    m.view.check_reachable()?;
+    Err(m.cause.take().expect("the lead trip has answered with an error"))
+}
+
+fn hold_others(m: &mut Machine) -> Step {
+    m.cause = m.error(|why| meaning(why.code()).retry != Retry::SameId);
+    if m.cause.is_some() {
+        return abort::announce(m);
+    }
+    m.fail_if(|_| true).map_err(unknown)?;
+    let Holding { waiting, mark, .. } = holding(&mut m.goal);
+    if waiting.is_empty() {
+        return finish(m);
+    }
+    let seats = m.first_seen.as_ref().map_or(&[][..], |lead| &lead.reply.granted_seats);
+    let count = if waiting.len() < MAX_SEQUENTIAL_PARTS { 1 } else { waiting.len() };
+    let mut calls = Vec::new();
+    for part in waiting.drain(..count) {
+        let part = if mark.follows_lead { part.with_seats(seats) } else { part };
+        let (trip, command) = part.command(m.view.id, mark.clone())?;
+        calls.push((trip, Call::Run { command, resent: true }));
+    }
+    call(calls, hold_others)
+}
+
+pub(super) fn response(m: &Machine) -> pb::HoldBundleResponse {
+    let stands = |part: &Part| part.has_places() && !part.reply.superseded;
+    pb::HoldBundleResponse {
+        replayed: m.first_seen.as_ref().is_none_or(|lead| lead.reply.replayed),
+        superseded: !m.view.trips().iter().all(|trip| m.view.part(trip).is_some_and(stands)),
+        bundle: Some(m.view.describe()),
+    }
+}

@@ -1,0 +1,5 @@
+//! Runs the state machine over real seat maps, one call at a time.
+
+mod cases;
+mod interruptions;
+mod world;

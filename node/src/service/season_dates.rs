@@ -1,0 +1,168 @@
+//! `Seasons.AddSeasonTrip`: adds a date to a season, and to one page of its tickets.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use actors::ids::{HoldId, TripId};
+use futures::future::join_all;
+use proto::pb::{self, Code, Problem};
+
+use super::coordinators::Coordinators;
+use super::parts::Leaders;
+use super::season_availability::check_layouts;
+use crate::bundle::coordinator::{self, Joined, NewDate};
+use crate::bundle::season_store::SeasonStore;
+use crate::security::{Priority, scope};
+use crate::wire::bundle::bundle_id;
+use crate::wire::holds::invalid_page_token;
+use crate::wire::season::check_name;
+use crate::wire::{at_trip, trip_id};
+
+/// Maximum tickets of one call.
+const MAX_PAGE_SIZE: u32 = 64;
+
+/// Tickets that are changed at once. Each makes a call to each of its trips.
+const CONCURRENT_TICKETS: usize = 8;
+
+/// The first tickets in id order, each with the trips on which it has places.
+#[derive(Default)]
+struct Page {
+    tickets: BTreeMap<HoldId, Vec<TripId>>,
+    /// The trips that still exist.
+    dates: Vec<String>,
+}
+
+pub(super) async fn add(
+    store: &SeasonStore,
+    coordinators: &Coordinators,
+    request: pb::AddSeasonTripRequest,
+) -> Result<pb::AddSeasonTripResponse, Problem> {
+    for name in [&request.name, &request.trip_id] {
+        if !name.is_empty() {
+            scope::check_trip(name)?;
+        }
+    }
+    check_name(&request.name)?;
+    let trip = trip_id(&request.trip_id)?;
+    let after = Some(&request.page_token).filter(|token| !token.is_empty());
+    let after = after.map(|token| token.parse::<HoldId>()).transpose();
+    let after = after.map_err(|_| invalid_page_token())?;
+    let size =
+        if request.page_size == 0 { MAX_PAGE_SIZE } else { request.page_size.min(MAX_PAGE_SIZE) };
+    let list = pb::ListTicketsRequest {
+        trip_id: String::new(),
+        season: request.name.clone(),
+        after: after.map(|id| id.as_bytes().to_vec()).unwrap_or_default().into(),
+        limit: size + 1,
+    };
+    let mut season = store.get(&request.name).await?;
+    scope::admit_trips(&season.trip_ids, Priority::Command)?;
+    if !season.trip_ids.contains(&request.trip_id) {
+        let (list, old, new) = (list.clone(), season.trip_ids.clone(), request.trip_id.clone());
+        let check = |leaders: Arc<Leaders>| async move {
+            check_not_closed(&leaders, &new).await?;
+            let present = read_page(&leaders, old, list).await?.dates;
+            check_layouts(&leaders, &[&present[..], &[new]].concat(), &present).await
+        };
+        coordinators.run(Priority::Command, check).await?;
+        // Tickets that are held from now on include the date.
+        season = store.add_trip(season, &request.trip_id).await?;
+    }
+    let date = new_date(store, season.clone(), trip).await?;
+    let old = date.season.trip_ids.clone();
+    let read = |leaders: Arc<Leaders>| async move { read_page(&leaders, old, list).await };
+    let mut tickets = Vec::from_iter(coordinators.run(Priority::Command, read).await?.tickets);
+    let mut response = pb::AddSeasonTripResponse { season: Some(season), ..Default::default() };
+    if tickets.len() > size as usize {
+        tickets.truncate(size as usize);
+        response.next_page_token = tickets[tickets.len() - 1].0.to_string();
+    }
+    // Each ticket has a coordinator of its own, so that a backup's cut need not wait for the page.
+    for chunk in tickets.chunks(CONCURRENT_TICKETS) {
+        let mut joins = Vec::new();
+        for ticket in chunk {
+            let (ticket, date) = (ticket.clone(), date.clone());
+            joins.push(coordinators.run(Priority::Command, |leaders| join(leaders, ticket, date)));
+        }
+        for joined in join_all(joins).await {
+            match joined.map_err(interrupted)? {
+                Joined::Served => response.served += 1,
+                Joined::Unserved(ticket) => response.unserved.push(*ticket),
+                Joined::Skipped => {}
+            }
+        }
+    }
+    Ok(response)
+}
+
+async fn check_not_closed(leaders: &Leaders, trip: &str) -> Result<(), Problem> {
+    let request = pb::GetAvailabilityRequest { trip_id: trip.into(), ..Default::default() };
+    if leaders.availability(request).await.map_err(|why| at_trip(trip, why))?.closed {
+        let why = "the trip was cancelled, or its sale has closed";
+        return Err(at_trip(trip, Problem::new(Code::SaleClosed, why)));
+    }
+    Ok(())
+}
+
+async fn new_date(
+    store: &SeasonStore,
+    mut season: pb::Season,
+    trip: TripId,
+) -> Result<NewDate, Problem> {
+    let leave_out = |season: &mut pb::Season| season.trip_ids.retain(|own| own != trip.as_str());
+    leave_out(&mut season);
+    let mut overlapping = store.overlapping(&season).await?;
+    overlapping.iter_mut().for_each(leave_out);
+    Ok(NewDate { trip, season: Arc::new(season), overlapping: overlapping.into() })
+}
+
+async fn read_page(
+    leaders: &Leaders,
+    trips: Vec<String>,
+    list: pb::ListTicketsRequest,
+) -> Result<Page, Problem> {
+    let (mut reads, mut page) = (Vec::new(), Page::default());
+    for trip in &trips {
+        reads.push(
+            leaders.tickets(pb::ListTicketsRequest { trip_id: trip.clone(), ..list.clone() }),
+        );
+    }
+    let had_dates = !trips.is_empty();
+    for (found, trip) in join_all(reads).await.into_iter().zip(trips) {
+        let found = match found {
+            Err(why) if matches!(why.code(), Code::TripNotFound | Code::TripFenced) => continue,
+            found => found.map_err(|why| at_trip(&trip, why))?,
+        };
+        for id in found.bundle_ids {
+            page.tickets.entry(bundle_id(&id)?).or_default().push(trip_id(&trip)?);
+        }
+        page.dates.push(trip);
+    }
+    if had_dates && page.dates.is_empty() {
+        let why =
+            "all other dates of the season were archived or deleted, and its tickets with them";
+        return Err(Problem::new(Code::NotSupported, why));
+    }
+    Ok(page)
+}
+
+async fn join(
+    leaders: Arc<Leaders>,
+    (id, trips): (HoldId, Vec<TripId>),
+    date: NewDate,
+) -> Result<Joined, Problem> {
+    for trip in &trips {
+        match coordinator::join(&*leaders, trip, id, date.clone()).await {
+            // The trip was removed after it listed the ticket.
+            Err(why) if matches!(why.code(), Code::TripNotFound | Code::UnknownHold) => {}
+            result => return result,
+        }
+    }
+    Ok(Joined::Skipped)
+}
+
+/// Other errors would promise that nothing was changed.
+fn interrupted(cause: Problem) -> Problem {
+    let message = format!("not every ticket has the date yet: {}", cause.sentence());
+    Problem { code: Code::UnknownOutcome.into(), message, ..cause }
+}
