@@ -37,6 +37,8 @@ struct Summary {
     rows: usize,
     units: usize,
     zones: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
     #[serde(skip)]
     drawing: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -69,16 +71,26 @@ impl Show for Lint {
 
 pub(crate) fn run(context: &Context, command: LayoutCommand) -> Result<(), Failure> {
     match command {
-        LayoutCommand::Show { file, svg } => context.print(&read(&file, svg)?),
+        LayoutCommand::Show { file, svg } => context.print(&summary(context, &file, svg)?),
         LayoutCommand::Lint { files } => {
-            let layouts = files.iter().map(|file| read(file, false)).collect::<Result<_, _>>()?;
+            let layouts =
+                files.iter().map(|file| summary(context, file, false)).collect::<Result<_, _>>()?;
             context.print(&Lint { layouts })
         }
     }
 }
 
-fn read(file: &Path, svg: bool) -> Result<Summary, Failure> {
+/// Reads a layout file and prints its warnings.
+pub(super) fn load(context: &Context, file: &Path) -> Result<LayoutDocument, Failure> {
     let document = LayoutDocument::read(file)?;
+    for warning in &document.warnings {
+        context.output.warn(&format!("{}: {warning}", file.display()));
+    }
+    Ok(document)
+}
+
+fn summary(context: &Context, file: &Path, svg: bool) -> Result<Summary, Failure> {
+    let document = load(context, file)?;
     let layout = &document.layout;
     let zones = layout.zones.iter().map(|zone| match zone.kind {
         ZoneKind::Numbered => zone.name.clone(),
@@ -92,6 +104,7 @@ fn read(file: &Path, svg: bool) -> Result<Summary, Failure> {
         rows: layout.rows.len(),
         units: layout.units().len(),
         zones: zones.collect(),
+        warnings: document.warnings.clone(),
         drawing: layout.render_text().trim_end().to_owned(),
         svg: svg.then(|| document.plan().to_svg()),
     })

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 
 use client_sdk::OpenTrip;
 use client_sdk::ids::TripId;
-use client_sdk::layout::LayoutDocument;
 use client_sdk::pb::Code;
 use serde::Serialize;
 
@@ -66,7 +65,7 @@ impl Show for OpenedView {
 pub(crate) async fn open(context: &Context, args: OpenArgs) -> Result<(), Failure> {
     let stops = args.stops.apply_to(&[], false)?;
     args.stops.warnings(&stops).iter().for_each(|warning| context.output.status(warning));
-    let layout = LayoutDocument::read(&args.layout)?;
+    let layout = super::layout::load(context, &args.layout)?;
     let client = context.client().await?;
     let request = OpenTrip::from_document(&args.trip, &layout)
         .title(args.title)

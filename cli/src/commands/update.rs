@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use client_sdk::ids::TripId;
-use client_sdk::layout::LayoutDocument;
 use client_sdk::pb::{self, Code};
 use client_sdk::{Client, TripView, UpdateTrip};
 use serde::Serialize;
@@ -120,7 +119,7 @@ pub(crate) async fn update(context: &Context, args: UpdateArgs) -> Result<(), Fa
 }
 
 pub(crate) async fn swap_vehicle(context: &Context, args: SwapArgs) -> Result<(), Failure> {
-    let document = LayoutDocument::read(&args.layout)?;
+    let document = super::layout::load(context, &args.layout)?;
     let sends_geometry = document.geometry.is_some() && !args.target.dry_run;
     let (layout, trip) = (Some(document.to_wire()), args.target.trip.clone());
     let mapping = |(old_zone, new_zone)| pb::ZoneMapping { old_zone, new_zone };

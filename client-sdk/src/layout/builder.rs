@@ -196,7 +196,7 @@ impl Builder {
         }
         let layout = Layout { name: name.to_owned(), zones: self.zones, rows: self.rows };
         let geometry = self.geometry.finish(&layout)?.map(Box::new);
-        Ok(LayoutDocument { layout, geometry })
+        Ok(LayoutDocument { layout, geometry, warnings: Vec::new() })
     }
 
     fn apply_marks(&mut self) -> Result<(), ParseError> {

@@ -12,16 +12,15 @@ use super::cursor::Cursor;
 use super::error::{LayoutError, Location, Problem};
 use super::limits::{MAX_FILE_BYTES, MAX_SEATS};
 use super::model::Layout;
-use super::seat_list::Header;
 use super::wire::wire_layout;
-use super::{encoding, json, native, pretix, text};
+use super::{encoding, json, native, pretix, seat_list, text};
 use crate::plan::Plan;
 
 /// The first bytes of a ZIP archive and of an OLE compound file.
 const SPREADSHEET_SIGNATURES: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"];
 
 /// Everything in a layout file: what is sold, and how it is drawn and labelled.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct LayoutDocument {
     /// The zones, rows and seats.
@@ -29,6 +28,16 @@ pub struct LayoutDocument {
     /// Positions, labels and shapes, if the file has any. They refer to the seats, rows and zones
     /// of `layout` by index.
     pub geometry: Option<Box<pb::Geometry>>,
+    /// The columns and cells of a seat list that are not used or may be misread, each with its
+    /// lines. Show them to the user. They do not count when documents are compared.
+    pub warnings: Vec<String>,
+}
+
+impl PartialEq for LayoutDocument {
+    fn eq(&self, other: &Self) -> bool {
+        let Self { layout, geometry, warnings: _ } = self;
+        (layout, geometry) == (&other.layout, &other.geometry)
+    }
 }
 
 impl LayoutDocument {
@@ -151,7 +160,7 @@ fn parse_seat_list(
     text: &str,
     max_seats: usize,
 ) -> Option<Result<LayoutDocument, LayoutError>> {
-    let document = Header::find(text)?.read(Builder::new(max_seats));
+    let document = seat_list::read(text, max_seats)?;
     Some(document.map_err(|error| error.into_error(file, text)))
 }
 

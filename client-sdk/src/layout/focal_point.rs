@@ -3,10 +3,22 @@
 //! Layouts have no coordinates. Places and rows are taken to be one unit apart, with all rows
 //! centred on one axis and each deck behind the previous one.
 
-use super::model::Row;
+use super::model::{Layout, Row};
 
 /// The indexes of a row and of a place in it.
 pub(super) type Position = (usize, usize);
+
+impl Layout {
+    /// Ranks the seats as if the middle of the first row were the focal point. Existing ranks
+    /// decide first.
+    pub fn rank_from_front(&mut self) {
+        if let Some(first) = self.rows.iter().position(|row| row.places.iter().any(Option::is_some))
+        {
+            let ends = [(first, 0), (first, self.rows[first].places.len() - 1)];
+            rank_seats(&mut self.rows, &ends);
+        }
+    }
+}
 
 /// Ranks every seat by its explicit rank, then by its distance from the midpoint of `focus`.
 pub(super) fn rank_seats(rows: &mut [Row], focus: &[Position]) {

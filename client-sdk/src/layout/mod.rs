@@ -49,7 +49,6 @@ mod render;
 mod row_geometry;
 mod rows;
 mod scope;
-mod seat_cells;
 mod seat_list;
 mod text;
 pub(crate) mod wire;
@@ -64,7 +63,7 @@ pub use self::model::{Layout, Row, Seat, Zone, ZoneKind};
 pub use crate::deprecated::Spot;
 
 impl Layout {
-    /// Reads a layout file without its geometry. [`LayoutDocument::read`] keeps it.
+    /// Reads a layout file without its geometry and warnings. [`LayoutDocument::read`] keeps them.
     ///
     /// # Errors
     /// Fails if the file cannot be read or is not a valid layout.
@@ -72,7 +71,7 @@ impl Layout {
         Ok(LayoutDocument::read(path)?.layout)
     }
 
-    /// Parses a layout without its geometry. [`LayoutDocument::parse`] keeps it.
+    /// Parses a layout without its geometry and warnings. [`LayoutDocument::parse`] keeps them.
     ///
     /// # Errors
     /// Fails if the text is not a valid layout. `file` is used only in the error's message.

@@ -1,6 +1,10 @@
 //! Seat lists saved from a spreadsheet.
 
+use std::path::Path;
+
 use seatgrid_client_sdk::layout::{LayoutDocument, Problem};
+use seatgrid_client_sdk::{attribute_names, pb};
+use serde_json::{Map, Value, json};
 
 const LIST: &str = "Section,Row,Seat,Zone\nBühne,A,1,Café €\nBühne,A,2,Café €\n7,1,1,\n";
 
@@ -155,4 +159,59 @@ fn a_spreadsheet_is_named_as_such() {
     assert_eq!(refusal(b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1\0\0"), message);
     let as_text = LayoutDocument::parse("x", "PK\u{3}\u{4}\u{fffd}");
     assert_eq!(as_text.expect_err("an archive").to_string(), message);
+}
+
+/// In the notation of `conformance/README.md`.
+fn describe(document: &LayoutDocument) -> Value {
+    let layout = document.to_wire();
+    let zones = layout.zones.iter().map(|zone| match zone.general_admission_capacity {
+        Some(capacity) => format!("{} {capacity}", zone.name),
+        None => zone.name.clone(),
+    });
+    let place = |place: &pb::Place| {
+        let mut text = if place.seat.is_empty() { "_".into() } else { place.seat.clone() };
+        text.extend(
+            (place.zone > 0).then(|| format!("/{}", layout.zones[place.zone as usize].name)),
+        );
+        for name in attribute_names(place.attributes) {
+            text += &format!("+{}", name.replace("limited_view", "restricted_view"));
+        }
+        text.extend((place.rank > 0).then(|| format!("#{}", place.rank)));
+        text
+    };
+    let rows = layout.rows.iter().map(|row| Vec::from_iter(row.places.iter().map(place)).join(" "));
+    let (zones, rows) = (Vec::from_iter(zones), Vec::from_iter(rows));
+    json!({"zones": zones, "rows": rows, "warnings": document.warnings})
+}
+
+#[test]
+fn the_corpus_of_all_sdks_is_read_as_expected() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("conformance/seat-lists");
+    let cases = std::fs::read(folder.join("expected.json")).unwrap();
+    let cases: Map<String, Value> = serde_json::from_slice(&cases).unwrap();
+    assert_eq!(folder.read_dir().unwrap().count(), cases.len() + 1);
+    for (file, expected) in cases {
+        match LayoutDocument::read(folder.join(&file)) {
+            Ok(document) => assert_eq!(describe(&document), expected, "{file}"),
+            Err(error) => {
+                assert_eq!(json!(error.at.line), expected["line"], "{error}");
+                assert!(error.to_string().contains(expected["error"].as_str().unwrap()), "{error}");
+            }
+        }
+    }
+}
+
+#[test]
+fn lines_and_warnings_are_limited() {
+    let list = |line: String| format!("row,seat\r\nA,1\r\n{line}\r\nA,2");
+    for line in [",".repeat(262_144), "\n".repeat(300_000)] {
+        assert_eq!(rows(&list(line)), ["A-1 A-2"]);
+    }
+    let quoted_breaks = format!("\"\n\"{}", ",".repeat(100_000)).repeat(3);
+    for line in [",".repeat(262_145), "€".repeat(100_000), quoted_breaks] {
+        assert!(refusal(list(line)).starts_with("x:3: found a line of more than 262144 bytes"));
+    }
+    let warnings = read(list(format!("{},{}", "A,-\n\n".repeat(12), ",x".repeat(150)))).warnings;
+    assert!(warnings[0].starts_with("lines 3, 5, 7, 9, 11, 13, 15, 17, 19, 21 and more: "));
+    assert_eq!(warnings[100..], ["and 51 more"]);
 }

@@ -55,6 +55,8 @@ pub fn seeds() -> Vec<Seed> {
         "places":["x",{"name":"y","label":"1","at":[1,2]}]}]}]}"##;
     let list =
         "Hall;;;\r\n\r\nSection;Row;Seat;Zone\r\nLeft;A;1;\"Café\"\r\nLeft;A;4;\r\n7;1;B;Box\r\n";
+    let columns = "Area,Row,Seat,To,Class,Capacity,Wheelchair,Type,Rank,Note\n\
+        Left,A,1,4,I,4,yes,window,2,x\nLeft,A,aisle\nRight,A,1\nPit,GA,,,,90\n";
     let utf16 = "\u{feff}row\tseat\nA\t1\n".encode_utf16().flat_map(u16::to_le_bytes);
     let sample = |name| {
         let bytes: &[u8] = name;
@@ -70,6 +72,7 @@ pub fn seeds() -> Vec<Seed> {
         ("pretix-areas", areas.into()),
         ("geometry", geometry.into()),
         ("seat-list", list.into()),
+        ("seat-list-columns", columns.into()),
         ("seat-list-utf16", utf16.collect()),
     ]
 }

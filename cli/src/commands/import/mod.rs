@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 
 use clap::Subcommand;
 use client_sdk::ids::TripId;
-use client_sdk::layout::LayoutDocument;
 use client_sdk::{Client, Options, source_tag};
 use gtfs::Feed;
 use gtfs::sync::{Import, Mode, Plan, Status};
@@ -117,7 +116,7 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     if args.days == 0 {
         return Err(Failure::usage("--days must be at least 1"));
     }
-    let layout = LayoutDocument::read(&args.layout)?.to_wire();
+    let layout = super::layout::load(context, &args.layout)?.to_wire();
     let has_geometry = layout.geometry.is_some();
     context.output.status("reading the feed");
     let prefix = args.id_prefix.clone().unwrap_or_default();

@@ -53,6 +53,9 @@ class Layout:
     name: str = ""
     #: A cluster below version 4 does not store it.
     geometry: Geometry | None = None
+    #: The columns and cells of a seat list that `read` did not use or may have misread, each with
+    #: its lines. Show them to the user.
+    warnings: Sequence[str] = field(default=(), compare=False, kw_only=True)
 
     @classmethod
     def grid(cls, rows: int, pattern: str = "AB_CD") -> Self:

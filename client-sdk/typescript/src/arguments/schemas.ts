@@ -75,6 +75,7 @@ const layout = object<definition.Layout>({
   zones: list(object<definition.Zone>({ name: text, capacity: count }, zoneTotals)),
   rows: list(object<definition.Row>({ deck: count, places: list(place) })),
   geometry,
+  warnings: names,
 });
 const stop = object<definition.Stop>({
   ...named("arrivalMs", "departureMs", "expectedArrivalMs", "expectedDepartureMs"),

@@ -15,7 +15,7 @@ import { isJson, parseJson } from "./json.js";
 import { MAX_FILE_BYTES } from "./limits.js";
 import { readNative } from "./native.js";
 import { isPlan, readPlan } from "./pretix.js";
-import { readSeatList } from "./seat-list.js";
+import { readSeatList } from "./seat-list/index.js";
 import { trim } from "./strings.js";
 
 /** The first bytes of a ZIP archive or of an OLE compound file, in hexadecimal. */

@@ -1,4 +1,4 @@
-// Reads the positions, labels and areas of a pretix plan. They do not affect sales, so values that
+// Reads the positions, labels and areas of a pretix plan. They are optional, so values that
 // cannot be used are skipped.
 
 import { ShapeKind } from "../generated/seatgrid/v1/types.js";

@@ -26,6 +26,11 @@ export interface Layout {
   rows?: readonly Row[];
   /** A cluster below version 4 does not store it. */
   geometry?: Geometry;
+  /**
+   * The columns and cells of a seat list that `readLayout` did not use or may have misread, each
+   * with its lines. Show them to the user.
+   */
+  warnings?: readonly string[];
 }
 
 export interface Zone {

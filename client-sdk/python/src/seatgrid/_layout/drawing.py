@@ -1,6 +1,6 @@
 """Reads text drawings: one line per row, one word per seat, and `_` for a gap."""
 
-import io
+import re
 
 from seatgrid._definition import Layout, Place
 from seatgrid._enums import Attribute
@@ -15,8 +15,8 @@ _KEYS = ("name", "zone", "standing", "deck", "coach", "section", "derive", "foca
 
 def read(text: str) -> Layout:
     drawing = _Drawing()
-    for number, line in enumerate(io.StringIO(text), 1):
-        content = line.partition("#")[0].strip()
+    for number, line in enumerate(re.finditer(r".*\n|.+", text), 1):
+        content = line[0].partition("#")[0].strip()
         check_count("bytes in the line", len(content.encode()), limits.LINE_BYTES, number)
         key, colon, value = content.partition(":")
         if colon:

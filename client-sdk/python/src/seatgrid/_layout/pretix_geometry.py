@@ -1,6 +1,6 @@
 """Reads the positions, labels and areas of a pretix plan.
 
-They do not affect sales, so values that cannot be used are skipped.
+They are optional, so values that cannot be used are skipped.
 """
 
 from seatgrid._enums import ShapeKind

@@ -1,9 +1,10 @@
-//! Cells of a seat list that do not name one seat: ranges, lists, dates and totals.
+//! The values in the cells of a seat list: numbers, ranges, totals, placeholders and attributes.
 
-use super::builder::check_count;
-use super::cursor::{ParseError, Place};
-use super::error::Problem;
-use super::limits::MAX_PLACES_PER_ROW;
+use crate::layout::attribute::Attribute;
+use crate::layout::builder::{canonical, check_count};
+use crate::layout::cursor::{ParseError, Place};
+use crate::layout::error::Problem;
+use crate::layout::limits::MAX_PLACES_PER_ROW;
 
 const RANGE_SEPARATORS: [&str; 5] = ["..", "-", "–", "—", " to "];
 const LIST_SEPARATORS: [char; 10] = ['-', '–', '—', '/', '&', '+', ',', ';', ' ', '\u{a0}'];
@@ -14,6 +15,49 @@ const TOTALS: &str =
     "total totals subtotal sum summe zwischensumme gesamt gesamtsumme totale totaal";
 /// The longest number at an end of a range.
 const MAX_DIGITS: usize = 9;
+const PLACEHOLDERS: &str = "aisle gangway gap gang stairs pillar empty none n/a nan";
+/// The keywords of each attribute, in a heading or a cell.
+const ATTRIBUTES: [(Attribute, &str); 6] = [
+    (
+        Attribute::Accessible,
+        "accessible accessibility wheelchair wheelchairspace wheelchairplace wheelchairseat \
+        wheelchairaccessible ada rollstuhl rollstuhlplatz pmr",
+    ),
+    (Attribute::Companion, "companion companionseat carer begleitung begleitplatz"),
+    (Attribute::LimitedView, "limitedview restrictedview obstructedview"),
+    (Attribute::ExtraLegroom, "extralegroom"),
+    (Attribute::Aisle, "aisleseat"),
+    (Attribute::Window, "window windowseat"),
+];
+
+/// A cell in lower case, without spaces and punctuation.
+pub(super) fn keyword(cell: &str) -> String {
+    canonical(cell).chars().filter(|it| it.is_alphanumeric()).flat_map(char::to_lowercase).collect()
+}
+
+pub(super) fn attribute(keyword: &str) -> Option<Attribute> {
+    ATTRIBUTES.iter().find(|(_, words)| is_among(words, keyword)).map(|(found, _)| *found)
+}
+
+pub(super) fn number(text: &str) -> Option<u32> {
+    text.parse().ok().filter(|_| !text.starts_with('+'))
+}
+
+/// Such as `#N/A`, `#REF!` or `###`.
+pub(super) fn is_formula_error(cell: &str) -> bool {
+    is_among("#n/a #nv", cell) || cell.starts_with('#') && cell.ends_with(['!', '?', '#'])
+}
+
+/// Whether a cell is empty or says that there is no seat.
+pub(super) fn is_placeholder(cell: &str) -> bool {
+    cell.chars().all(|it| "-–—_*?|".contains(it))
+        || is_among(PLACEHOLDERS, cell)
+        || is_formula_error(cell)
+}
+
+pub(super) fn is_range(cell: &str) -> bool {
+    Range::parse(cell).is_some()
+}
 
 /// Whether the last word of a cell, apart from `seats`, announces a total.
 pub(super) fn is_total(cell: &str) -> bool {
@@ -62,7 +106,7 @@ impl Range {
     fn parse(cell: &str) -> Option<Self> {
         let (from, to) = RANGE_SEPARATORS.iter().find_map(|it| cell.split_once(*it))?;
         let (from, to) = (from.trim_end_matches(' '), to.trim_start_matches(' '));
-        if let (Some(first), Some(last)) = (number(from), number(to)) {
+        if let (Some(first), Some(last)) = (range_end(from), range_end(to)) {
             let lowest = if first <= last { from } else { to };
             return Some(Self { first, last, width: Some(lowest.len()) });
         }
@@ -86,7 +130,7 @@ impl Range {
     }
 }
 
-fn number(text: &str) -> Option<u32> {
+fn range_end(text: &str) -> Option<u32> {
     let is_plain = text.len() <= MAX_DIGITS && text.bytes().all(|it| it.is_ascii_digit());
     text.parse().ok().filter(|_| is_plain)
 }
@@ -104,6 +148,6 @@ fn names_several(cell: &str) -> bool {
         || parts.len() > 1 && parts.iter().all(is_letter)
 }
 
-fn is_among(words: &str, word: &str) -> bool {
+pub(super) fn is_among(words: &str, word: &str) -> bool {
     words.split(' ').any(|it| it.eq_ignore_ascii_case(word))
 }

@@ -1,7 +1,9 @@
-// Cells of a seat list that do not name one seat: ranges, lists, dates and totals.
+// The values in the cells of a seat list: numbers, ranges, totals, placeholders and attributes.
 
-import { checkRange, type Source } from "./error.js";
-import { MAX_PLACES_PER_ROW } from "./limits.js";
+import { attributeBit } from "../attributes.js";
+import { checkRange, type Source } from "../error.js";
+import { MAX_PLACES_PER_ROW } from "../limits.js";
+import { unsigned } from "../strings.js";
 
 const TO = " *(?:\\.\\.|[-–—]| to ) *";
 const NUMBERS = new RegExp(`^(\\d{1,9})${TO}(\\d{1,9})$`);
@@ -12,6 +14,59 @@ const CONJUNCTION = /^(?:to|thru|through|and|bis|und)$/i;
 const MONTH = /^(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|mrz|mai|okt|dez)$/i;
 const TOTAL =
   /^(?:total|totals|subtotal|sum|summe|zwischensumme|gesamt|gesamtsumme|totale|totaal)$/i;
+const PLACEHOLDERS = "aisle gangway gap gang stairs pillar empty none n/a nan";
+/** The keywords of each attribute, in a heading or a cell. */
+const KEYWORDS = {
+  accessible:
+    "accessible accessibility wheelchair wheelchairspace wheelchairplace wheelchairseat " +
+    "wheelchairaccessible ada rollstuhl rollstuhlplatz pmr",
+  companion: "companion companionseat carer begleitung begleitplatz",
+  limited_view: "limitedview restrictedview obstructedview",
+  extra_legroom: "extralegroom",
+  aisle: "aisleseat",
+  window: "window windowseat",
+};
+const ATTRIBUTES = new Map(
+  Object.entries(KEYWORDS).flatMap(([name, words]) =>
+    words.split(" ").map((word) => [word, attributeBit(name)] as const),
+  ),
+);
+
+/** Ignores the case of ASCII letters. */
+export function isAmong(words: string, word: string): boolean {
+  return words.split(" ").includes(word.replace(/[A-Z]+/g, (upper) => upper.toLowerCase()));
+}
+
+/** A cell in lower case, without spaces and punctuation. */
+export function keyword(cell: string): string {
+  return cell
+    .normalize()
+    .replace(/[^\p{Alphabetic}\p{N}]/gu, "")
+    .toLowerCase();
+}
+
+/** The bit of the attribute with this keyword, or 0. */
+export function attributeOf(word: string): number {
+  return ATTRIBUTES.get(word) ?? 0;
+}
+
+export function numberOf(text: string): number | undefined {
+  return text.startsWith("+") ? undefined : unsigned(text);
+}
+
+/** Such as `#N/A`, `#REF!` or `###`. */
+export function isFormulaError(cell: string): boolean {
+  return cell.startsWith("#") && (/[!?#]$/.test(cell) || isAmong("#n/a #nv", cell));
+}
+
+/** Whether a cell is empty or says that there is no seat. */
+export function isPlaceholder(cell: string): boolean {
+  return !/[^-–—_*?|]/.test(cell) || isAmong(PLACEHOLDERS, cell) || isFormulaError(cell);
+}
+
+export function isRange(cell: string): boolean {
+  return NUMBERS.test(cell) || LETTERS.test(cell);
+}
 
 /** Whether the last word of a cell, apart from `seats`, announces a total. */
 export function isTotal(cell: string): boolean {

@@ -1,9 +1,11 @@
-"""Cells of a seat list that do not name one seat: ranges, lists, dates and totals."""
+"""The values in the cells of a seat list: numbers, ranges, totals, placeholders and attributes."""
 
 import re
 from itertools import pairwise
 
+from seatgrid._enums import Attribute
 from seatgrid._layout import limits
+from seatgrid._layout.builder import ATTRIBUTES, canonical
 from seatgrid._layout.problem import ParseError, check_count
 
 _TO = r" *(?:\.\.|[-\N{EN DASH}\N{EM DASH}]| to ) *"
@@ -16,6 +18,53 @@ _MONTH = re.compile("jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|mrz|mai|okt
 _TOTAL = re.compile(
     "total|totals|subtotal|sum|summe|zwischensumme|gesamt|gesamtsumme|totale|totaal", re.I
 )
+_PLACEHOLDERS = "aisle gangway gap gang stairs pillar empty none n/a nan"
+# The keywords of each attribute, in a heading or a cell.
+_KEYWORDS = {
+    "accessible": (
+        "accessible accessibility wheelchair wheelchairspace wheelchairplace wheelchairseat "
+        "wheelchairaccessible ada rollstuhl rollstuhlplatz pmr"
+    ),
+    "companion": "companion companionseat carer begleitung begleitplatz",
+    "limited_view": "limitedview restrictedview obstructedview",
+    "extra_legroom": "extralegroom",
+    "aisle": "aisleseat",
+    "window": "window windowseat",
+}
+_ATTRIBUTES = {word: ATTRIBUTES[name] for name, it in _KEYWORDS.items() for word in it.split()}
+
+
+def is_among(words: str, word: str) -> bool:
+    """Ignores the case of ASCII letters."""
+    return word.encode().lower() in words.encode().split()
+
+
+def keyword(cell: str) -> str:
+    """A cell in lower case, without spaces and punctuation."""
+    return "".join(filter(str.isalnum, canonical(cell))).lower()
+
+
+def attribute(word: str) -> Attribute:
+    return _ATTRIBUTES.get(word, Attribute.NONE)
+
+
+def number(text: str) -> int | None:
+    return int(text) if re.fullmatch("[0-9]{1,64}", text) and int(text) < 2**32 else None
+
+
+def is_formula_error(cell: str) -> bool:
+    """Such as `#N/A`, `#REF!` or `###`."""
+    return cell.startswith("#") and (cell[-1] in "!?#" or is_among("#n/a #nv", cell))
+
+
+def is_placeholder(cell: str) -> bool:
+    """Whether a cell is empty or says that there is no seat."""
+    is_punctuation = not cell.strip("-\N{EN DASH}\N{EM DASH}_*?|")
+    return is_punctuation or is_among(_PLACEHOLDERS, cell) or is_formula_error(cell)
+
+
+def is_range(cell: str) -> bool:
+    return bool(_NUMBERS.fullmatch(cell) or _LETTERS.fullmatch(cell))
 
 
 def is_total(cell: str) -> bool:

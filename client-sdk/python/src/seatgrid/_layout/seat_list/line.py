@@ -1,0 +1,157 @@
+"""Interprets one line of a seat list, and reports the cells that it does not use."""
+
+import re
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from seatgrid._enums import Attribute
+from seatgrid._layout import limits
+from seatgrid._layout.problem import ParseError, check_name
+from seatgrid._layout.seat_list import cells
+from seatgrid._layout.seat_list.cells import is_among, keyword, number
+from seatgrid._layout.seat_list.header import Header
+from seatgrid._layout.seat_list.warnings import Warnings, quoted
+
+_YES = "yes y x 1 true ja j wahr oui sí si ✓ ✔"
+_NO = "no n 0 false nein falsch non - none standard regular normal seat"
+_STANDING = "standing ga generaladmission stehplatz stehplätze"
+
+
+class Line(NamedTuple):
+    """Seats if it has labels, a standing area if it has a capacity, or else a gap."""
+
+    number: int
+    section: str
+    row: str
+    zone: str
+    labels: Sequence[str] = ()
+    attributes: Attribute = Attribute.NONE
+    rank: int = 0
+    capacity: int = 0
+
+
+class LineReader:
+    def __init__(self, header: Header, warnings: Warnings) -> None:
+        self._header, self._warnings, self._used = header, warnings, header.used_columns()
+        #: The columns that have been reported as unused.
+        self._reported: set[int] = set()
+        #: The cells of the current line that are not empty, by column.
+        self._cells: dict[int, str] = {}
+        self._line = 0
+
+    def read(self, record: list[str], line: int) -> Line | None:
+        """Returns `None` for a line that adds nothing to the layout."""
+        header, self._line = self._header, line
+        self._cells = {at: cell for at, cell in enumerate(map(str.strip, record)) if cell}
+        # The header may be repeated on each page.
+        is_header = all(self._get(at) == header.headings[at] for at in (header.row, header.seat))
+        if line == header.line or is_header:
+            return None
+        for column, cell in self._cells.items():
+            if column not in self._used and column not in self._reported:
+                self._report_column(column, cell)
+        return None if self._used.isdisjoint(self._cells) else self._interpret()
+
+    def _report_column(self, column: int, cell: str) -> None:
+        self._reported.add(column)
+        headings = self._header.headings
+        heading = headings[column] if column < len(headings) else ""
+        message = f"column {column + 1} ({quoted(heading or cell)}) is not used"
+        if heading == headings[self._header.seat]:
+            message += "; move a second table below the first"
+        self._warnings.add(self._header.line if heading else self._line, message)
+
+    def _get(self, column: int | None) -> str:
+        """The whole number `12.0` is `12`."""
+        cell = "" if column is None else self._cells.get(column, "")
+        return cell[:-2] if cell.endswith(".0") and number(cell[:-2]) is not None else cell
+
+    def _warn(self, message: str) -> None:
+        self._warnings.add(self._line, message)
+
+    def _warn_unused(self, column: int | None, text: str) -> None:
+        if column is not None and text:
+            heading = quoted(self._header.headings[column])
+            self._warn(f"{quoted(text)} in column {heading} is not used")
+
+    def _interpret(self) -> Line | None:
+        header = self._header
+        columns = header.section, header.row, header.seat, header.zone, header.capacity
+        section, row, seat, zone, capacity = map(self._get, columns)
+        if total := next(filter(cells.is_total, (section, row, seat, zone, self._get(0))), ""):
+            if row and seat:
+                reason = "marks a total, but the line has a row and a seat"
+                fix = "delete the line or change the cell"
+                raise ParseError(f"cell {total[:80]!r} {reason}; {fix}", self._line)
+            self._warn("a total is not used")
+            return None
+        if not (section or row or seat or (zone and capacity)):
+            self._warn("a line without a row and a seat is not used")
+            return None
+        for cell in filter(cells.is_formula_error, (section, row, zone)):
+            self._warn(f"the formula error {quoted(cell)} is read as a name")
+        line = Line(self._line, section, row, zone)
+        if capacity and _is_unnumbered(row) and _is_unnumbered(seat):
+            return self._standing(line, capacity)
+        return self._seats(line, seat)
+
+    def _standing(self, line: Line, capacity: str) -> Line:
+        for column in (self._header.last_seat, self._header.rank, *self._header.attributes):
+            cell = self._get(column)
+            if not is_among(_NO, cell) and not is_among(_STANDING, keyword(cell)):
+                self._warn_unused(column, cell)
+        if not 1 <= (places := number(capacity) or 0) <= limits.CAPACITY:
+            reason = f"is not a number from 1 to {limits.CAPACITY} without separators"
+            raise ParseError(f"capacity {capacity[:80]!r} {reason}", self._line)
+        return line._replace(capacity=places)
+
+    def _seats(self, line: Line, seat: str) -> Line:
+        if not line.row and not seat:
+            expected = "both, or the `capacity` of a standing area"
+            raise ParseError(f"found no row and no seat, expected {expected}", self._line)
+        check_name("row", line.row, limits.DISPLAY_LABEL_BYTES, self._line)
+        check_name("seat", seat, limits.SEAT_NAME_BYTES, self._line)
+        cells.check_row(line.row, self._line)
+        if cells.is_placeholder(seat):
+            self._warn(f"{quoted(seat)} is read as a gap, not as a seat")
+            return line
+        header, labels = self._header, self._labels(seat)
+        if header.zone is not None and not line.zone:
+            self._warn('the zone is empty and is read as "Standard"; fill in merged cells')
+        if number(self._get(header.capacity)) != len(labels):
+            self._warn_unused(header.capacity, self._get(header.capacity))
+        flags = (self._get(column) for column, own in header.attributes.items() if own)
+        if len(labels) > 1 and "1" in flags:
+            self._warn("a 1 marks every seat of the range; it is not read as a count")
+        attributes, rank = self._attributes(), number(self._get(header.rank)) or 0
+        if not 1 <= rank <= limits.RANK:
+            self._warn_unused(header.rank, self._get(header.rank))
+            rank = 0
+        return line._replace(labels=labels, attributes=attributes, rank=rank)
+
+    def _labels(self, seat: str) -> list[str]:
+        header, last = self._header, self._get(self._header.last_seat)
+        if last and last != seat:
+            if cells.is_range(f"{seat}-{last}"):
+                return cells.seats(f"{seat}-{last}", self._line)
+            self._warn_unused(header.last_seat, last)
+        labels = cells.seats(seat, self._line)
+        is_word = re.fullmatch("[^0-9]{4,}|[.][^0-9]*", seat)
+        may_be_count = is_among("seats", header.headings[header.seat])
+        if len(labels) == 1 and (is_word or may_be_count or is_among(_STANDING, seat)):
+            self._warn(f"{quoted(seat)} is read as the name of one seat")
+        return labels
+
+    def _attributes(self) -> Attribute:
+        attributes = Attribute.NONE
+        for column, own in self._header.attributes.items():
+            for word in map(str.strip, re.split("[,;|]", self._get(column))):
+                if found := own if is_among(_YES, word) else cells.attribute(keyword(word)):
+                    attributes |= found
+                elif not is_among(_NO, word):
+                    self._warn_unused(column, word)
+        return attributes
+
+
+def _is_unnumbered(cell: str) -> bool:
+    return cells.is_placeholder(cell) or is_among(_STANDING, keyword(cell))
