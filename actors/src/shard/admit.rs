@@ -112,8 +112,9 @@ impl Shard {
         if let Some(number) = number {
             self.hot_trips.count(number);
         }
-        // Refusing it would stop layout files that worked before the upgrade began.
-        if self.sequencer.version() < ClusterVersion::V4 && request.command.body.remove_geometry() {
+        let version = self.sequencer.version();
+        // Refusing the geometry would stop layout files that worked before the upgrade began.
+        if request.command.body.adapt_layout(version) && version < ClusterVersion::V4 {
             warn!(trip = %request.trip, "a layout's geometry is not stored below cluster version 4");
         }
         if let CommandBody::Manage(manage) = &mut request.command.body

@@ -14,7 +14,7 @@ use crate::seat_map::codec::values::stored_outcome::StoredOutcome;
 use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
 use crate::seat_map::model::{
     Command, CommandBody, Manage, Open, Outcome, Record, Refusal, RejectionCode, Reply,
-    TripDetails, TripPolicy, derived_id, hold_of, without_geometry,
+    TripDetails, TripPolicy, derived_id, hold_of, without_geometry, without_stage_ranks,
 };
 use crate::seat_map::state::registry::Stored;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -104,9 +104,16 @@ impl SeatMap {
     /// The outcome of a command that has the id of `Open`, with the first or current definition.
     fn opened_again(&self, body: &CommandBody) -> Outcome {
         let (open, policy) = body.opens().ok_or(Refusal::IdReused)?;
-        let given = definition_fingerprint(open, policy, &body.opening_details());
-        let same = given == definition_fingerprint(&self.open, self.policy, &self.trip_details)
-            || Some(given) == self.first_definition;
+        let given =
+            |open: &Arc<Open>| definition_fingerprint(open, policy, &body.opening_details());
+        let matches = |open: &Arc<Open>, current: &Arc<Open>| {
+            let current = definition_fingerprint(current, self.policy, &self.trip_details);
+            [Some(current), self.first_definition].contains(&Some(given(open)))
+        };
+        // Seats are not ranked by the stage before version 5, or if a client sends no geometry.
+        let same = matches(open, &self.open)
+            || self.is_v5()
+                && matches(&without_stage_ranks(open), &without_stage_ranks(&self.open));
         if same { Ok(opened(open)) } else { Err(Refusal::IdReused) }
     }
 

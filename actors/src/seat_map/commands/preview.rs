@@ -145,9 +145,7 @@ impl SeatMap {
         let update = &mut update.clone();
         // Admission does the same to the update itself.
         update.may_omit_selection_rules &= self.is_v5();
-        if !self.is_v4() {
-            update.remove_geometry();
-        }
+        update.adapt_layout(self.settings.version);
         if update.needs_v4() && !self.is_v4() {
             let cause = "the update needs cluster version 4; upgrade and start every node";
             return Err(RejectionCode::InvalidArgument.because(cause));

@@ -1,4 +1,4 @@
-//! How a layout is drawn. The seat map stores it with the layout and never reads it.
+//! How a layout is drawn. The seat map stores it with the layout; no hold reads it.
 
 use std::sync::Arc;
 
@@ -6,10 +6,13 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::command::CommandBody;
+use super::layout::Layout;
 use super::limits::MAX_GEOMETRY_BYTES;
 use super::manage::{Manage, Update};
 use super::open::Open;
 use super::options::InvalidOption;
+use super::stage;
+use super::version::ClusterVersion;
 
 /// An encoded `seatgrid.v1.Geometry`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,31 +52,54 @@ pub(crate) fn without_geometry(open: &Arc<Open>) -> Arc<Open> {
     Arc::new(Open { layout, ..(**open).clone() })
 }
 
+/// The definition without the ranks that admission derives from a stage.
+pub(crate) fn without_stage_ranks(open: &Arc<Open>) -> Arc<Open> {
+    if stage::ranks(&open.layout).is_none_or(|ranks| ranks != open.layout.ranks()) {
+        return Arc::clone(open);
+    }
+    let layout = Arc::new((*open.layout).clone().with_ranks(Vec::new()));
+    Arc::new(Open { layout, ..(**open).clone() })
+}
+
+/// The layout as a cluster of this version stores it, if that differs. Below version 4 it has no
+/// geometry. From version 5 on, the seats of an unranked hall are ranked by its stage.
+fn adapted(layout: &Layout, version: ClusterVersion) -> Option<Arc<Layout>> {
+    layout.geometry()?;
+    if version < ClusterVersion::V4 {
+        Some(Arc::new(layout.clone().with_geometry(None)))
+    } else if version >= ClusterVersion::V5 && !layout.is_ranked() {
+        stage::ranks(layout).map(|ranks| Arc::new(layout.clone().with_ranks(ranks)))
+    } else {
+        None
+    }
+}
+
 impl CommandBody {
-    /// Removes the geometry from the command's layout. Returns whether there was one.
-    pub(crate) fn remove_geometry(&mut self) -> bool {
+    /// Prepares the command's layout for the log. Returns whether that changed it.
+    #[inline]
+    pub(crate) fn adapt_layout(&mut self, version: ClusterVersion) -> bool {
         let open = match self {
             Self::Open(open) => open,
             Self::Manage(manage) => match &mut **manage {
                 Manage::Open(open, _) | Manage::OpenDetailed(open, ..) => open,
-                Manage::Update(update) => return update.remove_geometry(),
+                Manage::Update(update) => return update.adapt_layout(version),
                 _ => return false,
             },
             _ => return false,
         };
-        let had_geometry = open.layout.geometry().is_some();
-        *open = without_geometry(open);
-        had_geometry
+        let Some(layout) = adapted(&open.layout, version) else { return false };
+        Arc::make_mut(open).layout = layout;
+        true
     }
 }
 
 impl Update {
-    /// Returns whether its layout had geometry.
-    pub(crate) fn remove_geometry(&mut self) -> bool {
-        let Some(layout) = self.layout.take_if(|one| one.geometry().is_some()) else {
+    /// See [`CommandBody::adapt_layout`].
+    pub(crate) fn adapt_layout(&mut self, version: ClusterVersion) -> bool {
+        let Some(layout) = self.layout.as_ref().and_then(|it| adapted(it, version)) else {
             return false;
         };
-        self.layout = Some(Arc::new(Arc::unwrap_or_clone(layout).with_geometry(None)));
+        self.layout = Some(layout);
         true
     }
 }

@@ -249,6 +249,13 @@ impl Layout {
         self.with_digest()
     }
 
+    /// Replaces the ranks with one for each seat, or with none.
+    pub(super) fn with_ranks(mut self, ranks: Vec<u16>) -> Self {
+        self.zones = layout_check::index_zones(&self.spec, &self.places, &ranks);
+        self.ranks = ranks.into();
+        self.with_digest()
+    }
+
     fn with_digest(mut self) -> Self {
         let mut bytes = Vec::new();
         self.write_canonical(&mut bytes);

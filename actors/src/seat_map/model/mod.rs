@@ -27,6 +27,7 @@ mod seat_identity;
 #[cfg(test)]
 mod seat_identity_tests;
 mod split;
+mod stage;
 mod units;
 mod version;
 mod waitlist;
@@ -47,7 +48,7 @@ pub(super) use details::Route;
 pub use details::{StopDetails, TripDetails};
 pub use fare_class::{ClassChanges, ClassUpdate, FareClass};
 pub use geometry::Geometry;
-pub(crate) use geometry::without_geometry;
+pub(crate) use geometry::{without_geometry, without_stage_ranks};
 pub use layout::{Layout, LayoutDigest, LayoutSpec, Place, SeatSpec, ZoneKind, ZoneSpec};
 pub(crate) use layout::{Segment, rank_cost};
 pub use layout_check::LayoutFault;

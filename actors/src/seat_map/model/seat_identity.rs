@@ -12,6 +12,9 @@ use proto::pb;
 use super::layout::Layout;
 use super::limits::MAX_SEAT_NAME_BYTES;
 
+/// The most lookups of seats that are spent on comparing every section with every other.
+const MAX_COMPARISONS: usize = 1_000_000;
+
 /// The old seats that must not be matched by name. Each has the new seat with another name, or
 /// `None` if it is gone and another seat has its name. No new seat is matched twice.
 pub(crate) fn renamed_seats(old: &Layout, new: &Layout) -> BTreeMap<SeatNo, Option<SeatNo>> {
@@ -21,18 +24,25 @@ pub(crate) fn renamed_seats(old: &Layout, new: &Layout) -> BTreeMap<SeatNo, Opti
     }
     let (Some(was), Some(is)) = (Labelled::new(old), Labelled::new(new)) else { return renamed };
     let namesake = |seat: SeatNo| new.find_seat(&old.seats()[seat.index()].name);
+    let keeps_names = was.seats().all(|seat| namesake(seat).is_some());
+    let reused = if keeps_names { BTreeSet::new() } else { reused_labels(&was, &is) };
     let (mut old_kept, mut new_kept) = (BTreeSet::new(), BTreeSet::new());
     for seat in was.seats() {
         let Some(other) = namesake(seat) else { continue };
-        let is_elsewhere = was.section_label(seat) != is.section_label(other);
-        if is_elsewhere && was.is_positional(seat) && is.is_positional(other) {
+        let label = was.section_label(seat);
+        let is_another_seat = if label == is.section_label(other) {
+            reused.contains(label) && old.seats()[seat.index()].name.starts_with(label)
+        } else {
+            was.is_positional(seat) && is.is_positional(other)
+        };
+        if is_another_seat {
             renamed.insert(seat, None);
         } else {
             old_kept.insert(seat);
             new_kept.insert(other);
         }
     }
-    for (from, to) in pair(was.sections(&old_kept, new), is.sections(&new_kept, old)) {
+    for (from, to) in pair([was.sections(&old_kept, new), is.sections(&new_kept, old)], &reused) {
         for (key, &(seat, _)) in &from.seats {
             match to.seats.get(key) {
                 Some(&(other, _)) if namesake(seat) == Some(other) => renamed.remove(&seat),
@@ -42,6 +52,17 @@ pub(crate) fn renamed_seats(old: &Layout, new: &Layout) -> BTreeMap<SeatNo, Opti
         }
     }
     renamed
+}
+
+/// The labels that have passed from one section to another, while both have kept their seats.
+fn reused_labels<'a>(was: &'a Labelled<'_>, is: &'a Labelled<'_>) -> BTreeSet<&'a str> {
+    let none = &BTreeSet::new();
+    let mut changed = [was.sections(none, is.layout), is.sections(none, was.layout)];
+    take_pairs(&mut changed, |section| (section.label, section.form()));
+    let pairs = take_pairs(&mut changed, Section::form);
+    let (old, new): (BTreeSet<&str>, BTreeSet<&str>) =
+        pairs.iter().map(|(old, new)| (old.label, new.label)).unzip();
+    &old & &new
 }
 
 struct Labelled<'a> {
@@ -125,26 +146,38 @@ impl<'a> Section<'a> {
         self.seats.iter().map(|(key, (_, zone))| (*key, *zone)).collect()
     }
 
-    /// Whether at least half of the smaller section's seats are in the other, in the same zone.
-    fn resembles(&self, other: &Self) -> bool {
+    /// The seats that the other section also has, unless they changed between two lasting zones.
+    fn shared(&self, other: &Self) -> usize {
         let shared = self.seats.iter().filter(|(key, (_, zone))| {
-            other.seats.get(*key).is_some_and(|(_, other_zone)| other_zone == zone)
+            other.seats.get(*key).is_some_and(|(_, new)| zone.zip(*new).is_none_or(|(a, b)| a == b))
         });
-        2 * shared.count() >= self.seats.len().min(other.seats.len())
+        shared.count()
+    }
+
+    /// Whether they share at least half of the smaller section's seats.
+    fn resembles(&self, other: &Self) -> bool {
+        2 * self.shared(other) >= self.seats.len().min(other.seats.len())
+    }
+
+    /// Grows with the share of their seats that both have.
+    fn similarity(&self, other: &Self) -> u64 {
+        ((self.shared(other) as u64) << 32) / (self.seats.len() + other.seats.len()) as u64
     }
 }
 
-/// Pairs sections by label, then by their seats and position, then by their seats alone, and then
-/// the last two that remain.
-fn pair<'a>(old: Vec<Section<'a>>, new: Vec<Section<'a>>) -> Vec<(Section<'a>, Section<'a>)> {
-    let mut rest = [old, new];
-    let mut pairs = take_pairs(&mut rest, |section| section.label);
+/// Pairs old and new sections by label, then by their seats and position, then by their seats
+/// alone, and then by similarity.
+fn pair<'a>(
+    mut rest: [Vec<Section<'a>>; 2],
+    reused: &BTreeSet<&'a str>,
+) -> Vec<(Section<'a>, Section<'a>)> {
+    let mut pairs = take_pairs(&mut rest, |section| {
+        (section.label, reused.contains(section.label).then(|| section.form()))
+    });
     rest.iter_mut().for_each(|sections| sections.retain(|section| !section.has_kept_names));
     pairs.extend(take_pairs(&mut rest, |section| (section.at, section.form())));
     pairs.extend(take_pairs(&mut rest, Section::form));
-    if rest[0].len() == 1 {
-        pairs.extend(take_pairs(&mut rest, |_| true));
-    }
+    pairs.extend(closest_pairs(rest));
     // The coaches of two trains can have the same label and nothing else in common.
     pairs.retain(|(old, new)| {
         old.label == new.label && old.has_positional_names || old.resembles(new)
@@ -159,7 +192,6 @@ fn take_pairs<'a, K: Ord>(
 ) -> Vec<(Section<'a>, Section<'a>)> {
     let mut groups = BTreeMap::<K, [Vec<Section<'a>>; 2]>::new();
     for (side, sections) in rest.iter_mut().enumerate() {
-        sections.sort_by_key(|section| section.seats.values().next().map(|(seat, _)| *seat));
         for section in sections.drain(..) {
             groups.entry(key(&section)).or_default()[side].push(section);
         }
@@ -173,5 +205,37 @@ fn take_pairs<'a, K: Ord>(
             rest[1].extend(new);
         }
     }
+    for sections in rest {
+        sections.sort_by_key(|section| section.seats.values().next().map(|(seat, _)| *seat));
+    }
     pairs
+}
+
+/// Pairs the sections that are most similar to each other. Ties are paired in their order, if both
+/// layouts have equally many.
+fn closest_pairs([old, new]: [Vec<Section<'_>>; 2]) -> Vec<(Section<'_>, Section<'_>)> {
+    let seats: usize = old.iter().map(|section| section.seats.len()).sum();
+    if seats * new.len() > MAX_COMPARISONS {
+        return Vec::new();
+    }
+    let scores: Vec<Vec<u64>> =
+        old.iter().map(|from| new.iter().map(|to| from.similarity(to)).collect()).collect();
+    let (mut new, mut pairs) = (Vec::from_iter(new.into_iter().map(Some)), Vec::new());
+    for (index, from) in old.into_iter().enumerate() {
+        let targets = highest(&scores[index]);
+        let Some(&first) = targets.first() else { break };
+        let sources = highest(&Vec::from_iter(scores.iter().map(|row| row[first])));
+        if let Some(tie) = sources.iter().position(|source| *source == index)
+            && sources.len() == targets.len()
+        {
+            pairs.extend(new[targets[tie]].take().map(|to| (from, to)));
+        }
+    }
+    pairs
+}
+
+/// The indexes of the highest score.
+fn highest(scores: &[u64]) -> Vec<usize> {
+    let best = scores.iter().max();
+    (0..scores.len()).filter(|index| scores.get(*index) == best).collect()
 }
