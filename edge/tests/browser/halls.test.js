@@ -4,9 +4,19 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
-import { BLOCK, EMPTY_HALL, TEMPLATES, add, addZone, toPlan } from "../../web/js/halls/edits.js";
+import {
+  BLOCK,
+  EMPTY_HALL,
+  TEMPLATES,
+  add,
+  addZone,
+  remove,
+  toPlan,
+  update,
+} from "../../web/js/halls/edits.js";
 import { fileText, openFile, toFile } from "../../web/js/halls/file.js";
 import { isBlock, problems, seatsOf } from "../../web/js/halls/model.js";
+import { keepSeatNames } from "../../web/js/halls/seat-names.js";
 import { Plan } from "../../web/picker/plan.js";
 import { PHONE } from "./buyer.js";
 import { useShop } from "./fixture.js";
@@ -146,6 +156,8 @@ test("a drawn hall is used for two shows, and a later edit changes neither", asy
   await owner.assertSees("188 places · Saved");
   assert.equal(await download(owner), text);
   await block(owner, "Balcony <b>").press("Delete");
+  await block(owner, "Stalls, rows A to D").press("Enter");
+  await fill(owner, { Section: "Orchestra" });
   await owner.press("Preview");
   await page.getByRole("dialog").locator('[data-seat="Tables-2-8"]').waitFor();
   await owner.press("Close");
@@ -187,6 +199,42 @@ test("a seat list is read in the encodings of spreadsheets, and is not editable"
   await upload(Buffer.from(`\ufeff${list}Parterre;A;3;Ложа\r\n`.replaceAll(";", "\t"), "utf16le"));
   await owner.assertSees("3 places");
   assert.deepEqual((await api("/catalog/halls"))[0].zones, ["Fauteuil é", "Ложа"]);
+
+  const buffer = Buffer.from("Row,Seat,Price Level,<b>Note\nA,1-4,P1,x\nA,aisle\nA,5-8\n");
+  const warning = 'line 1: column 4 ("<b>Note") is not used';
+  await owner.press("Replace file");
+  await upload(buffer);
+  await owner.assertSees(warning);
+  await owner.audit("hall-warnings");
+  await owner.page.goto("/#/console/events");
+  await owner.follow("Gala studio");
+  await owner.press("Add show");
+  await input(owner, "Hall").selectOption("Upload a file");
+  await input(owner, "Layout file").setInputFiles({ name: "a.csv", mimeType: "", buffer });
+  await owner.assertSees(warning);
+  await owner.audit("show-file-warnings");
+});
+
+test("saved seats keep their names, and other seats do not get them", () => {
+  const at = { x: 0, y: 0 };
+  const save = (hall, saved) => openFile(fileText(toFile(keepSeatNames(hall, saved), "H"))).hall;
+  const names = ({ items }) => items.map((it) => `${it.section}: ${seatsOf(it)[0][0].name}`);
+  const first = save(add(add(EMPTY_HALL, BLOCK, at), BLOCK, at), EMPTY_HALL);
+  const rename = (hall, index, section) => update(hall, hall.items[index].id, { section });
+
+  const split = save(rename(first, 1, "Rear"), first);
+  assert.deepEqual(names(split), ["Stalls: Stalls-A-1", "Rear: Stalls-F-1"]);
+  assert.deepEqual(toFile(save(rename(split, 1, "Stalls"), split)), toFile(first));
+
+  const inserted = add(rename(split, 0, "Middle"), BLOCK, at);
+  assert.deepEqual([...problems(inserted)], []);
+  const expected = ["Middle: Stalls-A-1", "Rear: Stalls-F-1", "Stalls: Stalls~2-A-1"];
+  assert.deepEqual(names(save(inserted, split)), expected);
+
+  const grown = update(split, split.items[0].id, { rows: 6 });
+  assert.deepEqual(names(save(grown, split)), ["Stalls: Stalls~2-A-1", "Rear: Stalls-F-1"]);
+  const replaced = add(remove(split, split.items[1].id), TEMPLATES["Round table"], at);
+  assert.equal(names(save(replaced, split))[1], "Tables: Tables-1-1");
 });
 
 function randomHall(seed) {

@@ -114,6 +114,7 @@ pub(super) struct TripReceipt {
     /// Holds, bookings and blocks that were ended or archived.
     ended: u32,
     /// Present if the positions and labels of the layout were not stored.
+    /// Also names the parts of a seat list that were not used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) warning: Option<String>,
 }

@@ -88,6 +88,12 @@ pub async fn geometry_warning(app: &App, trip: &TripId, had_geometry: bool) -> O
     })
 }
 
+/// Adds the warnings of a layout file to the `warning` of a response.
+pub fn with_file_warnings(warning: Option<String>, of_file: &[String]) -> Option<String> {
+    let of_file = (!of_file.is_empty()).then(|| format!("layout file, {}", of_file.join("; ")));
+    warning.into_iter().chain(of_file).reduce(|first, second| format!("{first}; {second}"))
+}
+
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct OpenTripRequest {
@@ -112,7 +118,8 @@ struct OpenedTrip {
     places: u32,
     legs: u32,
     replayed: bool,
-    /// Present if the positions and labels of the layout were not stored.
+    /// Present if the positions and labels of the layout were not stored, or if parts of a seat
+    /// list were not used.
     #[serde(skip_serializing_if = "Option::is_none")]
     warning: Option<String>,
 }
@@ -143,6 +150,7 @@ async fn open_trip(
     };
     let (places, legs, replayed) = (opened.value.places, opened.value.legs, opened.replayed);
     let warning = geometry_warning(&app, &trip, document.geometry.is_some()).await;
+    let warning = with_file_warnings(warning, &document.warnings);
     let opened = OpenedTrip { trip_id: body.trip_id, places, legs, replayed, warning };
     Ok(Outcome::new(replayed, opened).created())
 }

@@ -14,7 +14,7 @@ use utoipa_axum::routes;
 
 use super::access;
 use super::management_routes::{Management, TripReceipt};
-use super::open::{LayoutFile, geometry_warning};
+use super::open::{LayoutFile, geometry_warning, with_file_warnings};
 use super::plan::{self, UpdatePlan};
 use super::receipt::Outcome;
 use super::views::{Rules, Stop};
@@ -59,12 +59,14 @@ struct UpdateRequest {
 }
 
 impl UpdateRequest {
-    async fn into_wire(self, call: &Management) -> Result<pb::TripUpdate> {
+    /// Also returns the warnings of the layout file.
+    async fn into_wire(self, call: &Management) -> Result<(pb::TripUpdate, Vec<String>)> {
         let org = access::org_of(&call.app, &call.api_key).await?;
-        let layout = match self.layout {
-            Some(file) => Some(file.parse(&call.app, org.as_ref()).await?.to_wire()),
+        let file = match self.layout {
+            Some(file) => Some(file.parse(&call.app, org.as_ref()).await?),
             None => None,
         };
+        let (layout, warnings) = file.map(|file| (file.to_wire(), file.warnings)).unzip();
         if let Some(org) = org.filter(|_| !self.capacities.is_empty()) {
             check_capacities(call, &org, layout.as_ref(), &self.capacities).await?;
         }
@@ -90,7 +92,7 @@ impl UpdateRequest {
                 "give a title, stops, rules, capacities or a layout",
             ));
         }
-        Ok(update)
+        Ok((update, warnings.unwrap_or_default()))
     }
 }
 
@@ -128,12 +130,13 @@ async fn update_trip(
 ) -> Result<Outcome<TripReceipt>> {
     let (force, version) = (body.force, body.if_version.unwrap_or(0));
     let plan = body.if_plan.as_deref().map_or(Ok(0), plan::parse_id)?;
-    let change = body.into_wire(&call).await?;
+    let (change, warnings) = body.into_wire(&call).await?;
     let has_geometry = change.layout.as_ref().is_some_and(|layout| layout.geometry.is_some());
     let update = UpdateTrip::new(&call.trip, change).id(call.id);
     let update = update.force(force).if_version(version).if_plan(plan);
     let mut outcome = call.run("trip.update", |client| client.update_trip(update)).await?;
-    outcome.data.warning = geometry_warning(&call.app, &call.trip, has_geometry).await;
+    let warning = geometry_warning(&call.app, &call.trip, has_geometry).await;
+    outcome.data.warning = with_file_warnings(warning, &warnings);
     Ok(outcome)
 }
 
@@ -153,7 +156,7 @@ async fn preview_update(
 ) -> Result<Data<UpdatePlan>> {
     let request = pb::PreviewUpdateRequest {
         trip_id: call.trip.to_string(),
-        update: Some(body.into_wire(&call).await?),
+        update: Some(body.into_wire(&call).await?.0),
         page_token: query.page_token,
     };
     let page = call.app.cluster.call(&call.trip, |client| client.preview_update_page(request));

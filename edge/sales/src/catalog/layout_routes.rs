@@ -48,6 +48,6 @@ async fn preview_layout_plan(
     Json(body): Json<LayoutZonesRequest>,
 ) -> Result<Data<PlanDocument>> {
     let document = body.layout.parse(&app, Some(&staff.org)).await?;
-    let plan = tokio::task::spawn_blocking(move || PlanDocument::new(&document.plan()));
+    let plan = tokio::task::spawn_blocking(move || PlanDocument::of_file(&document));
     Ok(plan.await.map_err(Error::internal)?.into())
 }

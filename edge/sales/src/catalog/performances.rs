@@ -7,7 +7,7 @@ use base::store::sql;
 use base::time::Time;
 use client_sdk::ids::{CommandId, HoldId};
 use client_sdk::{OpenTrip, UpdateTrip, pb};
-use gateway::inventory::open::{LayoutFile, geometry_warning};
+use gateway::inventory::open::{LayoutFile, geometry_warning, with_file_warnings};
 use identity::audit::{self, Actor};
 use identity::orgs::{Member, Org, plans};
 use serde::Deserialize;
@@ -89,6 +89,9 @@ pub(super) async fn create(
     }
     let mut view = ShowView::load(app, &shows::get(&app.store, &id).await?).await?;
     view.warning = geometry_warning(app, &trip, document.geometry.is_some()).await;
+    if body.layout.is_some() {
+        view.warning = with_file_warnings(view.warning, &document.warnings);
+    }
     Ok(view)
 }
 

@@ -294,6 +294,7 @@ pub struct ShowView {
     /// Null is a full refund and a free exchange until the start.
     refund_policy: Option<RefundPolicy>,
     /// After the show got a layout: present if its positions and labels were not stored.
+    /// Also names the parts of a seat list that were not used.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
 }

@@ -82,7 +82,7 @@ struct PlanSeat {
 
 impl From<LayoutDocument> for SeatingPlan {
     fn from(file: LayoutDocument) -> Self {
-        let (document, layout) = (PlanDocument::new(&file.plan()), file.layout);
+        let (document, layout) = (PlanDocument::of_file(&file), file.layout);
         let mut seats = vec![0; layout.zones.len()];
         layout.seats().for_each(|seat| seats[usize::from(seat.zone)] += 1);
         let capacity = capacity(&layout);

@@ -19,6 +19,7 @@ import {
 import { fill, h } from "../ui/dom.js";
 import { alertBox, describeError } from "../ui/errors.js";
 import { readText } from "../ui/file-text.js";
+import { fileWarnings } from "../ui/file-warnings.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
 import { pager } from "../ui/layout.js";
 import { go, read, readAll, write } from "./api.js";
@@ -137,7 +138,7 @@ async function eventForm({ time_zone, currency }, event) {
  * @param {PriceFields} prices
  */
 function layoutChooser(halls, prices) {
-  const problem = alertBox();
+  const [problem, warnings] = [alertBox(), h("div", { hidden: true })];
   /** The layout whose zones have price fields. @type {string | undefined} */
   let checked;
   let choices = 0;
@@ -146,14 +147,16 @@ function layoutChooser(halls, prices) {
     const own = ++choices;
     checked = undefined;
     fill(problem);
+    warnings.hidden = true;
     prices.show([]);
     if (!file) return;
     try {
       const body = { layout: await readText(file) };
-      const { data } = await staffRequest("POST", "/catalog/layouts/zones", { body });
+      const { data } = await staffRequest("POST", "/catalog/layouts/plan", { body });
       if (own !== choices) return;
       checked = body.layout;
-      prices.show(data);
+      prices.show(data.zones.map((zone) => zone.name));
+      fill(warnings, fileWarnings(data.warnings)).hidden = !data.warnings;
     } catch (error) {
       if (own === choices) fill(problem, describeError(error));
     }
@@ -176,7 +179,7 @@ function layoutChooser(halls, prices) {
     if (!checked) throw new Error("Choose a valid layout file, then enter a fare for each zone.");
     return { layout: checked };
   };
-  return { fields: [saved, upload, problem], chosen };
+  return { fields: [saved, upload, problem, warnings], chosen };
 }
 
 /** @param {SaleEvent} event @param {Org} org @param {Schema<"Hall">[]} halls */

@@ -2,6 +2,7 @@
 
 import { definePicker } from "../../picker/picker.js";
 import { h } from "../ui/dom.js";
+import { fileWarnings } from "../ui/file-warnings.js";
 import { count, joined } from "../ui/format.js";
 
 /** @typedef {import("#api").Schema<"SeatingPlan">} Plan */
@@ -19,6 +20,7 @@ export function seatingPlan({ name, capacity, zones, document }) {
   return h(
     "div",
     "stack seating-plan",
+    fileWarnings(document.warnings),
     h("p", {}, h("strong", {}, name), ` · ${count(capacity, "place")}`),
     h("small", {}, joined(...sizes)),
     picker,

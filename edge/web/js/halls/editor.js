@@ -13,6 +13,7 @@ import { Geometry } from "./geometry.js";
 import { inspector } from "./inspector.js";
 import { problems, seatCounts, shorten, standingAreas } from "./model.js";
 import { SHOWS_KEEP_PLAN, notEditable, planPreview, saveLayout } from "./parts.js";
+import { keepSeatNames } from "./seat-names.js";
 import { EditorState } from "./state.js";
 import { workspace } from "./workspace.js";
 import { zonePanel } from "./zones.js";
@@ -76,6 +77,7 @@ class SavedFile {
   #layoutName;
   #hall;
   #savedText;
+  #savedPlan;
 
   /**
    * @param {EditorState} state
@@ -86,6 +88,7 @@ class SavedFile {
     this.#state = state;
     this.#layoutName = layoutName;
     this.#hall = hall;
+    this.#savedPlan = state.hall;
     const name = field("Hall name", {
       name: "name",
       required: "",
@@ -120,8 +123,12 @@ class SavedFile {
     return this.#layoutName || shorten(this.#name.value.trim(), MAX_LAYOUT_NAME_BYTES) || "Hall";
   }
 
+  #plan() {
+    return keepSeatNames(this.#state.hall, this.#savedPlan);
+  }
+
   #text() {
-    return fileText(toFile(this.#state.hall, this.#title()));
+    return fileText(toFile(this.#plan(), this.#title()));
   }
 
   #validText() {
@@ -135,6 +142,7 @@ class SavedFile {
   /** @param {number} [version] */
   async #save(version = 0) {
     const [body, title] = [{ name: this.#name.value, layout: this.#validText() }, this.#title()];
+    const plan = this.#plan();
     try {
       this.#hall = await (this.#hall
         ? write("PUT", `/catalog/halls/${this.#hall.id}`, { ...body, if_version: version })
@@ -143,7 +151,7 @@ class SavedFile {
       if (!(error instanceof ApiError) || error.code !== "VERSION_MISMATCH") throw error;
       return this.#offerToReplace(error.details.version);
     }
-    [this.#savedText, this.#layoutName] = [body.layout, title];
+    [this.#savedText, this.#savedPlan, this.#layoutName] = [body.layout, plan, title];
     renameLocation(`#/console/halls/${this.#hall.id}/edit`);
     this.refresh();
   }

@@ -53,6 +53,13 @@ export const TEMPLATES = {
 export const GRID = 5;
 export const MAX_POSITION = 50_000;
 
+let itemIds = 0;
+
+/** An id is never reused, so that a new block does not get the seat names of a deleted one. */
+export function newItemId() {
+  return itemIds++;
+}
+
 /** @param {{id: number}[]} list */
 function nextId(list) {
   return Math.max(-1, ...list.map(({ id }) => id)) + 1;
@@ -97,7 +104,7 @@ function freeRow(hall, { section, firstRow, rows }) {
  * @returns {Hall}
  */
 export function add(hall, original, at) {
-  const item = { ...original, ...snap(at), id: nextId(hall.items) };
+  const item = { ...original, ...snap(at), id: newItemId() };
   if (isBlock(item)) {
     item.firstRow = freeRow(hall, item);
     if (!hall.zones.some(({ id }) => id === item.zone)) item.zone = hall.zones[0].id;

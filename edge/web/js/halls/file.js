@@ -1,6 +1,6 @@
 // Converts between the editor's hall and a layout file (docs/layout-format.md).
 
-import { BLOCK } from "./edits.js";
+import { BLOCK, newItemId } from "./edits.js";
 import {
   isBlock,
   rowNames,
@@ -18,6 +18,8 @@ import {
 
 /** The format's default. */
 const SEAT_SPACING = 25;
+/** What follows the prefix in the template of a seat name. */
+const ROW_AND_PLACE = "-{row}-{place}";
 
 /** Keys that are undefined are not written. @param {Hall} hall @param {string} name */
 export function toFile(hall, name) {
@@ -50,7 +52,7 @@ export function toFile(hall, name) {
   const tables = blocks.filter((block) => block.whole);
   return {
     name,
-    seat_name: "{section}-{row}-{place}",
+    seat_name: `{section}${ROW_AND_PLACE}`,
     /** @type {{name: string, color: string, seats?: string[], capacity?: number}[]} */
     zones: [
       ...zones.map(({ id, name, color }) => {
@@ -109,6 +111,7 @@ export function rowObject(block, zone) {
     from: isTable ? undefined : names[0],
     to: isTable ? undefined : names.at(-1),
     pattern: pattern(block),
+    seat_name: block.prefix && block.prefix + ROW_AND_PLACE,
     table: isTable ? (block.round ? "round" : "rectangle") : undefined,
     ...placement(block),
     curve: Math.round(radius * 100) / 100 || undefined,
@@ -217,7 +220,7 @@ function fromFile(file) {
   });
   /** @type {Item[]} */
   const items = [...areas, ...blocks];
-  return { zones, items: items.map((item, id) => ({ ...item, id })) };
+  return { zones, items: items.map((item) => ({ ...item, id: newItemId() })) };
 }
 
 /** @param {{at: number[], rotate?: number}} object */
@@ -238,6 +241,7 @@ function readBlock(row) {
     ...readPlacement(row),
     type: row.table ? "table" : "rows",
     round: row.table === "round",
+    prefix: row.seat_name?.split(/-?\{/)[0],
     firstRow: `${first}`,
     rows: ordinal(row.to ?? first) - ordinal(first) + 1,
     seats: numbers.length,

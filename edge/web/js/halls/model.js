@@ -9,6 +9,7 @@
  * @typedef {object} BlockFields
  * @property {"rows" | "table"} type
  * @property {string} section
+ * @property {string} [prefix] The first part of its seat names, if that is not its section's key.
  * @property {string} firstRow A letter or a number. A table has one row.
  * @property {number} rows
  * @property {number} seats In each row.
@@ -88,7 +89,7 @@ export function shorten(text, bytes) {
 }
 
 /**
- * Row by row. A name depends only on the seat's own section, row and number.
+ * Row by row. A name depends only on the seat's own prefix, row and number.
  * @param {Block} block
  * @returns {Seat[][]}
  */
@@ -100,7 +101,7 @@ export function seatsOf(block) {
 
 /** @param {Block} block */
 function listSeats(block) {
-  const [key, numbers] = [sectionKey(block.section), seatNumbers(block)];
+  const [key, numbers] = [block.prefix ?? sectionKey(block.section), seatNumbers(block)];
   return rowNames(block).map((row, index) =>
     numbers.map((number, place) => {
       const position = `${index},${place}`;
@@ -141,12 +142,14 @@ export function standingAreas({ items }) {
 export function problems(hall) {
   /** @type {Map<number, string>} */
   const found = new Map();
-  /** @type {Map<string, Block>} */
-  const owners = new Map();
+  /** @type {Set<string>} */
+  const labels = new Set();
   for (const block of hall.items.filter(isBlock)) {
     const seats = seatsOf(block).flat();
-    const repeated = seats.find((seat) => owners.has(seat.name));
-    for (const seat of seats) owners.set(seat.name, block);
+    /** @param {Seat} seat */
+    const label = ({ row, number }) => `${block.section}-${row}-${number}`;
+    const repeated = seats.find((seat) => labels.has(label(seat)));
+    for (const seat of seats) labels.add(label(seat));
     if (repeated) {
       const seat = `${block.type === "table" ? "table" : "row"} ${repeated.row}, seat ${repeated.number}`;
       found.set(block.id, `${block.section} has ${seat} twice. Change a section or a number.`);

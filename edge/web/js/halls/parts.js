@@ -4,6 +4,7 @@ import { definePicker } from "../../picker/picker.js";
 import { fill, h } from "../ui/dom.js";
 import { saveFile } from "../ui/download.js";
 import { alertBox, describeError } from "../ui/errors.js";
+import { fileWarnings } from "../ui/file-warnings.js";
 import { previewPlan } from "./geometry.js";
 
 definePicker();
@@ -16,13 +17,14 @@ export function notEditable(reason) {
   return h("p", "notice info", text);
 }
 
-/** The plan of a layout file, or its error. @param {() => string} layout */
+/** The plan and the warnings of a layout file, or its error. @param {() => string} layout */
 export function planPreview(layout) {
-  const element = h("div", {}, h("p", "muted", "Drawing the plan…"));
+  const element = h("div", "stack", h("p", "muted", "Drawing the plan…"));
   const show = async () => {
     const picker = document.createElement("seatgrid-picker");
     picker.toggleAttribute("readonly");
-    fill(element, Object.assign(picker, { plan: await previewPlan(layout()) }));
+    const plan = await previewPlan(layout());
+    fill(element, fileWarnings(plan.warnings), Object.assign(picker, { plan }));
   };
   show().catch((error) => fill(element, alertBox(describeError(error))));
   return element;

@@ -1,7 +1,7 @@
 //! A plan as JSON. Rows and seats are stored by column, which compresses well.
 
 use client_sdk::attribute_names;
-use client_sdk::layout::Attribute;
+use client_sdk::layout::{Attribute, LayoutDocument};
 use client_sdk::plan::{Plan, Seat};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -19,6 +19,9 @@ pub struct PlanDocument {
     attribute_names: Vec<&'static str>,
     rows: PlanRows,
     seats: PlanSeats,
+    /// In the preview of a seat list: the columns and cells that are not used or may be misread.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -78,6 +81,10 @@ struct PlanSeats {
 }
 
 impl PlanDocument {
+    pub fn of_file(file: &LayoutDocument) -> Self {
+        Self { warnings: file.warnings.clone(), ..Self::new(&file.plan()) }
+    }
+
     pub fn new(plan: &Plan) -> Self {
         let zones = plan.zones.iter().map(|zone| DocumentZone {
             name: zone.name.clone(),
@@ -106,6 +113,7 @@ impl PlanDocument {
             attribute_names: bits.flat_map(|bit| attribute_names(1 << bit)).collect(),
             rows,
             seats,
+            warnings: Vec::new(),
         }
     }
 }

@@ -9,7 +9,7 @@ use base::error::{Error, Result};
 use base::service::Upload;
 use base::store::{Executor, row, sql};
 use base::time::Time;
-use client_sdk::layout::LayoutDocument;
+use client_sdk::layout::{Layout, LayoutDocument};
 use client_sdk::pb;
 use gateway::inventory::open::parse_layout;
 use identity::orgs::Org;
@@ -99,9 +99,25 @@ pub async fn layout(app: &App, org: &Org, id: &str) -> Result<(LayoutDocument, S
     let found: Option<(String, String)> =
         sql!(select, org.id, id).optional(&app.store.reader).await?;
     let (text, layout_hash) = found.ok_or_else(|| Error::invalid("hall_id", "hall not found"))?;
-    let layout = parse_layout(app, Some(org), "hall", text).await?;
-    let largest_unit = largest_unit(&layout.to_wire());
-    Ok((layout, Source { hall: id.to_owned(), layout_hash, largest_unit }))
+    let mut file = parse_layout(app, Some(org), "hall", text).await?;
+    // The release that saved a seat list may have read fewer of its columns.
+    let (capacity, zones) = summary(&file.layout);
+    let update = "UPDATE halls SET capacity = $3, zones = $4
+        WHERE id = $1 AND layout_hash = $2 AND (capacity <> $3 OR zones <> $4)";
+    sql!(update, id, layout_hash, capacity, zones).execute(&app.store.writer).await?;
+    // The cluster ranks a plan by its stage. A file without positions cannot have one.
+    let has_positions = file.geometry.as_ref().is_some_and(|geometry| !geometry.x.is_empty());
+    if !has_positions && file.layout.seats().all(|seat| seat.rank() == 0) {
+        file.layout.rank_from_front();
+    }
+    let largest_unit = largest_unit(&file.to_wire());
+    Ok((file, Source { hall: id.to_owned(), layout_hash, largest_unit }))
+}
+
+/// The capacity and the zones that are stored beside a hall's file.
+fn summary(layout: &Layout) -> (i64, Vec<String>) {
+    let capacity = layout.seat_count() as i64 + layout.general_admission_capacity().cast_signed();
+    (capacity, layout.zones.iter().map(|zone| zone.name.clone()).collect())
 }
 
 fn largest_unit(layout: &pb::Layout) -> u32 {

@@ -34,19 +34,24 @@ struct CheckedFile {
     hash: String,
     capacity: i64,
     zones: Vec<String>,
+    warnings: Vec<String>,
 }
 
 impl CheckedFile {
     async fn new(app: &App, org: &Org, file: &LayoutFile) -> Result<Self> {
-        let (layout, text) = (file.parse(app, Some(org)).await?.layout, file.text());
-        Ok(Self {
-            hash: ids::hash(&text),
-            text,
-            capacity: layout.seat_count() as i64
-                + layout.general_admission_capacity().cast_signed(),
-            zones: layout.zones.into_iter().map(|zone| zone.name).collect(),
-        })
+        let (document, text) = (file.parse(app, Some(org)).await?, file.text());
+        let (capacity, zones) = super::summary(&document.layout);
+        Ok(Self { hash: ids::hash(&text), text, capacity, zones, warnings: document.warnings })
     }
+}
+
+#[derive(Serialize, ToSchema)]
+struct SavedHall {
+    #[serde(flatten)]
+    hall: Hall,
+    /// The columns and cells of a seat list that are not used or may be misread.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 fn valid_name(name: &str) -> Result<String> {
@@ -84,14 +89,14 @@ struct NewHall {
 
 /// Save a hall
 #[utoipa::path(post, path = "/api/v1/catalog/halls", security(("token" = ["staff:catalog"])),
-    responses((status = 201, body = Data<Hall>)))]
+    responses((status = 201, body = Data<SavedHall>)))]
 async fn create_hall(
     State(app): State<App>,
     staff: Staff<can::Catalog>,
     Json(body): Json<NewHall>,
-) -> Result<Created<Hall>> {
+) -> Result<Created<SavedHall>> {
     let (org, id, name) = (&staff.org, ids::new(), valid_name(&body.name)?);
-    let CheckedFile { text, hash, capacity, zones } =
+    let CheckedFile { text, hash, capacity, zones, warnings } =
         CheckedFile::new(&app, org, &body.layout).await?;
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, &org.id).await?;
@@ -106,7 +111,8 @@ async fn create_hall(
     let details = json!({"name": name, "capacity": capacity});
     audit::record(&mut tx, staff.actor(), "hall.create", &id, details).await?;
     tx.commit().await?;
-    Ok(Created(Hall { id, name, version: 1, capacity, zones, updated_at }))
+    let hall = Hall { id, name, version: 1, capacity, zones, updated_at };
+    Ok(Created(SavedHall { hall, warnings }))
 }
 
 #[derive(Serialize, ToSchema)]
@@ -174,13 +180,13 @@ struct HallEdit {
 
 /// Rename a hall or replace its layout. Its shows do not change
 #[utoipa::path(put, path = "/api/v1/catalog/halls/{id}", security(("token" = ["staff:catalog"])),
-    responses((status = 200, body = Data<Hall>)))]
+    responses((status = 200, body = Data<SavedHall>)))]
 async fn update_hall(
     State(app): State<App>,
     staff: Staff<can::Catalog>,
     Path(id): Path<String>,
     Json(body): Json<HallEdit>,
-) -> Result<Data<Hall>> {
+) -> Result<Data<SavedHall>> {
     let org = &staff.org.id;
     let name = body.name.as_deref().map(valid_name).transpose()?;
     let file = match &body.layout {
@@ -201,7 +207,7 @@ async fn update_hall(
         WHERE id = $1";
     sql!(update, id, name, key, Time::now()).execute(&mut *tx).await?;
     let mut new_layout = false;
-    if let Some(CheckedFile { text, hash, capacity, zones }) = file {
+    if let Some(CheckedFile { text, hash, capacity, zones, .. }) = &file {
         let update = "UPDATE halls SET layout = $2, layout_hash = $3, capacity = $4, zones = $5
             WHERE id = $1 AND layout_hash <> $3";
         new_layout = sql!(update, id, text, hash, capacity, zones).execute(&mut *tx).await? == 1;
@@ -210,7 +216,7 @@ async fn update_hall(
     let details = json!({"name": name, "version": hall.version, "new_layout": new_layout});
     audit::record(&mut tx, staff.actor(), "hall.update", &id, details).await?;
     tx.commit().await?;
-    Ok(hall.into())
+    Ok(SavedHall { hall, warnings: file.map(|file| file.warnings).unwrap_or_default() }.into())
 }
 
 /// Delete a hall. Its shows stay on sale
