@@ -175,7 +175,7 @@ pub(crate) fn wire_id(id: impl Into<HoldId>) -> Bytes {
     Bytes::copy_from_slice(id.into().as_bytes())
 }
 
-fn attributes(field: &str, names: &[String]) -> Result<u32> {
+pub(super) fn attributes(field: &str, names: &[String]) -> Result<u32> {
     let all = names.iter().map(|name| Attribute::from_name(name)).collect::<Option<_>>();
     all.map(attribute_bits).ok_or_else(|| {
         Error::invalid(field, format!("must be among {}", Attribute::NAMES.join(", ")))

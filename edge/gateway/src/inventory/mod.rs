@@ -27,6 +27,7 @@ pub mod seat_map;
 pub mod seating;
 mod update_routes;
 pub mod views;
+mod waitlist_routes;
 pub mod watch;
 
 use crate::app::{Routes, Service};
@@ -53,5 +54,6 @@ fn routes() -> Routes {
         .merge(season_routes::routes())
         .merge(update_routes::routes())
         .merge(manifest::routes())
+        .merge(waitlist_routes::routes())
         .merge(feed_routes::routes())
 }

@@ -75,6 +75,9 @@ pub(super) struct Receipt {
     /// Places still booked or blocked.
     #[serde(skip_serializing_if = "Option::is_none")]
     left: Option<u32>,
+    /// The position at which a party joined a waitlist, from 1. Absent if it got an offer at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    queue_position: Option<u32>,
     /// The results of a batch, in order.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(no_recursion)]
@@ -162,6 +165,20 @@ impl Receipt {
             Self::of_grant(outcome.replayed, outcome.state.unwrap_or_default(), outcome.superseded);
         let places = outcome.places.as_deref().map(HoldPlaces::new);
         Self { places, fence: Some(outcome.value.fence.get()), ..status }
+    }
+
+    pub(super) fn of_join(outcome: &client_sdk::Outcome<client_sdk::Joined>) -> Self {
+        Self {
+            hold_id: Some(outcome.value.hold.to_string()),
+            queue_position: outcome.value.queue_position,
+            places: outcome.places.as_deref().map(HoldPlaces::new),
+            fare_class: outcome.fare_class.clone(),
+            ..Self::of_grant(
+                outcome.replayed,
+                outcome.state.unwrap_or_default(),
+                outcome.superseded,
+            )
+        }
     }
 
     fn of_status(reply: &Reply) -> Self {
