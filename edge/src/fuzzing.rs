@@ -13,6 +13,6 @@ pub fn forwarded_for(proxy: std::net::IpAddr, header: &str) -> std::net::IpAddr 
 /// The stops and the amount of each fare in a CSV file, for the route A, B, C and the zone `First`.
 pub fn fare_table(file: &[u8], currency: &str) -> Option<Vec<(String, String, u32)>> {
     let stops = ["A", "B", "C"].map(|name| (name.to_owned(), name.to_owned()));
-    let fares = services::read_fares(file, &stops, &["First".to_owned()], currency).ok()?;
+    let fares = services::read_fares(file, &stops, &["First".to_owned()], currency).ok()?.fares;
     Some(fares.into_iter().map(|fare| (fare.from, fare.to, fare.amount)).collect())
 }

@@ -90,7 +90,10 @@ for (const locale of ["en-US", "de-DE"]) {
       page
         .getByLabel("CSV file")
         .setInputFiles(file("fares.csv", `Tarif\nVon;Nach;Preis\nKöln;Trier;${fare}`));
+    await upload("0");
+    await owner.assertSees("every ride in this table is free");
     await upload("15,90");
+    await page.getByText("every ride in this table is free").waitFor({ state: "detached" });
     await owner.assertSees("Read 1 fare");
     await upload("1.200");
     await owner.assertSees('line 3: "1.200" is ambiguous');

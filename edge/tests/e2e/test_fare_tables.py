@@ -103,6 +103,27 @@ def test_zone_fares_currencies_and_price_rules(route: Route) -> None:
     assert route.fares() == {(0, 2, "Standard"): 900, (0, 2, other): 800}
 
 
+def test_ignored_amounts_are_named(route: Route) -> None:
+    file = "From,To,Fare,First class,Note\nKöln,Trier,15,24,new"
+    for dry_run in (True, False):
+        [warning] = ok(route.upload(file, dry_run=dry_run))["warnings"]
+        assert '"First class" is ignored' in warning
+        assert 'line 2 has "24"' in warning
+    assert ok(route.upload(file.replace(" class", "")))["warnings"] == []
+
+
+def test_zeros_in_the_unused_half_of_a_grid_need_confirmation(route: Route) -> None:
+    grid = ",Köln,Trier\nKöln,0,0\nTrier,15,0"
+    everything, ride = ok(route.upload(grid, dry_run=True))["warnings"]
+    assert everything == "every ride in this table is free"
+    assert ride.startswith("line 2: Köln to Trier is free, but line 3 has a price")
+    assert "allow_free" in cause(route.upload(grid))
+    assert route.fares() == {}
+    ok(route.upload(grid, allow_free=True))
+    assert route.fares() == {(0, 2, None): 0}
+    assert ok(route.upload("From,To,Fare\nKöln,Trier,0"))["warnings"] == [everything]
+
+
 def test_files_as_spreadsheets_save_them(route: Route) -> None:
     for file in [
         CLEAN.encode("utf-8-sig"),

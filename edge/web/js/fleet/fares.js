@@ -32,16 +32,18 @@ export async function faresPage({ id, query }) {
   );
   editor.load(fares);
   const [status, problem] = [h("p", { class: "notice info", role: "status" }), alertBox()];
+  const warnings = h("div", { class: "notice warning", "aria-live": "polite" });
   const saved = h("p", { class: "notice success", role: "status" });
   fill(saved, query.has("saved") && `Saved ${count(fares.length, "fare")}.`);
   editor.element.addEventListener("input", () => fill(saved));
   /** @param {File | undefined} file */
   const load = async (file) => {
     if (!file) return;
-    for (const notice of [saved, status, problem]) fill(notice);
+    for (const notice of [saved, status, problem, warnings]) fill(notice);
     try {
       const { data } = await staffUpload(`${path}.csv?dry_run=true`, file);
       editor.load(data.fares);
+      fill(warnings, ...data.warnings.map((text) => h("p", {}, `Check the file: ${text}.`)));
       fill(
         status,
         `Read ${count(data.fares.length, "fare")} from ${file.name}. Check them below, then save.`,
@@ -69,7 +71,7 @@ export async function faresPage({ id, query }) {
       actions: [form(saveFile, submitButton("Download CSV", "secondary"))],
     },
     saved,
-    panel("Import", chooser, problem, status),
+    panel("Import", chooser, problem, status, warnings),
     panel("Fares", form(save, editor.element, submitButton("Save fares"))),
   );
 }

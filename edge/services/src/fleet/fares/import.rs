@@ -22,13 +22,24 @@ const FARE: &[&str] = &["fare", "price", "amount", "preis", "fahrpreis", "betrag
 const ZONE: &[&str] = &["zone", "class", "klasse"];
 const CURRENCY: &[&str] = &["currency", "wahrung"];
 
+/// A table with more ignored columns has them named up to this number.
+const MAX_IGNORED_COLUMNS: usize = 20;
+
+/// The fares of a file, and its probable mistakes.
+pub struct ReadFares {
+    pub fares: Vec<PairFare>,
+    pub warnings: Vec<String>,
+    /// Set if zeros replace every amount of the file, which the caller has to confirm.
+    pub free_rides: Option<String>,
+}
+
 /// `stops` has the id and name of each stop. An error names the line and the cause.
 pub fn read_fares(
     file: &[u8],
     stops: &[(String, String)],
     zones: &[String],
     currency: &str,
-) -> Result<Vec<PairFare>> {
+) -> Result<ReadFares> {
     let currency = Currency::from_code(&currency.to_ascii_uppercase());
     let mut reader = Reader {
         currency: currency.ok_or_else(|| Error::invalid("currency", "must be an ISO 4217 code"))?,
@@ -36,11 +47,13 @@ pub fn read_fares(
         zones: Names::new(zones.iter(), "is not a zone of any vehicle"),
         fares: BTreeMap::new(),
         entries: 0,
+        ignored: BTreeMap::new(),
     };
     reader.read(&sheet::decode(file)?)?;
     if reader.fares.is_empty() {
         return Err(Error::invalid("file", "has no fares"));
     }
+    let free_one_way = reader.free_one_way();
     // A fare for the opposite direction counts only where the route's own direction has none.
     let (forward, backward): (Vec<_>, Vec<_>) =
         reader.fares.into_iter().partition(|((from, to, _), _)| from < to);
@@ -54,7 +67,12 @@ pub fn read_fares(
             amount,
         });
     }
-    Ok(fares.into_values().collect())
+    let mut warnings = Vec::from_iter(reader.ignored.into_values());
+    let all_free = fares.values().all(|fare| fare.amount == 0);
+    warnings.extend(all_free.then(|| "every ride in this table is free".to_owned()));
+    warnings.extend(free_one_way.clone());
+    let free_rides = free_one_way.filter(|_| all_free);
+    Ok(ReadFares { fares: fares.into_values().collect(), warnings, free_rides })
 }
 
 /// The indexes of two stops and of a zone.
@@ -67,6 +85,8 @@ struct Reader<'a> {
     /// The amount, and the line that gave it.
     fares: BTreeMap<Ride, (u32, u64)>,
     entries: usize,
+    /// A warning for each ignored column that has an amount.
+    ignored: BTreeMap<usize, String>,
 }
 
 /// The columns of a table.
@@ -79,6 +99,8 @@ struct Header {
     currency: Option<usize>,
     /// Each with the zone that its heading names.
     fares: Vec<(usize, Option<usize>)>,
+    /// The other columns that have a heading, ascending.
+    ignored: Vec<usize>,
 }
 
 impl Reader<'_> {
@@ -110,6 +132,7 @@ impl Reader<'_> {
         let (zone, currency) = (column(ZONE)?, column(CURRENCY)?);
         let mut fares = Vec::from_iter(column(FARE)?.map(|at| (at, None)));
         let (has_default, known) = (!fares.is_empty(), [Some(from), Some(to), zone, currency]);
+        let mut ignored = Vec::new();
         for (at, name) in names.iter().enumerate() {
             if name.contains(['$', '€', '£', '¥']) {
                 return Err(row.invalid_cell(at, &format!("is not in {}", self.currency.code())));
@@ -119,12 +142,14 @@ impl Reader<'_> {
             } else if !has_default && !name.is_empty() && !known.contains(&Some(at)) {
                 let reason = format!("is neither Fare ({}) nor a zone", self.currency.code());
                 return Err(row.invalid_cell(at, &reason));
+            } else if !name.is_empty() && !known.contains(&Some(at)) && at != fares[0].0 {
+                ignored.push(at);
             }
         }
         if fares.is_empty() {
             return Err(row.invalid("the column Fare is missing"));
         }
-        Ok(Some(Header { row, from, to: Some(to), zone, currency, fares }))
+        Ok(Some(Header { row, from, to: Some(to), zone, currency, fares, ignored }))
     }
 
     /// Turns "Fare (EUR)" and "Fare in €" into "Fare".
@@ -146,7 +171,15 @@ impl Reader<'_> {
         let named = (from + 1..row.cells.len()).filter(|&at| !row.cell(at).is_empty());
         let fares = named.map(|at| self.stops.in_cell(&row, at).map(|_| (at, None)));
         let fares = fares.collect::<Result<_>>()?;
-        Ok(Some(Header { row, from, to: None, zone: None, currency: None, fares }))
+        Ok(Some(Header {
+            row,
+            from,
+            to: None,
+            zone: None,
+            currency: None,
+            fares,
+            ignored: Vec::new(),
+        }))
     }
 
     fn add_row(&mut self, header: &Header, row: &Row) -> Result<()> {
@@ -160,6 +193,7 @@ impl Reader<'_> {
             let reason = format!("is not the table's currency, {}", self.currency.code());
             return Err(row.invalid_cell(at, &reason));
         }
+        self.note_ignored_amounts(header, row);
         let origins = self.stops.in_cell(row, header.from)?;
         let zone = header.zone.filter(|&at| !row.cell(at).is_empty());
         let zone = zone.map(|at| self.zones.in_cell(row, at)).transpose()?.map(|found| found[0]);
@@ -182,6 +216,36 @@ impl Reader<'_> {
             }
         }
         Ok(())
+    }
+
+    fn note_ignored_amounts(&mut self, header: &Header, row: &Row) {
+        let columns = header.ignored.iter().take_while(|&&at| at < row.cells.len());
+        for &at in columns {
+            if self.ignored.len() < MAX_IGNORED_COLUMNS
+                && !self.ignored.contains_key(&at)
+                && looks_like_amount(row.cell(at), self.currency)
+            {
+                let (heading, line, cell) = (header.row.cell(at), row.line, row.cell(at));
+                let warning = format!(
+                    "the column \"{heading:.60}\" is ignored, because it is not a zone of any \
+                     vehicle; line {line} has \"{cell:.60}\" in it"
+                );
+                self.ignored.insert(at, warning);
+            }
+        }
+    }
+
+    /// Names the first ride that is free although its opposite direction has a price.
+    fn free_one_way(&self) -> Option<String> {
+        let mut free = self.fares.iter().filter(|(ride, fare)| ride.0 < ride.1 && fare.0 == 0);
+        free.find_map(|(&(from, to, zone), (_, line))| {
+            let (_, other) = self.fares.get(&(to, from, zone)).filter(|fare| fare.0 > 0)?;
+            let (from, to) = (self.stops.all[from], self.stops.all[to]);
+            Some(format!(
+                "line {line}: {from} to {to} is free, but line {other} has a price for the \
+                 opposite direction; leave unused cells empty"
+            ))
+        })
     }
 
     fn add(&mut self, row: &Row, ride: Ride, amount: u32) -> Result<()> {
@@ -249,6 +313,12 @@ impl<'a> Names<'a> {
         let found = self.find(row.cell(column));
         if found.is_empty() { Err(row.invalid_cell(column, self.unknown)) } else { Ok(found) }
     }
+}
+
+/// Also true of an ambiguous amount such as `1.200`.
+fn looks_like_amount(cell: &str, currency: Currency) -> bool {
+    amount::parse(cell, currency).is_ok()
+        || cell.replace(',', ".").parse().is_ok_and(f64::is_finite)
 }
 
 fn key(name: &str) -> String {

@@ -9,7 +9,7 @@ use base::money;
 use bytes::Bytes;
 use identity::orgs::{Staff, can};
 use sales::catalog::fare_tables::{FareTable, PairFare};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
@@ -94,6 +94,8 @@ fn to_csv(FareTable { stops, fares, currency, .. }: &FareTable) -> Result<Csv> {
 struct ImportQuery {
     /// Returns the table without saving it.
     dry_run: Option<bool>,
+    /// Saves a table whose rides are all free although the file prices the opposite direction.
+    allow_free: Option<bool>,
     /// The default is that of the saved fares, or else the organisation's.
     currency: Option<String>,
 }
@@ -103,27 +105,43 @@ struct ImportQuery {
 #[schema(value_type = String, format = Binary)]
 struct FareFile(#[allow(dead_code, reason = "it only describes the body")] Vec<u8>);
 
+#[derive(Serialize, ToSchema)]
+struct ImportedFareTable {
+    /// How often the table was saved.
+    version: i64,
+    currency: String,
+    fares: Vec<PairFare>,
+    /// Probable mistakes in the file: ignored amounts and free rides.
+    warnings: Vec<String>,
+}
+
 /// Replace a route's fares with those of a CSV file
 #[utoipa::path(post, path = "/api/v1/operator/routes/{id}/fares.csv", params(ImportQuery),
     request_body(content = inline(FareFile), content_type = "application/octet-stream"),
-    security(("token" = ["staff:catalog"])), responses((status = 200, body = Data<FareTable>)))]
+    security(("token" = ["staff:catalog"])),
+    responses((status = 200, body = Data<ImportedFareTable>)))]
 async fn import_fare_table(
     State(app): State<App>,
     staff: Staff<can::Catalog>,
     Path(id): Path<String>,
     Query(query): Query<ImportQuery>,
     file: Bytes,
-) -> Result<Data<FareTable>> {
+) -> Result<Data<ImportedFareTable>> {
     let mut table = read(&app.store, &staff.org, &id).await?;
     let (zones, shop) = (known_zones(&app.store, &staff.org, &table).await?, app.clone());
     table.currency = query.currency.unwrap_or(table.currency);
+    let dry_run = query.dry_run == Some(true);
     let parse = move || {
-        table.fares = import::read_fares(&file, &table.stops, &zones, &table.currency)?;
-        check(&shop, table, &zones)
+        let read = import::read_fares(&file, &table.stops, &zones, &table.currency)?;
+        if let Some(cause) = read.free_rides.filter(|_| !dry_run && query.allow_free != Some(true))
+        {
+            let reason = format!("makes every ride free: {cause}, or pass allow_free=true");
+            return Err(Error::invalid("file", reason));
+        }
+        Ok((check(&shop, FareTable { fares: read.fares, ..table }, &zones)?, read.warnings))
     };
-    let table = spawn_blocking(parse).await.map_err(Error::internal)??;
-    if query.dry_run == Some(true) {
-        return Ok(table.into());
-    }
-    Ok(save(&app, &staff, &id, table, None).await?.into())
+    let (table, warnings) = spawn_blocking(parse).await.map_err(Error::internal)??;
+    let FareTable { version, currency, fares, .. } =
+        if dry_run { table } else { save(&app, &staff, &id, table, None).await? };
+    Ok(ImportedFareTable { version, currency, fares, warnings }.into())
 }
