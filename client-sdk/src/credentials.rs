@@ -81,6 +81,7 @@ impl Interceptor for Headers {
         if let Some(history) = &self.history {
             request.metadata_mut().insert(proto::metadata::HISTORY_KEY, history.clone());
         }
+        proto::metadata::request_exact_codes(request.metadata_mut());
         Ok(request)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use proto::code::{Actor, Retry, meaning};
+use proto::code::{Actor, Retry, is_in_refusal_range, meaning};
 use proto::ids::{Fence, ShardId, Timestamp, TripId};
 use proto::pb::{BlockingSeat, Code, HoldPlaces, HoldState, Problem};
 
@@ -88,7 +88,7 @@ pub enum Error {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Refusal {
-    /// The error code.
+    /// The error code, or `Unspecified` if it is newer than this SDK.
     pub code: Code,
     /// Human-readable description.
     pub message: String,
@@ -237,6 +237,10 @@ impl From<Problem> for Error {
         let row = meaning(code);
         let message = sentence(&problem);
         match (row.actor, row.retry) {
+            // The node is newer than this SDK.
+            (Actor::Us, _) if is_in_refusal_range(problem.code) => {
+                Self::Refused(Box::new(Refusal::new(problem, message)))
+            }
             (Actor::Us, _) => Self::Internal { code, message },
             (_, Retry::SameId) => match code {
                 Code::Overloaded => Self::Overloaded {
@@ -334,6 +338,17 @@ mod tests {
         assert_eq!(refusal.retry_at, Some(Timestamp::from_unix_ms(1_000)));
         assert_eq!(refusal.alternatives, ["14B"]);
         assert_eq!(refusal.to_string(), "seat 14A is taken");
+    }
+
+    #[test]
+    fn a_future_code_is_a_refusal_only_in_the_reserved_ranges() {
+        for (code, is_refusal) in [(59, true), (499, true), (0, false), (99, false), (500, false)] {
+            let error = Error::from(Problem { code, ..Problem::default() });
+            assert_eq!(
+                (error.refusal().is_some(), error.may_have_executed()),
+                (is_refusal, !is_refusal)
+            );
+        }
     }
 
     #[test]

@@ -51,6 +51,6 @@ pub use metadata::seed::seed_metadata;
 #[doc(hidden)]
 pub use net::ports;
 pub use node::{Node, StartError};
-pub use options::{AuditOptions, DiskOptions, RetentionOptions, StartOptions};
+pub use options::{AuditOptions, ClientOptions, DiskOptions, RetentionOptions, StartOptions};
 pub use security::{AuthOptions, TlsMode, TlsOptions, audit_chain};
 pub use state::{clock, shards};

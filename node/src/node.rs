@@ -252,6 +252,7 @@ impl Node {
             clock,
             faults,
             tls,
+            legacy_codes: options.clients.legacy_codes,
             started: Instant::now(),
             draining: drains,
             closing: closed_signal,

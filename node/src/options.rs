@@ -38,14 +38,16 @@ pub struct StartOptions {
     pub audit: AuditOptions,
     /// The `[disk]` section.
     pub disk: DiskOptions,
+    /// The `[clients]` section.
+    pub clients: ClientOptions,
     /// See [`StartOptions::nodes`].
     pub(crate) cluster: NodeTables,
 }
 
 impl StartOptions {
     /// The sections of the file that belong to this type.
-    pub(crate) const SECTIONS: [&str; 7] =
-        ["membership", "retention", "tracing", "tls", "auth", "audit", "disk"];
+    pub(crate) const SECTIONS: [&str; 8] =
+        ["membership", "retention", "tracing", "tls", "auth", "audit", "disk", "clients"];
 
     /// Whether the maximum cluster version has a metadata group.
     pub(crate) fn allows_metadata(&self) -> bool {
@@ -82,6 +84,15 @@ impl StartOptions {
         options.tls.iter_mut().for_each(|tls| tls.resolve(path));
         Ok(options)
     }
+}
+
+/// `[clients]`
+#[derive(Clone, Debug, Default, Deserialize, PartialEq, Eq)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct ClientOptions {
+    /// Sends the SDKs of 0.1.0 and 0.2.0, whose requests are alike, only refusal codes of 0.1.0.
+    pub legacy_codes: bool,
 }
 
 /// `[disk]`

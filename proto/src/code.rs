@@ -41,6 +41,12 @@ pub struct Meaning {
     pub actor: Actor,
 }
 
+/// Whether a code's number is in a range that is reserved for requests that did not execute.
+#[must_use]
+pub fn is_in_refusal_range(number: i32) -> bool {
+    matches!(number, 1..60 | 100..500)
+}
+
 macro_rules! table {
     ($($code:ident $name:literal $grpc:ident $http:literal $retry:ident $actor:ident;)*) => {
         /// Every code, in the order of the `.proto` file.
@@ -150,6 +156,17 @@ mod tests {
         }
         let known = (0..1_000).filter(|&n| Code::try_from(n).is_ok()).count();
         assert_eq!(TABLE.len() + 1, known, "every code but UNSPECIFIED has a row");
+    }
+
+    #[test]
+    fn the_refusal_ranges_have_only_definite_outcomes() {
+        for row in TABLE {
+            if is_in_refusal_range(row.code.into()) {
+                assert!(row.actor != Actor::Us && row.retry != Retry::SameId, "{}", row.name);
+            } else {
+                assert_ne!(row.actor, Actor::Buyer, "{}", row.name);
+            }
+        }
     }
 
     #[test]

@@ -17,6 +17,9 @@ pub const SHARDS_KEY: &str = "seatgrid-shards-bin";
 /// The history id, in decimal, to which a request is limited or to which a watch belongs.
 pub const HISTORY_KEY: &str = "seatgrid-history";
 
+/// Says that the client reads an unknown refusal code as a refusal.
+const EXACT_CODES_KEY: &str = "seatgrid-exact-codes";
+
 /// Set by gRPC libraries on automatic retries. The C core strips it if the application sets it.
 const ATTEMPTS_KEY: &str = "grpc-previous-rpc-attempts";
 
@@ -42,6 +45,17 @@ pub fn allows_forwarding(metadata: &MetadataMap) -> bool {
 /// Sets [`NO_FORWARD_KEY`].
 pub fn disable_forwarding(metadata: &mut MetadataMap) {
     metadata.insert(NO_FORWARD_KEY, MetadataValue::from_static("1"));
+}
+
+/// Whether the client is exempt from a node's `legacy_codes`.
+#[must_use]
+pub fn wants_exact_codes(metadata: &MetadataMap) -> bool {
+    is_set(metadata, EXACT_CODES_KEY)
+}
+
+/// Exempts the call from a node's `legacy_codes`.
+pub fn request_exact_codes(metadata: &mut MetadataMap) {
+    metadata.insert(EXACT_CODES_KEY, MetadataValue::from_static("1"));
 }
 
 /// Sets [`SHARDS_KEY`]. Nodes that predate it answer for all shards.

@@ -9,7 +9,7 @@ import pytest
 import seatgrid
 from seatgrid import Attribute, Code, GroupState, ShardFeed, commands
 from seatgrid._balance import join_group, plan
-from seatgrid._failure import failed, to_error
+from seatgrid._failure import AttemptError, failed, to_error
 from seatgrid._retry import RetryBudget, Unanswered
 from seatgrid._topology import shard_of
 from seatgrid.v1 import inventory_pb2, types_pb2
@@ -47,6 +47,13 @@ def test_each_code_has_the_exception_that_its_table_row_implies():
         assert error.retryable == (retry == "SameId"), name
         assert isinstance(error, seatgrid.InternalError) == (actor == "Us"), name
         assert isinstance(error, seatgrid.InvalidRequestError) == (is_invalid and actor == "Caller")
+
+
+def test_a_future_code_is_a_refusal_only_in_the_reserved_ranges():
+    for number in (0, 59, 99, 499, 500):
+        error = to_error(AttemptError(types_pb2.Problem(code=number, message="why")))
+        kind = seatgrid.RefusedError if number in (59, 499) else seatgrid.InternalError
+        assert (type(error), error.code) == (kind, Code.UNSPECIFIED)
 
 
 def test_trips_hash_to_the_shards_of_the_nodes():

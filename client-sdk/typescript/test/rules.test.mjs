@@ -28,6 +28,12 @@ test("every error code is retried and classified as in the Rust table", async ()
   assert.equal(Failure.fromProblem(Problem.create({ code: 999 })).toError().kind, "internal");
 });
 
+test("a future code is a refusal only in the reserved ranges", () => {
+  const kind = (code) => Failure.fromProblem(Problem.create({ code })).toError().kind;
+  assert.deepEqual([59, 499].map(kind), ["refused", "refused"]);
+  assert.deepEqual([0, 99, 500].map(kind), ["internal", "internal", "internal"]);
+});
+
 test("trips map to the shards of the Rust golden test", async () => {
   const ring = new Ring(await loadHash(), 8);
   const shards = Array.from({ length: 12 }, (_, n) => ring.shardOf(`trip-${n}`));

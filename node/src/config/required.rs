@@ -12,7 +12,7 @@ use crate::StartOptions;
 const MARKER: usize = usize::MAX / 2;
 
 /// The settings that a node reads from `options`, and whether each differs from its default.
-fn settings(options: &StartOptions) -> [(&'static str, bool); 7] {
+fn settings(options: &StartOptions) -> [(&'static str, bool); 8] {
     // The program installs the `[tracing]` exporter, and the last two are not in the file.
     let StartOptions {
         tls,
@@ -21,6 +21,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 7] {
         retention,
         audit,
         disk,
+        clients,
         cluster,
         tracing: _,
         max_cluster_version: _,
@@ -34,6 +35,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 7] {
         ("[retention]", *retention != Default::default()),
         ("[audit]", *audit != Default::default()),
         ("[disk]", *disk != Default::default()),
+        ("[clients]", *clients != Default::default()),
         ("a node's listen address, zone or weight", cluster.has_optional_keys()),
     ]
 }

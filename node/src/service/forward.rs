@@ -9,7 +9,10 @@ use std::time::Duration;
 use actors::limits::OVERLOAD_RETRY_MS;
 use prost::Message;
 use proto::ids::ShardId;
-use proto::metadata::{allows_forwarding, disable_forwarding, is_resent, mark_resent};
+use proto::metadata::{
+    allows_forwarding, disable_forwarding, is_resent, mark_resent, request_exact_codes,
+    wants_exact_codes,
+};
 use proto::pb::{Code, LeaderHint, Problem, ReadMode};
 use proto::problem::PROBLEM_KEY;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -17,6 +20,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use tonic::{ConnectError, Request, Response, Status};
 
 use super::call_limits::{Deadline, deadline_exceeded};
+use super::legacy_codes::downgrade;
 use crate::security::scope;
 use crate::state::NodeState;
 use crate::state::peers::Client;
@@ -56,6 +60,7 @@ pub(super) struct Call {
     pub(super) shard: ShardId,
     deadline: Instant,
     may_forward: bool,
+    exact_codes: bool,
     pub(super) resent: bool,
 }
 
@@ -106,7 +111,9 @@ impl Forwarder {
         R: Future<Output = Result<Response<T>, Status>>,
     {
         if !call.may_forward {
-            return local(message).await;
+            // Every SDK turns forwarding off.
+            let is_legacy = self.node.legacy_codes && !call.exact_codes;
+            return local(message).await.map_err(|it| if is_legacy { downgrade(it) } else { it });
         }
         let (table, retry_until) = (&self.node.shards, call.retry_until());
         // The nodes that have replied `NOT_LEADER` since the last pause, and the last one's hint.
@@ -199,13 +206,21 @@ impl Call {
             shard,
             deadline: deadline.map_or_else(|| Instant::now() + DEFAULT_TIMEOUT, |at| at.0),
             may_forward: allows_forwarding(request.metadata()),
+            exact_codes: wants_exact_codes(request.metadata()),
             resent: is_resent(request.metadata()),
         }
     }
 
     /// A call that the node makes for itself.
     pub(super) fn own(kind: CallKind, shard: ShardId, timeout: Duration, resent: bool) -> Self {
-        Self { kind, shard, deadline: Instant::now() + timeout, may_forward: true, resent }
+        Self {
+            kind,
+            shard,
+            deadline: Instant::now() + timeout,
+            may_forward: true,
+            exact_codes: true,
+            resent,
+        }
     }
 
     /// Retries stop well before the deadline: `NOT_LEADER` is a definite outcome and a timeout is not.
@@ -222,6 +237,7 @@ impl Call {
         let mut request = Request::new(message);
         request.set_timeout(self.remaining());
         disable_forwarding(request.metadata_mut());
+        request_exact_codes(request.metadata_mut());
         scope::forward(request.metadata_mut());
         proto::trace::inject(request.metadata_mut());
         if self.resent {
@@ -286,7 +302,14 @@ mod tests {
 
     fn call(kind: CallKind) -> Call {
         let deadline = Instant::now() + DEFAULT_TIMEOUT;
-        Call { kind, shard: ShardId::new(0), deadline, may_forward: true, resent: true }
+        Call {
+            kind,
+            shard: ShardId::new(0),
+            deadline,
+            may_forward: true,
+            exact_codes: true,
+            resent: true,
+        }
     }
 
     async fn forward_hold(address: SocketAddr) -> Code {

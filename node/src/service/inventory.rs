@@ -129,7 +129,7 @@ impl Inventory for InventoryService {
         &self,
         request: Request<Streaming<Commands>>,
     ) -> Result<Response<Self::PipelineStream>, Status> {
-        Ok(Response::new(pipeline::serve(&self.node, request.into_inner())))
+        Ok(Response::new(pipeline::serve(&self.node, request)))
     }
 
     async fn get_trip(

@@ -11,6 +11,7 @@ mod feed;
 mod forward;
 mod health;
 mod inventory;
+mod legacy_codes;
 mod listing;
 mod local;
 mod management;

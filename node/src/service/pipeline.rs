@@ -14,16 +14,17 @@ use futures::stream::BoxStream;
 use proto::codec::unreadable;
 use proto::ids::ShardId;
 use proto::limits::PIPELINE_WINDOW;
+use proto::metadata::wants_exact_codes;
 use proto::pb::{self, Code, Problem, pipeline_reply::Reply};
 use proto::pipeline::replies::ReplyWriter;
 use proto::pipeline::{Commands, Replies};
 use tokio::sync::mpsc;
-use tonic::{Status, Streaming};
+use tonic::{Request, Status, Streaming};
 use tracing::debug;
 
 use super::call_limits::decoding_problem;
 use super::forward::Forwarder;
-use super::reply_sinks::{Queue, StreamSink, put, tagged};
+use super::reply_sinks::{Queue, StreamSink, put, put_legacy, tagged};
 use super::spans;
 use crate::faults::{Faults, Injection, Late, overloaded};
 use crate::security::{Caller, scope};
@@ -46,8 +47,9 @@ type Inbound = BoxStream<'static, Result<Commands, Status>>;
 /// The response stream.
 type Outbound = BoxStream<'static, Result<Replies, Status>>;
 
-/// Spawns a task that reads `requests` and returns the response stream.
-pub(super) fn serve(node: &NodeState, requests: Streaming<Commands>) -> Outbound {
+/// Spawns a task that reads the commands and returns the response stream.
+pub(super) fn serve(node: &NodeState, request: Request<Streaming<Commands>>) -> Outbound {
+    let legacy_codes = node.legacy_codes && !wants_exact_codes(request.metadata());
     let shards = node.shards.clone();
     let queue = Arc::new(Queue::default());
     let in_flight = Arc::new(Window::default());
@@ -63,12 +65,22 @@ pub(super) fn serve(node: &NodeState, requests: Streaming<Commands>) -> Outbound
         faults: Arc::clone(&node.faults),
         guard: scope::caller().map(|caller| (caller, Forwarder::new(node.clone()))),
     };
-    let requests = requests.take_until(closed(node.closing.clone())).boxed();
+    let requests = request.into_inner().take_until(closed(node.closing.clone())).boxed();
     tokio::spawn(reader.run(requests));
     let ready = VecDeque::new();
     let _pipeline = node.traffic.pipeline();
     let broken = None;
-    let writer = Writer { shards, queue, in_flight, refused, open: true, broken, ready, _pipeline };
+    let writer = Writer {
+        shards,
+        queue,
+        in_flight,
+        refused,
+        open: true,
+        broken,
+        ready,
+        legacy_codes,
+        _pipeline,
+    };
     futures::stream::unfold(writer, |mut writer| async move {
         writer.next().await.map(|message| (message, writer))
     })
@@ -322,6 +334,8 @@ struct Writer {
     broken: Option<Status>,
     /// Encoded messages in send order.
     ready: VecDeque<Replies>,
+    /// The client may know only the refusal codes of 0.1.0.
+    legacy_codes: bool,
     _pipeline: OpenPipeline,
 }
 
@@ -341,7 +355,10 @@ impl Writer {
                     if is_followed() {
                         self.queue.traced.replied(&answers);
                     }
-                    self.ready = messages(answers, |into, one| put(into, &self.shards, one));
+                    self.ready = match self.legacy_codes {
+                        false => messages(answers, |into, one| put(into, &self.shards, one)),
+                        true => messages(answers, |into, one| put_legacy(into, &self.shards, one)),
+                    };
                 }
                 refused = self.refused.recv(), if self.open => match refused {
                     Some(Ok(replies)) => self.ready = messages(replies, |into, one| into.push(&one)),

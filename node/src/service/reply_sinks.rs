@@ -10,6 +10,7 @@ use proto::pb::{self, pipeline_reply::Reply};
 use proto::pipeline::replies::ReplyWriter;
 use tokio::sync::{Notify, oneshot};
 
+use super::legacy_codes::downgrade;
 use super::spans::TracedHolds;
 use crate::state::table::ShardTable;
 use crate::wire::{self, Origin};
@@ -177,6 +178,19 @@ pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, (shard, tag, answ
         }
         _ => into.push(&tagged(tag, encode(shards, shard, answer, false))),
     }
+}
+
+/// Like [`put`], with the refusal codes of 0.1.0.
+pub(super) fn put_legacy(
+    into: &mut ReplyWriter,
+    shards: &ShardTable,
+    (shard, tag, answer): Tagged,
+) {
+    let reply = match encode(shards, shard, answer, false) {
+        Reply::Problem(problem) => Reply::Problem(Box::new(downgrade(*problem))),
+        reply => reply,
+    };
+    into.push(&tagged(tag, reply));
 }
 
 /// Attaches the request tag to a reply.

@@ -32,6 +32,7 @@ mod forwarding;
 mod geometry;
 mod health;
 mod idempotency;
+mod legacy_codes;
 mod malformed;
 mod management;
 mod outage;

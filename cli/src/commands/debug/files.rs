@@ -15,9 +15,10 @@ const MAX_LOG_BYTES: u64 = 64 << 20;
 const MAX_LOG_LINES: usize = 20_000;
 
 /// The sections whose numbers and booleans are kept. A valid file has only known keys in them.
-const SECTIONS: [&str; 14] = [
+const SECTIONS: [&str; 15] = [
     "audit",
     "auth",
+    "clients",
     "cluster",
     "disk",
     "faults",

@@ -18,6 +18,7 @@ from seatgrid.v1.types_pb2 import Problem
 _IN_DOUBT = {Code.DEADLINE_EXCEEDED, Code.UNKNOWN_OUTCOME}
 _RETRYABLE = {Code.OVERLOADED, Code.NOT_LEADER, Code.UNAVAILABLE, Code.SHUTTING_DOWN, *_IN_DOUBT}
 _INTERNAL = {Code.UNSPECIFIED, Code.INTERNAL, Code.TRIP_FENCED}
+_REFUSAL_RANGES = (range(1, 60), range(100, 500))
 _ACCESS = {Code.UNAUTHENTICATED, Code.PERMISSION_DENIED}
 _INVALID = {
     *_ACCESS,
@@ -89,7 +90,7 @@ def to_error(failure: AttemptError, *, in_doubt: bool = False) -> SeatgridError:
         return overloaded
     if failure.retryable:
         return UnavailableError(Code.UNAVAILABLE, f"the cluster is unavailable: {message}")
-    if code in _INTERNAL:
+    if code in _INTERNAL and not any(problem.code in it for it in _REFUSAL_RANGES):
         return InternalError(code, f"internal error: {message}")
     if code in _INVALID:
         rejected = InvalidRequestError(code, message)

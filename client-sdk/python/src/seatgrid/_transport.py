@@ -80,7 +80,7 @@ class Dialer:
         self._modified = self._modification_times()
         self._context = _tls_context(credentials) if credentials else None
         # The client learns leaders from NOT_LEADER replies, which forwarding would hide.
-        self.metadata = {"seatgrid-no-forward": "1"}
+        self.metadata = {"seatgrid-no-forward": "1", "seatgrid-exact-codes": "1"}
         if history is not None:
             self.metadata[HISTORY_KEY] = str(history)
         if credentials and credentials.token is not None:

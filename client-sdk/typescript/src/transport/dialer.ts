@@ -70,6 +70,7 @@ export class Dialer {
   metadata(resent = false, traceparent?: string): Metadata {
     const metadata = new Metadata();
     metadata.set("seatgrid-no-forward", "1");
+    metadata.set("seatgrid-exact-codes", "1");
     if (resent) metadata.set("seatgrid-resent", "1");
     if (traceparent !== undefined) metadata.set("traceparent", traceparent);
     if (this.#authorization !== undefined) metadata.set("authorization", this.#authorization);

@@ -114,7 +114,7 @@ export class Failure {
       return new OverloadedError(`the cluster is overloaded: ${message}`, this.retryAfterMs);
     }
     if (this.retryable || problem === undefined) return new UnavailableError(message);
-    if (INTERNAL.has(code)) {
+    if (INTERNAL.has(code) && !isInRefusalRange(problem.code)) {
       return new InternalError(code === "TRIP_FENCED" ? code : "INTERNAL", message);
     }
     const { field, replayed } = problem;
@@ -146,6 +146,11 @@ export function problemOf({ metadata }: StatusObject): Problem | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** Also true of refusal codes that are newer than this SDK. */
+function isInRefusalRange(code: number): boolean {
+  return (code >= 1 && code < 60) || (code >= 100 && code < 500);
 }
 
 function suffix(details: string): string {
