@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jiff::civil::Date;
 
+use super::location::Location;
 use super::names::trip_key;
 use super::time::{Shift, add_days, day_start_ms};
 use super::{Feed, Trip};
@@ -46,6 +47,7 @@ pub struct StopCall {
     pub(crate) station: Arc<str>,
     /// The stop's `platform_code`, or empty.
     pub(crate) platform: Arc<str>,
+    pub(crate) location: Location,
     /// Arrival in Unix milliseconds; `None` at the first stop.
     pub arrival_ms: Option<i64>,
     /// Departure in Unix milliseconds; `None` at the last stop.
@@ -139,6 +141,7 @@ fn instance(feed: &Feed, trip: &Trip, departure: usize, day: Date, start_ms: i64
             name: stop.name.clone(),
             station: stop.station.clone(),
             platform: stop.platform.clone(),
+            location: stop.location,
             arrival_ms: if index == 0 { None } else { ms(call.arrival) },
             departure_ms: if index == last { None } else { ms(call.departure) },
             boarding: call.boarding,

@@ -18,6 +18,7 @@ mod frequencies;
 mod ids;
 pub mod instances;
 pub mod limits;
+mod location;
 mod names;
 mod records;
 pub mod report;

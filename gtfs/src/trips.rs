@@ -10,6 +10,7 @@ use super::calendar::Service;
 use super::error::GtfsError;
 use super::ids::Ids;
 use super::limits::MAX_STOP_NAME_BYTES;
+use super::location::Location;
 use super::names::display_name;
 use super::report::{Reason, Report};
 use super::source::Source;
@@ -30,6 +31,7 @@ pub(super) struct Stop {
     /// The id of its station, or empty.
     pub(super) station: Arc<str>,
     pub(super) platform: Arc<str>,
+    pub(super) location: Location,
     /// Its own time zone or that of its station. Stop times are in the agency's zone regardless.
     pub(super) time_zone: Option<TimeZone>,
 }
@@ -48,8 +50,16 @@ impl Stops {
         let unnamed = name.is_empty();
         let name = if unnamed { id } else { name };
         let name = display_name(name, MAX_STOP_NAME_BYTES).into();
-        let (station, platform) = Default::default();
-        self.list.push(Stop { id: id.into(), name, unnamed, station, platform, time_zone: None });
+        let (station, platform, location, time_zone) = Default::default();
+        self.list.push(Stop {
+            id: id.into(),
+            name,
+            unnamed,
+            station,
+            platform,
+            location,
+            time_zone,
+        });
         Some(index)
     }
 
@@ -102,13 +112,16 @@ impl TripRow {
 
 /// Reads `stops.txt`.
 pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Stops, GtfsError> {
-    const COLUMNS: [Column; 6] = [
+    const COLUMNS: [Column; 9] = [
         Required("stop_id"),
         Optional("stop_name"),
         Optional("location_type"),
         Optional("stop_timezone"),
         Optional("parent_station"),
         Optional("platform_code"),
+        Optional("stop_code"),
+        Optional("stop_lat"),
+        Optional("stop_lon"),
     ];
     const FILE: &str = "stops.txt";
     let (mut stops, mut children) = (Stops::default(), Vec::new());
@@ -130,6 +143,12 @@ pub(super) fn read_stops(source: &mut Source, report: &mut Report) -> Result<Sto
         if !fields.shifted && !is_blank(&platform) {
             let platform = display_name(without_zero_fraction(&platform), MAX_STOP_NAME_BYTES);
             stops.list[index as usize].platform = platform.into();
+        }
+        if !fields.shifted {
+            let code = fields.get(6);
+            let code = if is_blank(&code) { "" } else { without_zero_fraction(&code) };
+            stops.list[index as usize].location =
+                Location::new(code, &fields.get(7), &fields.get(8));
         }
         if !fields.shifted && !parent.is_empty() {
             children.push((index as usize, parent.into_owned()));

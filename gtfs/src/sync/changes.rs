@@ -11,7 +11,9 @@ use super::difference::time;
 use super::source_key::SourceKey;
 use super::stops::StopMatch;
 use super::survey::OnSale;
-use super::{AffectedBooking, Importer, Mode, Outcome, Refusal, Status, has_passed, hash, stops};
+use super::{
+    AffectedBooking, Importer, Mode, Outcome, Refusal, Status, classes, has_passed, hash, stops,
+};
 
 /// How much of an update to apply.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -55,11 +57,15 @@ impl Importer<'_> {
         replaces: bool,
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
-        outcome.change = Some(hash(&(self.hash_of(&wanted), self.layout_hash)));
+        outcome.change = Some(hash(&(self.hash_of(&wanted), self.template_hash)));
         if !self.may_apply(false, outcome) {
             return Ok(());
         }
         let (trip, source) = (wanted.trip.clone(), self.import.source);
+        let (rules, has_classes) = (wanted.rules, !self.import.classes.is_empty());
+        if has_classes {
+            wanted.rules = classes::pending_rules(rules);
+        }
         if replaces {
             self.client.delete_trip(DeleteTrip::new(&trip)).await?;
         }
@@ -72,6 +78,9 @@ impl Importer<'_> {
             if self.stores_ids(&trip).await? {
                 self.set_ids(&trip, with_ids, Some(key.encode())).await?;
             }
+        }
+        if has_classes {
+            self.start_sale(&trip, rules).await?;
         }
         outcome.applied = true;
         Ok(())
@@ -105,7 +114,13 @@ impl Importer<'_> {
         outcome.kept = preview.kept;
         outcome.bookings = preview.moves.into_iter().map(moved).collect();
         outcome.retimed = preview.retimings.into_iter().map(retimed).collect();
-        outcome.allocations = preview.allocations.iter().filter_map(shrunk).collect();
+        outcome.allocations.extend(preview.allocations.iter().filter_map(shrunk));
+        outcome.allocations.extend(preview.waitlist.iter().filter(|it| it.needs_force).map(|it| {
+            format!(
+                "waiting party of {} (buyer {:?}): {}",
+                it.quantity, it.buyer_id, it.drop_reason
+            )
+        }));
         outcome.drop_waitlist(preview.waitlist_dropped);
         let names = matched.new_names(&current.stops, &wanted.stops);
         if !names.is_empty() {
@@ -122,7 +137,8 @@ impl Importer<'_> {
             }
         }
         let ends = preview.unfit > 0 || preview.shrunk > 0;
-        if !self.may_apply(ends, outcome) || step == Step::Check {
+        let needs_consent = ends || !outcome.allocations.is_empty();
+        if !self.may_apply(needs_consent, outcome) || step == Step::Check {
             return Ok(());
         }
         let lacks_ids = update.stops != wanted.stops;
@@ -168,7 +184,7 @@ impl Importer<'_> {
         }
         outcome.status = Status::Vanished;
         outcome.change = Some(current.incarnation);
-        outcome.allocations = allocations(&current);
+        outcome.allocations = [allocations(&current), trip.lost_classes.clone()].concat();
         let ended = |hold| AffectedBooking::new(hold, "ends with the trip".into());
         outcome.bookings = self.holds(&trip.id).await?.into_iter().map(ended).collect();
         if self.stores_ids(&trip.id).await? {

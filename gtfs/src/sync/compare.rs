@@ -11,7 +11,9 @@ use super::ownership::Owner;
 use super::source_key::SourceKey;
 use super::stops::StopMatch;
 use super::survey::{OnSale, Target};
-use super::{Importer, Mode, Outcome, Refusal, Status, difference, has_passed, hash, stops};
+use super::{
+    Importer, Mode, Outcome, Refusal, Status, classes, difference, has_passed, hash, stops,
+};
 use crate::TripInstance;
 
 /// How often to plan a change while new bookings keep outdating the plan.
@@ -162,6 +164,9 @@ impl Importer<'_> {
             return Ok(());
         }
         outcome.details.extend(withdrawn.map(|_| "runs again, with the import's layout".into()));
+        if withdrawn.is_some_and(|trip| !trip.classes.is_empty()) {
+            outcome.details.push("its earlier fare classes are not restored".into());
+        }
         let key = SourceKey::new(self.import.feed, instance, &wanted.stops);
         self.open(wanted, &key, withdrawn.is_some(), outcome).await
     }
@@ -190,28 +195,41 @@ impl Importer<'_> {
             outcome.status = Status::Cancelled;
             return Ok(());
         }
+        let is_pending = classes::are_pending(current.rules);
+        if is_pending && self.import.classes.is_empty() {
+            outcome.status = Status::Changed;
+            outcome.refuse(Refusal::NeedsClasses);
+            return Ok(());
+        } else if is_pending && self.import.mode != Mode::Preview {
+            self.set_classes(&trip.id).await?;
+        }
+        // A plain import also completes a trip that was never on sale.
+        let only_opens = only_opens && !is_pending;
+        let mut recognized = self.stop_index.recognize(&current);
         let mut wanted = self.request(&trip.id, instance, current.rules);
         difference::keep_equivalent_names(&current, &mut wanted);
-        let damage = self.damage.of_update(&key.trip, &current.stops, &wanted);
+        let damage = self.damage.of_update(&key.trip, &recognized, &wanted);
         let stored_stops = current.stops.clone();
         // Other ids alone are no reason for a plain import to refuse a trip.
         let key = (!only_opens && self.stores_ids(&trip.id).await?).then_some(key);
         if key.is_none() {
             stops::clear_ids(&mut current.stops);
+            stops::clear_ids(&mut recognized);
             stops::clear_ids(&mut wanted.stops);
         }
         let rename = self.import.rename_stops;
-        let matched = StopMatch::new(&current.stops, &wanted.stops, &self.stop_names, rename);
+        let matched =
+            StopMatch::new(&current.stops, &recognized, &wanted.stops, &self.stop_names, rename);
         matched.keep_expected_times(&current.stops, &mut wanted.stops);
         outcome.details = difference::describe(&current, &wanted, &matched);
         outcome.details.extend(key.iter().flat_map(|key| difference::describe_key(&current, key)));
         if outcome.details.is_empty() && current.stops != wanted.stops {
             outcome.details.push("stop ids added".into());
         }
-        if outcome.details.is_empty()
-            && key.as_ref().is_some_and(|it| it.schedule != trip.published)
-        {
-            outcome.details.push("the feed now has the trip's times".into());
+        if outcome.details.is_empty() {
+            outcome
+                .details
+                .extend(key.iter().filter_map(|it| difference::describe_stored(&current, it)));
         }
         if current.source != self.import.source {
             outcome.details.push("feed id added".into());
@@ -225,6 +243,7 @@ impl Importer<'_> {
                 hold_back(blockers, outcome);
             }
             (true, false, None) => {
+                outcome.allocations.clone_from(&trip.lost_classes);
                 self.update(&current, wanted, &matched, key, step, outcome).await?;
             }
             (false, true, _) => self.check_layout(wanted.stops(stored_stops), outcome).await?,
@@ -255,10 +274,14 @@ impl Importer<'_> {
         instance: &TripInstance,
         rules: Option<pb::SaleRules>,
     ) -> OpenTrip {
+        let mut base = rules.unwrap_or_default();
+        if classes::are_pending(rules) {
+            base.sale_opens_at_ms = 0;
+        }
         OpenTrip::with_wire_layout(trip, self.import.layout.clone())
             .title(&*instance.title)
             .stops(stops::to_wire(instance))
-            .rules((self.import.rules)(rules.unwrap_or_default()))
+            .rules((self.import.rules)(base))
     }
 }
 

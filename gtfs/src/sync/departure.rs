@@ -60,6 +60,11 @@ pub(super) struct CommonStop {
 }
 
 impl Section<'_> {
+    /// Each pair of consecutive visits.
+    pub(super) fn legs(self) -> impl Iterator<Item = Self> {
+        self.visits.windows(2).map(move |visits| Self { visits, ..self })
+    }
+
     /// The stops that both visit in the same order, at most `window_s` apart.
     pub(super) fn common_stops(self, other: Section<'_>, window_s: i64) -> Vec<CommonStop> {
         self.common_stops_by(other, window_s, Visit::same_stop)

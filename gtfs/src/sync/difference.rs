@@ -1,17 +1,32 @@
 //! Describes how a trip on sale differs from the feed.
 
+use std::borrow::Cow;
+
 use client_sdk::{OpenTrip, pb};
 use unicode_normalization::UnicodeNormalization as _;
 
+use super::classes;
 use super::source_key::SourceKey;
 use super::stops::StopMatch;
 
-/// A name without differences in encoding, such as no-break spaces or decomposed accents.
+/// A name without differences in encoding, such as decomposed accents, or in spacing. One space
+/// stays between two numbers.
 pub(super) fn normalized(name: &str) -> String {
-    if name.is_ascii() { name.to_owned() } else { name.nfkc().collect() }
+    let mut joined = String::with_capacity(name.len());
+    for word in composed(name).split_whitespace() {
+        if joined.ends_with(char::is_numeric) && word.starts_with(char::is_numeric) {
+            joined.push(' ');
+        }
+        joined.push_str(word);
+    }
+    joined
 }
 
-/// Keeps the names on sale where the feed only encodes them differently.
+pub(super) fn composed(name: &str) -> Cow<'_, str> {
+    if name.is_ascii() { name.into() } else { name.nfkc().collect() }
+}
+
+/// Keeps the names on sale where the feed only encodes or spaces them differently.
 pub(super) fn keep_equivalent_names(current: &pb::GetTripResponse, wanted: &mut OpenTrip) {
     let old = || current.stops.iter().map(|stop| &stop.name).chain([&current.title]);
     for new in wanted.stops.iter_mut().map(|stop| &mut stop.name).chain([&mut wanted.title]) {
@@ -45,7 +60,9 @@ pub(super) fn describe(
         next = at + 1;
     }
     changes.extend(current.stops[next..].iter().map(removed));
-    if current.rules != Some(wanted.rules) {
+    if classes::are_pending(current.rules) {
+        changes.push("not on sale yet: an import stopped before it set the fare classes".into());
+    } else if current.rules != Some(wanted.rules) {
         changes.push("sale rules differ from the options given".into());
     }
     changes
@@ -62,6 +79,15 @@ pub(super) fn describe_key(current: &pb::GetTripResponse, key: &SourceKey) -> Ve
         changes.push(if old.withdrawn { "runs again" } else { "route id changed" }.into());
     }
     changes
+}
+
+/// Names a change that only concerns what the trip stores about the feed.
+pub(super) fn describe_stored(current: &pb::GetTripResponse, key: &SourceKey) -> Option<String> {
+    let old = SourceKey::of(current)?;
+    if old.schedule != key.schedule {
+        return Some("the feed now has the trip's times".into());
+    }
+    (old.stops != key.stops).then(|| "stop codes and coordinates updated".into())
 }
 
 pub(super) fn time(ms: u64) -> String {

@@ -4,6 +4,7 @@
 //! It then compares each trip with its departure (`compare`) and changes it (`changes`).
 
 mod changes;
+mod classes;
 mod compare;
 mod damage;
 mod delays;
@@ -15,6 +16,7 @@ mod outcome;
 mod ownership;
 mod plan;
 mod source_key;
+mod stop_index;
 mod stop_names;
 mod stops;
 mod survey;
@@ -23,7 +25,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::hash::{Hash, Hasher as _};
 use std::sync::OnceLock;
 
-use client_sdk::{Client, Error, pb};
+use client_sdk::{Client, Error, SetClass, pb};
 use futures::{StreamExt as _, stream};
 use jiff::civil::Date;
 
@@ -31,6 +33,7 @@ use self::changes::Step;
 use self::damage::Damage;
 pub use self::outcome::{AffectedBooking, Outcome, Refusal, Status, TripError};
 pub use self::plan::Plan;
+use self::stop_index::StopIndex;
 use self::stop_names::StopNames;
 use self::survey::Survey;
 use crate::names::split_key;
@@ -58,7 +61,8 @@ pub enum Mode {
 pub struct Import<'a> {
     /// The timetable.
     pub feed: &'a Feed,
-    /// An earlier version, to recognize trips that were imported without a `source`.
+    /// An earlier version, to recognize trips that were imported without a `source`, and stops
+    /// whose code and coordinates are not stored.
     pub previous: Option<&'a Feed>,
     /// The first day, as a date of the feed.
     pub from: Date,
@@ -80,6 +84,9 @@ pub struct Import<'a> {
     pub rename_stops: bool,
     /// The layout of new trips.
     pub layout: pb::Layout,
+    /// The fare classes of new trips, which are not on sale until they have them. The trip and id
+    /// of each entry are ignored. Needs cluster version 5.
+    pub classes: Vec<SetClass>,
     /// Returns the wanted rules, given a trip's present rules or the defaults.
     pub rules: &'a (dyn Fn(pb::SaleRules) -> pb::SaleRules + Sync),
 }
@@ -101,6 +108,7 @@ impl<'a> Import<'a> {
             matches: BTreeMap::new(),
             rename_stops: false,
             layout,
+            classes: Vec::new(),
             rules: &std::convert::identity,
         }
     }
@@ -110,10 +118,12 @@ impl<'a> Import<'a> {
     /// be run again.
     ///
     /// # Errors
-    /// If the trips on sale cannot be listed, or `matches` is invalid. Errors of single trips are
-    /// part of their outcome.
+    /// If the trips on sale cannot be listed, or `matches` or `classes` is invalid. Errors of
+    /// single trips are part of their outcome.
     pub async fn run(&self, client: &Client, record: impl FnMut(Outcome)) -> Result<(), Error> {
-        let survey = Survey::new(client, self).await?;
+        self.check_classes()?;
+        let stop_index = StopIndex::new(self.feed, self.previous);
+        let survey = Survey::new(client, self, &stop_index).await?;
         let has_keys = survey.trips.iter().any(|trip| trip.has_key);
         let damage =
             Damage::new(self.feed, survey.trips.iter().map(|trip| self.feed_day(trip.day)));
@@ -129,7 +139,8 @@ impl<'a> Import<'a> {
             fragments,
             stop_names: StopNames::new(self.feed),
             survey,
-            layout_hash: hash(&format!("{:?}", self.layout)),
+            stop_index,
+            template_hash: self.template_hash(),
             stores_ids: if has_keys { OnceLock::from(true) } else { OnceLock::new() },
         };
         importer.run(record).await;
@@ -163,7 +174,8 @@ struct Importer<'a> {
     /// The route and day of each unmatched departure that may have lost rows.
     fragments: HashSet<(u64, Date)>,
     stop_names: StopNames,
-    layout_hash: u64,
+    stop_index: StopIndex<'a>,
+    template_hash: u64,
     /// Whether the cluster stores stop ids and source keys, once that is known.
     stores_ids: OnceLock<bool>,
 }

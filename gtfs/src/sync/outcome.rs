@@ -60,7 +60,7 @@ pub struct Outcome {
     pub renamed: Vec<AffectedBooking>,
     /// Waitlist entries that lose their stop or their trip.
     pub waitlist_dropped: u32,
-    /// Channels and blocks that lose places, one line each.
+    /// Channels, blocks, class limits and waiting parties that need consent, one line each.
     pub allocations: Vec<String>,
     /// For an ambiguous trip on sale: the departures of the feed that it could be.
     pub candidates: Vec<String>,
@@ -156,6 +156,9 @@ pub enum Refusal {
     /// Another trip sells all or part of the departure, and the import has not changed that trip.
     #[error("held back until the trip that it overlaps is updated or cancelled")]
     Overlaps,
+    /// An earlier import opened the trip, but was interrupted before it set the fare classes.
+    #[error("the trip waits for its fare classes")]
+    NeedsClasses,
 }
 
 impl Outcome {

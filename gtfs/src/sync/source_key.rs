@@ -1,11 +1,18 @@
 //! What an import stores with a trip, as JSON in its `source_key`.
 
+use std::collections::HashMap;
+
 use client_sdk::{pb, source_tag};
 use serde::{Deserialize, Serialize};
 
 use super::departure::Schedule;
+use super::difference::normalized;
+use crate::location::Location;
 use crate::names::split_key;
 use crate::{Feed, TripInstance};
+
+/// The node's limit, less the room for `withdrawn`.
+const MAX_BYTES: usize = 512 - r#","withdrawn":true"#.len();
 
 #[derive(Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct SourceKey {
@@ -21,13 +28,33 @@ pub(super) struct SourceKey {
     /// A sync cancelled the trip while it had no sales, so a later import may open it again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) withdrawn: bool,
+    /// A checksum of the stop names, then the [`Location`] of as many stops as fit, from both ends
+    /// inwards. Empty if the feed has no codes or coordinates.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(super) stops: String,
 }
 
 impl SourceKey {
     pub(super) fn new(feed: &Feed, instance: &TripInstance, stops: &[pb::Stop]) -> Self {
         let (trip, route) = (instance.trip_key.clone(), source_tag(&instance.route_id));
         let schedule = Some(Schedule::of(stops));
-        Self { trip, route, prefix: feed.key_prefix.len(), schedule, withdrawn: false }
+        let prefix = feed.key_prefix.len();
+        let mut key =
+            Self { trip, route, prefix, schedule, withdrawn: false, stops: String::new() };
+        if instance.stops.iter().any(|stop| stop.location != Location::default()) {
+            key.stops = checksum(stops);
+            let room = MAX_BYTES.saturating_sub(key.encode().len()) / Location::ENCODED_BYTES;
+            let indexes = from_both_ends(stops.len()).take(room);
+            key.stops.extend(indexes.flat_map(|at| instance.stops[at].location.encode()));
+        }
+        key
+    }
+
+    /// The stored locations by stop index. Empty if the operator has changed the stops since.
+    pub(super) fn locations(&self, stops: &[pb::Stop]) -> HashMap<usize, Location> {
+        let encoded = self.stops.strip_prefix(&checksum(stops)).unwrap_or_default();
+        let locations = encoded.as_bytes().as_chunks().0.iter().map_while(Location::decode);
+        from_both_ends(stops.len()).zip(locations).collect()
     }
 
     /// `None` if the trip was imported before cluster version 4, or not imported.
@@ -42,11 +69,20 @@ impl SourceKey {
     pub(super) fn or_from_id(feed: &Feed, trip: &pb::GetTripResponse) -> Self {
         Self::of(trip).unwrap_or_else(|| {
             let (trip, prefix) = (trip.trip_id.clone(), feed.key_prefix.len());
-            Self { trip, route: 0, prefix, schedule: None, withdrawn: false }
+            Self { trip, route: 0, prefix, schedule: None, withdrawn: false, stops: String::new() }
         })
     }
 
     pub(super) fn encode(&self) -> String {
         serde_json::to_string(self).expect("the key has only text and numbers")
     }
+}
+
+fn checksum(stops: &[pb::Stop]) -> String {
+    let names = Vec::from_iter(stops.iter().map(|stop| normalized(&stop.name)));
+    format!("{:08x}", source_tag(&names.join("\n")) >> 32)
+}
+
+fn from_both_ends(count: usize) -> impl Iterator<Item = usize> {
+    (0..count).flat_map(move |at| [at, count - 1 - at]).take(count)
 }

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::departure::label;
-use super::difference::normalized;
+use super::difference::composed;
 use super::hash;
 use crate::Feed;
 
@@ -37,7 +37,7 @@ pub(super) struct Words(pub(super) Box<[u64]>);
 
 impl Words {
     pub(super) fn of(name: &str) -> Self {
-        let name = normalized(name).to_lowercase();
+        let name = composed(name).to_lowercase();
         let words = name.split(|it: char| !it.is_alphanumeric()).filter(|word| !word.is_empty());
         Self(words.map(|word| hash(&word)).collect())
     }

@@ -62,7 +62,36 @@ pub(super) struct StopMatch {
 }
 
 impl StopMatch {
-    pub(super) fn new(old: &[pb::Stop], new: &[pb::Stop], names: &StopNames, rename: bool) -> Self {
+    /// `recognized` has the `old` stops as the feed would name them.
+    pub(super) fn new(
+        old: &[pb::Stop],
+        recognized: &[pb::Stop],
+        new: &[pb::Stop],
+        names: &StopNames,
+        rename: bool,
+    ) -> Self {
+        let known = |needs_id: bool| {
+            Vec::from_iter(old.iter().zip(recognized).map(|(was, is)| {
+                if has_name(new, was) || needs_id && was.id.is_empty() { was } else { is }.clone()
+            }))
+        };
+        if known(false) == old {
+            return Self::by_ids_and_names(old, new, names, rename);
+        }
+        let matched = Self::by_ids_and_names(&known(false), new, names, rename);
+        if matched.indexes.iter().copied().eq((0..old.len()).map(Some)) {
+            return Self { by_position: true, needs_old_ids: false, ..matched };
+        }
+        // Without positions, only an old id can tell the node of a new name.
+        Self { needs_old_ids: true, ..Self::by_ids_and_names(&known(true), new, names, rename) }
+    }
+
+    fn by_ids_and_names(
+        old: &[pb::Stop],
+        new: &[pb::Stop],
+        names: &StopNames,
+        rename: bool,
+    ) -> Self {
         let in_order = || (0..new.len()).map(Some).collect();
         if old.iter().map(|stop| &stop.name).eq(new.iter().map(|stop| &stop.name)) {
             return Self { indexes: in_order(), ..Self::default() };
@@ -78,7 +107,6 @@ impl StopMatch {
                 Some(found) => *found == at,
                 None => lists.may_be_renamed(&old[at], &new[at]),
             });
-        // Without positions, only an old id can tell the node of a new name.
         let is_renamed = |was: &pb::Stop, is: &pb::Stop| {
             !was.id.is_empty()
                 && share_time(was, is)

@@ -14,7 +14,8 @@ use super::departure::{Departure, Departures, Schedule};
 use super::matching::{self, Match, Matches};
 use super::ownership::{Owner, Ownership};
 use super::source_key::SourceKey;
-use super::{Import, MAX_TRIPS_IN_FLIGHT, Refusal, delays, hash, stops};
+use super::stop_index::StopIndex;
+use super::{Import, MAX_TRIPS_IN_FLIGHT, Refusal, classes, delays, hash, stops};
 use crate::TripInstance;
 use crate::names::{numbered_key, split_key};
 use crate::time::days_between;
@@ -45,6 +46,9 @@ pub(super) struct OnSale {
     pub(super) has_sales: bool,
     /// The hash of its title, stops and key, if it is live and has the wanted rules and tag.
     pub(super) definition: Option<u64>,
+    classes: Vec<pb::FareClass>,
+    /// Its classes that do not apply to the departures which take over all or part of it.
+    pub(super) lost_classes: Vec<String>,
     /// This import has updated or cancelled it, or would do so if it were no preview.
     pub(super) synced: AtomicBool,
 }
@@ -88,7 +92,11 @@ pub(super) struct Survey {
 }
 
 impl Survey {
-    pub(super) async fn new(client: &Client, import: &Import<'_>) -> Result<Self, Error> {
+    pub(super) async fn new(
+        client: &Client,
+        import: &Import<'_>,
+        index: &StopIndex<'_>,
+    ) -> Result<Self, Error> {
         let mut survey = Self {
             trips: Vec::new(),
             failed: BTreeMap::new(),
@@ -100,7 +108,7 @@ impl Survey {
             left_over: HashSet::new(),
         };
         let mut builder = Departures::new(import.feed);
-        survey.read_trips(client, import, &mut builder).await?;
+        survey.read_trips(client, import, index, &mut builder).await?;
         if !survey.trips.is_empty() {
             survey.margin = MARGIN_DAYS;
             survey.departures.extend(import.instances(MARGIN_DAYS).map(|instance| {
@@ -116,6 +124,7 @@ impl Survey {
         let given = survey.resolve(&import.matches)?;
         survey.matches = matching::find(&survey.trips, &survey.departures, &given);
         survey.choose_spare_ids();
+        survey.find_lost_classes(import);
         let trips = survey.trips.iter().zip(&survey.matches.of_trips);
         let left_over = trips.filter(|(trip, found)| !trip.cancelled && **found == Match::None);
         survey.left_over = left_over.map(|(trip, _)| (trip.departure.route, trip.day)).collect();
@@ -126,6 +135,7 @@ impl Survey {
         &mut self,
         client: &Client,
         import: &Import<'_>,
+        index: &StopIndex<'_>,
         builder: &mut Departures,
     ) -> Result<(), Error> {
         let ownership = Ownership::new(import.source, import.feed, import.previous);
@@ -144,7 +154,7 @@ impl Survey {
         let mut reads = reads.buffered(MAX_TRIPS_IN_FLIGHT);
         while let Some((id, day, read)) = reads.next().await {
             match read {
-                Ok(trip) => self.add(id, &trip, import, &ownership, builder),
+                Ok(trip) => self.add(id, trip, import, &ownership, index, builder),
                 Err(error) if error.code() == Code::TripNotFound || !import.includes(day, 0) => {}
                 Err(error) => self.failed.entry(day).or_default().push((id.to_string(), error)),
             }
@@ -155,13 +165,16 @@ impl Survey {
     fn add(
         &mut self,
         id: TripId,
-        trip: &pb::GetTripResponse,
+        mut trip: pb::GetTripResponse,
         import: &Import<'_>,
         ownership: &Ownership<'_>,
+        index: &StopIndex<'_>,
         builder: &mut Departures,
     ) {
-        let mut key = SourceKey::or_from_id(import.feed, trip);
-        let owner = ownership.of(trip, &key);
+        let mut key = SourceKey::or_from_id(import.feed, &trip);
+        let definition = hash(&(&trip.title, &trip.stops, &key));
+        trip.stops = index.recognize(&trip);
+        let owner = ownership.of(&trip, &key);
         let refusal = if trip.source == 0 { Refusal::OtherStops } else { Refusal::OtherFeed };
         self.taken.insert(id.to_string(), owner.is_foreign().then_some(refusal));
         if owner == Owner::OtherFeed {
@@ -170,7 +183,7 @@ impl Survey {
         let (rules, totals) = (trip.rules.unwrap_or_default(), trip.totals.unwrap_or_default());
         let is_current =
             !trip.cancelled && trip.source == import.source && (import.rules)(rules) == rules;
-        let definition = is_current.then(|| hash(&(&trip.title, &trip.stops, &key)));
+        let definition = (is_current && !classes::are_pending(trip.rules)).then_some(definition);
         if owner != Owner::ThisFeed {
             // Another feed may use the same route id.
             key.route = 0;
@@ -188,8 +201,10 @@ impl Survey {
             owner,
             cancelled: trip.cancelled,
             has_key: !trip.source_key.is_empty(),
-            has_sales: totals.free < totals.capacity || !allocations(trip).is_empty(),
+            has_sales: totals.free < totals.capacity || !allocations(&trip).is_empty(),
             definition,
+            classes: trip.classes,
+            lost_classes: Vec::new(),
             synced: AtomicBool::new(false),
         });
     }
@@ -211,6 +226,22 @@ impl Survey {
             Err(Problem::new(Code::InvalidArgument, message).into())
         });
         pairs.collect()
+    }
+
+    fn find_lost_classes(&mut self, import: &Import<'_>) {
+        for (&departure, predecessors) in BTreeMap::from_iter(&self.matches.predecessors) {
+            let key = &self.departures[departure].key;
+            for &at in predecessors {
+                let old = &self.trips[at].classes;
+                let lost = match self.matches.of_departures[departure] {
+                    Match::One(own) if !self.trips[own].cancelled => {
+                        classes::losses(old, &self.trips[own].classes, key)
+                    }
+                    _ => classes::losses_to_new_trip(old, import, key),
+                };
+                self.trips[at].lost_classes.extend(lost);
+            }
+        }
     }
 
     fn choose_spare_ids(&mut self) {

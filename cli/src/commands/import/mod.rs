@@ -14,8 +14,8 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
 use self::summary::{Summary, example_rows};
-use super::geometry;
 use super::rules::Rules;
+use super::{class_file, geometry};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::output::{Show as _, progress};
@@ -41,6 +41,9 @@ pub(crate) struct GtfsArgs {
     /// Layout file used for every trip.
     #[arg(long)]
     layout: PathBuf,
+    /// Fare classes of every new trip, in the format of `class apply`.
+    #[arg(long, value_name = "FILE")]
+    classes: Option<PathBuf>,
     /// First day, such as 2026-01-01.
     #[arg(long)]
     from: Date,
@@ -59,7 +62,7 @@ pub(crate) struct GtfsArgs {
     /// Prefix for trip ids, if another feed uses the same ids.
     #[arg(long, value_name = "PREFIX", value_parser = name)]
     id_prefix: Option<String>,
-    /// An earlier version of the feed, to recognize trips that were imported without --feed-id.
+    /// An earlier version of the feed, to recognize renamed stops, and trips without --feed-id.
     #[arg(long, value_name = "FEED")]
     previous: Option<PathBuf>,
     /// Refuse to import more trips than this.
@@ -140,6 +143,10 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> Result<(),
     import.source = args.feed_id.as_deref().map_or(0, source_tag);
     (import.force, import.rename_stops) = (args.force, args.rename_stops);
     import.rules = &rules;
+    if let Some(path) = &args.classes {
+        let any_trip = TripId::new("template").expect("the id is valid");
+        import.classes = class_file::read(path)?.request(&any_trip).changes;
+    }
     for [trip, departure] in args.matches.as_chunks().0 {
         if import.matches.insert(trip.clone(), departure.clone()).is_some() {
             return Err(Failure::usage(format!("--match names the trip {trip:?} twice")));

@@ -26,12 +26,14 @@ fn booking_line(booking: &AffectedBooking) -> String {
 }
 
 /// The message of a refusal, with the options that resolve it.
-fn refusal_text(refusal: Refusal, status: Status, may_be_renamed: bool) -> String {
+fn refusal_text(refusal: Refusal, outcome: &Outcome) -> String {
+    let Outcome { status, may_be_renamed, .. } = *outcome;
     match refusal {
         Refusal::OtherStops => format!("{refusal}; see --id-prefix and --previous"),
         Refusal::OtherFeed => {
             "the trip was imported with another --feed-id; pass that, or an --id-prefix".into()
         }
+        Refusal::NeedsClasses => format!("{refusal}; pass --classes, or delete the trip"),
         Refusal::Differs => format!("{refusal}; see --sync"),
         Refusal::Ambiguous => format!("{refusal}; pass --match TRIP DEPARTURE, or cancel the trip"),
         Refusal::Overlaps => {
@@ -44,6 +46,9 @@ fn refusal_text(refusal: Refusal, status: Status, may_be_renamed: bool) -> Strin
         }
         Refusal::BookingsAffected if may_be_renamed => {
             "not updated; --force ends these bookings, and --rename-stops accepts new names".into()
+        }
+        Refusal::BookingsAffected if outcome.bookings.is_empty() => {
+            "not updated; --force accepts these losses".into()
         }
         Refusal::BookingsAffected => "not updated; --force ends these bookings".into(),
         _ => refusal.to_string(),
@@ -171,10 +176,10 @@ impl Summary {
         if outcome.error.is_none() {
             self.retimed += outcome.retimed.len() as u64;
         }
-        if let Some(error) = &mut outcome.error
-            && let Some(refusal) = error.refusal
-        {
-            error.message = refusal_text(refusal, outcome.status, outcome.may_be_renamed);
+        let refusal = outcome.error.as_ref().and_then(|error| error.refusal);
+        let text = refusal.map(|refusal| refusal_text(refusal, &outcome));
+        if let Some((error, text)) = outcome.error.as_mut().zip(text) {
+            error.message = text;
         }
         match outcome.status {
             Status::New => self.new += 1,

@@ -1,10 +1,12 @@
 //! Tests of `seatgrid trip import gtfs`.
 
+mod classes;
 mod consent;
 mod damage;
 mod exchanges;
 mod identity;
 mod import;
+mod locations;
 mod mutations;
 mod network;
 mod overlaps;

@@ -15,7 +15,13 @@ const STOPS: &str = "stops.txt";
 const DATES: &str = "calendar_dates.txt";
 
 /// What a renamed stop gets after its name.
-pub(crate) const SUFFIX: &str = " (renamed)";
+const SUFFIX: &str = " (renamed)";
+
+/// A stop's name before all mutations.
+pub(crate) fn original_name(name: &str) -> String {
+    let name = name.replace(SUFFIX, "");
+    name.strip_prefix('~').map_or_else(|| name.clone(), |rest| rest.chars().rev().collect())
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mutation {
@@ -23,6 +29,11 @@ pub(crate) enum Mutation {
     RemoveStops,
     Retime,
     AddLoops,
+    /// Gives termini another id and an unrelated name.
+    RenameTermini,
+    /// Like `RenameTermini`, but they also lose their coordinates.
+    ReplaceTermini,
+    SplitTrips,
     RenameStops,
     RenumberStops,
     Renumber,
@@ -34,11 +45,14 @@ pub(crate) enum Mutation {
 
 impl Mutation {
     /// In the order in which they are applied.
-    pub(crate) const ALL: [Self; 11] = [
+    pub(crate) const ALL: [Self; 14] = [
         Self::RemoveTrips,
         Self::RemoveStops,
         Self::Retime,
         Self::AddLoops,
+        Self::RenameTermini,
+        Self::ReplaceTermini,
+        Self::SplitTrips,
         Self::RenameStops,
         Self::RenumberStops,
         Self::Renumber,
@@ -104,6 +118,9 @@ impl Tables {
                     rows.splice(..0, front);
                 }
             }),
+            Mutation::RenameTermini => self.rename_termini(true, rng),
+            Mutation::ReplaceTermini => self.rename_termini(false, rng),
+            Mutation::SplitTrips => self.split_trips(rng),
             Mutation::RenameStops => {
                 let some = self.rows(STOPS).iter_mut().filter(|_| rng.random_bool(0.5));
                 some.for_each(|stop| stop[1] += SUFFIX);
@@ -126,6 +143,38 @@ impl Tables {
 
     fn rows(&mut self, table: &str) -> &mut Vec<Row> {
         &mut self.0.get_mut(table).unwrap().1
+    }
+
+    fn rename_termini(&mut self, keeps_coordinates: bool, rng: &mut StdRng) {
+        let trips = self.rows(TIMES).chunk_by(|a, b| a[0] == b[0]);
+        let ends = trips.flat_map(|rows| [0, rows.len() - 1].map(|at| rows[at][3].clone()));
+        let ids = Vec::from_iter(ends.filter(|_| rng.random_bool(0.4)));
+        for stop in self.rows(STOPS).iter_mut().filter(|stop| ids.contains(&stop[0])) {
+            stop[0].push('t');
+            stop[1] = format!("~{}", String::from_iter(original_name(&stop[1]).chars().rev()));
+            if !keeps_coordinates {
+                stop[2..].fill(String::new());
+            }
+        }
+        let calls = self.rows(TIMES).iter_mut().filter(|row| ids.contains(&row[3]));
+        calls.for_each(|row| row[3].push('t'));
+    }
+
+    /// Splits trips at their second, middle or last but one stop.
+    fn split_trips(&mut self, rng: &mut StdRng) {
+        self.edit_trips(rng, |rows, rng| {
+            if rows.len() > 2 {
+                let at = [1, rows.len() / 2, rows.len() - 2][rng.random_range(0..3)];
+                rows.insert(at, rows[at].clone());
+                rows[at + 1..].iter_mut().for_each(|row| row[0].push('b'));
+            }
+        });
+        for mut trip in self.rows(TRIPS).clone() {
+            trip[2].push('b');
+            if self.rows(TIMES).iter().any(|row| row[0] == trip[2]) {
+                self.rows(TRIPS).push(trip);
+            }
+        }
     }
 
     /// Edits the stop times of a third of the trips.

@@ -178,3 +178,42 @@ fn a_retimed_departure_with_new_ids_and_names_waits_for_the_booked_trip() {
     assert_eq!(cluster.routes(), "t=A-Hbf,B-Hbf,C-Hbf");
     assert_eq!(cluster.lookup(FIRST, &hold)["legs"], "1..2");
 }
+
+#[test]
+fn a_split_with_new_ids_and_a_renamed_stop_waits_for_the_booked_trip() {
+    let cluster = Cluster::start();
+    cluster.sync(&network("t R A@8:00 B@9:00 C@10:00 D@11:00"), "", 0);
+    cluster.book(FIRST, "1A --legs 0..1");
+    for trips in [
+        "u R X@8:00 2=B@9:00; v R 2=B@9:00 3=C@10:00 4=D@11:00",
+        "u R X@8:03 B@9:02; v R B@9:05 C@10:00 D@11:00",
+        "u Q X@8:00 B@9:00; v R B@9:00 C@10:00 D@11:00",
+        "u R X@8:00 Y@9:00; v R Y@9:00 C@10:00 D@11:00",
+        "u R A@8:00 B@9:00 C@10:00; v R C@10:00 Z@11:00",
+        "u R X@8:00 B@9:00; v R B@9:00 C@10:00 D@11:00 A@12:00",
+    ] {
+        cluster.sync(&network(trips), "--force", 4);
+        assert_eq!(cluster.routes(), "t=A,B,C,D", "{trips}");
+    }
+}
+
+#[test]
+fn a_merge_with_a_renamed_terminus_waits_for_the_booked_trip() {
+    let cluster = Cluster::start();
+    cluster.sync(&network("t R A@8:00 B@9:00; u R B@9:00 C@10:00 D@11:00"), "", 0);
+    cluster.book(FIRST, "1A");
+    cluster.sync_twice("w R X@8:00 B@9:00 C@10:00 D@11:00", "--force", 4);
+    assert_eq!(cluster.routes(), "t=A,B u=B,C,D");
+}
+
+#[test]
+fn close_departures_with_a_renamed_terminus_do_not_wait_for_each_other() {
+    let cluster = Cluster::start();
+    let trips = "t R A@8:00 B@9:00 C@10:00; u R A@8:10 B@9:10 C@10:10";
+    cluster.sync(&network(trips), "", 0);
+    for trip in [FIRST, OTHER] {
+        cluster.book(trip, "1A");
+    }
+    cluster.sync_twice(&trips.replace('A', "X"), "--rename-stops", 0);
+    assert_eq!(cluster.routes(), "t=X,B,C u=X,B,C");
+}

@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use client_sdk::ids::{HoldId, Legs};
-use client_sdk::{Client, Hold, TripView, pb};
+use client_sdk::{Client, Hold, SetClass, TripView, pb};
 use futures::TryStreamExt as _;
 use futures::future::join_all;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::Value;
 
+use super::classes::SAVER;
 use super::import::Cluster;
-use super::mutations::{Mutation, SUFFIX, Tables};
+use super::mutations::{Mutation, Tables, original_name};
 
 const FEED: &str = "../../shared/data/small-db-longdistance-2019/gtfs.zip";
 const DAYS: &str = "--from 2019-04-03 --days 2 --shift-to 2090-06-01";
@@ -33,12 +34,17 @@ fn check(cluster: &Cluster, mut tables: Tables, seed: usize) {
     let rng = &mut StdRng::seed_from_u64(seed as u64);
     let (prefix, tagged, force) = (format!("s{seed}-"), rng.random(), rng.random());
     let mutations = choose_mutations(seed, rng);
+    let has = |mutation| mutations.contains(&mutation);
+    // An untagged trip belongs to a feed only while that has most of its stops.
+    let tagged = tagged || has(Mutation::ReplaceTermini);
     println!("seed {seed}: {mutations:?}, tagged: {tagged}, force: {force}");
     let options =
         format!("{DAYS} --id-prefix {prefix} {}", if tagged { "--feed-id db" } else { "" });
+    let options = format!("{options} {}", cluster.template(SAVER));
     tables.sample(0.1, rng);
     cluster.import(&tables.files(), &options, 0);
     cluster.with_client(async |client| book(&client, &prefix, rng).await);
+    cluster.with_client(async |client| close_last_legs(&client, &prefix, rng).await);
     let state = || cluster.with_client(async |client| State::read(&client, &prefix).await);
     let before = state();
     assert!(before.rides.len() > 10);
@@ -54,9 +60,13 @@ fn check(cluster: &Cluster, mut tables: Tables, seed: usize) {
         (output.status.success(), serde_json::from_slice::<Value>(&output.stdout).unwrap())
     };
     let ((succeeded, result), after) = (sync(), state());
-    let has = |mutation| mutations.contains(&mutation);
-    let removes = has(Mutation::RemoveTrips) || has(Mutation::RemoveStops);
-    assert!(succeeded || has(Mutation::Truncate) || removes && !force, "{}", result["examples"]);
+    let replaces = has(Mutation::SplitTrips) || has(Mutation::ReplaceTermini);
+    let removes = replaces || has(Mutation::RemoveTrips) || has(Mutation::RemoveStops);
+    assert!(
+        succeeded || replaces || has(Mutation::Truncate) || removes && !force,
+        "{}",
+        result["examples"]
+    );
     let (ended, retimed) = (listed(&result, "bookings"), listed(&result, "retimed"));
     assert!(ended.is_empty() || removes && force, "{ended:?}");
     assert!(retimed.is_empty() || has(Mutation::Retime), "{retimed:?}");
@@ -68,20 +78,40 @@ fn check(cluster: &Cluster, mut tables: Tables, seed: usize) {
             assert_eq!(new.times != old.times, retimed.contains(&**hold), "{old:?} {new:?}");
         }
     }
-    // No mutation adds a departure, so any new trip would be one that is on sale twice.
-    assert_eq!(Vec::from_iter(after.versions.keys()), Vec::from_iter(before.versions.keys()));
+    assert!(replaces || after.versions.keys().eq(before.versions.keys()), "a trip was added");
+    check_legs(&before, &after, &result, force);
     sync();
     assert_eq!(state().versions, after.versions, "the second sync changed a trip");
 }
 
+/// No leg is on sale more often than before, or with a higher class limit that was not announced.
+fn check_legs(before: &State, after: &State, result: &Value, force: bool) {
+    let lists_loss = |trip: &str| {
+        let mut trips = result["trips"].as_array().unwrap().iter();
+        trips.any(|it| it["trip"] == trip && it["allocations"].to_string().contains("saver"))
+    };
+    for (leg, new) in &after.legs {
+        let Some(old) = before.legs.get(leg) else { continue };
+        assert!(new.len() <= old.len(), "{leg:?} is on sale twice: {old:?} {new:?}");
+        let is_announced = force && old.keys().any(|trip| lists_loss(trip));
+        assert!(
+            new.values().max() <= old.values().max() || is_announced,
+            "{leg:?}: {old:?} {new:?}"
+        );
+    }
+}
+
 /// Each mutation is certain to occur with some seeds.
 fn choose_mutations(seed: usize, rng: &mut StdRng) -> Vec<Mutation> {
-    use Mutation::{RenameStops, RenumberStops, Truncate};
+    use Mutation::{RenumberStops, ReplaceTermini, SplitTrips, Truncate};
     let certain = Mutation::ALL[seed % Mutation::ALL.len()];
     let mut chosen = Mutation::ALL.to_vec();
-    // A stop that loses both its id and its name is another stop.
-    let excluded: &[_] =
-        if certain == RenumberStops { &[RenameStops, Truncate] } else { &[RenumberStops] };
+    // Splits and replacements excuse a refusal, so most seeds run without them.
+    let excluded: &[_] = match certain {
+        SplitTrips | ReplaceTermini => &[RenumberStops, Truncate],
+        RenumberStops => &[SplitTrips, ReplaceTermini, Truncate],
+        _ => &[SplitTrips, ReplaceTermini, RenumberStops],
+    };
     chosen.retain(|it| *it == certain || !excluded.contains(it) && rng.random_bool(0.35));
     chosen
 }
@@ -106,13 +136,40 @@ async fn book(client: &Client, prefix: &str, rng: &mut StdRng) {
     let holds = trips(client, prefix).await.into_iter().filter_map(|trip| {
         let to = rng.random_range(1..trip.stops.len() as u16);
         let legs = Legs::new(rng.random_range(0..to), to).unwrap();
-        rng.random_bool(0.9).then(|| Hold::new(&trip.trip_id.parse().unwrap(), ["1A"]).legs(legs))
+        rng.random_bool(0.8).then(|| Hold::new(&trip.trip_id.parse().unwrap(), ["1A"]).legs(legs))
     });
     join_all(holds.map(async |hold| client.book(&client.hold(hold).await.unwrap()).await.unwrap()))
         .await;
 }
 
+/// Sells no saver fare on the last leg of half of the trips.
+async fn close_last_legs(client: &Client, prefix: &str, rng: &mut StdRng) {
+    let some = trips(client, prefix).await.into_iter().filter(|_| rng.random_bool(0.5));
+    let changes = some.map(async |trip| {
+        let last = trip.stops.len() as u16 - 1;
+        let saver = SetClass::new(&trip.trip_id.parse().unwrap(), "saver");
+        client.set_class(saver.limit(0).legs(Legs::new(last - 1, last).unwrap())).await.unwrap()
+    });
+    join_all(changes).await;
+}
+
+/// Two stations and the time of departure.
+type Leg = ([String; 2], u64);
+
+/// Each leg that a trip sells, with its limit for the saver fare.
+fn saver_limits(trip: &pb::GetTripResponse) -> Vec<(Leg, u32)> {
+    let legs = trip.stops.windows(2).zip(0..).filter(|_| !trip.cancelled).map(|(stops, leg)| {
+        let saver = trip.classes.iter().find(|it| it.name == "saver").expect("a trip has classes");
+        let own = saver.leg_limits.iter().find(|it| it.leg == leg).map(|it| it.limit);
+        let names = [0, 1].map(|at| original_name(&stops[at].name));
+        ((names, stops[0].departure_ms), own.or(saver.limit).unwrap())
+    });
+    legs.collect()
+}
+
 struct State {
+    /// The saver limit by leg and trip.
+    legs: BTreeMap<Leg, BTreeMap<String, u32>>,
     versions: BTreeMap<String, u64>,
     /// By hold id.
     rides: BTreeMap<String, Ride>,
@@ -128,7 +185,11 @@ struct Ride {
 impl State {
     async fn read(client: &Client, prefix: &str) -> Self {
         let (mut versions, mut rides) = (BTreeMap::new(), BTreeMap::new());
+        let mut legs = BTreeMap::<_, BTreeMap<_, _>>::new();
         for trip in trips(client, prefix).await {
+            for (leg, limit) in saver_limits(&trip) {
+                legs.entry(leg).or_default().insert(trip.trip_id.clone(), limit);
+            }
             let request =
                 pb::ListHoldsRequest { trip_id: trip.trip_id.clone(), ..Default::default() };
             for hold in client.list_holds(request).try_collect::<Vec<_>>().await.unwrap() {
@@ -136,13 +197,13 @@ impl State {
                 let [from, to] = [legs.from, legs.to].map(|at| &trip.stops[at as usize]);
                 let ride = Ride {
                     train: trip.title.clone(),
-                    stations: [from, to].map(|stop| stop.name.replace(SUFFIX, "")),
+                    stations: [from, to].map(|stop| original_name(&stop.name)),
                     times: [from.departure_ms, to.arrival_ms],
                 };
                 rides.insert(HoldId::from_slice(&hold.hold_id).unwrap().to_string(), ride);
             }
             versions.insert(trip.trip_id, trip.version);
         }
-        Self { versions, rides }
+        Self { legs, versions, rides }
     }
 }

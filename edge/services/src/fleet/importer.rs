@@ -184,7 +184,15 @@ fn stop_time_zones(feed: &Feed, org: &Org) -> TimeZones {
 async fn update_time_zones(app: &App, trips: &[TripId], zones: Arc<TimeZones>) -> Result<()> {
     for trip in trips {
         let show = shows::get(&app.store, &shows::id_of(trip.as_str())).await?;
-        let offer = show.terms.offer().time_zones(zones.clone());
+        // A stop keeps its old name if the feed only spaces or encodes it differently.
+        let mut zones = zones.clone();
+        for stop in &show.terms.stops {
+            if !zones.stops.contains_key(&stop.name) {
+                let zone = time_zones::name(&show.time_zone(&stop.name, &app.config));
+                Arc::make_mut(&mut zones).stops.insert(stop.name.clone(), zone);
+            }
+        }
+        let offer = show.terms.offer().time_zones(zones);
         sync::run(app, trip, Some(&offer)).await?;
     }
     Ok(())

@@ -80,7 +80,8 @@ impl<'a> Matcher<'a> {
             let keys = keys(self.departures[departure].route, gained);
             for (trip, section) in index.lookup(keys, WINDOW_S).into_iter().map(|at| lost[at]) {
                 if self.matches.of_trips[trip] != Match::One(departure)
-                    && self.is_same_service((trip, section), (departure, gained))
+                    && (self.is_same_service((trip, section), (departure, gained))
+                        || self.takes_renamed_leg((trip, section), (departure, gained)))
                 {
                     found.insert((trip, departure));
                 }
@@ -144,6 +145,46 @@ impl<'a> Matcher<'a> {
         (same_route || !trip.owner.is_foreign()) && common(0) >= 2
             || trip.owner == Owner::ThisFeed && common(MAX_MOVED_SHIFT_S) >= most
     }
+
+    /// Whether a leg passes from the trip to the departure, with another name at one or both ends.
+    fn takes_renamed_leg(
+        &self,
+        (trip, lost): (usize, Section<'_>),
+        (departure, gained): (usize, Section<'_>),
+    ) -> bool {
+        let route = self.trips[trip].departure.route;
+        let same_route = route == 0 || route == self.departures[departure].route;
+        // A trip with a renamed terminus loses no leg to its neighbours, and gains none from them.
+        let is_kept = |was: &Section<'_>| {
+            let Match::One(own) = self.matches.of_trips[trip] else { return false };
+            self.departures[own].section().served().legs().any(|is| is_same_leg(*was, is, true))
+        };
+        let is_own = |is: Section<'_>| {
+            let Match::One(own) = self.matches.of_departures[departure] else { return false };
+            let own = &self.trips[own];
+            !own.cancelled
+                && own.departure.section().served().legs().any(|was| is_same_leg(was, is, true))
+        };
+        !self.trips[trip].owner.is_foreign()
+            && lost
+                .legs()
+                .filter(|was| !is_kept(was))
+                .any(|was| gained.legs().any(|is| is_same_leg(was, is, same_route) && !is_own(is)))
+    }
+}
+
+/// The less the stops of two legs agree, the more their route and times must.
+fn is_same_leg(was: Section<'_>, is: Section<'_>, same_route: bool) -> bool {
+    let [old, new] = [was, is]
+        .map(|leg| [leg.visits[0].times[1], leg.visits[1].times[0]].map(|it| leg.start + it));
+    let shift_s = (old[0] - new[0]).abs().max((old[1] - new[1]).abs());
+    let known = [0, 1].map(|at| was.visits[at].similar_stop(&is.visits[at]));
+    let names_are_gone = (0..2).all(|at| known[at] || was.visits[at].name_unused);
+    match [same_route, known.contains(&true), names_are_gone].iter().filter(|it| **it).count() {
+        3 => shift_s <= MAX_SHIFT_S,
+        2 => shift_s == 0,
+        _ => false,
+    }
 }
 
 /// Whether two sections differ only slightly in time, and in names that the feed no longer uses.
@@ -168,7 +209,8 @@ fn ends_beyond<'a>(own: &'a Departure, other: &Departure) -> Vec<Section<'a>> {
 }
 
 /// Each leg by its first stop and route, and by both its stops for other routes. For renamed stops,
-/// also each word of a name, and the route with the number of stops.
+/// also each word of a name, each leg by its last stop and by its duration, and the route with the
+/// number of stops.
 fn keys(route: u64, section: Section<'_>) -> impl Iterator<Item = (u64, i64)> {
     let legs = section.visits.windows(2).flat_map(move |leg| {
         let time = section.start + leg[0].times[1];
@@ -178,5 +220,10 @@ fn keys(route: u64, section: Section<'_>) -> impl Iterator<Item = (u64, i64)> {
     let words = section.visits.iter().flat_map(move |visit| {
         visit.words.0.iter().map(move |word| (*word, section.start + visit.times[1]))
     });
-    legs.chain(words).chain([(hash(&(route, section.visits.len())), section.start)])
+    let arrivals = section.visits.windows(2).flat_map(move |leg| {
+        let [departure, arrival] = [leg[0].times[1], leg[1].times[0]];
+        let keys = [hash(&(route, leg[1].labels[0])), hash(&(arrival - departure))];
+        keys.map(|key| (key, section.start + arrival))
+    });
+    legs.chain(words).chain(arrivals).chain([(hash(&(route, section.visits.len())), section.start)])
 }

@@ -1,0 +1,84 @@
+//! Imported trips get their fare classes, and lose none without consent.
+
+use serde_json::json;
+
+use super::import::{Cluster, FIRST};
+use super::network::network;
+
+const OTHER: &str = "u@2090-06-01";
+const THROUGH: &str = "t R A@8:00 B@9:00 C@10:00 D@11:00";
+const SPLIT: &str = "t R A@8:00 B@9:00 C@10:00; u R C@10:00 D@11:00";
+pub(crate) const SAVER: &str = r#"[{"name": "saver", "limit": 5}, {"name": "flex"}]"#;
+
+impl Cluster {
+    /// Writes a template and returns the option that names it.
+    pub(crate) fn template(&self, classes: &str) -> &'static str {
+        std::fs::write(self.cli.path("classes.json"), classes).unwrap();
+        "--classes classes.json"
+    }
+
+    fn limits(&self, trip: &str) -> Vec<Option<u32>> {
+        self.trip(trip).classes.iter().map(|class| class.limit).collect()
+    }
+}
+
+#[test]
+fn only_new_trips_get_the_template_and_a_plan_covers_it() {
+    let cluster = Cluster::start();
+    let option = cluster.template(SAVER);
+    cluster.sync_twice(THROUGH, option, 0);
+    assert_eq!(cluster.import(&network(THROUGH), "--days 1 --feed-id rail", 0)["unchanged"], 1);
+    let more = network(&format!("{THROUGH}; u R A@16:00 B@17:00"));
+    let preview = cluster.sync(&more, &format!("{option} --dry-run"), 0);
+    cluster.template(&SAVER.replace('5', "7"));
+    cluster.sync(&more, &format!("{option} --plan {}", preview["plan_id"].as_str().unwrap()), 4);
+    cluster.sync(&more, option, 0);
+    assert_eq!([FIRST, OTHER].map(|it| cluster.limits(it)), [[Some(5), None], [Some(7), None]]);
+    assert!(cluster.takes_holds(OTHER));
+}
+
+#[test]
+fn a_trip_of_an_interrupted_import_is_not_on_sale_until_it_has_its_classes() {
+    let cluster = Cluster::start();
+    // The state after the first of the three commands.
+    cluster.sync(&network(THROUGH), "--opens-at 9000-01-01T00:00:01Z", 0);
+    let option = cluster.template(SAVER);
+    assert!(cluster.sync(&network(THROUGH), "--force", 4).to_string().contains("--classes"));
+    assert_eq!(cluster.sync(&network(THROUGH), &format!("{option} --dry-run"), 0)["changed"], 1);
+    assert!(!cluster.takes_holds(FIRST) && cluster.limits(FIRST).is_empty());
+    cluster.import(&network(THROUGH), &format!("--days 1 --feed-id rail {option}"), 0);
+    assert_eq!(cluster.limits(FIRST), [Some(5), None]);
+    assert!(cluster.takes_holds(FIRST));
+}
+
+#[test]
+fn a_bad_template_leaves_no_trip() {
+    let cluster = Cluster::start();
+    for (classes, code, cause) in [
+        (r#"[{"name": "saver", "zone": "Roof"}]"#, 2, "no zone"),
+        (r#"[{"name": "saver", "limit": 1, "legs": "0..1"}]"#, 2, "names legs"),
+        (r#"[{"name": "a name that is longer than a node accepts"}]"#, 4, "32"),
+    ] {
+        let text = cluster.text(&network(THROUGH), cluster.template(classes), code);
+        assert!(text.contains(cause), "{text}");
+        assert_eq!(cluster.routes(), "");
+    }
+    cluster.import(&network(THROUGH), cluster.template(SAVER), 0);
+    assert!(cluster.takes_holds(FIRST));
+}
+
+#[test]
+fn a_split_or_merge_that_bypasses_a_class_limit_needs_consent() {
+    let cluster = Cluster::start();
+    let option = cluster.template(r#"[{"name": "saver", "limit": 5}]"#);
+    cluster.sync(&network(THROUGH), option, 0);
+    let loss = json!([format!("limits of class saver: not passed on to {OTHER}")]);
+    assert_eq!(cluster.sync_twice(SPLIT, "", 4)["trips"][0]["allocations"], loss);
+    assert_eq!(cluster.routes(), "t=A,B,C,D");
+    cluster.sync_twice(SPLIT, option, 0);
+    cluster.cli.json(&format!("class set {OTHER} saver --limit 0"), 0);
+    cluster.sync_twice(THROUGH, option, 4);
+    assert_eq!(cluster.routes(), "t=A,B,C u=C,D");
+    cluster.sync_twice(THROUGH, "--force", 0);
+    assert_eq!(cluster.routes(), "t=A,B,C,D");
+}
