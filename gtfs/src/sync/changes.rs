@@ -112,15 +112,11 @@ impl Importer<'_> {
         let preview = self.client.preview_update(&wanted.trip, &update).await?;
         outcome.change = Some(change);
         outcome.kept = preview.kept;
+        outcome.allocations.extend(losses(&preview));
+        let carried = preview.classes.iter().filter_map(|it| it.new_class.as_ref());
+        outcome.details.extend(carried.map(|it| classes::describe_legs(it, &wanted.stops)));
         outcome.bookings = preview.moves.into_iter().map(moved).collect();
         outcome.retimed = preview.retimings.into_iter().map(retimed).collect();
-        outcome.allocations.extend(preview.allocations.iter().filter_map(shrunk));
-        outcome.allocations.extend(preview.waitlist.iter().filter(|it| it.needs_force).map(|it| {
-            format!(
-                "waiting party of {} (buyer {:?}): {}",
-                it.quantity, it.buyer_id, it.drop_reason
-            )
-        }));
         outcome.drop_waitlist(preview.waitlist_dropped);
         let names = matched.new_names(&current.stops, &wanted.stops);
         if !names.is_empty() {
@@ -255,6 +251,20 @@ pub(super) fn allocations(trip: &pb::GetTripResponse) -> Vec<String> {
     channels.chain((blocked > 0).then(|| loss("", blocked, 0))).collect()
 }
 
+/// What an update takes away besides bookings.
+fn losses(preview: &pb::PreviewUpdateResponse) -> impl Iterator<Item = String> {
+    let classes = preview.classes.iter().filter(|it| it.needs_force).flat_map(|it| &it.old_class);
+    let units = preview.units.iter().filter(|it| it.needs_force).flat_map(|it| &it.hold);
+    let parties = preview.waitlist.iter().filter(|it| it.needs_force).map(|it| {
+        format!("waiting party of {} (buyer {:?}): {}", it.quantity, it.buyer_id, it.drop_reason)
+    });
+    let allocations = preview.allocations.iter().filter_map(shrunk);
+    allocations
+        .chain(classes.map(|it| format!("limits of class {}: lost", it.name)))
+        .chain(units.map(|it| format!("party in {}: loses its own unit", it.seats.join(" "))))
+        .chain(parties)
+}
+
 fn shrunk(change: &pb::AllocationChange) -> Option<String> {
     (change.new_places < change.places)
         .then(|| loss(&change.channel, change.places, change.new_places))
@@ -269,6 +279,7 @@ fn loss(channel: &str, before: u32, after: u32) -> String {
 
 fn moved(change: pb::Move) -> AffectedBooking {
     let reason = match change.unfit_reason.as_str() {
+        "" if change.joined => "no longer changes to these seats".to_owned(),
         "" => format!("moves to {}", change.new_seats.join(" ")),
         why => format!("ends with the update: {why}"),
     };

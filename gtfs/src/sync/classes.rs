@@ -102,6 +102,15 @@ pub(super) fn losses_to_new_trip(
     losses(old, &Vec::from_iter(new), successor)
 }
 
+/// The limits and closures of single legs, by the stops at which those start.
+pub(super) fn describe_legs(class: &pb::FareClass, stops: &[pb::Stop]) -> String {
+    let from = |leg: u32| stops.get(leg as usize).map_or("", |stop| stop.name.as_str());
+    let limits = class.leg_limits.iter().map(|it| format!("{} from {}", it.limit, from(it.leg)));
+    let closures = class.closed_legs.iter().map(|&leg| format!("closed from {}", from(leg)));
+    let legs = Vec::from_iter(limits.chain(closures)).join(", ");
+    format!("class {} on single legs: {}", class.name, if legs.is_empty() { "none" } else { &legs })
+}
+
 fn differs_by_leg(class: &pb::FareClass) -> bool {
     !class.leg_limits.is_empty() || !class.closed_legs.is_empty()
 }

@@ -82,3 +82,13 @@ fn a_split_or_merge_that_bypasses_a_class_limit_needs_consent() {
     cluster.sync_twice(THROUGH, "--force", 0);
     assert_eq!(cluster.routes(), "t=A,B,C,D");
 }
+
+#[test]
+fn the_limit_of_the_last_leg_follows_another_terminus_and_is_listed() {
+    let cluster = Cluster::start();
+    cluster.sync(&network(THROUGH), cluster.template(SAVER), 0);
+    cluster.cli.json(&format!("class set {FIRST} saver --limit 0 --legs 2..3"), 0);
+    let result = cluster.sync_twice("t R A@8:00 C@10:00 Z@11:00", "", 0).to_string();
+    assert!(result.contains("class saver on single legs: 0 from C"), "{result}");
+    cluster.cli.json(&format!("hold {FIRST} 1A --legs 1..2 --class saver"), 4);
+}
