@@ -118,6 +118,7 @@ def test_zeros_in_the_unused_half_of_a_grid_need_confirmation(route: Route) -> N
     assert everything == "every ride in this table is free"
     assert ride.startswith("line 2: Köln to Trier is free, but line 3 has a price")
     assert "allow_free" in cause(route.upload(grid))
+    assert "allow_free" in cause(route.upload(f"{grid}\nBonn Süd,7"))
     assert route.fares() == {}
     ok(route.upload(grid, allow_free=True))
     assert route.fares() == {(0, 2, None): 0}

@@ -29,7 +29,7 @@ const MAX_IGNORED_COLUMNS: usize = 20;
 pub struct ReadFares {
     pub fares: Vec<PairFare>,
     pub warnings: Vec<String>,
-    /// Set if zeros replace every amount of the file, which the caller has to confirm.
+    /// Set if the route's direction has only zeros and they hide prices. This needs confirmation.
     pub free_rides: Option<String>,
 }
 
@@ -57,6 +57,7 @@ pub fn read_fares(
     // A fare for the opposite direction counts only where the route's own direction has none.
     let (forward, backward): (Vec<_>, Vec<_>) =
         reader.fares.into_iter().partition(|((from, to, _), _)| from < to);
+    let has_only_zeros = forward.iter().all(|(_, (amount, _))| *amount == 0);
     let mut fares = BTreeMap::new();
     for ((from, to, zone), (amount, _)) in forward.into_iter().chain(backward) {
         let (from, to) = (from.min(to), from.max(to));
@@ -71,7 +72,7 @@ pub fn read_fares(
     let all_free = fares.values().all(|fare| fare.amount == 0);
     warnings.extend(all_free.then(|| "every ride in this table is free".to_owned()));
     warnings.extend(free_one_way.clone());
-    let free_rides = free_one_way.filter(|_| all_free);
+    let free_rides = free_one_way.filter(|_| has_only_zeros);
     Ok(ReadFares { fares: fares.into_values().collect(), warnings, free_rides })
 }
 

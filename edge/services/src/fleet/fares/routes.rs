@@ -94,7 +94,7 @@ fn to_csv(FareTable { stops, fares, currency, .. }: &FareTable) -> Result<Csv> {
 struct ImportQuery {
     /// Returns the table without saving it.
     dry_run: Option<bool>,
-    /// Saves a table whose rides are all free although the file prices the opposite direction.
+    /// Saves a file that has only zeros in the route's direction, and prices in the opposite one.
     allow_free: Option<bool>,
     /// The default is that of the saved fares, or else the organisation's.
     currency: Option<String>,
@@ -135,7 +135,8 @@ async fn import_fare_table(
         let read = import::read_fares(&file, &table.stops, &zones, &table.currency)?;
         if let Some(cause) = read.free_rides.filter(|_| !dry_run && query.allow_free != Some(true))
         {
-            let reason = format!("makes every ride free: {cause}, or pass allow_free=true");
+            let reason =
+                format!("has only zeros in this direction: {cause}, or pass allow_free=true");
             return Err(Error::invalid("file", reason));
         }
         Ok((check(&shop, FareTable { fares: read.fares, ..table }, &zones)?, read.warnings))
