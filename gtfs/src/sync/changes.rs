@@ -58,7 +58,7 @@ impl Importer<'_> {
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
         outcome.change = Some(hash(&(self.hash_of(&wanted), self.template_hash)));
-        if !self.may_apply(false, outcome) {
+        if !self.may_apply(!outcome.allocations.is_empty(), outcome) {
             return Ok(());
         }
         let (trip, source) = (wanted.trip.clone(), self.import.source);

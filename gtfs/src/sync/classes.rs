@@ -5,12 +5,16 @@
 
 use client_sdk::ids::TripId;
 use client_sdk::pb::{self, Code, Problem};
-use client_sdk::{DeleteTrip, Error, SetClasses, UpdateTrip};
+use client_sdk::{DeleteTrip, Error, SetClass, SetClasses, TripView, UpdateTrip};
 
 use super::{Import, Importer, hash};
 
 /// 9000-01-01T00:00:01Z. Trips store it, so it must not change.
 const PENDING_MS: u64 = 221_845_392_001_000;
+
+/// The limits of a node.
+const MAX_ENTRIES: usize = 256;
+const MAX_NAME_BYTES: usize = 32;
 
 /// The rules of a trip that waits for its classes.
 pub(super) fn pending_rules(rules: pb::SaleRules) -> pb::SaleRules {
@@ -24,13 +28,8 @@ pub(super) fn are_pending(rules: Option<pb::SaleRules>) -> bool {
 impl Import<'_> {
     /// Refuses a template that cannot apply to every trip.
     pub(super) fn check_classes(&self) -> Result<(), Error> {
-        for class in &self.classes {
-            let zone = &class.zone;
-            let cause = if class.legs.is_some() {
-                "it names legs, but the trips of a feed have different ones".to_owned()
-            } else if !zone.is_empty() && !self.layout.zones.iter().any(|it| it.name == *zone) {
-                format!("the layout has no zone {zone:?}")
-            } else {
+        for (at, class) in self.classes.iter().enumerate() {
+            let Some(cause) = find_mistake(class, &self.classes[..at], &self.layout) else {
                 continue;
             };
             let message = format!("cannot use the class {:?}: {cause}", class.name);
@@ -42,12 +41,53 @@ impl Import<'_> {
     /// A hash of the layout and the classes of new trips.
     pub(super) fn template_hash(&self) -> u64 {
         let classes = self.classes.iter().map(|it| {
-            let window = [it.opens_at, it.closes_at].map(|at| at.map(|at| at.as_unix_ms()));
             let flags = (it.unlimited, it.nested, it.closed, it.remove);
-            (&it.name, &it.zone, it.limit, it.rank, flags, window)
+            (&it.name, &it.zone, it.limit, it.rank, flags, window_ms(it))
         });
         hash(&(format!("{:?}", self.layout), Vec::from_iter(classes)))
     }
+}
+
+/// Anticipates the node's checks, so that a sync does not shorten a trip and then fail to open the
+/// one that takes over.
+fn find_mistake(class: &SetClass, earlier: &[SetClass], layout: &pb::Layout) -> Option<String> {
+    let (SetClass { name, zone, .. }, [opens, closes]) = (class, window_ms(class));
+    let overlaps = |it: &SetClass| {
+        it.name == *name && (it.zone == *zone || it.zone.is_empty() || zone.is_empty())
+    };
+    Some(if class.legs.is_some() {
+        "it names legs, but the trips of a feed have different ones".into()
+    } else if !zone.is_empty() && !layout.zones.iter().any(|it| it.name == *zone) {
+        format!("the layout has no zone {zone:?}")
+    } else if !(1..=MAX_NAME_BYTES).contains(&name.len()) {
+        format!("a name has 1 to {MAX_NAME_BYTES} bytes")
+    } else if name.trim() != name.as_str() || name.contains(char::is_control) {
+        "its name has a control character, or a space at either end".into()
+    } else if class.remove {
+        "a new trip has no class to remove".into()
+    } else if class.unlimited && class.limit.is_some() {
+        "it is unlimited and has a limit".into()
+    } else if closes != 0 && closes <= opens {
+        "it would close before it opens".into()
+    } else if earlier.iter().any(overlaps) {
+        "it is listed twice for one zone".into()
+    } else if earlier.len() >= MAX_ENTRIES {
+        format!("a trip has at most {MAX_ENTRIES} entries")
+    } else {
+        return None;
+    })
+}
+
+fn window_ms(class: &SetClass) -> [u64; 2] {
+    [class.opens_at, class.closes_at].map(|at| at.map_or(0, |at| at.as_unix_ms()))
+}
+
+pub(super) fn check_version(cluster_version: u32) -> Result<(), Error> {
+    if cluster_version < 5 {
+        let message = "giving classes to new trips needs cluster version 5";
+        return Err(Problem::new(Code::InvalidArgument, message).into());
+    }
+    Ok(())
 }
 
 impl Importer<'_> {
@@ -63,7 +103,14 @@ impl Importer<'_> {
         trip: &TripId,
         rules: pb::SaleRules,
     ) -> Result<(), Error> {
-        let set = self.set_classes(trip).await;
+        let version = match self.survey.cluster_version {
+            Some(version) => version,
+            None => self.client.trip(trip, TripView::default()).await?.cluster_version,
+        };
+        let set = match check_version(version) {
+            Ok(()) => self.set_classes(trip).await,
+            refused => refused,
+        };
         if matches!(set, Err(Error::Invalid(_) | Error::Refused(_))) {
             self.client.delete_trip(DeleteTrip::new(trip)).await?;
         }
@@ -76,10 +123,12 @@ impl Importer<'_> {
 /// One line for each class of `old` that the trip `successor` does not sell in the same way. Limits
 /// of single legs never pass to another trip.
 pub(super) fn losses(old: &[pb::FareClass], new: &[pb::FareClass], successor: &str) -> Vec<String> {
+    let terms = |it: &pb::FareClass| {
+        (it.limit, it.rank, it.nested, it.closed, it.opens_at_ms, it.closes_at_ms)
+    };
     let is_kept = |was: &pb::FareClass| {
         let same = |is: &pb::FareClass| {
-            (&was.name, &was.zone, was.limit, was.closed)
-                == (&is.name, &is.zone, is.limit, is.closed)
+            (&was.name, &was.zone, terms(was)) == (&is.name, &is.zone, terms(is))
         };
         !differs_by_leg(was) && new.iter().any(same)
     };
@@ -92,14 +141,24 @@ pub(super) fn losses_to_new_trip(
     import: &Import<'_>,
     successor: &str,
 ) -> Vec<String> {
-    let new = import.classes.iter().map(|it| pb::FareClass {
-        name: it.name.clone(),
-        zone: it.zone.clone(),
-        limit: it.limit,
-        closed: it.closed == Some(true),
-        ..Default::default()
-    });
-    losses(old, &Vec::from_iter(new), successor)
+    let mut new = Vec::<pb::FareClass>::new();
+    for class in &import.classes {
+        let namesake = new.iter().find(|it| it.name == class.name).map(|it| it.rank);
+        let dearest = new.iter().map(|it| it.rank.saturating_add(1)).max();
+        let [opens_at_ms, closes_at_ms] = window_ms(class);
+        new.push(pb::FareClass {
+            name: class.name.clone(),
+            zone: class.zone.clone(),
+            limit: class.limit,
+            rank: class.rank.or(namesake).or(dearest).unwrap_or(1),
+            nested: class.nested == Some(true),
+            closed: class.closed == Some(true),
+            opens_at_ms,
+            closes_at_ms,
+            ..Default::default()
+        });
+    }
+    losses(old, &new, successor)
 }
 
 /// The limits and closures of single legs, by the stops at which those start.
@@ -117,5 +176,5 @@ fn differs_by_leg(class: &pb::FareClass) -> bool {
 
 fn loss(class: &pb::FareClass, successor: &str) -> String {
     let zone = if class.zone.is_empty() { String::new() } else { format!(" in {}", class.zone) };
-    format!("limits of class {}{zone}: not passed on to {successor}", class.name)
+    format!("settings of class {}{zone}: not passed on to {successor}", class.name)
 }

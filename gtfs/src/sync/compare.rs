@@ -164,8 +164,9 @@ impl Importer<'_> {
             return Ok(());
         }
         outcome.details.extend(withdrawn.map(|_| "runs again, with the import's layout".into()));
-        if withdrawn.is_some_and(|trip| !trip.classes.is_empty()) {
-            outcome.details.push("its earlier fare classes are not restored".into());
+        if let Some(old) = withdrawn {
+            outcome.allocations =
+                classes::losses_to_new_trip(&old.classes, self.import, "the reopened trip");
         }
         let key = SourceKey::new(self.import.feed, instance, &wanted.stops);
         self.open(wanted, &key, withdrawn.is_some(), outcome).await
@@ -205,7 +206,7 @@ impl Importer<'_> {
         }
         // A plain import also completes a trip that was never on sale.
         let only_opens = only_opens && !is_pending;
-        let mut recognized = self.stop_index.recognize(&current);
+        let mut recognized = self.stop_index.recognize(&current, Some(&feed_stops));
         let mut wanted = self.request(&trip.id, instance, current.rules);
         difference::keep_equivalent_names(&current, &mut wanted);
         let damage = self.damage.of_update(&key.trip, &recognized, &wanted);

@@ -124,6 +124,9 @@ impl<'a> Import<'a> {
         self.check_classes()?;
         let stop_index = StopIndex::new(self.feed, self.previous);
         let survey = Survey::new(client, self, &stop_index).await?;
+        if let Some(version) = survey.cluster_version.filter(|_| !self.classes.is_empty()) {
+            classes::check_version(version)?;
+        }
         let has_keys = survey.trips.iter().any(|trip| trip.has_key);
         let damage =
             Damage::new(self.feed, survey.trips.iter().map(|trip| self.feed_day(trip.day)));

@@ -7,6 +7,7 @@ use client_sdk::pb;
 use super::departure::label;
 use super::source_key::SourceKey;
 use super::stop_names::are_related;
+use super::stops::share_time;
 use crate::Feed;
 use crate::location::{Location, METRES_PER_STEP};
 use crate::names::stop_key;
@@ -48,8 +49,13 @@ impl<'a> StopIndex<'a> {
     }
 
     /// The trip's stops as this feed would name them. A renamed stop gets its new name and ids, and
-    /// one whose id has passed to another place loses its ids.
-    pub(super) fn recognize(&self, trip: &pb::GetTripResponse) -> Vec<pb::Stop> {
+    /// one whose id has passed to another place loses its ids. Once the trip's `departure` is
+    /// known, a code without coordinates counts only at the same time.
+    pub(super) fn recognize(
+        &self,
+        trip: &pb::GetTripResponse,
+        departure: Option<&[pb::Stop]>,
+    ) -> Vec<pb::Stop> {
         let stored = SourceKey::of(trip).map(|key| key.locations(&trip.stops)).unwrap_or_default();
         let mut stops = trip.stops.clone();
         for (at, stop) in stops.iter_mut().enumerate() {
@@ -59,7 +65,12 @@ impl<'a> StopIndex<'a> {
             if self.named(stop).any(|it| *it.id == *stop.id || !is_elsewhere(it)) {
                 continue;
             }
-            if let Some(new) = self.successor(stop, location) {
+            let is_confirmed = |new: &&Stop| {
+                let has_time = |it: &pb::Stop| *it.name == *new.name && share_time(stop, it);
+                location.metres_to(new.location).is_some()
+                    || departure.is_none_or(|stops| stops.iter().any(has_time))
+            };
+            if let Some(new) = self.successor(stop, location).filter(is_confirmed) {
                 (stop.id, stop.station) = (stop_key(&new.id), stop_key(&new.station));
                 stop.name = new.name.to_string();
             } else if let Some(other) = self.by_id.get(&stop.id)

@@ -39,7 +39,7 @@ fn share_id(a: &pb::Stop, b: &pb::Stop) -> bool {
     [&a.id, &a.station].iter().any(|id| !id.is_empty() && [&b.id, &b.station].contains(id))
 }
 
-fn share_time(a: &pb::Stop, b: &pb::Stop) -> bool {
+pub(super) fn share_time(a: &pb::Stop, b: &pb::Stop) -> bool {
     let times = [(a.arrival_ms, b.arrival_ms), (a.departure_ms, b.departure_ms)];
     times.iter().any(|&(a, b)| a != 0 && a == b)
 }

@@ -48,7 +48,8 @@ fn refusal_text(refusal: Refusal, outcome: &Outcome) -> String {
             "not updated; --force ends these bookings, and --rename-stops accepts new names".into()
         }
         Refusal::BookingsAffected if outcome.bookings.is_empty() => {
-            "not updated; --force accepts these losses".into()
+            "not changed; --force accepts these losses, and --classes gives new trips classes"
+                .into()
         }
         Refusal::BookingsAffected => "not updated; --force ends these bookings".into(),
         _ => refusal.to_string(),

@@ -1,5 +1,6 @@
 //! Imported trips get their fare classes, and lose none without consent.
 
+use client_sdk::pb;
 use serde_json::json;
 
 use super::import::{Cluster, FIRST};
@@ -54,12 +55,13 @@ fn a_trip_of_an_interrupted_import_is_not_on_sale_until_it_has_its_classes() {
 #[test]
 fn a_bad_template_leaves_no_trip() {
     let cluster = Cluster::start();
-    for (classes, code, cause) in [
-        (r#"[{"name": "saver", "zone": "Roof"}]"#, 2, "no zone"),
-        (r#"[{"name": "saver", "limit": 1, "legs": "0..1"}]"#, 2, "names legs"),
-        (r#"[{"name": "a name that is longer than a node accepts"}]"#, 4, "32"),
+    for (classes, cause) in [
+        (r#"[{"name": "saver", "zone": "Roof"}]"#, "no zone"),
+        (r#"[{"name": "saver", "limit": 1, "legs": "0..1"}]"#, "names legs"),
+        (r#"[{"name": "a name that is longer than a node accepts"}]"#, "32 bytes"),
+        (r#"[{"name": "saver"}, {"name": "saver"}]"#, "twice"),
     ] {
-        let text = cluster.text(&network(THROUGH), cluster.template(classes), code);
+        let text = cluster.text(&network(THROUGH), cluster.template(classes), 2);
         assert!(text.contains(cause), "{text}");
         assert_eq!(cluster.routes(), "");
     }
@@ -72,11 +74,11 @@ fn a_split_or_merge_that_bypasses_a_class_limit_needs_consent() {
     let cluster = Cluster::start();
     let option = cluster.template(r#"[{"name": "saver", "limit": 5}]"#);
     cluster.sync(&network(THROUGH), option, 0);
-    let loss = json!([format!("limits of class saver: not passed on to {OTHER}")]);
+    let loss = json!([format!("settings of class saver: not passed on to {OTHER}")]);
     assert_eq!(cluster.sync_twice(SPLIT, "", 4)["trips"][0]["allocations"], loss);
     assert_eq!(cluster.routes(), "t=A,B,C,D");
     cluster.sync_twice(SPLIT, option, 0);
-    cluster.cli.json(&format!("class set {OTHER} saver --limit 0"), 0);
+    cluster.cli.json(&format!("class set {OTHER} saver --closes-at 2020-01-01T00:00:00Z"), 0);
     cluster.sync_twice(THROUGH, option, 4);
     assert_eq!(cluster.routes(), "t=A,B,C u=C,D");
     cluster.sync_twice(THROUGH, "--force", 0);
@@ -90,5 +92,29 @@ fn the_limit_of_the_last_leg_follows_another_terminus_and_is_listed() {
     cluster.cli.json(&format!("class set {FIRST} saver --limit 0 --legs 2..3"), 0);
     let result = cluster.sync_twice("t R A@8:00 C@10:00 Z@11:00", "", 0).to_string();
     assert!(result.contains("class saver on single legs: 0 from C"), "{result}");
-    cluster.cli.json(&format!("hold {FIRST} 1A --legs 1..2 --class saver"), 4);
+    assert_eq!(cluster.trip(FIRST).classes[0].leg_limits, [pb::LegLimit { leg: 1, limit: 0 }]);
+}
+
+#[test]
+fn a_withdrawn_trip_is_not_reopened_without_its_classes() {
+    let cluster = Cluster::start();
+    let (option, evening) = (cluster.template(SAVER), "u R A@20:00 D@23:00");
+    let both = network(&format!("{THROUGH}; {evening}"));
+    cluster.sync(&both, option, 0);
+    cluster.sync(&network(evening), "", 0);
+    assert!(cluster.sync(&both, "", 4).to_string().contains("class saver"));
+    assert!(cluster.trip(FIRST).cancelled);
+    cluster.sync(&both, option, 0);
+    assert_eq!(cluster.limits(FIRST), [Some(5), None]);
+}
+
+#[test]
+fn a_template_changes_nothing_at_cluster_version_4() {
+    let cluster = Cluster::start().restart("--data-dir old --max-cluster-version 4");
+    let options = format!("--sync --days 1 --feed-id rail {}", cluster.template(SAVER));
+    assert!(cluster.text(&network(THROUGH), &options, 4).contains("cluster version 5"));
+    assert_eq!(cluster.routes(), "");
+    cluster.sync(&network(THROUGH), "", 0);
+    assert!(cluster.text(&network(SPLIT), &options, 2).contains("cluster version 5"));
+    assert_eq!(cluster.routes(), "t=A,B,C,D");
 }

@@ -51,6 +51,7 @@ fn a_code_or_id_at_another_place_and_an_ambiguous_position_move_no_booking() {
     let (cluster, hold) = booked(&located(OLD, STOPS));
     for files in [
         renumbered(NEW, "Kurhaus,B1,49.2,8.2"),
+        renumbered("u R 1@8:00 2@9:20 3@10:00", "Kurhaus,B1,,"),
         renumbered(NEW, "Kurhaus,,48.203,8.2"),
         renumbered("u R 1@8:00 2@9:00 5@9:05 3@10:00", "Nord,,48.2,8.2\n5,Süd,,48.2,8.2"),
         located(OLD, &STOPS.replace("Bad Berg,B1,48.2", "Xanten,X1,51.6")),

@@ -165,11 +165,20 @@ impl<'a> Matcher<'a> {
             !own.cancelled
                 && own.departure.section().served().legs().any(|was| is_same_leg(was, is, true))
         };
+        // Another stop of the trip is not a new name, as in the opposite direction.
+        let may_be_renamed = |was: Section<'_>, is: Section<'_>| {
+            let old = &self.trips[trip].departure.pattern.visits;
+            let mut ends = was.visits.iter().zip(is.visits);
+            ends.all(|(was, is)| {
+                was.similar_stop(is) || old.iter().all(|it| it.labels[0] != is.labels[0])
+            })
+        };
         !self.trips[trip].owner.is_foreign()
-            && lost
-                .legs()
-                .filter(|was| !is_kept(was))
-                .any(|was| gained.legs().any(|is| is_same_leg(was, is, same_route) && !is_own(is)))
+            && lost.legs().filter(|was| !is_kept(was)).any(|was| {
+                gained.legs().any(|is| {
+                    is_same_leg(was, is, same_route) && may_be_renamed(was, is) && !is_own(is)
+                })
+            })
     }
 }
 
