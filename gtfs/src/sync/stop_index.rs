@@ -50,7 +50,7 @@ impl<'a> StopIndex<'a> {
 
     /// The trip's stops as this feed would name them. A renamed stop gets its new name and ids, and
     /// one whose id has passed to another place loses its ids. Once the trip's `departure` is
-    /// known, a code without coordinates counts only at the same time.
+    /// known, only its stops count, and those without coordinates only at the same time.
     pub(super) fn recognize(
         &self,
         trip: &pb::GetTripResponse,
@@ -65,12 +65,7 @@ impl<'a> StopIndex<'a> {
             if self.named(stop).any(|it| *it.id == *stop.id || !is_elsewhere(it)) {
                 continue;
             }
-            let is_confirmed = |new: &&Stop| {
-                let has_time = |it: &pb::Stop| *it.name == *new.name && share_time(stop, it);
-                location.metres_to(new.location).is_some()
-                    || departure.is_none_or(|stops| stops.iter().any(has_time))
-            };
-            if let Some(new) = self.successor(stop, location).filter(is_confirmed) {
+            if let Some(new) = self.successor(stop, location, departure) {
                 (stop.id, stop.station) = (stop_key(&new.id), stop_key(&new.station));
                 stop.name = new.name.to_string();
             } else if let Some(other) = self.by_id.get(&stop.id)
@@ -96,7 +91,12 @@ impl<'a> StopIndex<'a> {
     }
 
     /// The stop with this code, or else at these coordinates, unless several names qualify.
-    fn successor(&self, old: &pb::Stop, location: Location) -> Option<&'a Stop> {
+    fn successor(
+        &self,
+        old: &pb::Stop,
+        location: Location,
+        departure: Option<&[pb::Stop]>,
+    ) -> Option<&'a Stop> {
         let with_code = self.by_code.get(&location.code).into_iter().flatten().copied();
         // A code that repeats the id is renumbered with it.
         let mut found =
@@ -108,6 +108,14 @@ impl<'a> StopIndex<'a> {
             |it: &&Stop| location.metres_to(it.location).is_some_and(|it| it <= SAME_PLACE_METRES);
         if !found.iter().any(is_here) {
             found.extend(self.around_latitude(location.latitude).filter(is_here));
+        }
+        if let Some(stops) = departure {
+            found.retain(|new| {
+                let has_coordinates = location.metres_to(new.location).is_some();
+                stops.iter().any(|it| {
+                    it.id == stop_key(&new.id) && (has_coordinates || share_time(old, it))
+                })
+            });
         }
         let best = *found.iter().find(|it| *it.id == *old.id).or(found.first())?;
         let is_same_station = |it: &&Stop| {

@@ -91,3 +91,11 @@ fn a_long_trip_stores_the_locations_of_both_its_ends() {
     let hold = cluster.book(FIRST, "1A");
     assert_eq!(cluster.sync(&files("b", "Pier"), "", 0)["trips"][0]["renamed"][0]["hold"], hold);
 }
+
+#[test]
+fn the_departure_decides_between_two_levels_of_a_station() {
+    let (cluster, _) = booked(&located(OLD, STOPS));
+    let trips = format!("{NEW}; v Q 5@15:00 3@16:00");
+    cluster.sync(&renumbered(&trips, "Upper,,48.2,8.2\n5,Lower,,48.2,8.2"), "", 0);
+    assert_eq!(cluster.routes(), "t=Aach,Upper,Celle v=Lower,Celle");
+}
