@@ -252,7 +252,7 @@ impl Node {
             clock,
             faults,
             tls,
-            legacy_codes: options.clients.legacy_codes,
+            clients: options.clients.clone(),
             started: Instant::now(),
             draining: drains,
             closing: closed_signal,

@@ -93,6 +93,8 @@ impl StartOptions {
 pub struct ClientOptions {
     /// Sends the SDKs of 0.1.0 and 0.2.0, whose requests are alike, only refusal codes of 0.1.0.
     pub legacy_codes: bool,
+    /// Keeps their updates from turning both selection rules off, which 0.1.0 does unknowingly.
+    pub keep_selection_rules: bool,
 }
 
 /// `[disk]`

@@ -112,7 +112,7 @@ impl Forwarder {
     {
         if !call.may_forward {
             // Every SDK turns forwarding off.
-            let is_legacy = self.node.legacy_codes && !call.exact_codes;
+            let is_legacy = self.node.clients.legacy_codes && !call.exact_codes;
             return local(message).await.map_err(|it| if is_legacy { downgrade(it) } else { it });
         }
         let (table, retry_until) = (&self.node.shards, call.retry_until());

@@ -51,6 +51,13 @@ impl NodeState {
 }
 
 impl ManagementService {
+    /// Unless configured otherwise, the node takes the rules of older clients as they are sent.
+    fn apply_client_options(&self, update: Option<&mut pb::TripUpdate>) {
+        if let Some(update) = update {
+            update.knows_selection_rules |= !self.node.clients.keep_selection_rules;
+        }
+    }
+
     async fn execute(&self, routed: Routed, call: Call) -> Result<Option<pb::Receipt>, Problem> {
         self.node.manage(routed, call.resent, manage::receipt).await.map(Some)
     }
@@ -60,8 +67,9 @@ impl ManagementService {
 impl Management for ManagementService {
     async fn update_trip(
         &self,
-        request: Request<pb::UpdateTripRequest>,
+        mut request: Request<pb::UpdateTripRequest>,
     ) -> Result<Response<pb::UpdateTripResponse>, Status> {
+        self.apply_client_options(request.get_mut().update.as_mut());
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
         let local = |body| async move {
             Ok(pb::UpdateTripResponse {
@@ -161,8 +169,9 @@ impl Management for ManagementService {
 
     async fn preview_update(
         &self,
-        request: Request<pb::PreviewUpdateRequest>,
+        mut request: Request<pb::PreviewUpdateRequest>,
     ) -> Result<Response<pb::PreviewUpdateResponse>, Status> {
+        self.apply_client_options(request.get_mut().update.as_mut());
         let call = self.forwarder.call(CallKind::Read, &request.get_ref().trip_id, &request)?;
         let local = |body| self.node.run_query(preview::query(body));
         let remote =

@@ -49,7 +49,7 @@ type Outbound = BoxStream<'static, Result<Replies, Status>>;
 
 /// Spawns a task that reads the commands and returns the response stream.
 pub(super) fn serve(node: &NodeState, request: Request<Streaming<Commands>>) -> Outbound {
-    let legacy_codes = node.legacy_codes && !wants_exact_codes(request.metadata());
+    let legacy_codes = node.clients.legacy_codes && !wants_exact_codes(request.metadata());
     let shards = node.shards.clone();
     let queue = Arc::new(Queue::default());
     let in_flight = Arc::new(Window::default());

@@ -52,8 +52,7 @@ pub(crate) struct NodeState {
     pub(crate) tls: crate::security::NodeTls,
     pub(crate) bundle_pause: Arc<crate::bundle::pause::BundlePause>,
     pub(crate) stuck_parts: Arc<crate::bundle::stuck::StuckParts>,
-    /// See [`crate::ClientOptions::legacy_codes`].
-    pub(crate) legacy_codes: bool,
+    pub(crate) clients: crate::ClientOptions,
     pub(crate) started: Instant,
     /// Set once the node has reached the leaders of its shards.
     pub(crate) has_caught_up: Arc<AtomicBool>,

@@ -165,8 +165,8 @@ pub struct Update {
     pub rename_stops: bool,
     /// All sale rules.
     pub rules: Option<(Rules, TripPolicy)>,
-    /// Whether the client may not know the selection rules. If `rules` has both off and changes
-    /// another rule, they then keep their value. It is not part of the fingerprint.
+    /// Whether the client may not know the selection rules. If `rules` has both off, they then
+    /// keep their value. It is not part of the fingerprint.
     pub may_omit_selection_rules: bool,
     /// New capacities of general-admission zones, by name.
     pub capacities: Vec<(Box<str>, u32)>,
@@ -197,10 +197,7 @@ impl Update {
         let Some((new_rules, new)) = self.rules.clone() else { return (rules.clone(), old) };
         let TripPolicy { whole_units, no_single_gaps, source, .. } = old;
         let kept = TripPolicy { whole_units, no_single_gaps, source, ..new };
-        // A client that knows the selection rules turns them off with the same bytes.
-        let is_omitted = self.may_omit_selection_rules
-            && !new.has_selection_rules()
-            && (&new_rules, kept) != (rules, old);
+        let is_omitted = self.may_omit_selection_rules && !new.has_selection_rules();
         (new_rules, if is_omitted { kept } else { new })
     }
 

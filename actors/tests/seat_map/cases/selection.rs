@@ -63,7 +63,9 @@ fn rules_that_a_client_may_not_know_keep_their_value() {
     assert_eq!(trip.send(&Command { id: first.id, body: limit(4) }), outcome);
     assert_eq!(state(&trip), (4, true, true));
     trip.ok(of_older_client(4));
-    assert_eq!(state(&trip), (4, false, false), "turning them off is the only change");
+    assert_eq!(state(&trip), (4, true, true), "unchanged rules were written back");
+    trip.ok(limit(4));
+    assert_eq!(state(&trip), (4, false, false));
 
     trip.ok(selection_rules());
     trip.ok(limit(5));
