@@ -118,7 +118,7 @@ def arguments(request: Json) -> tuple[list[object], Json]:
         "set_channel": lambda: [trip, seatgrid.Channel(request["channel"], fields.pop("seats"))],
         "set_classes": lambda: [
             trip,
-            [commands.set_class(trip, name, closed=True) for name in request["close"]],
+            [commands.set_class(trip, name, limit=1) for name in request["names"]],
         ],
         "batch": lambda: [[commands.hold(trip, seats) for seats in request["holds"]]],
         "reset_group": lambda: [request["group"], request["shard"], request["start"]],

@@ -73,7 +73,7 @@ pub(crate) struct Closure {
 }
 
 impl Closure {
-    /// Reads the entries first, because a change for an unknown name would create a class.
+    /// Reads the entries first, because a class can have one for each zone.
     async fn request(self, client: &Client, closed: bool) -> Result<SetClasses, Failure> {
         let classes = client.trip(&self.trip, TripView::default()).await?.classes;
         let mut changes = Vec::new();

@@ -168,7 +168,7 @@ CASES = {
         opened, "set_channel", {"channel": "agent"} | ONE_SEAT, ["UPDATED"]
     ),
     "Management/SetClass": Case(opened, "set_class", {"name": "Saver", "limit": 1}, ["UPDATED"]),
-    "Management/SetClasses": Case(opened, "set_classes", {"close": ["Saver", "Flex"]}, ["UPDATED"]),
+    "Management/SetClasses": Case(opened, "set_classes", {"names": ["Saver", "Flex"]}, ["UPDATED"]),
     "Management/Transfer": Case(booked, "transfer", {"buyer": "bob"}, ["TRANSFERRED"]),
     "Management/UpdateTrip": Case(
         nearly_full,

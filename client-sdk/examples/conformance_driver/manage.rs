@@ -69,7 +69,7 @@ async fn receipt(client: &Client, request: &Request) -> Result<pb::Receipt> {
             client.set_class(set).await?
         }
         "set_classes" => {
-            let changes = request.close.iter().map(|name| SetClass::new(&trip, name).closed(true));
+            let changes = request.names.iter().map(|name| SetClass::new(&trip, name).limit(1));
             client.set_classes(with_id!(request, SetClasses::new(&trip, changes))).await?
         }
         "leave_waitlist" => {

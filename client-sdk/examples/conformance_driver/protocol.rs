@@ -59,7 +59,7 @@ pub(crate) struct Request {
     pub(crate) units: Vec<Vec<String>>,
     pub(crate) whole_units: bool,
     pub(crate) no_single_gaps: bool,
-    pub(crate) close: Vec<String>,
+    pub(crate) names: Vec<String>,
     pub(crate) limit: Option<u32>,
     pub(crate) rank: Option<u32>,
     pub(crate) nested: Option<bool>,

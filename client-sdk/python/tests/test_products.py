@@ -163,7 +163,7 @@ def test_new_options_are_kept_from_older_nodes():
 def test_classes_change_together_and_count_what_a_seller_can_hold(client, name):
     client.open_trip(name, Layout.grid(2), stops=list("xyz"))
     saver = commands.set_class(name, "Saver", limit=3)
-    client.set_classes(name, [saver, commands.set_class(name, "Flex", closed=True)])
+    client.set_classes(name, [saver, commands.set_class(name, "Flex", rank=9, closed=True)])
     client.set_class(name, "Flex", closed=False, legs=(0, 1))
     client.set_channel(name, Channel("agent", ["1A", "1B"]))
     found = client.get_availability(name, channel="agent", fare_class="Saver", seats=True)

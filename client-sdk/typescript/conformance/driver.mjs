@@ -160,8 +160,8 @@ const operations = {
   open_trip: call("openTrip", (request) => ({
     rules: { wholeUnits: request.whole_units, noSingleGaps: request.no_single_gaps },
   })),
-  set_classes: call("setClasses", ({ close }) => ({
-    changes: close.map((name) => ({ name, closed: true })),
+  set_classes: call("setClasses", ({ names }) => ({
+    changes: names.map((name) => ({ name, limit: 1 })),
   })),
   set_class: call("setClass", ({ name, limit, rank, nested }) => ({ name, limit, rank, nested })),
   update_trip: call("updateTrip"),

@@ -149,7 +149,7 @@ test("classes change together and count what a seller can hold", async () => {
     tripId,
     changes: [
       { name: "Saver", limit: 3 },
-      { name: "Flex", closed: true },
+      { name: "Flex", rank: 9, closed: true },
     ],
   });
   await client.setClass({ tripId, name: "Flex", closed: false, legs: FIRST });

@@ -80,11 +80,16 @@ def test_a_class_limits_each_leg_and_names_its_successor(shop):
 
 def test_classes_change_together_and_count_what_a_seller_can_hold(shop):
     trip = open_trip(shop.gateway, stops=stops(1, 2, 3))
-    changes = [{"name": "saver", "set": {"limit": 3}}, {"name": "flex", "set": {"closed": True}}]
+    changes = [
+        {"name": "saver", "set": {"limit": 3}},
+        {"name": "flex", "set": {"rank": 9, "closed": True}},
+    ]
     unknown = {"name": "gold", "remove": True}
     refused(trip.post("classes", changes=[*changes, unknown]), 404, "UNKNOWN_CLASS")
     assert classes(trip) == {}
     ok(trip.post("classes", changes=changes))
+    on_leg = {"name": "flex", "remove": True, "set": {"limit": 1, "from_stop": 0, "to_stop": 1}}
+    assert "only from all legs" in trip.post("classes", changes=[on_leg]).text
     set_class(trip, "flex", closed=False, from_stop=0, to_stop=1)
     ok(trip.gateway.put(f"{trip.path}/channels/agent", seats=["1A", "1B"]))
     found = ok(trip.get("availability", channel="agent", fare_class="saver", seats="true"))

@@ -95,6 +95,7 @@ fn class() -> CommandBody {
 fn classes() -> CommandBody {
     let (mut all, mut class) = (ClassChanges::default(), ClassUpdate::default());
     (class.name, class.closed, class.to_stop) = ("flex".into(), Some(true), 1);
+    class.limit = Some(1);
     (all.changes, all.replace) = (vec![class], true);
     Manage::SetClasses(all).into()
 }

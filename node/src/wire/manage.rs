@@ -56,6 +56,9 @@ pub(crate) fn set_classes(r: pb::SetClassesRequest) -> Result<Routed, Problem> {
     let mut all = ClassChanges::default();
     for (index, change) in r.changes.into_iter().enumerate() {
         let update = match change.trip_id.is_empty() || change.trip_id == r.trip_id {
+            true if change.remove && change.legs.is_some() => {
+                Err(Problem::invalid("legs", "a class can be removed only from all legs"))
+            }
             true => class_update(change),
             false => Err(Problem::invalid("trip_id", "all changes must be for the same trip")),
         };

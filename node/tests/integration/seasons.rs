@@ -185,7 +185,8 @@ async fn dates_close_and_change(cluster: &Cluster, trips: &[String]) {
     rpc!(cluster, Management.update_trip, larger).unwrap();
     let release = on_bundle!(ReleaseBundleRequest, trips[1], 6);
     rpc!(cluster, Bundles.release_bundle, release).unwrap();
-    assert_eq!(cluster.free_in_season().await.0, names(&["1A", "1B"]));
+    let found = rpc!(cluster, Seasons.get_season, get(NAME)).unwrap();
+    assert_eq!(found.free_seats, names(&["1A", "1B"]));
     let shared = pb::HoldSeasonRequest { bundle_id: id(7), ..rest };
     let held = cluster.hold_season(&shared).await.unwrap().bundle.unwrap();
     assert_eq!((held.parts.len(), &held.parts[0].seats), (19, &names(&["1A", "1B"])));

@@ -64,6 +64,9 @@ fn change(map: &SeatMap, specs: &mut Vec<FareClass>, update: &ClassUpdate) -> Re
         (Some(_), true) => return Ok(()),
         (None, true) => return Err(unknown_entry(&update.name, zone)),
         (Some(old), false) => changed(map, old, update)?,
+        (None, false) if update.only_closes_or_opens() => {
+            return Err(unknown_entry(&update.name, zone));
+        }
         (None, false) => changed(map, new_entry(map, specs, &update.name, zone)?, update)?,
     };
     specs.insert(specs.partition_point(|other| order(other) < order(&spec)), spec);

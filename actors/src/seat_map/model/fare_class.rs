@@ -140,6 +140,14 @@ impl ClassUpdate {
         Ok(())
     }
 
+    /// Such an update creates no entry, because a mistyped name would leave the class on sale.
+    pub(crate) fn only_closes_or_opens(&self) -> bool {
+        self.closed.is_some()
+            && !self.unlimited
+            && (self.limit, self.rank, self.nested) == (None, None, None)
+            && (self.opens_at_ms, self.closes_at_ms) == (None, None)
+    }
+
     pub(crate) fn names_legs(&self) -> bool {
         (self.from_stop, self.to_stop) != (0, 0)
     }

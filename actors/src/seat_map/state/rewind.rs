@@ -24,6 +24,7 @@ impl Rewind {
         (map.policy, map.version, map.position, map.opened_at) =
             (now.policy, now.version, now.position, now.opened_at);
         map.trip_details = Arc::clone(&now.trip_details);
+        map.settings.version = now.settings.version;
         let owners = now.registry.records().filter_map(|(_, record)| {
             Some((record.id, (record.state.class()?, record.legs, record.places.clone())))
         });

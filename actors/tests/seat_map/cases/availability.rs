@@ -79,6 +79,7 @@ fn several_classes_change_in_one_step_or_not_at_all() {
     assert_eq!(trip.get(entry_id(1)).state, HoldState::Held);
     assert_eq!(trip.send(&both), first);
     assert_eq!(available(&trip, |_| ()), [2, 8]);
+    trip.refuses(several([closure("savr", true, (0, 1))]), "UNKNOWN_CLASS");
     trip.refuses(several([]), "INVALID_ARGUMENT");
 }
 

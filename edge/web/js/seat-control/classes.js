@@ -50,6 +50,9 @@ function classTable(availability, classes, mayEdit) {
   const limit = (it) =>
     withNote(`${it.limit ?? "None"}`, it.leg_limits.length > 0 && "Differs on some legs");
   /** @param {FareClass} it */
+  const left = (it) =>
+    it.closed ? "Closed" : it.closed_legs.length > 0 ? "Closed on some legs" : `${it.available}`;
+  /** @param {FareClass} it */
   const actions = (it) =>
     h(
       "div",
@@ -66,7 +69,7 @@ function classTable(availability, classes, mayEdit) {
       { label: "Price", cell: price, numeric: true },
       { label: "Limit", cell: limit, numeric: true },
       { label: "Used", cell: (it) => `${it.used}`, numeric: true },
-      { label: "Left", cell: (it) => `${it.available}`, numeric: true },
+      { label: "Left", cell: left, numeric: true },
       ...(mayEdit ? [{ label: "Action", cell: actions }] : []),
     ],
     classes,

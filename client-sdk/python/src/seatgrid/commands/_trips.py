@@ -318,7 +318,7 @@ def set_class(
 @checked
 def set_classes(
     trip: str,
-    changes: Iterable[Command[Receipt]],
+    commands: Iterable[Command[Receipt]],
     *,
     replace: bool = False,
     command_id: Id | None = None,
@@ -329,12 +329,12 @@ def set_classes(
     """
     key = id_or_new("command_id", command_id)
     request = management.SetClassesRequest(trip_id=trip, command_id=key.bytes, replace=replace)
-    for change in changes:
+    for change in commands:
         match change.messages:
             case (management.SetClassRequest() as one,):
                 request.changes.append(one)
             case (management.SetClassesRequest(replace=False) as several,):
                 request.changes.extend(several.changes)
             case _:
-                raise invalid("changes", "must be made by commands.set_class")
+                raise invalid("commands", "must be made by commands.set_class")
     return Command(trip, key, (request,), replies.receipt, _SET_CLASSES)
