@@ -96,7 +96,12 @@ fn run(seed: u64) -> Option<BTreeMap<String, u32>> {
 #[test]
 fn the_seat_map_agrees_with_brute_force() {
     let (mut seen, mut failed) = (BTreeMap::<String, u32>::new(), Vec::new());
-    for seed in testkit::sample::seeds(SEEDS, 20) {
+    let sample = testkit::sample::seeds(SEEDS, 20);
+    // A sample can miss a rare situation, and then continues until it occurs.
+    for seed in sample.start..sample.end + 4 * SEEDS {
+        if seed >= sample.end && SITUATIONS.iter().all(|name| seen.contains_key(*name)) {
+            break;
+        }
         match run(seed) {
             Some(own) => own.into_iter().for_each(|(name, n)| *seen.entry(name).or_default() += n),
             None => failed.push(seed),
