@@ -103,6 +103,24 @@ impl LayoutDocument {
             .or_else(|error| parse_seat_list(file, &text, max_seats).unwrap_or(Err(error)))
     }
 
+    /// Parses a file that had this many places and these zones when it was stored. A seat list
+    /// keeps them even if the release that stored it read fewer of its columns.
+    ///
+    /// # Errors
+    /// As for [`Self::parse`].
+    pub fn parse_stored(text: &str, places: u64, zones: &[String]) -> Result<Self, LayoutError> {
+        let is_unchanged = |Self { layout, .. }: &Self| {
+            layout.seat_count() as u64 + layout.general_admission_capacity() == places
+                && layout.zones.iter().map(|zone| &zone.name).eq(zones)
+        };
+        let parsed = Self::parse("file", text);
+        if parsed.as_ref().is_ok_and(is_unchanged) {
+            return parsed;
+        }
+        let text = with_line_feeds(text.strip_prefix('\u{feff}').unwrap_or(text));
+        seat_list::read_legacy(&text, MAX_SEATS).map_or(parsed, Ok)
+    }
+
     /// Converts the layout and its geometry to protobuf, for opening or updating a trip.
     #[must_use]
     pub fn to_wire(&self) -> pb::Layout {

@@ -147,3 +147,20 @@ def test_every_interface_names_an_unused_column(sqlite_shop: Shop, tmp_path: Pat
         json.loads(cli(shop, "trip", "swap-vehicle", trip, "--layout", file).stderr),
     ]:
         assert answer["warning"].endswith(warning)
+
+
+def test_files_saved_by_an_earlier_release_keep_their_seats_and_zones(sqlite_shop: Shop) -> None:
+    shop, staff = sqlite_shop, sqlite_shop.org().owner
+    saved, as_it_was_read = "Row,Seat,To,Class\nA,1,4,First\nA,-,,\n", "Row,Seat\nA,1-2\n"
+    bus = ok(staff.post("operator/buses", plate=unique("B"), layout=as_it_was_read), 201)
+    hall = ok(staff.post("catalog/halls", name="Hall", layout=as_it_was_read), 201)
+    for table, row in [("buses", bus), ("halls", hall)]:
+        shop.db.query(f"UPDATE {table} SET layout = ? WHERE id = ?", saved, row["id"])
+    [zone] = ok(staff.get(f"operator/buses/{bus['id']}"))["plan"]["zones"]
+    assert (zone["name"], zone["capacity"]) == ("Standard", 2)
+    event = ok(staff.post("catalog/events", slug=unique("gala"), name="Gala"), 201)
+    body = performance(layout=None, hall_id=hall["id"])
+    show = ok(staff.post(f"catalog/events/{event['slug']}/shows", **body), 201)
+    assert [zone["name"] for zone in show["zones"]] == ["Standard"]
+    again = ok(staff.put(f"catalog/halls/{hall['id']}", if_version=1, layout=saved))
+    assert (again["zones"], again["capacity"]) == (["First"], 4)

@@ -22,6 +22,8 @@ const LAST_SEAT: &str = "lastseat toseat seatto endseat to bis";
 const ZONE: &str = "zone zonename category pricezone pricecategory pricelevel priceband pricetier \
     pricecode seatcategory seatclass class kategorie preiskategorie preisgruppe klasse catégorie \
     categoría categoria zona";
+/// Those of [`ZONE`] that release 0.2.0 read.
+const LEGACY_ZONE: &str = "zone zonename category pricezone pricecategory";
 const CAPACITY: &str = "capacity standingplaces places quantity qty kapazität anzahl capacité";
 const ATTRIBUTES: &str = "attributes features seattype type";
 
@@ -45,6 +47,8 @@ pub(super) struct Header<'a> {
     pub(super) rank: Option<usize>,
     /// The columns with attributes, each with the one that a `yes` stands for.
     pub(super) attributes: Vec<(usize, Option<Attribute>)>,
+    /// Whether a cell such as `-` or `aisle` is a gap instead of a seat.
+    pub(super) reads_gaps: bool,
 }
 
 impl<'a> Header<'a> {
@@ -98,7 +102,17 @@ impl<'a> Header<'a> {
             capacity: column(CAPACITY),
             rank: column("rank"),
             attributes,
+            reads_gaps: true,
         })
+    }
+
+    /// With only the columns that release 0.2.0 read.
+    pub(super) fn legacy(self) -> Self {
+        let is = |column: usize, names| is_among(names, &keyword(&self.headings[column]));
+        let section = self.section.filter(|it| is(*it, SECTION));
+        let zone = self.zone.filter(|it| is(*it, LEGACY_ZONE));
+        let (last_seat, capacity, rank, attributes) = Default::default();
+        Self { section, zone, last_seat, capacity, rank, attributes, reads_gaps: false, ..self }
     }
 
     /// The title is the first cell above the header. Excel reads `sep=;` as the delimiter.

@@ -156,7 +156,7 @@ impl<'r> Cells<'_, 'r> {
         check_name("row", row, MAX_DISPLAY_LABEL_BYTES, at)?;
         check_name("seat", seat, MAX_SEAT_NAME_BYTES, at)?;
         cells::check_row(row, at)?;
-        if cells::is_placeholder(seat) {
+        if self.header.reads_gaps && cells::is_placeholder(seat) {
             self.warn(&format!("{} is read as a gap, not as a seat", quoted(seat)));
             return Ok(Content::Gap);
         }

@@ -32,6 +32,11 @@ pub(super) fn read(text: &str, max_seats: usize) -> Option<Result<LayoutDocument
     without_section.or_else(|| Some(read_table(&header, max_seats)))
 }
 
+/// Gives the seats and zones that release 0.2.0 read.
+pub(super) fn read_legacy(text: &str, max_seats: usize) -> Option<LayoutDocument> {
+    read_table(&Header::find(text)?.legacy(), max_seats).ok()
+}
+
 fn read_table(header: &Header<'_>, max_seats: usize) -> Result<LayoutDocument, ParseError> {
     let mut warnings = Warnings::default();
     for &line in &header.unused_lines {

@@ -132,7 +132,7 @@ async fn get_bus(
     Path(id): Path<String>,
 ) -> Result<Data<BusDetails>> {
     let bus = buses::get(&app.store.reader, &staff.org.id, &id).await?;
-    let plan = layouts::parse(bus.layout.clone()).await?.into();
+    let plan = layouts::parse(&bus).await?.into();
     Ok(BusDetails { bus, plan }.into())
 }
 
@@ -150,7 +150,9 @@ async fn update_bus(
         body.apply_to(&app, &staff.org, buses::get(&app.store.reader, org, &id).await?).await?;
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, org).await?;
-    let new_layout = buses::get(&mut *tx, org, &id).await?.layout != bus.layout;
+    let old = buses::get(&mut *tx, org, &id).await?;
+    let new_layout =
+        (&old.layout, old.capacity, &old.zones) != (&bus.layout, bus.capacity, &bus.zones);
     if new_layout && buses::is_in_use(&mut tx, &id).await? {
         return Err(in_use());
     }

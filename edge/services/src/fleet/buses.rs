@@ -26,7 +26,7 @@ row!(Bus: id, plate, name, capacity, zones, layout);
 
 impl Bus {
     pub(super) async fn wire_layout(&self) -> Result<pb::Layout> {
-        Ok(layouts::parse(self.layout.clone()).await?.to_wire())
+        Ok(layouts::parse(self).await?.to_wire())
     }
 
     /// Fails unless the prices fit this vehicle's zones and can be charged.

@@ -10,14 +10,16 @@ use serde::Serialize;
 use tokio::task::spawn_blocking;
 use utoipa::ToSchema;
 
+use super::buses::Bus;
 use crate::app::App;
 
 /// Fits the longest trains and the largest ferries.
 const MAX_PLACES: u32 = 10_000;
 
 /// A stored layout, which stays readable after a change of the plan.
-pub(super) async fn parse(text: String) -> Result<LayoutDocument> {
-    let parsed = spawn_blocking(move || LayoutDocument::parse("file", &text)).await;
+pub(super) async fn parse(bus: &Bus) -> Result<LayoutDocument> {
+    let (text, places, zones) = (bus.layout.clone(), u64::from(bus.capacity), bus.zones.clone());
+    let parsed = spawn_blocking(move || LayoutDocument::parse_stored(&text, places, &zones)).await;
     parsed.map_err(Error::internal)?.map_err(Error::internal)
 }
 

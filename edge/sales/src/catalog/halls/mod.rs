@@ -11,8 +11,8 @@ use base::store::{Executor, row, sql};
 use base::time::Time;
 use client_sdk::layout::{Layout, LayoutDocument};
 use client_sdk::pb;
-use gateway::inventory::open::parse_layout;
 use identity::orgs::Org;
+use identity::orgs::plans::{self, Resource};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -95,16 +95,15 @@ impl Source {
 /// The layout of the hall that a request names as `hall_id`, within the limits of the plan.
 #[base::boxed]
 pub async fn layout(app: &App, org: &Org, id: &str) -> Result<(LayoutDocument, Source)> {
-    let select = "SELECT layout, layout_hash FROM halls WHERE tenant_id = $1 AND id = $2";
-    let found: Option<(String, String)> =
-        sql!(select, org.id, id).optional(&app.store.reader).await?;
-    let (text, layout_hash) = found.ok_or_else(|| Error::invalid("hall_id", "hall not found"))?;
-    let mut file = parse_layout(app, Some(org), "hall", text).await?;
-    // The release that saved a seat list may have read fewer of its columns.
-    let (capacity, zones) = summary(&file.layout);
-    let update = "UPDATE halls SET capacity = $3, zones = $4
-        WHERE id = $1 AND layout_hash = $2 AND (capacity <> $3 OR zones <> $4)";
-    sql!(update, id, layout_hash, capacity, zones).execute(&app.store.writer).await?;
+    let select = "SELECT layout, layout_hash, capacity, zones FROM halls
+        WHERE tenant_id = $1 AND id = $2";
+    let found: Option<StoredFile> = sql!(select, org.id, id).optional(&app.store.reader).await?;
+    let StoredFile { layout, layout_hash, capacity, zones } =
+        found.ok_or_else(|| Error::invalid("hall_id", "hall not found"))?;
+    plans::check(app, org, Resource::Places, capacity)?;
+    let parse = move || LayoutDocument::parse_stored(&layout, capacity.cast_unsigned(), &zones);
+    let parsed = tokio::task::spawn_blocking(parse).await.map_err(Error::internal)?;
+    let mut file = parsed.map_err(|error| Error::invalid("layout", &error))?;
     // The cluster ranks a plan by its stage. A file without positions cannot have one.
     let has_positions = file.geometry.as_ref().is_some_and(|geometry| !geometry.x.is_empty());
     if !has_positions && file.layout.seats().all(|seat| seat.rank() == 0) {
@@ -113,6 +112,14 @@ pub async fn layout(app: &App, org: &Org, id: &str) -> Result<(LayoutDocument, S
     let largest_unit = largest_unit(&file.to_wire());
     Ok((file, Source { hall: id.to_owned(), layout_hash, largest_unit }))
 }
+
+struct StoredFile {
+    layout: String,
+    layout_hash: String,
+    capacity: i64,
+    zones: Vec<String>,
+}
+row!(StoredFile: layout, layout_hash, capacity, zones);
 
 /// The capacity and the zones that are stored beside a hall's file.
 fn summary(layout: &Layout) -> (i64, Vec<String>) {

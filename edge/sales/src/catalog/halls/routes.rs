@@ -209,7 +209,7 @@ async fn update_hall(
     let mut new_layout = false;
     if let Some(CheckedFile { text, hash, capacity, zones, .. }) = &file {
         let update = "UPDATE halls SET layout = $2, layout_hash = $3, capacity = $4, zones = $5
-            WHERE id = $1 AND layout_hash <> $3";
+            WHERE id = $1 AND (layout_hash <> $3 OR capacity <> $4 OR zones <> $5)";
         new_layout = sql!(update, id, text, hash, capacity, zones).execute(&mut *tx).await? == 1;
     }
     let hall = super::get(&mut *tx, org, &id).await?;
