@@ -108,6 +108,14 @@ def test_route_and_trip_stored_without_ids_are_renamed(shop, line):
     assert (renamed["stops"][2]["name"], renamed["tickets"]) == ("Harbour", 1)
 
 
+def test_trip_without_times_still_follows_its_schedule(shop, line):
+    stops = [{"name": it["name"]} for it in line.first["stops"]]
+    ok(shop.inventory(line.first).post("update", stops=stops))
+    until_equal(lambda: ok(line.staff.get(line.first_path))["starts_at"], None)
+    line.reroute(ending_at("Harbour", line.stops))
+    assert ok(line.staff.get(line.first_path))["stops"][2]["name"] == "Harbour"
+
+
 def test_day_excluded_after_a_corrected_spelling_ends_one_booking(line):
     line.book_each()
     line.reroute(ending_at("Coasts"))

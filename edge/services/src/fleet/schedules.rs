@@ -93,10 +93,17 @@ pub(super) async fn get(db: impl Executor, org: &str, id: &str) -> Result<Schedu
 
 /// The schedule's shows of the last two days and later, in any state, with their days.
 pub(super) async fn recent_shows(store: &Store, id: &str) -> Result<Vec<(Day, Show)>> {
-    let select = "SELECT * FROM shows WHERE schedule_id = $1 AND starts_at > $2 ORDER BY starts_at";
-    let shows: Vec<Show> =
-        sql!(select, id, Time::now().minus_s(2 * 86_400)).all(&store.reader).await?;
-    Ok(shows.into_iter().filter_map(|show| Some((day_of(&show)?, show))).collect())
+    let since = Time::now().minus_s(2 * 86_400);
+    // Another interface can remove a trip's times. Its day then says whether it is recent.
+    let select = "SELECT * FROM shows WHERE schedule_id = $1 AND starts_at > $2
+        UNION ALL SELECT * FROM shows WHERE schedule_id = $1 AND starts_at IS NULL
+        ORDER BY starts_at";
+    let shows: Vec<Show> = sql!(select, id, since).all(&store.reader).await?;
+    let today = Time::now().timestamp().to_zoned(jiff::tz::TimeZone::UTC).date();
+    let dated = shows.into_iter().filter_map(|show| Some((day_of(&show)?, show)));
+    Ok(dated
+        .filter(|(day, show)| show.terms.boarding_ends(0).is_some() || day.0 >= today)
+        .collect())
 }
 
 /// The day for which a schedule opened the trip.
