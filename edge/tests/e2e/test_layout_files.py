@@ -161,6 +161,6 @@ def test_files_saved_by_an_earlier_release_keep_their_seats_and_zones(sqlite_sho
     event = ok(staff.post("catalog/events", slug=unique("gala"), name="Gala"), 201)
     body = performance(layout=None, hall_id=hall["id"])
     show = ok(staff.post(f"catalog/events/{event['slug']}/shows", **body), 201)
-    assert [zone["name"] for zone in show["zones"]] == ["Standard"]
+    assert ok(staff.get(f"catalog/trips/{show['id']}"))["zones"] == ["Standard"]
     again = ok(staff.put(f"catalog/halls/{hall['id']}", if_version=1, layout=saved))
     assert (again["zones"], again["capacity"]) == (["First"], 4)
