@@ -109,7 +109,7 @@ def test_ignored_amounts_are_named(route: Route) -> None:
         [warning] = ok(route.upload(file, dry_run=dry_run))["warnings"]
         assert '"First class" is ignored' in warning
         assert 'line 2 has "24"' in warning
-    assert ok(route.upload(file.replace(" class", "")))["warnings"] == []
+    assert "warnings" not in ok(route.upload(file.replace(" class", "")))
 
 
 def test_zeros_in_the_unused_half_of_a_grid_need_confirmation(route: Route) -> None:

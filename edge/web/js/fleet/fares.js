@@ -43,7 +43,8 @@ export async function faresPage({ id, query }) {
     try {
       const { data } = await staffUpload(`${path}.csv?dry_run=true`, file);
       editor.load(data.fares);
-      fill(warnings, ...data.warnings.map((text) => h("p", {}, `Check the file: ${text}.`)));
+      const texts = data.warnings ?? [];
+      fill(warnings, ...texts.map((text) => h("p", {}, `Check the file: ${text}.`)));
       fill(
         status,
         `Read ${count(data.fares.length, "fare")} from ${file.name}. Check them below, then save.`,

@@ -112,6 +112,7 @@ struct ImportedFareTable {
     currency: String,
     fares: Vec<PairFare>,
     /// Probable mistakes in the file: ignored amounts and free rides.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
 }
 
