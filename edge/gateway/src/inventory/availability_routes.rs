@@ -21,7 +21,6 @@ pub(super) fn routes() -> Routes {
 
 /// The fields of a hold that decide which places it can get.
 #[derive(Deserialize, IntoParams)]
-#[into_params(parameter_in = Query)]
 pub(super) struct SellerQuery {
     /// Counts this channel's places instead of those on general sale.
     channel: Option<String>,
