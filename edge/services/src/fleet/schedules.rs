@@ -95,8 +95,8 @@ pub(super) async fn get(db: impl Executor, org: &str, id: &str) -> Result<Schedu
 pub(super) async fn recent_shows(store: &Store, id: &str) -> Result<Vec<(Day, Show)>> {
     let since = Time::now().minus_s(2 * 86_400);
     // Another interface can remove a trip's times. Its day then says whether it is recent.
-    let select = "SELECT * FROM shows WHERE schedule_id = $1 AND starts_at > $2
-        UNION ALL SELECT * FROM shows WHERE schedule_id = $1 AND starts_at IS NULL
+    let select = "SELECT * FROM shows
+        WHERE (schedule_id = $1 AND starts_at > $2) OR (schedule_id = $1 AND starts_at IS NULL)
         ORDER BY starts_at";
     let shows: Vec<Show> = sql!(select, id, since).all(&store.reader).await?;
     let today = Time::now().timestamp().to_zoned(jiff::tz::TimeZone::UTC).date();
