@@ -39,9 +39,19 @@ fn fees_are_within_the_policy(order: &Value, booking: &Booking) -> Result<()> {
     // Money that an exchange has added follows the policy of its own show.
     let has_added =
         rows(&order["bookings"]).any(|it| it["exchange"]["added_refund_policy"].is_object());
-    let most = if has_added { void } else { void.min(fixed + void * percent / 100) };
+    let charged = void + waived_savings(order, &booking.id);
+    let most = if has_added { void } else { void.min(fixed + charged * percent / 100) };
     ensure!(sum(own(), "fee") <= most, "the fees of {booking:?} exceed {most} in {order}");
     Ok(())
+}
+
+/// What the exchanges that led to a booking refunded without a fee. Its tickets keep the return
+/// fee of the earlier, higher price.
+fn waived_savings(order: &Value, id: &str) -> i64 {
+    let Some(booking) = rows(&order["bookings"]).find(|it| it["id"] == id) else { return 0 };
+    let exchange = &booking["exchange"];
+    let own = exchange["refund"].as_i64().filter(|_| exchange["fee"] == 0).unwrap_or(0);
+    own + exchange["from_booking_id"].as_str().map_or(0, |from| waived_savings(order, from))
 }
 
 /// An exchange has replaced all of its tickets or none, and no ticket is replaced twice.
