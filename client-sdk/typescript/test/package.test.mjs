@@ -42,6 +42,7 @@ test("the example and the README compile under strict rules, and the example boo
   assert.equal(snippets[0], example);
   const context = `import * as seatgrid from "seatgrid";
     import { idFromKey, isSeatgridError } from "seatgrid";
+    import { TestCluster } from "seatgrid/testing";
     declare const client: seatgrid.Client, Client: typeof seatgrid.Client, tripId: string;
     declare const charge: () => Promise<void>, store: (changes: unknown) => Promise<void>;
     // @ts-expect-error A hold needs seats.

@@ -1,4 +1,8 @@
-"""The Python client for a Seatgrid cluster: `Client` blocks, `AsyncClient` uses asyncio."""
+"""The Python client for a Seatgrid cluster: `Client` blocks, `AsyncClient` uses asyncio.
+
+PYTEST_DONT_REWRITE: pytest would otherwise warn if this package, which ships a plugin, is imported
+before it starts.
+"""
 
 from seatgrid import commands
 from seatgrid._async_client import AsyncClient, AsyncPages
