@@ -136,6 +136,9 @@ pub(crate) enum Command {
     Debug(crate::commands::debug::DebugCommand),
     /// Inject faults into a staging cluster.
     Fault(fault::Args),
+    /// Move the time of a test cluster.
+    #[command(subcommand)]
+    Clock(crate::commands::clock::ClockCommand),
     /// Generate load and report throughput and latency.
     Load(load::args::Args),
     /// Benchmark Seatgrid against Redis, PostgreSQL and etcd.

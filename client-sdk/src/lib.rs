@@ -29,6 +29,7 @@
 //! - [`layout`] parses layout files, and [`plan`] draws them.
 //! - [`trace`] continues the caller's distributed trace on the nodes.
 //! - [`Faults`] injects faults into a staging cluster.
+//! - [`testing`] starts a cluster for a test, and advances its clock.
 //!
 //! See the `examples` directory for complete programs.
 
@@ -51,6 +52,7 @@ mod reply;
 pub mod request;
 mod retry;
 mod spans;
+pub mod testing;
 mod topology;
 mod watch;
 

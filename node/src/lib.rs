@@ -53,4 +53,6 @@ pub use net::ports;
 pub use node::{Node, StartError};
 pub use options::{AuditOptions, ClientOptions, DiskOptions, RetentionOptions, StartOptions};
 pub use security::{AuthOptions, TlsMode, TlsOptions, audit_chain};
+#[doc(hidden)]
+pub use state::test_clock::TestClock;
 pub use state::{clock, shards};

@@ -23,10 +23,7 @@ use thiserror::Error;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
-use tonic::codec::CompressionEncoding::Gzip;
-use tonic::transport::{Server, server::Router};
-use tonic_health::pb::health_server::HealthServer;
-use tower::layer::util::{Identity as NoLayer, Stack};
+use tonic::transport::Server;
 use tracing::info;
 
 use crate::StartOptions;
@@ -38,7 +35,6 @@ use crate::control::discovery::Discovery;
 use crate::control::service::ControlService;
 use crate::control::{self, Control};
 use crate::history::exchange::Exchange;
-use crate::history::layer::HistoryLayer;
 use crate::lifecycle::drain;
 use crate::lifecycle::startup::{Prepared, prepare};
 use crate::lifecycle::supervisor::Supervisor;
@@ -50,18 +46,11 @@ use crate::placement::map;
 use crate::replication::host::{Host, Resources};
 use crate::replication::threads::ReplicationThreads;
 use crate::replication::{membership, snapshots};
-use crate::security::{Access, AccessLayer};
-use crate::service::{
-    CallLimitsLayer, ChangesService, ClusterService, Coordinators, FaultsService, HealthService,
-    Leaders, bundles_server, feed_server, inventory_server, management_server, membership_server,
-    parts_server, seasons_server, security_server, waitlist_server,
-};
+use crate::security::Access;
+use crate::service::{Leaders, client_services};
 use crate::state::NodeState;
 use crate::state::disk::DiskSpace;
 use crate::state::table::ShardTable;
-
-/// HTTP/2 stream limit. Each pipeline and each unary call uses one stream.
-const MAX_STREAMS_PER_CONNECTION: u32 = 16_384;
 
 /// Grace period for in-flight calls after draining.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -180,7 +169,11 @@ impl Node {
         data_dir: &'a Path,
         options: StartOptions,
     ) -> BoxFuture<'a, Result<Self, StartError>> {
-        Self::start_with_clock(config, id, data_dir, options, Arc::new(SystemClock::start()))
+        let clock: Arc<dyn Clock> = match options.test_clock.clone() {
+            Some(clock) => clock,
+            None => Arc::new(SystemClock::start()),
+        };
+        Self::start_with_clock(config, id, data_dir, options, clock)
     }
 
     /// Like [`Node::start_with`], for tests that control log time.
@@ -250,6 +243,7 @@ impl Node {
             has_caught_up: Arc::default(),
             traffic: Arc::default(),
             clock,
+            test_clock: options.test_clock.clone(),
             faults,
             tls,
             clients: options.clients.clone(),
@@ -456,47 +450,6 @@ fn stop_when_the_log_fails(wal: &Wal, failed: mpsc::Sender<String>) {
         // When the queue is full, the node is about to stop for an earlier failure.
         let _ = failed.try_send(format!("the write-ahead log failed: {error}"));
     });
-}
-
-type ClientLayers = Stack<HistoryLayer, Stack<AccessLayer, Stack<CallLimitsLayer, NoLayer>>>;
-
-fn client_services(state: &NodeState) -> Result<Router<ClientLayers>, StartError> {
-    let reflection = || {
-        tonic_reflection::server::Builder::configure()
-            .register_encoded_file_descriptor_set(pb::DESCRIPTORS)
-            .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
-    };
-    let failed = |e: tonic_reflection::server::Error| StartError::Service(e.to_string());
-    let changes = pb::changes_server::ChangesServer::new(ChangesService::new(state.clone()));
-    let cluster = pb::cluster_server::ClusterServer::new(ClusterService::new(state.clone()));
-    let faults = pb::faults_server::FaultsServer::new(FaultsService::new(state.clone()));
-    let coordinators = Arc::new(Coordinators::new(state.clone()));
-    Ok(Server::builder()
-        .initial_stream_window_size(STREAM_WINDOW_BYTES)
-        .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
-        .max_frame_size(FRAME_BYTES)
-        .max_concurrent_streams(Some(MAX_STREAMS_PER_CONNECTION))
-        .http2_keepalive_interval(Some(Duration::from_secs(10)))
-        .layer(CallLimitsLayer)
-        .layer(AccessLayer(Arc::clone(&state.access)))
-        .layer(HistoryLayer(Arc::clone(state.history())))
-        .add_service(inventory_server(state.clone()).accept_compressed(Gzip))
-        .add_service(management_server(state.clone()).accept_compressed(Gzip))
-        .add_service(waitlist_server(state.clone()).accept_compressed(Gzip))
-        .add_service(bundles_server(Arc::clone(&coordinators)).accept_compressed(Gzip))
-        .add_service(seasons_server(state.clone(), coordinators).accept_compressed(Gzip))
-        .add_service(parts_server(state.clone()))
-        .add_service(feed_server(state.clone()).accept_compressed(Gzip))
-        .add_service(crate::telemetry::activity::server(state.clone()).accept_compressed(Gzip))
-        .add_service(crate::backup::server(state.clone()))
-        .add_service(changes.accept_compressed(Gzip))
-        .add_service(cluster.accept_compressed(Gzip))
-        .add_service(membership_server(state.clone()).accept_compressed(Gzip))
-        .add_service(security_server(state.clone()).accept_compressed(Gzip))
-        .add_service(faults.accept_compressed(Gzip))
-        .add_service(HealthServer::new(HealthService::new(state.clone())).accept_compressed(Gzip))
-        .add_service(reflection().build_v1().map_err(failed)?.accept_compressed(Gzip))
-        .add_service(reflection().build_v1alpha().map_err(failed)?.accept_compressed(Gzip)))
 }
 
 #[cfg(test)]

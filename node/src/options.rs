@@ -24,6 +24,10 @@ pub struct StartOptions {
     /// Become a member if the other configured nodes already form a cluster without this one.
     #[serde(skip)]
     pub auto_join: bool,
+    /// The clock of a test cluster, which clients may advance.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub test_clock: Option<std::sync::Arc<crate::TestClock>>,
     /// The `[membership]` section of the configuration file.
     pub membership: crate::MembershipOptions,
     /// The `[retention]` section of the configuration file.

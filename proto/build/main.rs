@@ -23,6 +23,7 @@ const FILES: &[&str] = &[
     "seatgrid/v1/membership.proto",
     "seatgrid/v1/control.proto",
     "seatgrid/v1/faults.proto",
+    "seatgrid/v1/clock.proto",
     "seatgrid/v1/peer.proto",
     "seatgrid/v1/security.proto",
 ];

@@ -1,5 +1,6 @@
 //! The clock interface and the log time derived from it.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use mutants::{FaultMutant, Mutant, planted};
@@ -30,6 +31,12 @@ pub trait Clock: Send + Sync + 'static {
     fn monotonic_micros(&self) -> u64 {
         self.monotonic_ms().saturating_mul(1_000)
     }
+
+    /// How far a test has moved log time ahead of the wall clock. It is the same on all nodes, and
+    /// never decreases.
+    fn advanced_ms(&self) -> u64 {
+        0
+    }
 }
 
 /// A time, and the monotonic reading at which it was current.
@@ -48,7 +55,8 @@ impl Anchor {
 /// A shard's log time, which the leader writes into each entry.
 ///
 /// It continues from the last timestamp by the monotonic clock, and never goes back. A leader steps
-/// it forward to a time that a majority of the voters' wall clocks has reached.
+/// it forward to a time that a majority of the voters' wall clocks has reached. Anchors do not
+/// include [`Clock::advanced_ms`], and timestamps do.
 pub(crate) struct LogClock {
     clock: Arc<dyn Clock>,
     /// The wall clock at startup.
@@ -68,12 +76,18 @@ pub(crate) struct LogClock {
     jumped_at_ms: Option<u64>,
     /// The latest timestamp applied or issued.
     newest: Timestamp,
+    /// The last reading of [`Clock::advanced_ms`].
+    advanced_ms: u64,
+    /// The log time that the last advance has skipped.
+    skipped: Range<Timestamp>,
 }
 
 impl LogClock {
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
         let own = Anchor { unix_ms: clock.wall_ms(), monotonic_ms: clock.monotonic_ms() };
         Self {
+            advanced_ms: clock.advanced_ms(),
+            skipped: Range::default(),
             clock,
             own,
             running: match FaultMutant::StartsFromOwnClock.is_planted() {
@@ -100,7 +114,9 @@ impl LogClock {
         if stamp <= self.newest {
             return;
         }
-        let (unix_ms, monotonic_ms) = (stamp.as_unix_ms(), self.monotonic_ms());
+        self.follow_advance();
+        let unix_ms = stamp.as_unix_ms().saturating_sub(self.advanced_ms);
+        let monotonic_ms = self.monotonic_ms();
         if live || unix_ms > self.running_at(monotonic_ms) {
             self.continue_from(Anchor { unix_ms, monotonic_ms });
         }
@@ -158,13 +174,30 @@ impl LogClock {
         std::mem::take(&mut self.stepped_ms)
     }
 
+    /// Makes timestamps include the latest advance. Returns the time that it has skipped.
+    pub(crate) fn follow_advance(&mut self) -> Range<Timestamp> {
+        let advanced_ms = self.clock.advanced_ms();
+        if advanced_ms > self.advanced_ms {
+            // Advances without an entry between them are one.
+            if self.newest >= self.skipped.end {
+                self.skipped.start = self.now_with(self.advanced_ms);
+            }
+            (self.advanced_ms, self.skipped.end) = (advanced_ms, self.now_with(advanced_ms));
+        }
+        self.skipped.clone()
+    }
+
     /// The log time now.
     pub(crate) fn now(&self) -> Timestamp {
+        self.now_with(self.clock.advanced_ms())
+    }
+
+    fn now_with(&self, advanced_ms: u64) -> Timestamp {
         let now_ms = match planted(Mutant::StampsByItsOwnClock) {
             true => self.own.at(self.monotonic_ms()),
             false => self.running_at(self.monotonic_ms()),
         };
-        Timestamp::from_unix_ms(now_ms).max(self.newest)
+        Timestamp::from_unix_ms(now_ms).plus_ms(advanced_ms).max(self.newest)
     }
 
     /// The time up to which irreversible work is due. `None` for a while after a large jump, so
@@ -173,7 +206,7 @@ impl LogClock {
         let monotonic_ms = self.monotonic_ms();
         let supported = Timestamp::from_unix_ms(self.supported?.at(monotonic_ms));
         let is_settled = self.jumped_at_ms.is_none_or(|at| at + LARGE_JUMP_MS <= monotonic_ms);
-        is_settled.then(|| self.now().min(supported))
+        is_settled.then(|| self.now().min(supported.plus_ms(self.advanced_ms)))
     }
 
     /// The time that this replica would stamp, less the monotonic time; 0 if it is not set.
@@ -184,7 +217,7 @@ impl LogClock {
 
     /// Issues a timestamp for an entry. Timestamps never decrease.
     pub(crate) fn stamp(&mut self) -> Timestamp {
-        (self.newest, self.has_stamped) = (self.now(), true);
+        (self.newest, self.has_stamped) = (self.now_with(self.advanced_ms), true);
         self.newest
     }
 

@@ -4,6 +4,8 @@
 //! applies its next command. An outage is a gap between the timestamps of two entries that is longer
 //! than [`MIN_OUTAGE_MS`] or spans a leader change or a forward step of log time.
 
+use std::ops::Range;
+
 use mutants::{FaultMutant, Mutant, planted};
 
 use crate::ids::Timestamp;
@@ -13,6 +15,8 @@ use crate::limits::MIN_OUTAGE_MS;
 pub(crate) struct Outage {
     /// The most that one outage adds.
     pub(crate) cap_ms: u64,
+    /// Log time that a test has skipped, which is no part of a gap.
+    pub(crate) skipped: Range<Timestamp>,
     /// The last entry known to be in the log.
     logged: Mark,
     /// The last entry sealed here, which the log may still reject.
@@ -59,7 +63,8 @@ impl Outage {
     /// The total for an entry with this timestamp.
     pub(super) fn total_at(&mut self, at: Timestamp) -> u64 {
         let Mark { at: previous, mut total_ms, clock_step_ms } = self.sealed;
-        let gap_ms = at.ms_since(previous);
+        let skipped_ms = at.min(self.skipped.end).ms_since(previous.max(self.skipped.start));
+        let gap_ms = at.ms_since(previous) - skipped_ms;
         if (gap_ms > MIN_OUTAGE_MS || clock_step_ms.is_some())
             && !planted(Mutant::SkipsOutageCredit)
         {
@@ -97,6 +102,14 @@ mod tests {
             outage.rejected();
         }
         assert_eq!(outage.total_at(at(9_000)), 8_000);
+    }
+
+    #[test]
+    fn time_that_a_test_skips_is_no_outage_even_across_a_leader_change() {
+        let skipped = at(1_100)..at(601_100);
+        let mut outage = Outage { cap_ms: 60_000, skipped, ..Outage::default() };
+        outage.begin_term((at(1_000), 0));
+        assert_eq!([601_300, 606_300].map(|ms| outage.total_at(at(ms))), [300, 5_300]);
     }
 
     #[test]

@@ -3,13 +3,27 @@
 use std::time::Duration;
 
 use super::prefetch::PREFETCH_WINDOW;
-use super::{Shard, ShardMessage};
+use super::{ReadFailure, Shard, ShardHandle, ShardMessage};
 use crate::ids::Timestamp;
 use crate::limits::{
     EXPIRY_GRACE_MS, EXPIRY_PAUSE_MS, EXPIRY_RETRY_MS, EXPIRY_STEP, FOLLOWER_EXPIRY_LAG_MS,
 };
 use crate::seat_map::CommandBody;
 use crate::trips::directory::Slot;
+
+impl ShardHandle {
+    /// Whether this replica has yet to apply a deadline up to `until`. Visits every trip.
+    #[doc(hidden)]
+    pub async fn has_overdue(&self, until: Timestamp) -> Result<bool, ReadFailure> {
+        self.inspect(move |shard| {
+            shard.directory.cells().iter().any(|cell| match &cell.slot {
+                Slot::Active(trip) => trip.map().next_deadline().is_some_and(|at| at <= until),
+                Slot::Passive(_) | Slot::Fenced(..) | Slot::Vacant => false,
+            })
+        })
+        .await
+    }
+}
 
 impl Shard {
     /// Runs the next expiry step if this replica is still the leader.

@@ -449,6 +449,7 @@ impl Shard {
             return None;
         }
         self.sequencer.outage.stepped(self.clock.take_steps_ms());
+        self.sequencer.outage.skipped = self.clock.follow_advance();
         let (id, payload) = self.sequencer.next(|| (self.clock.stamp(), self.clock.micros()))?;
         if spans::is_followed() {
             self.trace_proposal(&payload);

@@ -16,7 +16,7 @@ impl ShardHandle {
     pub fn log_time(&self) -> Option<Timestamp> {
         let origin_ms = self.signals.log_time_origin_ms.load(Ordering::Relaxed);
         let now_ms = origin_ms.wrapping_add(self.clock.monotonic_ms());
-        (origin_ms != 0).then(|| Timestamp::from_unix_ms(now_ms))
+        (origin_ms != 0).then(|| Timestamp::from_unix_ms(now_ms).plus_ms(self.clock.advanced_ms()))
     }
 
     /// Sets log time back to `to`, if it is later. Only for a shard without a log, in a restore.

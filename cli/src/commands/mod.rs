@@ -14,6 +14,7 @@ pub(crate) mod certs;
 pub(crate) mod channel;
 pub(crate) mod class;
 mod class_file;
+pub(crate) mod clock;
 pub(crate) mod cluster;
 mod cluster_health;
 pub(crate) mod cluster_init;
@@ -111,6 +112,7 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Member(args) => member::run(context, args).await,
         Command::Backup(args) => crate::backup::run(context, args).await,
         Command::Debug(args) => debug::run(context, args).await,
+        Command::Clock(args) => clock::run(context, args).await,
         Command::Fault(args) => fault::run(context, args).await,
         #[cfg(feature = "bench")]
         Command::Bench(args) => bench::run(context, *args).await,

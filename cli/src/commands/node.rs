@@ -40,6 +40,9 @@ pub(crate) struct Args {
     /// Also stop when stdin closes, so that the node does not outlive its parent.
     #[arg(long, hide = true)]
     until_stdin_ends: bool,
+    /// Let clients advance the clock, which the nodes of a test cluster share through this file.
+    #[arg(long, hide = true)]
+    test_clock: Option<PathBuf>,
     #[command(flatten)]
     joining: JoinArgs,
 }
@@ -83,6 +86,7 @@ pub(crate) async fn run(
     let awake = *config.processor.awake.get_ref();
     let _awake = awake.then(|| disable_idle_states("processor.awake")).transpose()?;
     options.max_cluster_version = args.max_cluster_version;
+    options.test_clock = args.test_clock.map(|file| node::TestClock::new(file).into());
     let started = Node::start_with(&config, args.id, &args.data_dir, options).await;
     let mut running = started.map_err(start_failure)?;
     let message = format!("node {} is up; press Ctrl-C to stop it", args.id);

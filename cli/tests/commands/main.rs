@@ -20,6 +20,7 @@ mod bundles;
 mod cluster_health;
 mod debug_bundle;
 mod dev_process;
+mod ephemeral;
 mod exit_codes;
 mod fare_classes;
 mod feed;

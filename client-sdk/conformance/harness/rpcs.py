@@ -28,6 +28,7 @@ EXEMPT = {
         Control="DescribeCluster RegisterNode ProposeMetadata OpenLink",
         Parts="RunPart GetAvailability ListTickets AwaitMetadata StepCut",
         Peer="Replicate Vote HandOver Recall InstallSnapshot",
+        TestClock="AwaitExpiry",
     ),
     "It carries the requests of other RPCs, whose cases run over it.": _names(Inventory="Pipeline"),
     "Administration in the Rust SDK only. It has no id and sets a target state.": _names(
@@ -40,6 +41,7 @@ EXEMPT = {
         Cluster="TransferLeader SnapshotNow StartAudit",
         Faults="OrderFault EndFault ExpireNow",
         Security="CreateToken",
+        TestClock="AdvanceClock",
     ),
 }
 

@@ -19,6 +19,9 @@ use crate::topology::refresh;
 /// The timeout of [`Client::snapshot_now`].
 pub const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(300);
 
+/// Longer than the node waits for expiry.
+const ADVANCE_TIMEOUT: Duration = Duration::from_secs(60);
+
 type RpcResult<T> = Result<tonic::Response<T>, tonic::Status>;
 
 impl Client {
@@ -84,6 +87,23 @@ impl Client {
         let mut cluster = cluster(&node);
         let call = cluster.snapshot_now(pb::SnapshotNowRequest {});
         self.call_node_within(SNAPSHOT_TIMEOUT, &node, call).await
+    }
+
+    /// Moves the time of a test cluster forward, and waits until overdue holds have expired. Only a
+    /// cluster from `seatgrid dev --ephemeral` allows it. The call is not retried.
+    pub async fn advance_clock(&self, by: Duration) -> Result<pb::AdvanceClockResponse, Error> {
+        let by_ms = u64::try_from(by.as_millis()).unwrap_or(u64::MAX);
+        let mut last = Error::Unavailable { message: "no known nodes".into() };
+        for node in self.shared.topology.sources() {
+            if let Err(error) = refresh::fetch(&node).await {
+                last = error;
+                continue;
+            }
+            let mut clock = pb::test_clock_client::TestClockClient::new(node.channel.clone());
+            let call = clock.advance_clock(pb::AdvanceClockRequest { by_ms });
+            return self.call_node_within(ADVANCE_TIMEOUT, &node, call).await;
+        }
+        Err(last)
     }
 
     /// Appends an audit entry to a shard's log and returns its index.

@@ -3,6 +3,7 @@
 #[cfg(debug_assertions)]
 use std::cell::RefCell;
 use std::fmt;
+use std::sync::OnceLock;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -11,6 +12,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 thread_local! {
     static TEST_CLOCK: RefCell<Option<Box<dyn Fn() -> i64>>> = const { RefCell::new(None) };
 }
+
+static ADVANCED_MS: OnceLock<Box<dyn Fn() -> u64 + Send + Sync>> = OnceLock::new();
 
 /// A point in time, in RFC 3339 format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, utoipa::ToSchema)]
@@ -24,7 +27,13 @@ impl Time {
         if let Some(unix_ms) = TEST_CLOCK.with_borrow(|clock| clock.as_ref().map(|read| read())) {
             return Self(unix_ms);
         }
-        Self(Timestamp::now().as_millisecond())
+        Self(Timestamp::now().as_millisecond()).plus_ms(ADVANCED_MS.get().map_or(0, |read| read()))
+    }
+
+    /// Keeps this process as far ahead of the system clock as its test cluster is.
+    #[doc(hidden)]
+    pub fn follow_test_cluster(advanced_ms: impl Fn() -> u64 + Send + Sync + 'static) {
+        ADVANCED_MS.get_or_init(|| Box::new(advanced_ms));
     }
 
     /// Replaces the system clock on this thread, for tests.

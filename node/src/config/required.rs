@@ -13,7 +13,7 @@ const MARKER: usize = usize::MAX / 2;
 
 /// The settings that a node reads from `options`, and whether each differs from its default.
 fn settings(options: &StartOptions) -> [(&'static str, bool); 8] {
-    // The program installs the `[tracing]` exporter, and the last two are not in the file.
+    // The program installs the `[tracing]` exporter, and the last four are not in the file.
     let StartOptions {
         tls,
         auth,
@@ -27,6 +27,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 8] {
         max_cluster_version: _,
         join: _,
         auto_join: _,
+        test_clock: _,
     } = options;
     [
         ("[tls]", tls.is_some()),

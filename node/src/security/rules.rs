@@ -186,6 +186,9 @@ pub(super) fn of(path: &str) -> Option<Rule> {
         ("Parts", "RunPart" | "GetAvailability" | "AwaitMetadata" | "StepCut") => needs(NODE),
         ("Parts", "ListTickets") => needs(NODE),
 
+        ("TestClock", "AdvanceClock") => needs(OPERATE | CHAOS),
+        ("TestClock", "AwaitExpiry") => needs(NODE),
+
         ("Seasons", method) => seasons(method)?,
         ("Membership", method) => membership(method)?,
         ("Backup", method) => backup(method)?,

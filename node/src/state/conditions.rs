@@ -28,7 +28,7 @@ impl NodeState {
     /// How far a shard's log time is ahead of the clocks of its voters.
     pub(super) fn log_time_offset_ms(&self, shard: &LocalShard) -> i64 {
         let Some(time_ms) = shard.handle.log_time().map(|it| it.as_unix_ms()) else { return 0 };
-        offset_ms(shard, time_ms, self.clock.wall_ms())
+        offset_ms(shard, time_ms.saturating_sub(self.clock.advanced_ms()), self.clock.wall_ms())
     }
 }
 

@@ -10,6 +10,7 @@ mod recent_flushes;
 pub mod shards;
 mod status;
 pub(crate) mod table;
+pub(crate) mod test_clock;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -46,6 +47,8 @@ pub(crate) struct NodeState {
     pub(crate) traffic: Arc<Traffic>,
     /// The clock of the shards.
     pub(crate) clock: Arc<dyn Clock>,
+    /// Only in a test cluster.
+    pub(crate) test_clock: Option<Arc<test_clock::TestClock>>,
     /// Active injected faults.
     pub(crate) faults: Arc<Faults>,
     pub(crate) access: Arc<crate::security::Access>,

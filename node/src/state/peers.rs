@@ -13,6 +13,7 @@ use proto::pb::inventory_client::InventoryClient;
 use proto::pb::management_client::ManagementClient;
 use proto::pb::parts_client::PartsClient;
 use proto::pb::security_client::SecurityClient;
+use proto::pb::test_clock_client::TestClockClient;
 use proto::pb::waitlist_client::WaitlistClient;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Endpoint;
@@ -69,6 +70,10 @@ impl Client {
 
     pub(crate) fn faults(self) -> FaultsClient<Channel> {
         FaultsClient::new(self.0)
+    }
+
+    pub(crate) fn test_clock(self) -> TestClockClient<Channel> {
+        TestClockClient::new(self.0)
     }
 }
 

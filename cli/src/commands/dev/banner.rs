@@ -11,6 +11,7 @@ Ctrl-C stops the nodes and keeps the data.";
 
 #[derive(Serialize)]
 pub(super) struct Banner {
+    pub(super) endpoints: Vec<String>,
     pub(super) dir: String,
     pub(super) nodes: Vec<NodeInfo>,
     pub(super) trips: Vec<String>,
@@ -43,7 +44,7 @@ pub(super) struct ShopInfo {
 
 impl Show for Banner {
     fn text(&self) -> String {
-        let Self { dir, nodes, trips, shop, env_file } = self;
+        let Self { dir, nodes, trips, shop, env_file, endpoints: _ } = self;
         let mut lines =
             vec![format!("A cluster of {} nodes is up. Its data is in {dir}.\n", nodes.len())];
         for NodeInfo { node, endpoint, metrics, log } in nodes {

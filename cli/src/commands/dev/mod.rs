@@ -1,6 +1,8 @@
 //! `seatgrid dev`: a cluster of three nodes on this machine, with a shop and sample trips.
 
 mod banner;
+mod ephemeral;
+mod runner;
 mod samples;
 mod secure;
 #[cfg_attr(not(feature = "edge"), path = "no_shop.rs")]
@@ -10,34 +12,34 @@ use std::fmt::Write as _;
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::time::Duration;
 
 use client_sdk::{Client, Credentials, Options};
+use futures::future::OptionFuture;
 use proto::ids::TripId;
-use tokio::process::{Child, Command};
 use tokio::task::JoinSet;
 
 use self::banner::{Banner, NodeInfo};
+use self::ephemeral::Ephemeral;
+use self::runner::Runner;
 use self::shop::Shop;
 use crate::connection::{ConnectionArgs, create_private_files};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
+use crate::output::{self, Output};
 
 /// Timeout for the initial leader elections.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// How long a node may take to drain before it is killed.
-const STOP_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// Delay before restarting a node that exited.
-const RESTART_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Directory for the data and logs of all nodes.
     #[arg(long, default_value = "seatgrid-data")]
     dir: PathBuf,
+    /// Start a cluster for tests: take free ports and a temporary directory, print the addresses as
+    /// one line of JSON, allow `seatgrid clock advance`, and exit with the parent process.
+    #[arg(long, conflicts_with_all = ["dir", "port"])]
+    ephemeral: bool,
     /// Number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: u16,
@@ -48,6 +50,9 @@ pub(crate) struct Args {
     /// admin ports 200 higher.
     #[arg(long, default_value_t = 7001)]
     port: u16,
+    /// Distance from a node's client port to its peer port, and from that to its admin port.
+    #[arg(skip = 100_u16)]
+    port_stride: u16,
     /// Port of the shop and the HTTP API. Default: 8080, or a free port if that is taken.
     #[arg(long, hide = cfg!(not(feature = "edge")))]
     http_port: Option<u16>,
@@ -84,6 +89,24 @@ impl Args {
         (0..self.nodes).map(|n| format!("{scheme}://127.0.0.1:{}", self.port + n)).collect()
     }
 
+    /// The client, peer and admin port of a node, counted from 0.
+    fn ports(&self, node: u16) -> [u16; 3] {
+        [0, 1, 2].map(|kind| self.port + kind * self.port_stride + node)
+    }
+
+    fn clock_file(&self) -> Option<PathBuf> {
+        self.ephemeral.then(|| self.dir.join("clock"))
+    }
+
+    fn announce(&self, context: &Context, banner: &Banner) -> Result<(), Failure> {
+        if !self.ephemeral {
+            return context.print(banner);
+        }
+        // The parent may have exited before this process could note its id.
+        let is_read = output::try_line(&Output::Json.render(banner)?)?;
+        is_read.then_some(()).ok_or_else(|| Failure::new("standard output is closed"))
+    }
+
     /// Connects as the client `name`.
     async fn client(&self, name: &str, options: Options) -> Result<Client, Failure> {
         let credentials = match self.secure {
@@ -94,9 +117,10 @@ impl Args {
     }
 }
 
-pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
-    let shop = Shop::listen(&args)?;
+pub(crate) async fn run(context: &Context, mut args: Args) -> Result<(), Failure> {
     create_private_files();
+    let ephemeral = args.ephemeral.then(|| Ephemeral::prepare(&mut args)).transpose()?;
+    let shop = Shop::listen(&args)?;
     let config = write_config(&args)?;
     if args.secure {
         secure::prepare(&args.dir, args.nodes, &args.endpoints())?;
@@ -108,31 +132,42 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let (stop, stopped) = tokio::sync::watch::channel(false);
     for id in 1..=args.nodes {
         let (config, dir) = (config.clone(), args.dir.clone());
-        let runner = Runner { id, workers, reserve_mib: args.reserve_mib, config, dir };
+        let (reserve_mib, clock_file) = (args.reserve_mib, args.clock_file());
+        let runner = Runner { id, workers, reserve_mib, config, dir, clock_file };
         nodes.spawn(runner.keep_running(!args.no_restart, stopped.clone()));
     }
     let finished = tokio::select! {
         served = serve(context, &args, shop) => served,
         () = node::shutdown_signal(false) => Ok(()),
+        Some(()) = OptionFuture::from(ephemeral.as_ref().map(Ephemeral::orphaned)) => Ok(()),
     };
-    context.output.status("stopping");
+    if !args.ephemeral {
+        context.output.status("stopping");
+    }
     // Sending fails only if every runner has already finished.
     let _ = stop.send(true);
     while nodes.join_next().await.is_some() {}
-    finished
+    finished.map_err(|failure| match args.ephemeral {
+        true => ephemeral::with_logs(failure, &args),
+        false => failure,
+    })
 }
 
 /// Waits for leaders, opens the samples, prints the banner and serves until cancelled.
 async fn serve(context: &Context, args: &Args, shop: Option<Shop>) -> Result<(), Failure> {
     let client = args.client("admin", Options::default().deadline(READY_TIMEOUT)).await?;
+    if args.ephemeral {
+        ephemeral::wait_until_ready(&client, args).await?;
+    }
     let trips = if args.no_samples { Vec::new() } else { samples::open(&client).await? };
     let nodes = (1..).zip(args.endpoints()).map(|(node, endpoint)| NodeInfo {
         node,
         endpoint,
-        metrics: format!("{}://127.0.0.1:{}/metrics", args.scheme(), args.port + 199 + node),
+        metrics: format!("{}://127.0.0.1:{}/metrics", args.scheme(), args.ports(node - 1)[2]),
         log: log_path(&args.dir, node).display().to_string(),
     });
     let banner = Banner {
+        endpoints: args.endpoints(),
         dir: args.dir.display().to_string(),
         nodes: nodes.collect(),
         trips: trips.iter().map(TripId::to_string).collect(),
@@ -141,7 +176,7 @@ async fn serve(context: &Context, args: &Args, shop: Option<Shop>) -> Result<(),
     };
     match shop {
         Some(shop) => shop.serve(context, args, &trips, banner).await?,
-        None => context.print(&banner)?,
+        None => args.announce(context, &banner)?,
     }
     std::future::pending().await
 }
@@ -152,7 +187,7 @@ fn write_config(args: &Args) -> Result<PathBuf, Failure> {
     let failed = |e: std::io::Error| Failure::new(format!("{}: {e}", path.display()));
     let mut text = format!("[cluster]\nid = \"dev\"\nshards = {}\n", args.shards);
     for n in 0..args.nodes {
-        let (client, peer, admin) = (args.port + n, args.port + 100 + n, args.port + 200 + n);
+        let [client, peer, admin] = args.ports(n);
         // Writing to a string does not fail.
         let _ = write!(
             text,
@@ -163,6 +198,10 @@ fn write_config(args: &Args) -> Result<PathBuf, Failure> {
     }
     if let Some(seconds) = args.passivate_after_s {
         let _ = write!(text, "\n[trips]\npassivate_after_s = {seconds}\n");
+    }
+    if args.ephemeral {
+        // A node fills two segments at startup. These hold a layout of 8 MiB.
+        text += "\n[storage]\nsegment_mib = 16\n";
     }
     if args.secure {
         text += super::cluster_init::SECURE_SECTIONS;
@@ -200,79 +239,4 @@ fn write_token(path: &Path) -> Result<(), Failure> {
 
 fn log_path(dir: &Path, id: u16) -> PathBuf {
     dir.join(format!("node-{id}.log"))
-}
-
-/// Completes when shutdown is requested or the sender is dropped.
-async fn wait_for_stop(stopped: &mut tokio::sync::watch::Receiver<bool>) {
-    let _ = stopped.wait_for(|&stopped| stopped).await;
-}
-
-/// Runs one node as a child process.
-struct Runner {
-    id: u16,
-    workers: usize,
-    reserve_mib: u32,
-    config: PathBuf,
-    dir: PathBuf,
-}
-
-impl Runner {
-    async fn keep_running(self, restart: bool, mut stopped: tokio::sync::watch::Receiver<bool>) {
-        loop {
-            let mut child = match self.spawn() {
-                Ok(child) => child,
-                Err(error) => return eprintln!("cannot start node {}: {error}", self.id),
-            };
-            // `Child::wait` closes stdin, which would stop the node, so take the pipe first.
-            let stdin = child.stdin.take();
-            let ended = tokio::select! {
-                ended = child.wait() => Some(ended),
-                () = wait_for_stop(&mut stopped) => None,
-            };
-            let Some(ended) = ended else {
-                drop(stdin);
-                return self.stop(child).await;
-            };
-            let how = ended.map_or_else(|e| e.to_string(), |status| status.to_string());
-            let log = log_path(&self.dir, self.id);
-            eprintln!("node {} exited: {how}; see {}", self.id, log.display());
-            if !restart {
-                return;
-            }
-            tokio::select! {
-                () = tokio::time::sleep(RESTART_PAUSE) => eprintln!("restarting node {}", self.id),
-                () = wait_for_stop(&mut stopped) => return,
-            }
-        }
-    }
-
-    fn spawn(&self) -> std::io::Result<Child> {
-        let log =
-            fs::File::options().create(true).append(true).open(log_path(&self.dir, self.id))?;
-        let child = Command::new(std::env::current_exe()?)
-            .args(["node", "--until-stdin-ends", "--workers", &self.workers.to_string()])
-            .args(["--reserve-mib", &self.reserve_mib.to_string()])
-            .args(["--id", &self.id.to_string(), "--config"])
-            .arg(&self.config)
-            .arg("--data-dir")
-            .arg(self.dir.join(format!("node-{}", self.id)))
-            // The pipe closes however this process exits, which stops the node.
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .stderr(log)
-            .spawn()?;
-        if let Some(pid) = child.id() {
-            fs::write(self.dir.join(format!("node-{}.pid", self.id)), format!("{pid}\n"))?;
-        }
-        Ok(child)
-    }
-
-    /// Waits for a node to drain after its stdin was closed, and kills it on timeout.
-    async fn stop(&self, mut child: Child) {
-        if tokio::time::timeout(STOP_TIMEOUT, child.wait()).await.is_err() {
-            eprintln!("node {} did not stop in time; killing it", self.id);
-            // The process may have exited in the meantime.
-            let _ = child.kill().await;
-        }
-    }
 }

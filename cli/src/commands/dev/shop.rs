@@ -32,6 +32,7 @@ impl Shop {
         let listener = match args.http_port {
             _ if args.no_edge => return Ok(None),
             Some(port) => on(port).map_err(|failure| failure.hint("choose another --http-port")),
+            None if args.ephemeral => on(0),
             None => on(DEFAULT_PORT).or_else(|_| on(0)),
         };
         Ok(Some(Self(listener?)))
@@ -46,8 +47,11 @@ impl Shop {
         banner: Banner,
     ) -> Result<(), Failure> {
         let _flush = start_telemetry(&args.dir)?;
+        if let Some(clock) = args.clock_file().map(node::TestClock::new) {
+            edge::Time::follow_test_cluster(move || clock.read());
+        }
         let (server, info) = start(args, self.0, trips).await?;
-        context.print(&Banner { shop: Some(info), ..banner })?;
+        args.announce(context, &Banner { shop: Some(info), ..banner })?;
         server.run(std::future::pending()).await;
         Ok(())
     }
