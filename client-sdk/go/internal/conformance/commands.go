@@ -1,0 +1,232 @@
+package main
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"seatgrid"
+	pb "seatgrid/seatgridpb"
+)
+
+func holds(c *seatgrid.Client, r *request) (object, error) {
+	switch r.Op {
+	case "hold":
+		hold := &pb.HoldRequest{
+			TripId: r.Trip, HoldId: r.HoldID, Seats: r.Seats, BuyerId: r.Buyer, TtlMs: r.TTLMs,
+			Reference: r.Reference, FromStop: r.FromStop, ToStop: r.ToStop,
+			FareClass: r.FareClass, CheapestClass: r.CheapestClass, OverrideRules: r.OverrideRules,
+		}
+		if r.Legs != nil {
+			hold.Legs = &pb.Legs{From: r.Legs[0], To: r.Legs[1]}
+		}
+		held, err := c.Hold(ctx, hold)
+		return heldJSON(hold.HoldId, held), err
+	case "hold_best":
+		hold := &pb.HoldBestRequest{
+			TripId: r.Trip, HoldId: r.HoldID, Quantity: r.Quantity, Adjacent: r.Adjacent, SplitSeats: r.SplitSeats,
+			FareClass: r.FareClass, CheapestClass: r.CheapestClass, OverrideRules: r.OverrideRules,
+		}
+		it, err := c.HoldBest(ctx, hold)
+		return heldJSON(hold.HoldId, it.GetHeld()), err
+	case "hold_quantity":
+		hold := &pb.HoldQuantityRequest{
+			TripId: r.Trip, HoldId: r.HoldID, Zone: r.Zone, Quantity: r.Quantity,
+			FareClass: r.FareClass, CheapestClass: r.CheapestClass, OverrideRules: r.OverrideRules,
+		}
+		it, err := c.HoldQuantity(ctx, hold)
+		return heldJSON(hold.HoldId, it.GetHeld()), err
+	case "batch":
+		commands := each(r.Holds, func(seats []string) *pb.PipelineCommand {
+			return &pb.PipelineCommand{Command: &pb.PipelineCommand_Hold{Hold: &pb.HoldRequest{TripId: r.Trip, Seats: seats}}}
+		})
+		it, err := c.Batch(ctx, &pb.BatchRequest{TripId: r.Trip, CommandId: r.CommandID, Commands: commands})
+		return object{"fences": each(it.GetReplies(), func(it *pb.PipelineReply) uint64 { return it.GetHeld().GetFence() })}, err
+	case "join_waitlist":
+		it, err := c.JoinWaitlist(ctx, &pb.JoinWaitlistRequest{TripId: r.Trip, HoldId: r.HoldID, Quantity: r.Quantity})
+		return object{"queue_position": it.GetQueuePosition()}, err
+	}
+	return onHold(c, r)
+}
+
+func onHold(c *seatgrid.Client, r *request) (object, error) {
+	trip, hold, key := r.Trip, r.HoldID, r.CommandID
+	switch r.Op {
+	case "extend":
+		it, err := c.Extend(ctx, &pb.ExtendRequest{TripId: trip, HoldId: hold, CommandId: key, TtlMs: r.TTLMs})
+		return object{"expires_at_ms": it.GetExpiresAtMs()}, err
+	case "begin_payment":
+		it, err := c.BeginPayment(ctx, &pb.BeginPaymentRequest{TripId: trip, HoldId: hold, CommandId: key})
+		return object{"pinned_until_ms": it.GetPinnedUntilMs()}, err
+	case "confirm":
+		it, err := c.Confirm(ctx, &pb.ConfirmRequest{TripId: trip, HoldId: hold, CommandId: key, Fence: r.Fence})
+		result := object{"fence": it.GetFence()}
+		if places := it.GetPlaces(); places != nil {
+			result["places"] = object{"seats": list(places.Seats), "legs": legsJSON(places.Legs), "moved": places.Moved}
+		}
+		return result, err
+	case "release":
+		_, err := c.Release(ctx, &pb.ReleaseRequest{TripId: trip, HoldId: hold, CommandId: key})
+		return nil, err
+	case "cancel":
+		it, err := c.Cancel(ctx, &pb.CancelRequest{
+			TripId: trip, HoldId: hold, CommandId: key, Seats: r.Seats, Quantity: r.Quantity, Fence: r.Fence,
+		})
+		return object{"left": it.GetLeft()}, err
+	case "swap":
+		it, err := c.Swap(ctx, &pb.SwapRequest{TripId: trip, HoldId: hold, CommandId: key, Give: r.Give, Take: r.Take})
+		return object{"fence": it.GetFence()}, err
+	case "transfer":
+		it, err := c.Transfer(ctx, &pb.TransferRequest{TripId: trip, HoldId: hold, CommandId: key, BuyerId: r.Buyer})
+		return object{"fence": it.GetFence()}, err
+	case "leave_waitlist":
+		return receiptJSON(c.LeaveWaitlist(ctx, &pb.LeaveWaitlistRequest{TripId: trip, HoldId: hold, CommandId: key}))
+	}
+	return nil, errUnknownOp
+}
+
+func trips(c *seatgrid.Client, r *request) (object, error) {
+	trip, key := r.Trip, r.CommandID
+	switch r.Op {
+	case "open_trip":
+		it, err := c.OpenTrip(ctx, &pb.OpenTripRequest{
+			TripId: trip, CommandId: key, Layout: layout(r),
+			Stops: each(r.Stops, func(name string) *pb.Stop { return &pb.Stop{Name: name} }),
+			Rules: &pb.SaleRules{WholeUnits: r.WholeUnits, NoSingleGaps: r.NoSingleGaps},
+		})
+		return object{"places": it.GetPlaces(), "legs": it.GetLegs()}, err
+	case "block":
+		block := &pb.BlockRequest{TripId: trip, CommandId: key, Seats: r.Seats}
+		_, err := c.Block(ctx, block)
+		return object{"block_id": seatgrid.FormatID(block.CommandId)}, err
+	case "unblock":
+		it, err := c.Unblock(ctx, &pb.UnblockRequest{TripId: trip, CommandId: key, BlockId: r.BlockID, Seats: r.Seats})
+		return object{"left": it.GetLeft()}, err
+	case "set_sale":
+		action := pb.SaleAction(pb.SaleAction_value["SALE_ACTION_"+r.Action])
+		_, err := c.SetSale(ctx, &pb.SetSaleRequest{TripId: trip, CommandId: key, Action: action})
+		return nil, err
+	case "update_trip":
+		update := &pb.TripUpdate{Layout: layout(r)}
+		return receiptJSON(c.UpdateTrip(ctx, &pb.UpdateTripRequest{TripId: trip, CommandId: key, Update: update}))
+	case "cancel_trip":
+		return receiptJSON(c.CancelTrip(ctx, &pb.CancelTripRequest{TripId: trip, CommandId: key}))
+	case "delete_trip":
+		return receiptJSON(c.DeleteTrip(ctx, &pb.DeleteTripRequest{TripId: trip, CommandId: key}))
+	case "set_channel":
+		channel := &pb.Channel{Name: r.Channel, Seats: r.Seats}
+		return receiptJSON(c.SetChannel(ctx, &pb.SetChannelRequest{TripId: trip, CommandId: key, Channel: channel}))
+	case "set_class":
+		return receiptJSON(c.SetClass(ctx, &pb.SetClassRequest{
+			TripId: trip, CommandId: key, Name: r.Name, Limit: r.Limit, Rank: r.Rank, Nested: r.Nested,
+		}))
+	case "set_classes":
+		changes := each(r.Names, func(name string) *pb.SetClassRequest {
+			return &pb.SetClassRequest{Name: name, Limit: proto.Uint32(1)}
+		})
+		return receiptJSON(c.SetClasses(ctx, &pb.SetClassesRequest{TripId: trip, CommandId: key, Changes: changes}))
+	}
+	return nil, errUnknownOp
+}
+
+func bundles(c *seatgrid.Client, r *request) (object, error) {
+	trip, bundle, key := r.Trip, r.BundleID, r.CommandID
+	switch r.Op {
+	case "hold_bundle":
+		parts := each(r.Trips, func(trip string) *pb.BundlePart { return seatsPart(trip, r.Seats) })
+		return bundleJSON(c.HoldBundle(ctx, &pb.HoldBundleRequest{BundleId: bundle, Parts: parts}))
+	case "extend_bundle":
+		return bundleJSON(c.ExtendBundle(ctx, &pb.ExtendBundleRequest{TripId: trip, BundleId: bundle, CommandId: key, TtlMs: r.TTLMs}))
+	case "begin_bundle_payment":
+		return bundleJSON(c.BeginBundlePayment(ctx, &pb.BeginBundlePaymentRequest{TripId: trip, BundleId: bundle, CommandId: key}))
+	case "confirm_bundle":
+		return bundleJSON(c.ConfirmBundle(ctx, &pb.ConfirmBundleRequest{TripId: trip, BundleId: bundle}))
+	case "release_bundle":
+		return bundleJSON(c.ReleaseBundle(ctx, &pb.ReleaseBundleRequest{TripId: trip, BundleId: bundle}))
+	case "cancel_bundle":
+		return bundleJSON(c.CancelBundle(ctx, &pb.CancelBundleRequest{TripId: trip, BundleId: bundle}))
+	case "get_bundle":
+		return bundleJSON(c.GetBundle(ctx, &pb.GetBundleRequest{TripId: trip, BundleId: bundle}))
+	}
+	return nil, errUnknownOp
+}
+
+func seasons(c *seatgrid.Client, r *request) (object, error) {
+	switch r.Op {
+	case "set_season":
+		_, err := c.SetSeason(ctx, &pb.SetSeasonRequest{Season: &pb.Season{Name: r.Season, TripIds: r.Trips}})
+		return nil, err
+	case "delete_season":
+		_, err := c.DeleteSeason(ctx, &pb.DeleteSeasonRequest{Name: r.Season})
+		return nil, err
+	case "get_season":
+		it, err := c.GetSeason(ctx, &pb.GetSeasonRequest{Name: r.Season, Seats: true})
+		return object{"trips": list(it.GetSeason().GetTripIds()), "free_seats": list(it.GetFreeSeats())}, err
+	case "hold_season":
+		places := seatsPart("", r.Seats)
+		if r.Seats == nil {
+			places.Hold = &pb.BundlePart_Best{Best: &pb.HoldBestRequest{Quantity: r.Quantity}}
+		}
+		it, err := c.HoldSeason(ctx, &pb.HoldSeasonRequest{Name: r.Season, BundleId: r.BundleID, Places: places})
+		return bundleJSON(it.GetHeld(), err)
+	case "extend_season":
+		served, unserved := uint32(0), []string{}
+		err := pages(func(token string) (string, error) {
+			page, err := c.AddSeasonTrip(ctx, &pb.AddSeasonTripRequest{Name: r.Season, TripId: r.Trip, PageToken: token})
+			served += page.GetServed()
+			for _, ticket := range page.GetUnserved() {
+				unserved = append(unserved, name(ticket.Code, "CODE_"))
+			}
+			return page.GetNextPageToken(), err
+		})
+		return object{"served": served, "unserved": unserved}, err
+	}
+	return nil, errUnknownOp
+}
+
+func layout(r *request) *pb.Layout {
+	zones := []*pb.Zone{{Name: "Standard"}}
+	if r.Standing != nil {
+		zones = append(zones, &pb.Zone{Name: "Standing", GeneralAdmissionCapacity: r.Standing})
+	}
+	units := map[string]uint32{}
+	for i, unit := range r.Units {
+		for _, seat := range unit {
+			units[seat] = uint32(i + 1)
+		}
+	}
+	place := func(seat string) *pb.Place { return &pb.Place{Seat: seat, Unit: units[seat]} }
+	rows := each(r.Rows, func(seats []string) *pb.Row { return &pb.Row{Places: each(seats, place)} })
+	return &pb.Layout{Zones: zones, Rows: rows}
+}
+
+func seatsPart(trip string, seats []string) *pb.BundlePart {
+	return &pb.BundlePart{Hold: &pb.BundlePart_Seats{Seats: &pb.HoldRequest{TripId: trip, Seats: seats}}}
+}
+
+func heldJSON(hold []byte, it *pb.HoldResponse) object {
+	return object{
+		"hold_id": seatgrid.FormatID(hold), "fence": it.GetFence(), "expires_at_ms": it.GetExpiresAtMs(),
+		"seats": list(it.GetSeats()), "fare_class": it.GetFareClass(),
+		"segments": each(it.GetPlaces().GetSegments(), segmentJSON),
+	}
+}
+
+func segmentJSON(it *pb.SeatSegment) object {
+	return object{"seats": list(it.Seats), "legs": legsJSON(it.Legs)}
+}
+
+func legsJSON(legs *pb.Legs) []uint32 { return []uint32{legs.GetFrom(), legs.GetTo()} }
+
+func receiptJSON(it interface{ GetReceipt() *pb.Receipt }, err error) (object, error) {
+	return object{"moved": it.GetReceipt().GetMoved(), "ended": it.GetReceipt().GetEnded()}, err
+}
+
+func bundleJSON(it interface{ GetBundle() *pb.Bundle }, err error) (object, error) {
+	bundle, parts := it.GetBundle(), object{}
+	for _, part := range bundle.GetParts() {
+		parts[part.TripId] = list(part.Seats)
+	}
+	return object{
+		"bundle_id": seatgrid.FormatID(bundle.GetBundleId()), "state": name(bundle.GetState(), "HOLD_STATE_"),
+		"expires_at_ms": bundle.GetExpiresAtMs(), "parts": parts,
+	}, err
+}

@@ -1,0 +1,59 @@
+package seatgrid
+
+import (
+	"cmp"
+	"time"
+)
+
+const maxWindow = 8192
+
+// Options are a client's settings. A zero field selects its default, which suits a booking service
+// near its cluster.
+type Options struct {
+	// Timeout limits a call with all its retries. Its context can end it earlier. Default: 5 s.
+	Timeout time.Duration
+	// AttemptTimeout is the time after which a call is retried with the same id. Calls that can
+	// visit every booking of a trip get at least half of Timeout. Default: 1 s.
+	AttemptTimeout time.Duration
+	// ConnectTimeout is the time to open a connection and get its first response. Default: 2 s.
+	ConnectTimeout time.Duration
+	// Window is the number of commands in flight per node, up to 8,192. Further ones wait. Default:
+	// 2,048.
+	Window int
+	// History limits calls to this result of [Client.History]. After a restore they are refused
+	// with CODE_HISTORY_CHANGED.
+	History *uint64
+	// Credentials make every connection use TLS 1.3.
+	Credentials *Credentials
+}
+
+// Credentials are for a secure cluster. The files are PEM, and are read for each new connection, so
+// they can be replaced while the client runs.
+type Credentials struct {
+	// CAFile has the certificates that the nodes are verified with. It is required.
+	CAFile string
+	// CertFile has the client's certificate.
+	CertFile string
+	// KeyFile is not needed if CertFile also has the key.
+	KeyFile string
+	// Token is a bearer token. It takes precedence over the certificate.
+	Token string
+}
+
+func (o Options) withDefaults() (Options, *failure) {
+	switch {
+	case o.Timeout < 0:
+		return o, invalid("Timeout", "must not be negative")
+	case o.AttemptTimeout < 0:
+		return o, invalid("AttemptTimeout", "must not be negative")
+	case o.ConnectTimeout < 0:
+		return o, invalid("ConnectTimeout", "must not be negative")
+	case o.Window < 0 || o.Window > maxWindow:
+		return o, invalid("Window", "must be 1 to %d", maxWindow)
+	}
+	o.Timeout = cmp.Or(o.Timeout, 5*time.Second)
+	o.AttemptTimeout = cmp.Or(o.AttemptTimeout, time.Second)
+	o.ConnectTimeout = cmp.Or(o.ConnectTimeout, 2*time.Second)
+	o.Window = cmp.Or(o.Window, 2048)
+	return o, nil
+}

@@ -1,0 +1,186 @@
+package seatgrid
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/zeebo/xxh3"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	pb "seatgrid/seatgridpb"
+)
+
+// The node's limit for a request, less the envelope of a pipelined command.
+const maxRequestBytes = 4<<20 - 128
+
+type (
+	onTrip  interface{ GetTripId() string }
+	onShard interface{ GetShard() uint32 }
+)
+
+var (
+	commandOneof = (&pb.PipelineCommand{}).ProtoReflect().Descriptor().Oneofs().ByName("command")
+	replyOneof   = (&pb.PipelineReply{}).ProtoReflect().Descriptor().Oneofs().ByName("reply")
+
+	// commandFields has the field of PipelineCommand for each request that a pipeline can carry.
+	commandFields = func() map[protoreflect.FullName]protowire.Number {
+		numbers := map[protoreflect.FullName]protowire.Number{}
+		for i := range commandOneof.Fields().Len() {
+			field := commandOneof.Fields().Get(i)
+			numbers[field.Message().FullName()] = field.Number()
+		}
+		return numbers
+	}()
+)
+
+// isRead reports whether a method changes nothing, so that a lost reply leaves no doubt.
+func isRead(method string) bool {
+	name := path.Base(method)
+	return slices.ContainsFunc([]string{"Get", "List", "Read", "Describe", "Explain", "Preview"},
+		func(verb string) bool { return strings.HasPrefix(name, verb) })
+}
+
+// routingKey returns the trip whose leader gets a request. It is empty if any node will do.
+func routingKey(request proto.Message) (trip string) {
+	switch r := request.(type) {
+	case onTrip:
+		return r.GetTripId()
+	case *pb.HoldBundleRequest:
+		// The trip with the greatest id leads the bundle.
+		for _, part := range r.Parts {
+			trip = max(trip, part.GetSeats().GetTripId(), part.GetBest().GetTripId(), part.GetQuantity().GetTripId())
+		}
+	}
+	return trip
+}
+
+// idField returns the field that makes a retry recognisable, or nil if the request has none.
+func idField(request proto.Message) protoreflect.FieldDescriptor {
+	name := protoreflect.Name("command_id")
+	switch request.(type) {
+	case *pb.HoldRequest, *pb.HoldBestRequest, *pb.HoldQuantityRequest, *pb.JoinWaitlistRequest:
+		name = "hold_id"
+	case *pb.HoldBundleRequest, *pb.HoldSeasonRequest:
+		name = "bundle_id"
+	}
+	return request.ProtoReflect().Descriptor().Fields().ByName(name)
+}
+
+// happensOnce is true if an equal request is always a retry. The node then derives the id, so that
+// a retry from another process is recognised too.
+func happensOnce(request proto.Message) bool {
+	switch r := request.(type) {
+	case *pb.ConfirmRequest, *pb.ReleaseRequest, *pb.OpenTripRequest:
+		return true
+	case *pb.CancelRequest:
+		return len(r.Seats) == 0 && r.Quantity == 0
+	}
+	return false
+}
+
+// complete sets the fields of a request that are the client's responsibility.
+func complete(request proto.Message, newID func() []byte) {
+	message := request.ProtoReflect()
+	if field := idField(request); field != nil && !message.Has(field) && !happensOnce(request) {
+		message.Set(field, protoreflect.ValueOfBytes(newID()))
+	}
+	switch r := request.(type) {
+	case *pb.BatchRequest:
+		// All SDKs derive the same ids, so a batch that is built again with its id is a retry.
+		for i, command := range r.Commands {
+			if part := chosen(command, commandOneof); part != nil {
+				command.Tag = uint32(i)
+				complete(part, func() []byte { return DeriveID(fmt.Sprintf("%s/%d", FormatID(r.CommandId), i)) })
+			}
+		}
+	case interface{ GetUpdate() *pb.TripUpdate }:
+		if update := r.GetUpdate(); update.GetRules() != nil && !update.KnowsSelectionRules {
+			update.KnowsSelectionRules = true
+		}
+	}
+}
+
+// chosen returns the message in a oneof, or nil.
+func chosen(envelope proto.Message, oneof protoreflect.OneofDescriptor) proto.Message {
+	message := envelope.ProtoReflect()
+	if field := message.WhichOneof(oneof); field != nil {
+		if value := message.Get(field).Message(); value.IsValid() {
+			return value.Interface()
+		}
+	}
+	return nil
+}
+
+// identity is equal for a command and its retries, which may differ in a recomputed TTL.
+func (c *call) identity() uint64 {
+	hash, message := xxh3.New(), c.request.ProtoReflect()
+	hash.WriteString(c.method)
+	if field := idField(c.request); field != nil && message.Has(field) {
+		hash.WriteString(routingKey(c.request))
+		hash.Write(message.Get(field).Bytes())
+		if r, ok := c.request.(interface{ GetHoldId() []byte }); ok {
+			hash.Write(r.GetHoldId())
+		}
+	} else {
+		for _, body := range c.messages {
+			hash.Write(body)
+		}
+	}
+	return hash.Sum64()
+}
+
+// encoded is a request as it is sent in every attempt.
+type encoded struct {
+	method   string
+	messages [][]byte
+	// isPipelined is set if the only message is a PipelineCommand.
+	isPipelined bool
+}
+
+func encodeCall(method string, request proto.Message) (*encoded, *failure) {
+	if open, ok := request.(*pb.OpenTripRequest); ok && proto.Size(open.Layout) > maxMessageBytes {
+		return encodeInChunks(open)
+	}
+	body, f := encode(request)
+	if f != nil {
+		return nil, f
+	}
+	if len(body) > maxRequestBytes {
+		return nil, failed(pb.Code_CODE_TOO_LARGE, "the request has %d bytes; the limit is %d", len(body), maxRequestBytes)
+	}
+	number, isPipelined := commandFields[request.ProtoReflect().Descriptor().FullName()]
+	if isPipelined {
+		envelope := protowire.AppendTag(make([]byte, 0, len(body)+8), number, protowire.BytesType)
+		body = protowire.AppendBytes(envelope, body)
+	}
+	return &encoded{method, [][]byte{body}, isPipelined}, nil
+}
+
+// encodeInChunks sends the rows of a large layout after a header.
+func encodeInChunks(request *pb.OpenTripRequest) (*encoded, *failure) {
+	header := proto.Clone(request).(*pb.OpenTripRequest)
+	header.Layout.Rows = nil
+	parts := []*pb.OpenTripStreamRequest{{Part: &pb.OpenTripStreamRequest_Header{Header: header}}}
+	var chunk *pb.OpenTripRows
+	size := maxMessageBytes
+	for _, row := range request.Layout.Rows {
+		if size >= maxMessageBytes {
+			chunk, size = &pb.OpenTripRows{}, 0
+			parts = append(parts, &pb.OpenTripStreamRequest{Part: &pb.OpenTripStreamRequest_Rows{Rows: chunk}})
+		}
+		chunk.Rows, size = append(chunk.Rows, row), size+proto.Size(row)
+	}
+	result := &encoded{method: pb.Inventory_OpenTripStream_FullMethodName}
+	for _, part := range parts {
+		body, f := encode(part)
+		if f != nil {
+			return nil, f
+		}
+		result.messages = append(result.messages, body)
+	}
+	return result, nil
+}
