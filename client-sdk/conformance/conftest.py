@@ -10,8 +10,12 @@ from harness.driver import Driver, Handle
 # Scenarios that are not about timeouts must not meet one on a slow machine.
 PATIENT = {"deadline_ms": 45_000, "attempt_timeout_ms": 20_000}
 
+#: Optional features of an SDK, and what the file or name of a scenario that needs one contains.
+CAPABILITIES = {"guards": "_guard"}
+
 
 def pytest_addoption(parser):
+    parser.addoption("--without", action="append", default=[], metavar="NAME=CAPABILITY")
     for option in ("--driver", "--example"):
         parser.addoption(option, action="append", default=[], metavar="NAME=COMMAND")
 
@@ -26,6 +30,17 @@ def pytest_generate_tests(metafunc):
             found = commands(metafunc.config, option)
             values = found if option == "driver" else found.values()
             metafunc.parametrize(option, list(values), ids=list(found), indirect=option == "driver")
+
+
+def pytest_collection_modifyitems(config, items):
+    for value in config.getoption("without"):
+        name, _, capability = value.partition("=")
+        if name not in commands(config, "driver") or capability not in CAPABILITIES:
+            raise pytest.UsageError(f"--without {value}: unknown driver or capability")
+        for item in items:
+            driver = hasattr(item, "callspec") and item.callspec.params.get("driver")
+            if driver == name and CAPABILITIES[capability] in item.nodeid:
+                item.add_marker(pytest.mark.skip(reason=f"{name} has no {capability}"))
 
 
 @pytest.fixture(scope="session")
