@@ -1,6 +1,6 @@
 //! A trip's passenger list.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::TryStreamExt as _;
 use proto::ids::{HoldId, Legs, TripId};
@@ -10,11 +10,12 @@ use proto::pb::{self, Code, Problem};
 use crate::client::Client;
 use crate::client::reads::TripView;
 use crate::error::Error;
+use crate::plan::Plan;
 use crate::request::wire_legs;
 
 /// Excel needs the byte order mark to read UTF-8.
 const CSV_HEADER: &str =
-    "\u{feff}seats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id,class\n";
+    "\u{feff}seats,zone,quantity,origin,destination,buyer_id,reference,channel,hold_id,class";
 
 /// The confirmed bookings of a trip.
 #[derive(Clone, Debug, PartialEq)]
@@ -25,13 +26,16 @@ pub struct Manifest {
     /// Ordered by boarding stop, then by time of sale. A split booking is one entry, with its
     /// `segments`.
     pub bookings: Vec<pb::GetHoldResponse>,
+    /// By seat name: what buyers see, where that is not the name.
+    labels: BTreeMap<String, String>,
 }
 
 impl Client {
     /// Returns the bookings that overlap `legs`, or all of them.
     ///
     /// # Errors
-    /// Fails with `VERSION_MISMATCH` if the trip's stops change while the bookings are read.
+    /// Fails with `VERSION_MISMATCH` if the trip's stops or plan change while the bookings are
+    /// read.
     pub async fn manifest(&self, id: &TripId, legs: Option<Legs>) -> Result<Manifest, Error> {
         let request = pb::ListHoldsRequest {
             trip_id: id.as_str().to_owned(),
@@ -43,13 +47,28 @@ impl Client {
         let before = self.trip(id, TripView::default()).await?;
         let listed = self.list_holds(request).try_collect().await?;
         let mut bookings = self.join_segments(id, listed).await?;
+        let labels = match before.geometry_id {
+            0 => BTreeMap::new(),
+            _ => self.seat_labels(id).await?,
+        };
         let trip = self.trip(id, TripView::default()).await?;
-        if trip.stops != before.stops || trip.incarnation != before.incarnation {
+        if trip.stops != before.stops
+            || trip.incarnation != before.incarnation
+            || trip.geometry_id != before.geometry_id
+        {
             let message = "the trip changed while its manifest was read";
             return Err(Problem::new(Code::VersionMismatch, message).into());
         }
         bookings.sort_by_key(|booking| (booking.legs.map(|legs| legs.from), booking.granted_at_ms));
-        Ok(Manifest { trip, bookings })
+        Ok(Manifest { trip, bookings, labels })
+    }
+
+    async fn seat_labels(&self, id: &TripId) -> Result<BTreeMap<String, String>, Error> {
+        let view = TripView { seats: true, ..TripView::default() };
+        let plan = Plan::from_trip(&self.trip_with_geometry(id, view).await?);
+        let texts = plan.seats.iter().enumerate().map(|(at, seat)| (seat, plan.seat_text(at)));
+        let labelled = texts.filter(|(seat, text)| seat.name != *text);
+        Ok(labelled.map(|(seat, text)| (seat.name.clone(), text)).collect())
     }
 
     /// Replaces the later segments of split bookings with their bookings, which a listing of some
@@ -83,13 +102,39 @@ impl Manifest {
         [from, to].map(|index| self.trip.stops.get(index as usize).map_or("", |stop| &stop.name))
     }
 
+    /// The seats as buyers see them, such as `Row D, seat 16`. `None` if none of them has a label.
+    #[must_use]
+    pub fn seat_labels(&self, seats: &[String]) -> Option<Vec<String>> {
+        let text = |seat| self.labels.get(seat).unwrap_or(seat).clone();
+        let has_label = seats.iter().any(|seat| self.labels.contains_key(seat));
+        has_label.then(|| seats.iter().map(text).collect())
+    }
+
+    /// A booking's labels in one line, with those of its seat changes. Empty if it has none.
+    #[must_use]
+    pub fn label_text(&self, booking: &pb::GetHoldResponse) -> String {
+        let text = |seats: &[String]| self.seat_labels(seats).map(|labels| labels.join("; "));
+        let segments = Vec::from_iter(booking.segments.iter().map(|segment| pb::SeatSegment {
+            seats: text(&segment.seats).map_or_else(|| segment.seats.clone(), |text| vec![text]),
+            ..segment.clone()
+        }));
+        if text(&booking.seats).is_none() && segments == booking.segments {
+            return String::new();
+        }
+        let mut parts = vec![text(&booking.seats).unwrap_or_else(|| booking.seats.join(" "))];
+        parts.extend(seat_changes(&segments, &self.trip.stops));
+        parts.join("; ")
+    }
+
     /// Renders one row per booking. Text that a spreadsheet would evaluate or convert starts with
-    /// an apostrophe.
+    /// an apostrophe. A trip whose plan has labels gets a last column, `seat_labels`.
     #[must_use]
     pub fn to_csv(&self) -> String {
+        let has_labels = !self.labels.is_empty();
+        let header = format!("{CSV_HEADER}{}\n", if has_labels { ",seat_labels" } else { "" });
         let mut writer = csv::WriterBuilder::new()
             .quote_style(csv::QuoteStyle::NonNumeric)
-            .from_writer(Vec::from(CSV_HEADER));
+            .from_writer(header.into_bytes());
         for booking in &self.bookings {
             let [origin, destination] = self.stops_of(booking);
             let mut seats = vec![booking.seats.join(" ")];
@@ -106,6 +151,8 @@ impl Manifest {
                 HoldId::from_slice(&booking.hold_id).map(|id| id.to_string()).unwrap_or_default(),
                 text_cell(&booking.fare_class),
             ];
+            let labels = has_labels.then(|| text_cell(&self.label_text(booking)));
+            let row = row.into_iter().chain(labels);
             writer.write_record(row).expect("rows of equal length are written to memory");
         }
         let bytes = writer.into_inner().expect("the writer flushes to memory");

@@ -36,6 +36,10 @@ struct Entry {
     booking: HoldView,
     origin: String,
     destination: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seat_labels: Option<Vec<String>>,
+    #[serde(skip)]
+    label_text: String,
 }
 
 impl Show for ManifestView {
@@ -57,9 +61,12 @@ impl Show for ManifestView {
             "CLASS",
             "NOTE",
         ]);
-        for Entry { booking, origin: from, destination: to } in &self.bookings {
+        for Entry { booking, origin: from, destination: to, label_text, .. } in &self.bookings {
             let HoldView { buyer, reference, channel, hold, fare_class, .. } = booking;
-            let (places, note) = (booking.places(), booking.note());
+            let (mut places, note) = (booking.places(), booking.note());
+            if !label_text.is_empty() {
+                places = format!("{places} ({label_text})");
+            }
             table.add_row([&places, from, to, buyer, reference, channel, hold, fare_class, &note]);
         }
         format!("{head}\n\n{}", table_text(&table))
@@ -80,7 +87,9 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         places += booking.seats.len().max(booking.quantity as usize);
         let mut view = HoldView::from(booking.clone());
         view.changes = seat_changes(&booking.segments, &manifest.trip.stops);
-        bookings.push(Entry { booking: view, origin, destination });
+        let (seat_labels, label_text) =
+            (manifest.seat_labels(&booking.seats), manifest.label_text(booking));
+        bookings.push(Entry { booking: view, origin, destination, seat_labels, label_text });
     }
     context.print(&ManifestView {
         trip: manifest.trip.trip_id,
