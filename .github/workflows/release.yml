@@ -1,4 +1,5 @@
-# A tag such as v0.3.0 creates a draft release with the archives and their checksums.
+# A tag such as v0.3.0 creates a draft release with every package and their checksums.
+# Nothing is published to a registry.
 name: Release
 
 on:
@@ -15,7 +16,7 @@ jobs:
   sweep:
     uses: ./.github/workflows/sweep.yml
 
-  archive:
+  binary:
     strategy:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
@@ -33,12 +34,40 @@ jobs:
         run: test "$(target/dist/seatgrid --version)" = "seatgrid ${GITHUB_REF_NAME#v}"
       - uses: actions/upload-artifact@v4
         with:
-          name: archive-${{ matrix.runner }}
-          path: target/archive/*.tar.gz
+          name: packages-${{ matrix.runner }}
+          path: |
+            target/archive/*.tar.gz
+            target/archive/*.whl
+            target/archive/*.tgz
+          if-no-files-found: error
+
+  libraries:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    container: rust:1.95-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: micromamba create -qy -p "$PWD/target/helm" -c conda-forge kubernetes-helm
+      - run: PATH=$PATH:$PWD/target/helm/bin deploy/release-libraries
+      - name: Check that the tag is the version of every package
+        run: |
+          for file in target/libraries/*; do
+            case $file in
+              *-"${GITHUB_REF_NAME#v}"[-.]*) ;;
+              *) echo "$file is not version $GITHUB_REF_NAME" >&2; exit 1 ;;
+            esac
+          done
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages-libraries
+          path: target/libraries/*
           if-no-files-found: error
 
   draft:
-    needs: [test, sweep, archive]
+    needs: [test, sweep, binary, libraries]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -46,10 +75,10 @@ jobs:
     steps:
       - uses: actions/download-artifact@v5
         with:
-          pattern: archive-*
+          pattern: packages-*
           merge-multiple: true
-      - run: sha256sum seatgrid-*.tar.gz >SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes seatgrid-*.tar.gz SHA256SUMS
+      - run: sha256sum seatgrid* >SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes seatgrid* SHA256SUMS
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
