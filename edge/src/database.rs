@@ -39,6 +39,9 @@ const MIGRATIONS: &[Migration] = &[
     ("halls", include_str!("../migrations/0028_halls.sql")),
     ("picker tokens", include_str!("../migrations/0029_picker_tokens.sql")),
     ("breaking: ledger", include_str!("../migrations/0030_ledger.sql")),
+    ("zone names", include_str!("../migrations/0031_zone_names.sql")),
+    ("reservation changes", include_str!("../migrations/0032_reservation_changes.sql")),
+    ("carts", include_str!("../migrations/0033_carts.sql")),
 ];
 
 #[base::boxed]

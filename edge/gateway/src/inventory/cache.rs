@@ -20,7 +20,7 @@ use utoipa::IntoParams;
 
 use super::general_sale::{self, Access};
 use super::seat_map::{self, SeatAvailability};
-use super::seating::Snapshot;
+use super::seating::{Directory, Snapshot};
 use super::{holds, views};
 
 const TTL: Duration = Duration::from_millis(250);
@@ -113,10 +113,21 @@ impl From<Audience> for Viewer {
     }
 }
 
+impl Audience {
+    /// A buyer's view in which these zones are not for sale.
+    pub fn without_zones(self, not_for_sale: Vec<String>) -> Viewer {
+        match Viewer::from(self) {
+            Viewer::Buyer(access) => Viewer::Buyer(Access { not_for_sale, ..access }),
+            Viewer::Seller => Viewer::Seller,
+        }
+    }
+}
+
 pub struct CachedTrip {
     pub trip: pb::GetTripResponse,
     started: Instant,
     json: OnceLock<Tagged>,
+    labelled: OnceLock<Tagged>,
     availability: OnceLock<Tagged>,
     layout_id: OnceLock<String>,
     pub(crate) seating: OnceLock<Arc<Snapshot>>,
@@ -126,6 +137,12 @@ impl CachedTrip {
     pub fn respond(&self, request: &HeaderMap) -> Response {
         let encode = || Tagged::new(to_json(&Data::from(views::Trip::from(&self.trip))).into());
         self.json.get_or_init(encode).respond(request, "application/json")
+    }
+
+    pub(crate) fn respond_with_labels(&self, request: &HeaderMap, seats: &Directory) -> Response {
+        let view = || Data::from(views::Trip::from(&self.trip).with_labels(seats));
+        let body = self.labelled.get_or_init(|| Tagged::new(to_json(&view()).into()));
+        body.respond(request, "application/json")
     }
 
     pub(crate) fn respond_with_availability(
@@ -192,7 +209,7 @@ impl TripCache {
         self.get_for(trip, query, detail, &audience.into()).await
     }
 
-    pub(crate) async fn get_for(
+    pub async fn get_for(
         &self,
         trip: &TripId,
         query: ReadQuery,
@@ -226,8 +243,8 @@ impl TripCache {
                 general_sale::read_for(&self.cluster, id, view, access).await?
             }
         };
-        let (json, availability, layout_id, seating) = Default::default();
-        Ok(Arc::new(CachedTrip { trip, started, json, availability, layout_id, seating }))
+        let (json, labelled, availability, layout_id, seating) = Default::default();
+        Ok(Arc::new(CachedTrip { trip, started, json, labelled, availability, layout_id, seating }))
     }
 
     /// The trip's layout with this id, as a response body.

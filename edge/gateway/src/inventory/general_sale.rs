@@ -1,4 +1,5 @@
-//! A trip as a buyer sees it. Places that need another channel or an entitlement count as blocked.
+//! A trip as a buyer sees it. Places that need another channel or an entitlement, or are not for
+//! sale, count as blocked.
 
 use std::collections::{HashMap, HashSet};
 
@@ -15,6 +16,8 @@ pub struct Access {
     pub(crate) channel: String,
     /// The attribute bits that the buyer is entitled to.
     pub(crate) entitlements: u32,
+    /// Zones in which nothing may be held.
+    pub(crate) not_for_sale: Vec<String>,
 }
 
 pub async fn read(cluster: &Cluster, id: &TripId, view: TripView) -> Result<pb::GetTripResponse> {
@@ -73,7 +76,8 @@ fn block_restricted(trip: &mut pb::GetTripResponse, access: &Access) {
         *by_zone.entry(&channel.zone).or_default() += channel.quota.saturating_sub(channel.used);
     }
     for seat in trip.seats.iter_mut().filter(|seat| seat.state() == pb::SeatState::Free) {
-        let is_outside = !own_seats.is_empty() && !own_seats.contains(&seat.name);
+        let is_outside = !own_seats.is_empty() && !own_seats.contains(&seat.name)
+            || access.not_for_sale.contains(&seat.zone);
         if seat.attributes & entitlements != 0 || reserved.contains(&seat.name) || is_outside {
             seat.set_state(pb::SeatState::Blocked);
             *by_zone.entry(&seat.zone).or_default() += 1;
@@ -81,6 +85,7 @@ fn block_restricted(trip: &mut pb::GetTripResponse, access: &Access) {
     }
     for zone in &mut trip.zones {
         let quota = match &own {
+            _ if access.not_for_sale.contains(&zone.zone) => 0,
             None => u32::MAX,
             Some(own) if own.zone == zone.zone => own.quota.saturating_sub(own.used),
             Some(own) if !own.seats.is_empty() && !zone.general_admission => u32::MAX,

@@ -1,19 +1,26 @@
 //! Routes that read holds and bookings.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
 use axum::extract::State;
 use base::error::Result;
 use base::http::{Data, Path, Query};
 use base::validate;
 use client_sdk::ids::TripId;
 use client_sdk::pb;
+use futures::{StreamExt as _, stream};
 use identity::auth::Reader;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::holds::wire_legs;
+use super::seating::Directory;
 use super::views::{Hold, non_empty};
 use crate::app::{App, Routes};
+
+const CONCURRENT_TRIP_READS: usize = 8;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -33,7 +40,25 @@ async fn get_hold(
     let (trip, id) = (trip_id.parse()?, hold.parse()?);
     let hold = app.cluster.call(&trip, |client| client.get_hold(&trip, id)).await?;
     // Older nodes do not name the trip.
-    Ok(Hold::from(pb::GetHoldResponse { trip_id, ..hold }).into())
+    let hold = pb::GetHoldResponse { trip_id, ..hold };
+    Ok(labelled(&app, vec![hold]).await.remove(0).into())
+}
+
+/// A trip that cannot be read, such as one that was just deleted, leaves its holds without labels.
+async fn labelled(app: &App, holds: Vec<pb::GetHoldResponse>) -> Vec<Hold> {
+    let with_seats = holds.iter().filter(|hold| !hold.seats.is_empty());
+    let trips = BTreeSet::from_iter(with_seats.map(|hold| hold.trip_id.clone()));
+    let reads = stream::iter(trips).map(|trip| read_labels(app, trip));
+    let directories: BTreeMap<_, _> = reads.buffer_unordered(CONCURRENT_TRIP_READS).collect().await;
+    Vec::from_iter(holds.into_iter().map(|hold| {
+        let directory = directories.get(&hold.trip_id).and_then(Option::as_ref);
+        Hold::from(hold).with_labels(|seats| directory?.labels(seats))
+    }))
+}
+
+async fn read_labels(app: &App, trip: String) -> (String, Option<Arc<Directory>>) {
+    let directory = async { Directory::for_labels(app, &trip.parse().ok()?).await.ok() }.await;
+    (trip, directory)
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -75,10 +100,10 @@ struct HoldPage {
     next_page_token: Option<String>,
 }
 
-impl From<pb::ListHoldsResponse> for HoldPage {
-    fn from(page: pb::ListHoldsResponse) -> Self {
+impl HoldPage {
+    async fn new(app: &App, page: pb::ListHoldsResponse) -> Self {
         Self {
-            holds: page.holds.into_iter().map(Hold::from).collect(),
+            holds: labelled(app, page.holds).await,
             next_page_token: non_empty(&page.next_page_token),
         }
     }
@@ -95,8 +120,8 @@ async fn list_holds(
 ) -> Result<Data<HoldPage>> {
     let trip: TripId = trip_id.parse()?;
     let request = pb::ListHoldsRequest { trip_id, ..filter.into_wire()? };
-    Ok(HoldPage::from(app.cluster.call(&trip, |client| client.list_holds_page(request)).await?)
-        .into())
+    let page = app.cluster.call(&trip, |client| client.list_holds_page(request)).await?;
+    Ok(HoldPage::new(&app, page).await.into())
 }
 
 #[derive(Deserialize, IntoParams)]
@@ -120,5 +145,5 @@ async fn search_holds(
     };
     let request = pb::ListHoldsRequest { trip_prefix, ..filter.into_wire()? };
     let page = app.cluster.client_of(&key.tenant_id).list_holds_page(request).await?;
-    Ok(HoldPage::from(page).into())
+    Ok(HoldPage::new(&app, page).await.into())
 }

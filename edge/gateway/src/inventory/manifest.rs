@@ -46,7 +46,8 @@ impl From<client_sdk::Manifest> for Manifest {
     fn from(manifest: client_sdk::Manifest) -> Self {
         let bookings = Vec::from_iter(manifest.bookings.iter().map(|booking| {
             let [origin, destination] = manifest.stops_of(booking).map(str::to_owned);
-            ManifestEntry { booking: booking.clone().into(), origin, destination }
+            let booking = Hold::from(booking.clone()).with_labels(|it| manifest.seat_labels(it));
+            ManifestEntry { booking, origin, destination }
         }));
         Self { bookings, trip_id: manifest.trip.trip_id, title: manifest.trip.title }
     }

@@ -16,6 +16,7 @@ use utoipa_axum::routes;
 
 use super::cache::{Audience, Detail, ReadQuery};
 use super::changes::Change;
+use super::seating::Directory;
 use super::views::{Stops, Trip, id_text, non_empty};
 use super::watch::{self, Cursor};
 use crate::app::{App, Routes};
@@ -79,7 +80,12 @@ async fn read_trip(
 ) -> Result<Response> {
     let trip = trip.parse()?;
     if as_of.is_none() {
-        return Ok(app.trips.get(&trip, query, detail, Audience::Gateway).await?.respond(headers));
+        let read = app.trips.get(&trip, query, detail, Audience::Gateway).await?;
+        if detail == Detail::Totals || read.trip.geometry_id == 0 {
+            return Ok(read.respond(headers));
+        }
+        let (directory, read) = Directory::read(app, &trip, query, Audience::Gateway).await?;
+        return Ok(read.respond_with_labels(headers, &directory));
     }
     let view = TripView { seats: detail == Detail::Seats, legs: query.legs()?, stale: false };
     let at = client_sdk::ids::Timestamp::from_unix_ms(Time::to_wire(as_of));

@@ -9,6 +9,8 @@ use client_sdk::{attribute_bits, attribute_names, pb};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::seating::Directory;
+
 pub(crate) fn id_text(bytes: &[u8]) -> Option<String> {
     HoldId::from_slice(bytes).ok().map(|id| id.to_string())
 }
@@ -47,6 +49,11 @@ impl From<&pb::GetTripResponse> for Trip {
 }
 
 impl Trip {
+    pub(super) fn with_labels(mut self, directory: &Directory) -> Self {
+        self.seats.iter_mut().for_each(|seat| seat.label = directory.label(&seat.name));
+        self
+    }
+
     pub(super) fn without_seats(trip: &pb::GetTripResponse) -> Self {
         let zone = |zone: &pb::ZoneTotals| ZoneTotals {
             name: zone.zone.clone(),
@@ -289,6 +296,9 @@ struct ZoneTotals {
 #[derive(Serialize, ToSchema)]
 pub(super) struct Seat {
     name: String,
+    /// What buyers see, such as `Row D, seat 16`. Absent if that is the name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    label: Option<String>,
     zone: String,
     /// `free`, `held`, `paying`, `sold` or `blocked`.
     state: String,
@@ -308,6 +318,7 @@ impl From<&pb::SeatInfo> for Seat {
     fn from(seat: &pb::SeatInfo) -> Self {
         Self {
             name: seat.name.clone(),
+            label: None,
             zone: seat.zone.clone(),
             state: enum_word(seat.state().as_str_name()),
             deck: seat.deck,
@@ -389,6 +400,9 @@ pub(crate) struct Hold {
     /// `held`, `paying`, `confirmed`, `released`, `expired` or `cancelled`; `blocked` for a block.
     state: String,
     pub(super) seats: Vec<String>,
+    /// The `seats` as buyers see them. Absent if they have no labels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seat_labels: Option<Vec<String>>,
     pub(super) zone: Option<String>,
     pub(super) quantity: u32,
     #[serde(flatten)]
@@ -421,11 +435,22 @@ impl From<pb::GetHoldResponse> for Hold {
             zone: non_empty(&hold.zone),
             quantity: hold.quantity.max(hold.seats.len() as u32),
             seats: hold.seats,
+            seat_labels: None,
             stops: hold.legs.into(),
             fence: hold.fence,
             granted_at: Time::from_wire(hold.granted_at_ms),
             expires_at: Time::from_wire(hold.expires_at_ms).filter(|_| expires),
         }
+    }
+}
+
+impl Hold {
+    pub(crate) fn with_labels(mut self, labels: impl Fn(&[String]) -> Option<Vec<String>>) -> Self {
+        self.seat_labels = labels(&self.seats);
+        for segment in self.segments.iter_mut().flatten() {
+            segment.seat_labels = labels(&segment.seats);
+        }
+        self
     }
 }
 
@@ -459,6 +484,9 @@ pub(super) struct SeatSegment {
     /// The segment's id in lists and in the feed.
     hold_id: String,
     seats: Vec<String>,
+    /// The `seats` as buyers see them. Absent if they have no labels.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seat_labels: Option<Vec<String>>,
     #[serde(flatten)]
     stops: Stops,
 }
@@ -469,6 +497,7 @@ impl SeatSegment {
         let view = |segment: &pb::SeatSegment| Self {
             hold_id: id_text(&segment.hold_id).unwrap_or_default(),
             seats: segment.seats.clone(),
+            seat_labels: None,
             stops: segment.legs.into(),
         };
         (!segments.is_empty()).then(|| segments.iter().map(view).collect())

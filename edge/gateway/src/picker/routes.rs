@@ -1,93 +1,47 @@
 //! The routes that a token reaches.
 
+use std::time::Duration;
+
 use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse as _, Response};
 use base::error::Result;
 use base::http::{Data, IdempotencyKey, Json, Path, Query, mark_replayed};
-use base::time::Time;
-use client_sdk::pb;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::selection::{Change, Selection};
-use super::terms::PickerTrip;
-use super::tokens::{Holder, Token, places};
+use super::cart::{Cart, Layouts};
+use super::change::{Action, Change};
+use super::credential::Holder;
+use super::edit::{CartChange, Edit, Selection};
+use super::tokens::{Token, ms_until};
+use super::views::PickerSession;
 use crate::app::{App, Routes};
 use crate::inventory::cache::ReadQuery;
 use crate::inventory::seating::{SeatMap, Seating};
-use crate::inventory::views::{Places, id_text, non_empty, state_word};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(get_picker_session))
         .routes(routes!(get_picker_seating))
         .routes(routes!(stream_picker_seating))
+        .routes(routes!(change_picker_cart))
+        .routes(routes!(set_picker_ticket_type))
         .routes(routes!(set_picker_selection))
 }
 
-#[derive(Serialize, ToSchema)]
-struct PickerSession {
-    expires_at: Time,
-    max_places: u32,
-    /// The places of all `holds`.
-    places: u32,
-    currency: Option<String>,
-    /// Every hold gets this class, or with `cheapest_class` the cheapest that has its places.
-    fare_class: Option<String>,
-    cheapest_class: bool,
-    trips: Vec<PickerTrip>,
-    holds: Vec<PickerHold>,
-}
-
-#[derive(Serialize, ToSchema)]
-struct PickerHold {
-    trip_id: String,
-    hold_id: String,
-    /// `held`, `paying` or `confirmed`. The token can change only the first.
-    state: String,
-    #[serde(flatten)]
-    places: Places,
-    fare_class: Option<String>,
-    expires_at: Option<Time>,
-}
-
-impl PickerSession {
-    async fn read(app: &App, token: Token) -> Result<Self> {
-        let holds = token.holds(app).await?;
-        let view = |hold: pb::GetHoldResponse| PickerHold {
-            hold_id: id_text(&hold.hold_id).unwrap_or_default(),
-            state: state_word(hold.state()).unwrap_or_default(),
-            expires_at: Time::from_wire(hold.expires_at_ms)
-                .filter(|_| hold.state() != pb::HoldState::Confirmed),
-            fare_class: non_empty(&hold.fare_class),
-            places: Places::new(hold.seats, &hold.zone, hold.quantity, hold.legs),
-            trip_id: hold.trip_id,
-        };
-        Ok(Self {
-            expires_at: token.row.expires_at,
-            max_places: token.terms.max_places,
-            places: holds.iter().map(places).sum(),
-            currency: token.terms.currency.map(|code| code.to_ascii_uppercase()),
-            fare_class: token.terms.fare_class,
-            cheapest_class: token.terms.cheapest_class,
-            trips: token.terms.trips,
-            holds: holds.into_iter().map(view).collect(),
-        })
-    }
-}
-
-/// Read a picker token's trips, limit, prices and holds
+/// Read a picker token's trips, limit, prices, holds and cart
 #[utoipa::path(get, path = "/api/v1/picker/session", security(("picker_token" = [])),
     responses((status = 200, body = Data<PickerSession>)))]
 async fn get_picker_session(State(app): State<App>, holder: Holder) -> Result<Data<PickerSession>> {
-    Ok(PickerSession::read(&app, holder.token).await?.into())
+    let cart = Cart::read(&app, holder.token, Layouts::Cached).await?;
+    Ok(PickerSession::new(&cart, holder.claims).into())
 }
 
 async fn seat_map(app: &App, token: &Token, trip: &str, query: ReadQuery) -> Result<SeatMap> {
-    let (trip, query) = token.terms.permit(trip, query)?;
-    SeatMap::read(app, &trip, query, token.terms.viewer()).await
+    let (id, query) = token.terms.permit(trip, query)?;
+    SeatMap::read(app, &id, query, token.terms.viewer(trip)).await
 }
 
 /// Read which seats a picker token can hold
@@ -110,12 +64,58 @@ async fn get_picker_seating(
     responses((status = 200, body = String, content_type = "text/event-stream")))]
 async fn stream_picker_seating(
     State(app): State<App>,
-    Holder { token, key }: Holder,
+    Holder { token, claims, key }: Holder,
     Path(trip): Path<String>,
     Query(query): Query<ReadQuery>,
 ) -> Result<Response> {
     let map = seat_map(&app, &token, &trip, query).await?;
-    Ok(map.stream(&app, Some(token.time_left()), Some(key)))
+    let limit = Duration::from_millis(ms_until(claims.expires_at(&token)));
+    Ok(map.stream(&app, Some(limit), Some(key)))
+}
+
+async fn apply(app: &App, holder: Holder, change: Change, action: Action) -> Result<Response> {
+    app.auth.credentials.ensure_active(&holder.key.tenant_id)?;
+    let (session, replayed) = change.apply(app, holder.token, &action).await?;
+    let session = Data::from(session);
+    Ok(if replayed { mark_replayed(session) } else { session.into_response() })
+}
+
+/// Add places to a picker token's cart and remove others, all or none
+#[utoipa::path(post, path = "/api/v1/picker/trips/{trip}/cart",
+    security(("picker_token" = [])), responses((status = 200, body = Data<PickerSession>)))]
+async fn change_picker_cart(
+    State(app): State<App>,
+    holder: Holder,
+    Path(trip): Path<String>,
+    request: IdempotencyKey,
+    Json(body): Json<CartChange>,
+) -> Result<Response> {
+    let change = Change::new(&holder, &request, &trip, &body, Some(body.version));
+    let edit = Edit::of_change(&holder.token.terms, &trip, body)?;
+    apply(&app, holder, change, Action::Edit(edit)).await
+}
+
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct PickerPlaceChange {
+    /// The version of the cart that the buyer sees.
+    version: u32,
+    ticket_type: String,
+}
+
+/// Set the ticket type of a place in a picker token's cart
+#[utoipa::path(put, path = "/api/v1/picker/cart/places/{id}",
+    security(("picker_token" = [])), responses((status = 200, body = Data<PickerSession>)))]
+async fn set_picker_ticket_type(
+    State(app): State<App>,
+    holder: Holder,
+    Path(place): Path<String>,
+    request: IdempotencyKey,
+    Json(body): Json<PickerPlaceChange>,
+) -> Result<Response> {
+    let change = Change::new(&holder, &request, &place, &body, Some(body.version));
+    let action = Action::SetTicketType { place, ticket_type: body.ticket_type };
+    apply(&app, holder, change, action).await
 }
 
 /// Replace a picker token's held places on a trip, all or none
@@ -123,14 +123,12 @@ async fn stream_picker_seating(
     security(("picker_token" = [])), responses((status = 200, body = Data<PickerSession>)))]
 async fn set_picker_selection(
     State(app): State<App>,
-    Holder { token, key }: Holder,
+    holder: Holder,
     Path(trip): Path<String>,
     request: IdempotencyKey,
     Json(body): Json<Selection>,
 ) -> Result<Response> {
-    app.auth.credentials.ensure_active(&key.tenant_id)?;
-    let change = Change::new(&app, &token, &trip, request.command_id(&token.row.id), body).await?;
-    let replayed = Box::pin(change.apply(&app, &token)).await?;
-    let session = Data::from(PickerSession::read(&app, token.reload(&app).await?).await?);
-    Ok(if replayed { mark_replayed(session) } else { session.into_response() })
+    let change = Change::new(&holder, &request, &trip, &body, None);
+    let edit = Edit::of_selection(&holder.token.terms, &trip, body)?;
+    apply(&app, holder, change, Action::Edit(edit)).await
 }

@@ -10,17 +10,23 @@ use identity::auth::api_keys::ApiKey;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::prices::{PickerPrice, PickerTicketType, ZonePrices, is_same_name};
 use crate::app::App;
 use crate::inventory::cache::{Audience, Detail, ReadQuery, Viewer};
 use crate::inventory::general_sale::Access;
 use crate::inventory::seating::MAX_SELECTED_PLACES;
 use crate::inventory::views::Entitlement;
 
+const TOKEN_LIMIT_EXCEEDED: Code = Code::new("TOKEN_LIMIT_EXCEEDED", 409);
+const NOT_FOR_SALE: Code = Code::new("NOT_FOR_SALE", 409);
 const MAX_TRIPS: usize = 16;
 const MAX_PRICES: usize = 256;
+const MAX_ZONES: usize = 256;
+const MAX_TICKET_TYPES: usize = 16;
 /// The most names that an error lists.
 const MAX_LISTED: usize = 20;
 
+// Later fields are left out when empty, so that processes of earlier releases can read the terms.
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = PickerTerms)]
@@ -35,7 +41,11 @@ pub(super) struct Terms {
     #[schema(minimum = 1000, maximum = 3_600_000, default = 900_000)]
     pub(super) ttl_ms: u32,
     /// Of the prices.
-    pub(super) currency: Option<String>,
+    currency: Option<String>,
+    /// A place gets the first type that has a price in its zone, unless the buyer chooses another.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(max_items = 16)]
+    pub(super) ticket_types: Vec<PickerTicketType>,
     /// This and the remaining fields are given to every hold.
     pub(super) reference: Option<String>,
     pub(super) channel: Option<String>,
@@ -57,22 +67,11 @@ pub(super) struct PickerTrip {
     /// With `to_stop`: the only legs that the token may use.
     from_stop: Option<u16>,
     to_stop: Option<u16>,
-    /// For display only.
     #[serde(default)]
     prices: Vec<PickerPrice>,
-}
-
-/// A place costs `amount` plus `per_leg` for each leg.
-#[derive(Clone, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-struct PickerPrice {
-    /// Absent for all other zones.
-    zone: Option<String>,
-    /// Absent for all other fare classes.
-    class: Option<String>,
-    amount: u32,
-    #[serde(default)]
-    per_leg: u32,
+    /// Zones in which the token cannot hold places.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    not_for_sale: Vec<String>,
 }
 
 impl Terms {
@@ -89,15 +88,31 @@ impl Terms {
         if self.currency.is_some() || self.trips.iter().any(|trip| !trip.prices.is_empty()) {
             money::decimals(self.currency.as_deref().unwrap_or_default())?;
         }
+        self.validate_ticket_types()?;
         if !(1..=MAX_TRIPS).contains(&self.trips.len()) {
             return Err(Error::invalid("trips", format!("must have 1 to {MAX_TRIPS} entries")));
         }
         for (index, trip) in self.trips.iter().enumerate() {
             let id = TripId::new(&trip.trip_id).map_err(Error::from);
             let id = id.map_err(|error| prefixed(&format!("trips[{index}]"), error))?;
-            trip.validate(key).map_err(|error| about(&id, error))?;
+            trip.validate(key, &self.ticket_types).map_err(|error| about(&id, error))?;
             if self.trips[..index].iter().any(|earlier| earlier.trip_id == trip.trip_id) {
                 return Err(Error::invalid("trips", format!("{:?} is listed twice", trip.trip_id)));
+            }
+        }
+        Ok(())
+    }
+
+    fn validate_ticket_types(&self) -> Result<()> {
+        if self.ticket_types.len() > MAX_TICKET_TYPES {
+            return Err(Error::invalid("ticket_types", format!("at most {MAX_TICKET_TYPES}")));
+        }
+        let mut names = HashSet::new();
+        for PickerTicketType { name, label } in &self.ticket_types {
+            text("ticket_types.name", Some(name), 32)?;
+            text("ticket_types.label", label.as_ref(), 128)?;
+            if !names.insert(name) {
+                return Err(Error::invalid("ticket_types", format!("{name:?} is listed twice")));
             }
         }
         Ok(())
@@ -117,6 +132,9 @@ impl Terms {
                 zones.check("prices", price.zone.as_deref())?;
                 classes.check("prices", price.class.as_deref())?;
             }
+            for zone in &trip.not_for_sale {
+                zones.check("not_for_sale", Some(zone))?;
+            }
             channels.check("channel", self.channel.as_deref())?;
             classes.check("fare_class", self.fare_class.as_deref())?;
         }
@@ -129,10 +147,9 @@ impl Terms {
 
     /// The id of a permitted trip, and the query with the token's stops if it has any.
     pub(super) fn permit(&self, trip_id: &str, query: ReadQuery) -> Result<(TripId, ReadQuery)> {
-        let trip = self.trips.iter().find(|trip| trip.trip_id == trip_id);
         let other =
             || Code::FORBIDDEN.error(format!("the token is not for the trip {trip_id:.128}"));
-        let trip = trip.ok_or_else(other)?;
+        let trip = self.trip(trip_id).ok_or_else(other)?;
         let own = ReadQuery::of_stops(trip.from_stop, trip.to_stop);
         let query = match (own.legs()?, query.legs()?) {
             (Some(own), Some(asked)) if own != asked => {
@@ -146,27 +163,83 @@ impl Terms {
         Ok((trip_id.parse()?, query))
     }
 
-    pub(super) fn viewer(&self) -> Viewer {
+    pub(super) fn check_ride(&self, trip_id: &str, from_stop: u32, to_stop: u32) -> Result<()> {
+        let stops = ReadQuery::of_stops(from_stop.try_into().ok(), to_stop.try_into().ok());
+        self.permit(trip_id, stops).map(drop)
+    }
+
+    /// Refuses to have `requested` places besides `others`.
+    pub(super) fn check_limit(&self, requested: u64, others: u32) -> Result<()> {
+        let available = self.max_places.saturating_sub(others);
+        if requested <= available.into() {
+            return Ok(());
+        }
+        Err(TOKEN_LIMIT_EXCEEDED
+            .error(format!("at most {} places can be selected", self.max_places))
+            .detail("requested", requested)
+            .detail("available", available)
+            .detail("max_places", self.max_places))
+    }
+
+    pub(super) fn check_for_sale(&self, trip_id: &str, zone: &str) -> Result<()> {
+        match self.not_for_sale(trip_id).iter().find(|name| is_same_name(name, zone)) {
+            None => Ok(()),
+            Some(zone) => Err(NOT_FOR_SALE
+                .error(format!("zone {zone} is not for sale"))
+                .detail("zone", zone.as_str())),
+        }
+    }
+
+    pub(super) fn not_for_sale(&self, trip_id: &str) -> &[String] {
+        self.trip(trip_id).map_or(&[], |trip| &trip.not_for_sale)
+    }
+
+    pub(super) fn prices<'a>(&'a self, trip_id: &str, zone: &'a str) -> ZonePrices<'a> {
+        let prices = self.trip(trip_id).map(|trip| trip.prices.as_slice()).unwrap_or_default();
+        ZonePrices { types: &self.ticket_types, prices, zone }
+    }
+
+    pub(super) fn currency(&self) -> Option<String> {
+        self.currency.as_ref().map(|code| code.to_ascii_uppercase())
+    }
+
+    fn trip(&self, trip_id: &str) -> Option<&PickerTrip> {
+        self.trips.iter().find(|trip| trip.trip_id == trip_id)
+    }
+
+    pub(super) fn viewer(&self, trip_id: &str) -> Viewer {
         Viewer::Buyer(Access {
             channel: self.channel.clone().unwrap_or_default(),
             entitlements: Entitlement::to_wire(&self.entitlements),
+            not_for_sale: self.not_for_sale(trip_id).to_vec(),
         })
     }
 }
 
 impl PickerTrip {
-    fn validate(&self, key: &ApiKey) -> Result<()> {
+    fn validate(&self, key: &ApiKey, types: &[PickerTicketType]) -> Result<()> {
         key.require_trip(&self.trip_id)?;
+        if self.not_for_sale.len() > MAX_ZONES {
+            return Err(Error::invalid("not_for_sale", format!("at most {MAX_ZONES} zones")));
+        }
+        self.not_for_sale.iter().try_for_each(|zone| text("not_for_sale", Some(zone), 64))?;
         if self.prices.len() > MAX_PRICES {
             return Err(Error::invalid("prices", format!("at most {MAX_PRICES} for a trip")));
         }
         let mut priced = HashSet::new();
-        for PickerPrice { zone, class, .. } in &self.prices {
+        for PickerPrice { zone, class, ticket_type, .. } in &self.prices {
             text("zone", zone.as_ref(), 64)?;
             text("class", class.as_ref(), 32)?;
-            if !priced.insert((zone, class)) {
+            if let Some(name) = ticket_type
+                && !types.iter().any(|known| known.name == *name)
+            {
+                let reason = format!("the ticket type {name:.64} is not in ticket_types");
+                return Err(Error::invalid("prices", reason));
+            }
+            if !priced.insert((zone, class, ticket_type)) {
                 let [zone, class] = [zone, class].map(to_json);
-                let reason = format!("two have the zone {zone} and the class {class}");
+                let mut reason = format!("two have the zone {zone} and the class {class}");
+                reason.extend(ticket_type.iter().map(|name| format!(" for {name:?}")));
                 return Err(Error::invalid("prices", reason));
             }
         }

@@ -1,6 +1,4 @@
-//! Routes with which an integrator's server creates tokens and learns their holds.
-
-use std::collections::{BTreeMap, HashSet};
+//! Routes with which an integrator's server creates tokens and checks their carts out.
 
 use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
@@ -8,20 +6,20 @@ use base::error::{Code, Error, Result};
 use base::http::{Created, Data, IdempotencyKey, Json, Path, mark_replayed};
 use base::store::columns::to_json;
 use base::time::Time;
-use client_sdk::{new_command_id, pb};
+use client_sdk::new_command_id;
 use identity::auth::Reader;
 use identity::auth::api_keys::ApiKey;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
+use super::cart::{Cart, Layouts};
 use super::terms::Terms;
-use super::tokens::{Token, places};
+use super::tokens::Token;
+use super::views::PickerToken;
+use super::{checkout, credential};
 use crate::app::{App, Routes};
 use crate::inventory::access::Booker;
-use crate::inventory::cache::{Audience, Detail, ReadQuery};
-use crate::inventory::seating::layout_changing;
-use crate::inventory::views::Hold;
 
 const TOKEN_ENDED: Code = Code::new("TOKEN_ENDED", 410);
 
@@ -29,6 +27,9 @@ pub(super) fn routes() -> Routes {
     Routes::new()
         .routes(routes!(create_picker_token))
         .routes(routes!(get_picker_token, end_picker_token))
+        .routes(routes!(check_out_picker_cart))
+        .routes(routes!(reopen_picker_cart))
+        .routes(routes!(renew_picker_token))
 }
 
 #[derive(Serialize, ToSchema)]
@@ -37,6 +38,13 @@ struct NewPickerToken {
     /// The secret, for the buyer's browser.
     token: String,
     expires_at: Time,
+}
+
+impl NewPickerToken {
+    fn new(app: &App, token: Token) -> Self {
+        let secret = credential::secret(app, &token);
+        Self { id: token.row.id, token: secret, expires_at: token.row.expires_at }
+    }
 }
 
 /// Create a token with which one buyer's browser holds places
@@ -55,13 +63,13 @@ async fn create_picker_token(
     let is_new = Token::insert(&app, &id, &key, &terms).await?;
     let token = find(&app, &key, &id).await?;
     if to_json(&token.terms) != to_json(&terms) {
-        return Err(Error::key_reused());
+        return Err(Error::key_reused().detail("id", id));
     }
     if !token.is_valid() {
-        return Err(TOKEN_ENDED.error("the token of this Idempotency-Key has expired or was ended"));
+        let message = "the token of this Idempotency-Key has expired or was ended; renew it";
+        return Err(TOKEN_ENDED.error(message).detail("id", id));
     }
-    let created =
-        Created(NewPickerToken { id, token: token.secret(&app), expires_at: token.row.expires_at });
+    let created = Created(NewPickerToken::new(&app, token));
     Ok(if is_new { created.into_response() } else { mark_replayed(created) })
 }
 
@@ -71,58 +79,7 @@ async fn find(app: &App, key: &ApiKey, id: &str) -> Result<Token> {
     token.ok_or_else(|| Error::not_found("picker token"))
 }
 
-#[derive(Serialize, ToSchema)]
-struct PickerToken {
-    id: String,
-    buyer_id: String,
-    expires_at: Time,
-    max_places: u32,
-    /// The places of all `holds`.
-    places: u32,
-    /// Held, paying and confirmed.
-    holds: Vec<PickerTokenHold>,
-}
-
-#[derive(Serialize, ToSchema)]
-struct PickerTokenHold {
-    #[serde(flatten)]
-    hold: Hold,
-    places_by_zone: BTreeMap<String, u32>,
-}
-
-impl PickerToken {
-    async fn read(app: &App, token: Token) -> Result<Self> {
-        let live = token.holds(app).await?;
-        let (places, mut holds) = (live.iter().map(places).sum(), Vec::new());
-        for hold in live {
-            let places_by_zone = places_by_zone(app, &hold).await?;
-            holds.push(PickerTokenHold { hold: hold.into(), places_by_zone });
-        }
-        let (Terms { buyer_id, max_places, .. }, row) = (token.terms, token.row);
-        Ok(Self { id: row.id, buyer_id, expires_at: row.expires_at, max_places, places, holds })
-    }
-}
-
-async fn places_by_zone(app: &App, hold: &pb::GetHoldResponse) -> Result<BTreeMap<String, u32>> {
-    if hold.seats.is_empty() {
-        return Ok([(hold.zone.clone(), hold.quantity)].into());
-    }
-    let (trip, names) = (hold.trip_id.parse()?, HashSet::<&String>::from_iter(&hold.seats));
-    // A cached read lacks the seats if the layout has just changed.
-    for query in [ReadQuery::default(), ReadQuery::default().with_min_version(u64::MAX)] {
-        let read = app.trips.get(&trip, query, Detail::Seats, Audience::Public).await?;
-        let mut counts = BTreeMap::new();
-        for seat in read.trip.seats.iter().filter(|seat| names.contains(&seat.name)) {
-            *counts.entry(seat.zone.clone()).or_default() += 1;
-        }
-        if counts.values().sum::<u32>() == places(hold) {
-            return Ok(counts);
-        }
-    }
-    Err(layout_changing(&trip))
-}
-
-/// Read a picker token's holds
+/// Read a picker token's holds and cart
 #[utoipa::path(get, path = "/api/v1/picker-tokens/{id}", security(("api_key" = ["read"])),
     responses((status = 200, body = Data<PickerToken>)))]
 async fn get_picker_token(
@@ -130,7 +87,8 @@ async fn get_picker_token(
     Reader(key): Reader,
     Path(id): Path<String>,
 ) -> Result<Data<PickerToken>> {
-    Ok(PickerToken::read(&app, find(&app, &key, &id).await?).await?.into())
+    let token = find(&app, &key, &id).await?;
+    Ok(PickerToken::new(&Cart::read(&app, token, Layouts::Cached).await?).into())
 }
 
 /// End a picker token, and read the holds that it leaves
@@ -142,5 +100,74 @@ async fn end_picker_token(
     Path(id): Path<String>,
 ) -> Result<Data<PickerToken>> {
     let token = find(&app, &key, &id).await?.end(&app).await?;
-    Ok(PickerToken::read(&app, token).await?.into())
+    Ok(PickerToken::new(&Cart::read(&app, token, Layouts::Cached).await?).into())
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct PickerCheckout {
+    /// The version of the cart that the buyer saw.
+    version: u32,
+}
+
+/// Freeze a picker token's cart at the version that the buyer saw
+#[utoipa::path(post, path = "/api/v1/picker-tokens/{id}/checkout",
+    security(("api_key" = ["book"])), responses((status = 200, body = Data<PickerToken>)))]
+async fn check_out_picker_cart(
+    State(app): State<App>,
+    Booker(key): Booker,
+    Path(id): Path<String>,
+    Json(body): Json<PickerCheckout>,
+) -> Result<Data<PickerToken>> {
+    let token = find(&app, &key, &id).await?;
+    Ok(PickerToken::new(&checkout::freeze(&app, token, body.version).await?).into())
+}
+
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct PickerRenewal {
+    /// Replace the token's terms. They need the same `buyer_id`, and must allow the cart's places.
+    terms: Option<Terms>,
+}
+
+impl PickerRenewal {
+    async fn apply(
+        self,
+        app: &App,
+        key: &ApiKey,
+        id: &str,
+        reopen: bool,
+    ) -> Result<Data<NewPickerToken>> {
+        let token = find(app, key, id).await?;
+        if let Some(terms) = &self.terms {
+            terms.validate(key)?;
+            terms.check_trips(app).await?;
+        }
+        let token = checkout::renew(app, token, key, self.terms.as_ref(), reopen).await?;
+        Ok(NewPickerToken::new(app, token).into())
+    }
+}
+
+/// Give a picker token a new secret and lifetime, with the same cart
+#[utoipa::path(post, path = "/api/v1/picker-tokens/{id}/renew",
+    security(("api_key" = ["book"])), responses((status = 200, body = Data<NewPickerToken>)))]
+async fn renew_picker_token(
+    State(app): State<App>,
+    Booker(key): Booker,
+    Path(id): Path<String>,
+    Json(body): Json<PickerRenewal>,
+) -> Result<Data<NewPickerToken>> {
+    body.apply(&app, &key, &id, false).await
+}
+
+/// Let the buyer change a frozen cart again, and renew its picker token
+#[utoipa::path(post, path = "/api/v1/picker-tokens/{id}/reopen",
+    security(("api_key" = ["book"])), responses((status = 200, body = Data<NewPickerToken>)))]
+async fn reopen_picker_cart(
+    State(app): State<App>,
+    Booker(key): Booker,
+    Path(id): Path<String>,
+    Json(body): Json<PickerRenewal>,
+) -> Result<Data<NewPickerToken>> {
+    body.apply(&app, &key, &id, true).await
 }

@@ -1,12 +1,10 @@
-//! A token's secret, its row and its holds.
+//! A token's row and its holds.
+//!
+//! Every write that depends on a read is conditional on `revision`, and returns false if the row
+//! has changed since.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use aws_lc_rs::constant_time::verify_slices_are_equal;
-use axum::extract::FromRequestParts;
-use axum::http::HeaderMap;
-use axum::http::request::Parts;
 use base::error::{Code, Error, Result};
 use base::store::columns::to_json;
 use base::store::{Sealed, row, sql};
@@ -15,13 +13,12 @@ use client_sdk::ids::TripId;
 use client_sdk::pb::{self, HoldState};
 use futures::future::try_join_all;
 use identity::auth::api_keys::ApiKey;
-use identity::auth::bearer;
+use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::terms::Terms;
 use crate::app::App;
 
-const PREFIX: &str = "sgp_";
 /// How many successful changes are remembered by their key.
 const MAX_APPLIED: usize = 32;
 /// How long a request waits for the lock.
@@ -35,37 +32,38 @@ pub(super) struct Token {
 
 pub(super) struct TokenRow {
     pub(super) id: String,
-    api_key_id: String,
+    pub(super) api_key_id: String,
     terms: Sealed,
     pub(super) expires_at: Time,
     ended: bool,
+    pub(super) generation: u32,
     /// Trip and hold ids.
     holds: Vec<(String, String)>,
+    pub(super) places: Vec<StoredPlace>,
     /// Keys and fingerprints, oldest first.
     pub(super) applied: Vec<(String, String)>,
     revision: i64,
     pub(super) locked_by: Option<String>,
     locked_until: Time,
+    pub(super) cart_version: u32,
+    pub(super) cart_digest: String,
+    pub(super) trip_versions: Vec<(String, u64)>,
+    pub(super) checkout_version: Option<u32>,
 }
-row!(TokenRow: id, api_key_id, terms, expires_at, ended, holds, applied, revision, locked_by,
-    locked_until);
+row!(TokenRow: id, api_key_id, terms, expires_at, ended, generation, holds, places, applied,
+    revision, locked_by, locked_until, cart_version, cart_digest, trip_versions, checkout_version);
 
-/// The id of the request's token, if that is genuine and has not expired. Needs no SQL.
-pub fn token_id<'a>(app: &App, headers: &'a HeaderMap) -> Option<&'a str> {
-    let given = bearer(headers)?;
-    let mut parts = given.strip_prefix(PREFIX)?.split('.');
-    let (id, expires_at) = (parts.next()?, Time(parts.next()?.parse().ok()?));
-    verify_slices_are_equal(secret(app, id, expires_at).as_bytes(), given.as_bytes()).ok()?;
-    (!expires_at.has_passed()).then_some(id)
-}
-
-fn secret(app: &App, id: &str, expires_at: Time) -> String {
-    let claims = format!("{PREFIX}{id}.{}", expires_at.0);
-    format!("{claims}.{}", app.store.vault.index(&format!("picker token {claims}")))
-}
-
-pub(super) fn invalid_token() -> Error {
-    Code::UNAUTHORIZED.error("the picker token is missing, invalid, expired or revoked")
+/// What the cluster does not know about a place.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct StoredPlace {
+    pub(super) id: String,
+    pub(super) hold_id: String,
+    /// The seat and its zone when the row was written, if they were known.
+    pub(super) seat: Option<String>,
+    pub(super) zone: Option<String>,
+    pub(super) ticket_type: Option<String>,
+    /// Whether the cluster chose the seats of the hold.
+    pub(super) chosen: bool,
 }
 
 impl Token {
@@ -92,16 +90,8 @@ impl Token {
         Self::find(app, &self.row.id).await?.ok_or_else(|| Error::not_found("picker token"))
     }
 
-    pub(super) fn secret(&self, app: &App) -> String {
-        secret(app, &self.row.id, self.row.expires_at)
-    }
-
     pub(super) fn is_valid(&self) -> bool {
         !self.row.ended && !self.row.expires_at.has_passed()
-    }
-
-    pub(super) fn time_left(&self) -> Duration {
-        Duration::from_millis((self.row.expires_at.0 - Time::now().0).try_into().unwrap_or(0))
     }
 
     /// The buyer's held, paying and confirmed places that were granted to this token.
@@ -123,25 +113,33 @@ impl Token {
     /// Pauses and reads the row again. Fails if the request, begun at `started`, has waited enough.
     pub(super) async fn wait(&self, app: &App, started: Instant) -> Result<Self> {
         if started.elapsed() > LOCK_WAIT {
-            let message = "a change of the selection is still running; retry shortly";
-            return Err(Code::IDEMPOTENCY_IN_FLIGHT.error(message));
+            return Err(in_flight());
         }
         tokio::time::sleep(LOCK_POLL_INTERVAL).await;
         self.reload(app).await
     }
 
-    /// Takes the lock and replaces the list of holds, unless the row has changed since it was read.
+    /// Waits for a running change.
+    pub(super) async fn unlocked(mut self, app: &App, started: Instant) -> Result<Self> {
+        while self.is_locked() {
+            self = self.wait(app, started).await?;
+        }
+        Ok(self)
+    }
+
+    /// Takes the lock, and replaces the lists of holds and places.
     pub(super) async fn lock(
         &self,
         app: &App,
         fingerprint: &str,
         until: Time,
-        holds: Vec<(String, String)>,
+        (holds, places): (Vec<(String, String)>, Vec<StoredPlace>),
     ) -> Result<bool> {
         let update = "UPDATE picker_tokens
-            SET revision = revision + 1, locked_by = $3, locked_until = $4, holds = $5
+            SET revision = revision + 1, locked_by = $3, locked_until = $4, holds = $5, places = $6
             WHERE id = $1 AND revision = $2";
-        let update = sql!(update, self.row.id, self.row.revision, fingerprint, until, holds);
+        let TokenRow { id, revision, .. } = &self.row;
+        let update = sql!(update, id, revision, fingerprint, until, holds, places);
         Ok(update.execute(&app.store.writer).await? == 1)
     }
 
@@ -152,23 +150,86 @@ impl Token {
         fingerprint: &str,
         applied: Option<&str>,
     ) -> Result<()> {
-        let mut all = self.row.applied.clone();
-        all.extend(applied.map(|key| (key.to_owned(), fingerprint.to_owned())));
-        all.drain(..all.len().saturating_sub(MAX_APPLIED));
         let update = "UPDATE picker_tokens SET locked_by = NULL, applied = $3
             WHERE id = $1 AND locked_by = $2";
-        sql!(update, self.row.id, fingerprint, all).execute(&app.store.writer).await.map(drop)
+        let applied = self.applied_with(applied, fingerprint);
+        sql!(update, self.row.id, fingerprint, applied).execute(&app.store.writer).await.map(drop)
+    }
+
+    /// Records a change that sends nothing to the cluster, and so needs no lock.
+    pub(super) async fn save_places(
+        &self,
+        app: &App,
+        fingerprint: &str,
+        key: &str,
+        places: Vec<StoredPlace>,
+    ) -> Result<bool> {
+        let update = "UPDATE picker_tokens
+            SET revision = revision + 1, locked_by = NULL, places = $3, applied = $4
+            WHERE id = $1 AND revision = $2";
+        let applied = self.applied_with(Some(key), fingerprint);
+        let update = sql!(update, self.row.id, self.row.revision, places, applied);
+        Ok(update.execute(&app.store.writer).await? == 1)
+    }
+
+    fn applied_with(&self, key: Option<&str>, fingerprint: &str) -> Vec<(String, String)> {
+        let mut all = self.row.applied.clone();
+        all.extend(key.map(|key| (key.to_owned(), fingerprint.to_owned())));
+        all.drain(..all.len().saturating_sub(MAX_APPLIED));
+        all
+    }
+
+    /// Gives the next version to the cart with this digest. It leaves `revision` as it is, so that
+    /// reads do not make changes start again.
+    pub(super) async fn save_version(
+        &mut self,
+        app: &App,
+        digest: &str,
+        trip_versions: Vec<(String, u64)>,
+    ) -> Result<bool> {
+        let update = "UPDATE picker_tokens
+            SET cart_version = cart_version + 1, cart_digest = $4, trip_versions = $5
+            WHERE id = $1 AND revision = $2 AND cart_version = $3";
+        let TokenRow { id, revision, cart_version, .. } = &self.row;
+        let update = sql!(update, id, revision, cart_version, digest, trip_versions);
+        let is_saved = update.execute(&app.store.writer).await? == 1;
+        self.row.cart_version += u32::from(is_saved);
+        Ok(is_saved)
+    }
+
+    pub(super) async fn freeze(&mut self, app: &App) -> Result<bool> {
+        let update = "UPDATE picker_tokens SET revision = revision + 1, checkout_version = $3
+            WHERE id = $1 AND revision = $2 AND cart_version = $3";
+        let update = sql!(update, self.row.id, self.row.revision, self.row.cart_version);
+        self.row.checkout_version = Some(self.row.cart_version);
+        Ok(update.execute(&app.store.writer).await? == 1)
+    }
+
+    /// Starts a new lifetime under `key` and `terms`.
+    pub(super) async fn renew(
+        &self,
+        app: &App,
+        key: &ApiKey,
+        terms: &Terms,
+        checkout_version: Option<u32>,
+    ) -> Result<bool> {
+        let update = "UPDATE picker_tokens
+            SET revision = revision + 1, generation = generation + ended, ended = 0,
+                api_key_id = $3, tenant_id = (SELECT tenant_id FROM api_keys WHERE id = $3),
+                terms = $4, expires_at = $5, checkout_version = $6
+            WHERE id = $1 AND revision = $2";
+        let sealed = app.store.vault.seal(&to_json(terms));
+        let expires_at = Time::now().plus_ms(terms.ttl_ms.into());
+        let TokenRow { id, revision, .. } = &self.row;
+        let update = sql!(update, id, revision, key.id, sealed, expires_at, checkout_version);
+        Ok(update.execute(&app.store.writer).await? == 1)
     }
 
     /// Refuses further changes, and waits for a running one.
     pub(super) async fn end(&self, app: &App) -> Result<Self> {
         let update = "UPDATE picker_tokens SET ended = 1, revision = revision + 1 WHERE id = $1";
         sql!(update, self.row.id).execute(&app.store.writer).await?;
-        let (mut token, started) = (self.reload(app).await?, Instant::now());
-        while token.is_locked() {
-            token = token.wait(app, started).await?;
-        }
-        Ok(token)
+        self.reload(app).await?.unlocked(app, Instant::now()).await
     }
 }
 
@@ -179,25 +240,10 @@ async fn read_hold(app: &App, trip_id: &str, hold: &str) -> Result<Option<pb::Ge
     Ok(found.map(|hold| pb::GetHoldResponse { trip_id: trip_id.to_owned(), ..hold }))
 }
 
-pub(super) fn places(hold: &pb::GetHoldResponse) -> u32 {
-    hold.quantity.max(hold.seats.len() as u32)
+pub(super) fn in_flight() -> Error {
+    Code::IDEMPOTENCY_IN_FLIGHT.error("a change of the selection is still running; retry shortly")
 }
 
-/// A request with a valid token.
-pub(super) struct Holder {
-    pub(super) token: Token,
-    /// The key that created the token.
-    pub(super) key: Arc<ApiKey>,
-}
-
-impl FromRequestParts<App> for Holder {
-    type Rejection = Error;
-
-    async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self> {
-        let id = token_id(app, &parts.headers).ok_or_else(invalid_token)?;
-        let token =
-            Token::find(app, id).await?.filter(Token::is_valid).ok_or_else(invalid_token)?;
-        let key = app.auth.api_key_by_id(&token.row.api_key_id).await?.ok_or_else(invalid_token)?;
-        Ok(Self { token, key })
-    }
+pub(super) fn ms_until(time: Time) -> u64 {
+    (time.0 - Time::now().0).try_into().unwrap_or(0)
 }

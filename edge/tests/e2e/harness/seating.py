@@ -134,3 +134,23 @@ class PickerToken:
 
     def holds(self) -> list[Json]:
         return ok(self.server.get(self.path))["holds"]
+
+    def cart(self) -> Json:
+        return self.session()["cart"]
+
+    def change(self, trip: Trip, *seats: str, **fields: Any) -> httpx.Response:
+        """Adds the seats. The version defaults to the present one."""
+        body = {"version": self.cart()["version"], "add": [{"seat": seat} for seat in seats]}
+        return self.browser.post(picker_path(trip, "cart"), **body | fields)
+
+    def remove(self, trip: Trip, *labels: str) -> httpx.Response:
+        """Removes one place with each label."""
+        ids = {place["label"]: place["id"] for place in self.cart()["places"]}
+        return self.change(trip, remove=[ids[label] for label in labels])
+
+    def checkout(self, version: int) -> httpx.Response:
+        return self.server.post(f"{self.path}/checkout", version=version)
+
+    def renew(self, route: str = "renew", **body: Any) -> None:
+        self.secret = ok(self.server.post(f"{self.path}/{route}", **body))["token"]
+        self.browser = self.browser.bearer(self.secret)

@@ -1,5 +1,6 @@
 //! Seat maps that scale: an immutable plan, a bitmap of the free seats, and a stream of deltas.
 
+mod directory;
 mod document;
 pub(crate) mod plans;
 mod snapshot;
@@ -16,6 +17,7 @@ use client_sdk::pb;
 use crate::app::{App, Service};
 use crate::inventory::cache::{CachedTrip, Detail, ReadQuery, Viewer};
 
+pub(crate) use self::directory::Directory;
 pub use self::document::PlanDocument;
 pub use self::snapshot::Seating;
 pub(crate) use self::snapshot::{MAX_SELECTED_PLACES, Snapshot};
@@ -72,6 +74,6 @@ impl SeatMap {
     }
 }
 
-pub(crate) fn layout_changing(trip: &TripId) -> Error {
+fn layout_changing(trip: &TripId) -> Error {
     Code::UNAVAILABLE.error(format!("the layout of {trip} is being changed; retry shortly"))
 }

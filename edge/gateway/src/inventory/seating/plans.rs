@@ -22,12 +22,15 @@ use tokio::task::spawn_blocking;
 use utoipa::IntoParams;
 use utoipa_axum::routes;
 
-use super::{PlanDocument, SeatMap};
+use super::{Directory, PlanDocument, SeatMap};
 use crate::app::{App, Routes};
 use crate::inventory::cache::{Audience, CachedTrip, ReadQuery};
 
 const MAX_BYTES: u64 = 128 << 20;
 const MAX_HASHES: u64 = 50_000;
+/// Bounds the directories at roughly 100 MB. One counts as its seats plus `DIRECTORY_WEIGHT`.
+const MAX_DIRECTORY_SEATS: u64 = 500_000;
+const DIRECTORY_WEIGHT: u32 = 4;
 const TTL: Duration = Duration::from_secs(3600);
 /// 128 bits of SHA-256.
 const HASH_DIGITS: usize = 32;
@@ -39,6 +42,8 @@ pub(crate) struct Plans {
     hashes: Cache<Arc<str>>,
     /// By hash, so that trips with the same layout share one.
     bodies: Cache<Arc<Tagged>>,
+    /// By trip and layout.
+    directories: Cache<Arc<Directory>>,
 }
 
 impl Plans {
@@ -46,6 +51,9 @@ impl Plans {
         Self {
             hashes: Cache::new(MAX_HASHES, Some(TTL)),
             bodies: Cache::weighted(MAX_BYTES, Some(TTL), |it: &Arc<Tagged>| it.size() as u32),
+            directories: Cache::weighted(MAX_DIRECTORY_SEATS, Some(TTL), |it: &Arc<Directory>| {
+                DIRECTORY_WEIGHT + it.seat_count() as u32
+            }),
         }
     }
 }
@@ -60,22 +68,52 @@ pub(super) async fn hash(
     id: &TripId,
     read: &Arc<CachedTrip>,
 ) -> Result<Option<Arc<str>>> {
-    let zones = read.trip.zones.iter().map(|zone| (&zone.zone, zone.totals.map(|it| it.capacity)));
-    let zones = ids::hash(to_json(&Vec::from_iter(zones)));
-    let key = format!("{id} {} {} {zones}", read.layout_id(), read.trip.geometry_id);
     let load = async {
         let json = encode(app, id, read).await?;
         let hash = Arc::<str>::from(&ids::hash(&json)[..HASH_DIGITS]);
         app.plans.bodies.get_or_load(&hash, compress(json)).await?;
         Ok(hash)
     };
-    match app.plans.hashes.get_or_load(&key, load).await {
+    unless_outdated(app.plans.hashes.get_or_load(&layout_key(id, read), load).await)
+}
+
+/// The directory of the read's seats, or `None` as for [`hash`].
+pub(super) async fn directory(
+    app: &App,
+    id: &TripId,
+    read: &Arc<CachedTrip>,
+) -> Result<Option<Arc<Directory>>> {
+    let load = with_geometry(app, id, read, |trip| Arc::new(Directory::new(trip)));
+    unless_outdated(app.plans.directories.get_or_load(&layout_key(id, read), load).await)
+}
+
+fn layout_key(id: &TripId, read: &CachedTrip) -> String {
+    let zones = read.trip.zones.iter().map(|zone| (&zone.zone, zone.totals.map(|it| it.capacity)));
+    let zones = ids::hash(to_json(&Vec::from_iter(zones)));
+    format!("{id} {} {} {zones}", read.layout_id(), read.trip.geometry_id)
+}
+
+fn unless_outdated<T>(loaded: Result<T>) -> Result<Option<T>> {
+    match loaded {
         Err(error) if error.code == OUTDATED => Ok(None),
         found => found.map(Some),
     }
 }
 
 async fn encode(app: &App, id: &TripId, read: &Arc<CachedTrip>) -> Result<Vec<u8>> {
+    let encode = |trip: &pb::GetTripResponse| {
+        to_json(&Data::from(PlanDocument::new(&Plan::from_trip(trip)))).into_bytes()
+    };
+    with_geometry(app, id, read, encode).await
+}
+
+/// Adds its geometry to a read, and runs `build` on a blocking thread.
+async fn with_geometry<T: Send + 'static>(
+    app: &App,
+    id: &TripId,
+    read: &Arc<CachedTrip>,
+    build: fn(&pb::GetTripResponse) -> T,
+) -> Result<T> {
     let mut geometry = None;
     if read.trip.geometry_id != 0 {
         let view = TripView::default();
@@ -86,11 +124,8 @@ async fn encode(app: &App, id: &TripId, read: &Arc<CachedTrip>) -> Result<Vec<u8
         geometry = now.geometry;
     }
     let read = read.clone();
-    let encode = move || {
-        let plan = Plan::from_trip(&pb::GetTripResponse { geometry, ..read.trip.clone() });
-        to_json(&Data::from(PlanDocument::new(&plan))).into_bytes()
-    };
-    spawn_blocking(encode).await.map_err(Error::internal)
+    let build = move || build(&pb::GetTripResponse { geometry, ..read.trip.clone() });
+    spawn_blocking(build).await.map_err(Error::internal)
 }
 
 async fn compress(json: Vec<u8>) -> Result<Arc<Tagged>> {

@@ -77,6 +77,9 @@ struct SeatingZone {
     free: u32,
     /// The cheapest fare class that has places.
     class: Option<String>,
+    /// False if the zone is not for sale. Absent otherwise.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    for_sale: Option<bool>,
 }
 
 #[derive(PartialEq, Serialize, ToSchema)]
@@ -113,10 +116,15 @@ impl Snapshot {
     pub(super) fn new(map: &SeatMap) -> Self {
         let trip = map.trip();
         let classes = open_classes(trip);
+        let is_excluded = |zone: &String| match &map.viewer {
+            Viewer::Buyer(access) => access.not_for_sale.contains(zone),
+            Viewer::Seller => false,
+        };
         let zones = Vec::from_iter(trip.zones.iter().map(|zone| SeatingZone {
             name: zone.zone.clone(),
             free: zone.totals.map_or(0, |totals| totals.free),
             class: cheapest_class(&classes, &zone.zone),
+            for_sale: is_excluded(&zone.zone).then_some(false),
         }));
         let seating = Seating {
             sale: SeatingSale::new(map),

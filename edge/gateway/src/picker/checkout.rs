@@ -1,0 +1,81 @@
+//! What an integrator's server does to a cart: freezing it, reopening it and renewing its token.
+
+use base::error::{Code, Error, Result};
+use base::store::columns::to_json;
+use identity::auth::api_keys::ApiKey;
+use serde_json::json;
+use tokio::time::Instant;
+
+use super::cart::Cart;
+use super::terms::Terms;
+use super::tokens::Token;
+use super::views::PickerCart;
+use crate::app::App;
+
+const CART_EMPTY: Code = Code::new("CART_EMPTY", 409);
+
+/// Freezes the cart if it has the version that the buyer saw.
+pub(super) async fn freeze(app: &App, mut token: Token, version: u32) -> Result<Cart> {
+    let started = Instant::now();
+    loop {
+        let mut cart = Cart::read_unlocked(app, token, started).await?;
+        let checked = cart.check_version(version);
+        checked.map_err(|error| error.detail("cart", json!(PickerCart::new(&cart))))?;
+        if cart.holds.is_empty() {
+            return Err(CART_EMPTY.error("the cart has no places"));
+        }
+        if cart.token.freeze(app).await? {
+            return Ok(cart);
+        }
+        token = cart.token.wait(app, started).await?;
+    }
+}
+
+/// Gives the token a new lifetime, and with `reopen` ends a checkout. `terms` must be valid.
+pub(super) async fn renew(
+    app: &App,
+    mut token: Token,
+    key: &ApiKey,
+    terms: Option<&Terms>,
+    reopen: bool,
+) -> Result<Token> {
+    let started = Instant::now();
+    loop {
+        if let Some(terms) = terms.filter(|terms| to_json(terms) != to_json(&token.terms)) {
+            let cart = Cart::read_unlocked(app, token, started).await?;
+            if !reopen {
+                cart.check_open()?;
+            }
+            check_covers(terms, &cart)?;
+            token = cart.token;
+        }
+        let checkout_version = token.row.checkout_version.filter(|_| !reopen);
+        if token.renew(app, key, terms.unwrap_or(&token.terms), checkout_version).await? {
+            return token.reload(app).await;
+        }
+        token = token.wait(app, started).await?;
+    }
+}
+
+/// Refuses terms under which the cart could not have been filled.
+fn check_covers(terms: &Terms, cart: &Cart) -> Result<()> {
+    if terms.buyer_id != cart.token.terms.buyer_id {
+        return Err(Error::invalid("buyer_id", "cannot change, because the holds have it"));
+    }
+    terms.check_limit(cart.size().into(), 0)?;
+    for hold in &cart.holds {
+        for place in &hold.places {
+            let checked = terms.check_ride(&place.trip_id, place.from_stop, place.to_stop);
+            checked
+                .and_then(|()| match hold.is_held() {
+                    true => terms.check_for_sale(&place.trip_id, &place.zone),
+                    false => Ok(()),
+                })
+                .map_err(|error| {
+                    let message = format!("the terms exclude a place of the cart: {error}");
+                    Code::CONFLICT.error(message).detail("hold_id", hold.id.as_str())
+                })?;
+        }
+    }
+    Ok(())
+}

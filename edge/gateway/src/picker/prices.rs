@@ -1,0 +1,83 @@
+//! A token's ticket types, and the price of a place.
+
+use base::error::{Error, Result};
+use serde::{Deserialize, Serialize};
+use unicode_normalization::UnicodeNormalization as _;
+use utoipa::ToSchema;
+
+#[derive(Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct PickerTicketType {
+    pub(super) name: String,
+    /// What the buyer sees instead of the name.
+    pub(super) label: Option<String>,
+}
+
+/// A place costs `amount` plus `per_leg` for each leg.
+#[derive(Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct PickerPrice {
+    /// Absent for all other zones.
+    pub(super) zone: Option<String>,
+    /// Absent for all other fare classes.
+    pub(super) class: Option<String>,
+    /// Absent for all other ticket types.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) ticket_type: Option<String>,
+    amount: u32,
+    #[serde(default)]
+    per_leg: u32,
+}
+
+/// The ticket types and prices of one zone of a trip.
+pub(super) struct ZonePrices<'a> {
+    pub(super) types: &'a [PickerTicketType],
+    pub(super) prices: &'a [PickerPrice],
+    pub(super) zone: &'a str,
+}
+
+impl ZonePrices<'_> {
+    /// `wanted` if the zone offers it, or else the first type that it does.
+    pub(super) fn ticket_type(&self, wanted: Option<&str>) -> Option<String> {
+        let offered = self.offered();
+        let found = offered.iter().find(|name| Some(**name) == wanted).or(offered.first());
+        found.map(|name| (*name).to_owned())
+    }
+
+    pub(super) fn check(&self, wanted: &str) -> Result<()> {
+        let offered = self.offered();
+        if offered.contains(&wanted) {
+            return Ok(());
+        }
+        let reason = format!("{wanted:.64} is not one of those on offer, {offered:?}");
+        Err(Error::invalid("ticket_type", reason))
+    }
+
+    /// The most specific entry applies: by ticket type, then zone, then class.
+    pub(super) fn price(&self, class: &str, ticket_type: Option<&str>, legs: u32) -> Option<u64> {
+        let fitting = self.entries(ticket_type);
+        let fitting = fitting.filter(|it| it.class.as_deref().is_none_or(|own| own == class));
+        let entry = fitting
+            .max_by_key(|it| (it.ticket_type.is_some(), it.zone.is_some(), it.class.is_some()))?;
+        Some(u64::from(entry.amount) + u64::from(entry.per_leg) * u64::from(legs))
+    }
+
+    /// The types that have a price, or all if none has.
+    fn offered(&self) -> Vec<&str> {
+        let all = || self.types.iter().map(|it| it.name.as_str());
+        let priced = Vec::from_iter(all().filter(|name| self.entries(Some(name)).next().is_some()));
+        if priced.is_empty() { all().collect() } else { priced }
+    }
+
+    fn entries(&self, ticket_type: Option<&str>) -> impl Iterator<Item = &PickerPrice> {
+        self.prices.iter().filter(move |entry| {
+            entry.zone.as_deref().is_none_or(|zone| is_same_name(zone, self.zone))
+                && (entry.ticket_type.is_none() || entry.ticket_type.as_deref() == ticket_type)
+        })
+    }
+}
+
+/// The cluster ignores the Unicode normalization of seats and zones.
+pub(super) fn is_same_name(a: &str, b: &str) -> bool {
+    a == b || (!(a.is_ascii() && b.is_ascii()) && a.nfc().eq(b.nfc()))
+}
