@@ -67,24 +67,46 @@ impl SecurityHeaders {
 /// Opens what the seat picker uses to every site, whatever origins are configured. None of it
 /// depends on cookies.
 pub(super) async fn allow_any_origin(request: Request, next: Next) -> Response {
-    if !PICKER_PATHS.iter().any(|prefix| request.uri().path().starts_with(prefix)) {
-        return next.run(request).await;
-    }
+    let is_open = is_open_to_all(request.uri().path());
     let any_origin = [
         ("access-control-allow-origin", "*"),
-        ("access-control-expose-headers", "etag, retry-after, date, idempotent-replayed"),
+        (
+            "access-control-expose-headers",
+            "etag, retry-after, date, idempotent-replayed, x-request-id",
+        ),
         ("cross-origin-resource-policy", "cross-origin"),
     ];
-    if request.method() != Method::OPTIONS {
-        return (any_origin, next.run(request).await).into_response();
+    if is_open && request.method() == Method::OPTIONS {
+        let preflight = [
+            ("access-control-allow-methods", "GET, POST, PUT"),
+            // The wildcard does not cover `Authorization`.
+            ("access-control-allow-headers", "authorization, *"),
+            ("access-control-max-age", "7200"),
+        ];
+        return (StatusCode::NO_CONTENT, any_origin, preflight).into_response();
     }
-    let preflight = [
-        ("access-control-allow-methods", "GET, PUT"),
-        // The wildcard does not cover `Authorization`.
-        ("access-control-allow-headers", "authorization, *"),
-        ("access-control-max-age", "7200"),
-    ];
-    (StatusCode::NO_CONTENT, any_origin, preflight).into_response()
+    let mut response = next.run(request).await;
+    merge_vary(response.headers_mut(), is_open);
+    if is_open { (any_origin, response).into_response() } else { response }
+}
+
+fn is_open_to_all(path: &str) -> bool {
+    let of_show = path.strip_prefix("/api/v1/shows/").and_then(|rest| rest.split_once('/'));
+    matches!(of_show, Some((_, "seating" | "seating/stream")))
+        || PICKER_PATHS.iter().any(|prefix| path.starts_with(prefix))
+}
+
+/// Leaves one `Vary` line, because nginx 1.22 follows only the last. A response that is open to all
+/// does not depend on the request's CORS headers.
+fn merge_vary(headers: &mut HeaderMap, is_open: bool) {
+    let lines = headers.get_all(header::VARY).iter().filter_map(|line| line.to_str().ok());
+    let names = lines.flat_map(|line| line.split(',')).map(str::trim);
+    let is_cors = |name: &str| name == "origin" || name.starts_with("access-control-");
+    let merged = Vec::from_iter(names.filter(|name| !(is_open && is_cors(name)))).join(", ");
+    match HeaderValue::try_from(merged) {
+        Ok(merged) if !merged.is_empty() => headers.insert(header::VARY, merged),
+        _ => headers.remove(header::VARY),
+    };
 }
 
 pub(super) fn cors(origins: &[String]) -> Result<Option<CorsLayer>> {
