@@ -30,7 +30,7 @@ const MAX_DESCRIPTIONS: u64 = 1000;
 const MAX_SEATS: u64 = 2_000_000;
 const MAX_LABELS: u64 = 500_000;
 
-/// Each seat's index into its show's zones, by its name in Unicode NFC.
+/// Each seat's index into its show's zones, by its name in Unicode NFC. Only seats for sale.
 pub(crate) type SeatZones = Arc<HashMap<String, usize>>;
 
 #[derive(Clone)]

@@ -62,7 +62,10 @@ pub(super) async fn lowest_open_price(app: &App, show: &Show) -> Option<u32> {
     });
     let is_open = |class: &&pb::FareClass| {
         let mut zones = read.trip.zones.iter().filter(|it| it.totals.is_some_and(|it| it.free > 0));
-        class.available > 0 && zones.any(|it| class.zone.is_empty() || class.zone == it.zone)
+        let is_for_sale = |zone: &str| show.terms.ensure_for_sale(zone).is_ok();
+        class.available > 0
+            && zones
+                .any(|it| (class.zone.is_empty() || class.zone == it.zone) && is_for_sale(&it.zone))
     };
     let open = read.trip.classes.iter().filter(is_open).chain(with_changes);
     // The cluster would choose such a class first, and the buyer would pay the ordinary fare.

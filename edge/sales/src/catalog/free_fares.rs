@@ -24,11 +24,12 @@ pub fn is_free(zone: &PricedZone) -> bool {
     zone.price(1) == 0
 }
 
-/// The named zones with their prices. The default price is listed as a zone without a name, because
-/// it applies to the zones of a later layout.
+/// The named zones that are for sale, with their prices. The default price is listed as a zone
+/// without a name, because it applies to the zones of a later layout.
 pub fn zones(prices: &[Price], names: &[impl AsRef<str>]) -> Vec<PricedZone> {
     let names = names.iter().map(AsRef::<str>::as_ref).chain([""]);
-    names.filter_map(|name| PricedZone::new(prices, name, false)).collect()
+    let priced = names.filter_map(|name| PricedZone::new(prices, name, false));
+    priced.filter(|zone| !zone.is_off_sale).collect()
 }
 
 /// `old` is empty for something new, and has several zones of one name if they are merged.

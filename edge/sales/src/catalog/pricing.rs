@@ -19,13 +19,21 @@ pub struct Price {
     /// Added for each leg.
     #[serde(default)]
     per_leg: u32,
+    /// False leaves the zone off sale. Its amounts are then kept, but not used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(default = true)]
+    for_sale: Option<bool>,
 }
 
 impl Price {
     /// A price for one zone or, without a name, for all other zones.
     #[must_use]
     pub fn new(zone: Option<&str>, amount: u32, per_leg: u32) -> Self {
-        Self { zone: zone.map(str::to_owned), amount, per_leg }
+        Self { zone: zone.map(str::to_owned), amount, per_leg, for_sale: None }
+    }
+
+    fn is_for_sale(&self) -> bool {
+        self.for_sale != Some(false)
     }
 }
 
@@ -35,18 +43,22 @@ pub struct PricedZone {
     pub general_admission: bool,
     amount: u32,
     per_leg: u32,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_off_sale: bool,
 }
 
 impl PricedZone {
     /// `None` if the zone has no price of its own and there is no default.
     pub fn new(prices: &[Price], name: &str, general_admission: bool) -> Option<Self> {
         let find = |zone| prices.iter().find(|price| price.zone.as_deref() == zone);
-        let &Price { amount, per_leg, .. } = find(Some(name)).or_else(|| find(None))?;
-        Some(Self { name: name.to_owned(), general_admission, amount, per_leg })
+        let price = find(Some(name)).or_else(|| find(None))?;
+        let (amount, per_leg, is_off_sale) = (price.amount, price.per_leg, !price.is_for_sale());
+        Some(Self { name: name.to_owned(), general_admission, amount, per_leg, is_off_sale })
     }
 
     pub(super) fn to_price(&self) -> Price {
-        Price::new(Some(&self.name), self.amount, self.per_leg)
+        let for_sale = self.is_off_sale.then_some(false);
+        Price { for_sale, ..Price::new(Some(&self.name), self.amount, self.per_leg) }
     }
 
     /// For a pair of stops that no fare table lists.
@@ -56,16 +68,25 @@ impl PricedZone {
 }
 
 /// Gives each renamed zone the price of the zone that it replaces. A zone keeps a price of its
-/// own, and gets none from several zones.
+/// own unless that follows a rename too, and gets none from several zones.
 pub fn follow_zones(prices: &mut [Price], renamed: &[pb::ZoneMapping]) {
     let priced = Vec::from_iter(prices.iter().filter_map(|price| price.zone.clone()));
-    let is_vacant = |zone: &String| {
-        renamed.iter().filter(|it| it.new_zone == *zone).count() == 1 && !priced.contains(zone)
+    let is_only_source = |one: &&pb::ZoneMapping| {
+        renamed.iter().filter(|it| it.new_zone == one.new_zone).count() == 1
     };
+    let moves = renamed.iter().filter(is_only_source).map(|it| (&it.old_zone, &it.new_zone));
+    let mut moves = std::collections::BTreeMap::from_iter(moves);
+    let taken = moves.values().copied().filter(|to| priced.contains(to) && !moves.contains_key(to));
+    let mut taken = Vec::from_iter(taken);
+    while let Some(zone) = taken.pop() {
+        if let Some((&from, _)) = moves.iter().find(|(_, to)| **to == zone) {
+            moves.remove(from);
+            taken.extend(priced.contains(from).then_some(from));
+        }
+    }
     for zone in prices.iter_mut().filter_map(|price| price.zone.as_mut()) {
-        if let Some(to) = renamed.iter().find(|it| it.old_zone == *zone && is_vacant(&it.new_zone))
-        {
-            zone.clone_from(&to.new_zone);
+        if let Some(&to) = moves.get(&*zone) {
+            zone.clone_from(to);
         }
     }
 }
@@ -78,6 +99,15 @@ pub fn differ(old: &[Price], new: &[Price], zones: &[String]) -> bool {
     })
 }
 
+/// Whether one of the zones is for sale in only one of `old` and `new`.
+pub fn differ_in_sale(old: &[Price], new: &[Price], zones: &[String]) -> bool {
+    zones.iter().any(|zone| is_off_sale(old, zone) != is_off_sale(new, zone))
+}
+
+pub(crate) fn is_off_sale(prices: &[Price], zone: &str) -> bool {
+    PricedZone::new(prices, zone, false).is_some_and(|it| it.is_off_sale)
+}
+
 /// The `prices` of these zones. A zone without one gets its price from `fallback`.
 pub fn complete(prices: &[Price], fallback: &[Price], zones: &[String]) -> Vec<Price> {
     let kept = prices.iter().filter(|it| it.zone.as_ref().is_none_or(|zone| zones.contains(zone)));
@@ -86,7 +116,7 @@ pub fn complete(prices: &[Price], fallback: &[Price], zones: &[String]) -> Vec<P
     kept.cloned().chain(added.map(|zone| zone.to_price())).collect()
 }
 
-/// Checks that every zone has exactly one price.
+/// Checks that every zone has exactly one price, and that one of them is for sale.
 pub fn check(prices: &[Price], names: &[&str]) -> Result<()> {
     let invalid = |reason: String| Error::invalid("prices", reason);
     let mut priced = std::collections::HashSet::new();
@@ -101,6 +131,9 @@ pub fn check(prices: &[Price], names: &[&str]) -> Result<()> {
     }
     match names.iter().find(|&&name| !priced.contains(&Some(name)) && !priced.contains(&None)) {
         Some(name) => Err(invalid(format!("zone {name:?} has no price"))),
+        None if !names.is_empty() && names.iter().all(|name| is_off_sale(prices, name)) => {
+            Err(invalid("at least one zone must be for sale".into()))
+        }
         None => Ok(()),
     }
 }
@@ -108,7 +141,8 @@ pub fn check(prices: &[Price], names: &[&str]) -> Result<()> {
 /// Checks that the payment provider can charge these prices.
 pub fn check_payable(config: &Config, currency: &str, prices: &[Price]) -> Result<()> {
     let currency = currency.to_ascii_uppercase();
-    let mut charged = prices.iter().filter(|it| it.amount > 0 || it.per_leg > 0);
+    let mut charged =
+        prices.iter().filter(|it| it.is_for_sale() && (it.amount > 0 || it.per_leg > 0));
     charged.try_for_each(|it| amounts::check_price(config, &currency, it.amount, it.per_leg))
 }
 

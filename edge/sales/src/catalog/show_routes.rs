@@ -167,7 +167,8 @@ async fn get_show_seats(
     headers: HeaderMap,
 ) -> Result<Response> {
     let show = app.shows.published(&id).await?;
-    let read = app.trips.get(&show.trip_id, query, Detail::Seats, Audience::Public).await?;
+    let viewer = Audience::Public.without_zones(show.terms.off_sale_names());
+    let read = app.trips.get_for(&show.trip_id, query, Detail::Seats, &viewer).await?;
     Ok(read.respond(&headers))
 }
 
@@ -194,7 +195,8 @@ async fn get_show_availability(
 async fn seat_map(app: &App, id: &str, query: ReadQuery, needs: Needs) -> Result<SeatMap> {
     let show = app.shows.published(id).await?;
     let audience = if needs.wheelchair { Audience::Wheelchair } else { Audience::Public };
-    SeatMap::read(app, &show.trip_id, query, audience.into()).await
+    SeatMap::read(app, &show.trip_id, query, audience.without_zones(show.terms.off_sale_names()))
+        .await
 }
 
 /// Read which seats of a show's plan can be bought

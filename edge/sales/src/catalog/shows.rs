@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use base::config::Config;
-use base::error::{Error, Result};
+use base::error::{Code, Error, Result};
 use base::store::columns::{from_json, stored_as, to_json};
 use base::store::{Store, row, sql, text_enum};
 use base::time::Time;
@@ -13,6 +13,7 @@ use client_sdk::pb;
 use gateway::inventory::views::Stop;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
+use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
 use super::classes::{self, ClassPrices, REGULAR};
@@ -26,6 +27,8 @@ use super::time_zones::{self, TimeZones};
 use crate::app::App;
 
 pub use gateway::history::blocked::RECENT_S;
+
+const NOT_FOR_SALE: Code = Code::new("NOT_FOR_SALE", 409);
 
 pub struct Show {
     pub id: String,
@@ -83,7 +86,10 @@ pub struct Terms {
     /// At least two.
     pub stops: Vec<Stop>,
     pub currency: String,
+    /// Those that are for sale.
     pub zones: Vec<PricedZone>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub off_sale: Vec<PricedZone>,
     pub waiting_room: bool,
     pub min_hold_ttl_ms: u64,
     pub max_hold_ttl_ms: u64,
@@ -123,6 +129,7 @@ impl Terms {
         let priced = |zone: &pb::ZoneTotals| {
             PricedZone::new(&offer.prices, &zone.zone, zone.general_admission)
         };
+        let (off_sale, zones) = trip.zones.iter().filter_map(priced).partition(|it| it.is_off_sale);
         let rules = trip.rules.unwrap_or_default();
         let stops = stops_of(trip);
         Self {
@@ -130,7 +137,8 @@ impl Terms {
             stops,
             capacity: trip.totals.unwrap_or_default().capacity,
             currency: offer.currency.clone(),
-            zones: trip.zones.iter().filter_map(priced).collect(),
+            zones,
+            off_sale,
             waiting_room: offer.waiting_room,
             min_hold_ttl_ms: rules.min_hold_ttl_ms,
             max_hold_ttl_ms: rules.max_hold_ttl_ms,
@@ -157,6 +165,19 @@ impl Terms {
             close_at_departure: false,
             time_zones: Arc::new(self.time_zones.clone()),
         }
+    }
+
+    pub fn ensure_for_sale(&self, zone: &str) -> Result<()> {
+        match self.off_sale.iter().find(|it| it.name.nfc().eq(zone.nfc())) {
+            Some(PricedZone { name, .. }) => {
+                Err(NOT_FOR_SALE.error(format!("{name} is not for sale")).detail("zone", &**name))
+            }
+            None => Ok(()),
+        }
+    }
+
+    pub(crate) fn off_sale_names(&self) -> Vec<String> {
+        self.off_sale.iter().map(|zone| zone.name.clone()).collect()
     }
 
     /// False if the trip was deleted and its id opened again.

@@ -35,7 +35,9 @@ pub async fn free_with_changes(
 ) -> Result<SplitOffers> {
     let is_short = |zone: &&pb::ZoneTotals| {
         let totals = zone.totals.unwrap_or_default();
-        !zone.general_admission && totals.free < totals.capacity.min(ENOUGH_SEATS)
+        show.terms.ensure_for_sale(&zone.zone).is_ok()
+            && !zone.general_admission
+            && totals.free < totals.capacity.min(ENOUGH_SEATS)
     };
     let short = Vec::from_iter(whole.zones.iter().filter(is_short));
     if short.is_empty() || !(2..=MAX_LEGS).contains(&legs.count()) {

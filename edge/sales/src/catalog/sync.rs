@@ -108,7 +108,7 @@ async fn write(
     }
     let state = if trip.cancelled {
         TripState::Cancelled
-    } else if terms.zones.len() < trip.zones.len() {
+    } else if terms.zones.len() + terms.off_sale.len() < trip.zones.len() {
         let trip = &show.trip_id;
         tracing::warn!(%trip, "a new zone has no price; publish the trip again to sell it");
         TripState::Unpriced

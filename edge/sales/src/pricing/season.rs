@@ -17,6 +17,7 @@ use super::Fares;
 use crate::app::App;
 use crate::catalog::fare_tables::BaseFares;
 use crate::catalog::plan::PausedSeason;
+use crate::catalog::pricing;
 use crate::catalog::seating::SeatingHash;
 use crate::catalog::shows::Show;
 use crate::payments::amounts::Chargeable;
@@ -93,6 +94,7 @@ pub(crate) struct Pause {
 struct DateLayout<'a> {
     show_id: &'a str,
     seating: Option<SeatingHash>,
+    /// Those that are for sale.
     zones: Vec<&'a str>,
 }
 
@@ -103,7 +105,8 @@ impl<'a> DateLayout<'a> {
     }
 
     fn new(show: &'a Show, layout: &'a pb::Layout) -> Self {
-        let zones = layout.zones.iter().map(|zone| zone.name.as_str()).collect();
+        let (names, offer) = (layout.zones.iter().map(|it| it.name.as_str()), show.terms.offer());
+        let zones = names.filter(|zone| !pricing::is_off_sale(&offer.prices, zone)).collect();
         Self { show_id: &show.id, seating: Some(SeatingHash::of_layout(layout)), zones }
     }
 }
@@ -222,7 +225,8 @@ impl Season {
             return Some(Pause { reason, show_ids });
         }
         let is_priced = |zone: &str| self.terms.prices.iter().any(|price| price.zone == zone);
-        let zone = first.zones.iter().find(|&&zone| !is_priced(zone))?;
+        let is_for_sale = |zone: &str| dates.iter().all(|date| date.zones.contains(&zone));
+        let zone = first.zones.iter().find(|&&zone| !is_priced(zone) && is_for_sale(zone))?;
         let show_ids = dates.iter().map(|it| it.show_id.to_owned()).collect();
         Some(Pause { reason: format!("it has no price for the zone {zone}"), show_ids })
     }
@@ -250,6 +254,11 @@ impl Season {
         let name = self.name();
         app.cluster.call_on_all(trips, |client| client.set_season(&name, trips)).await
     }
+}
+
+/// A season sells a zone only while all of its remaining dates do.
+pub(crate) fn is_for_sale(dates: &[Listed], zone: &str) -> bool {
+    dates.iter().all(|(_, show)| show.terms.ensure_for_sale(zone).is_ok())
 }
 
 /// Whether the cluster's copy of a season is missing, or lacks one of the trips.

@@ -84,12 +84,12 @@ impl<'a> Tariff<'a> {
         if held.is_empty() {
             let read =
                 app.trips.get(trip, ReadQuery::of_legs(legs), Detail::Totals, Audience::Public);
-            tariff.set_occupancy(&Box::pin(read).await?.trip, held);
+            tariff.set_occupancy(show, &Box::pin(read).await?.trip, held);
         } else {
             // A cached read could be older than the hold.
             let view = TripView { legs: Some(legs), ..TripView::default() };
             let read = Box::pin(general_sale::read(&app.cluster, trip, view)).await?;
-            tariff.set_occupancy(&read, held);
+            tariff.set_occupancy(show, &read, held);
         }
         Ok(tariff)
     }
@@ -102,7 +102,7 @@ impl<'a> Tariff<'a> {
         trip: &pb::GetTripResponse,
     ) -> Result<Self> {
         let mut tariff = Self::new(app, show, legs).await?;
-        tariff.set_occupancy(trip, &[]);
+        tariff.set_occupancy(show, trip, &[]);
         tariff.classes = open_classes(show, &trip.classes);
         Ok(tariff)
     }
@@ -130,9 +130,13 @@ impl<'a> Tariff<'a> {
         })
     }
 
-    fn set_occupancy(&mut self, trip: &pb::GetTripResponse, held: &[Places<'_>]) {
+    fn set_occupancy(&mut self, show: &Show, trip: &pb::GetTripResponse, held: &[Places<'_>]) {
         let own = held.iter().map(|places| places.quantity).sum();
-        self.shared.occupancy_percent = trip.totals.map_or(0, |it| occupancy_percent(it, own));
+        let off_sale = trip.zones.iter().filter(|it| show.terms.ensure_for_sale(&it.zone).is_err());
+        let unsold: u32 = off_sale.map(|zone| zone.totals.unwrap_or_default().free).sum();
+        let totals =
+            trip.totals.map(|it| pb::Totals { free: it.free.saturating_sub(unsold), ..it });
+        self.shared.occupancy_percent = totals.map_or(0, |it| occupancy_percent(it, own));
         if self.rules.reads("seats_left") {
             let free = |it: &pb::ZoneTotals| (it.zone.clone(), it.totals.unwrap_or_default().free);
             self.seats_left = trip.zones.iter().map(free).collect();

@@ -13,7 +13,7 @@ use utoipa::ToSchema;
 
 use crate::app::{App, Service};
 use crate::catalog::shows::ShowView;
-use crate::pricing::season::{Pause, Season, SeasonPrice, Terms};
+use crate::pricing::season::{Pause, Season, SeasonPrice, Terms, is_for_sale};
 
 pub(crate) use self::shop_routes::AvailabilityCache;
 
@@ -35,13 +35,14 @@ impl Season {
             let amount = self.remaining_price(&app.config, index, &remaining) as u32;
             SeasonPrice { zone: price.zone.clone(), amount }
         };
+        let prices = self.terms.prices.iter().enumerate().map(present);
         Ok(SeasonView {
             id: self.id.clone(),
             title: self.title.clone(),
             currency: self.currency.clone(),
             dates: self.terms.dates.len(),
             full_prices: self.terms.prices.clone(),
-            prices: self.terms.prices.iter().enumerate().map(present).collect(),
+            prices: prices.filter(|price| is_for_sale(&remaining, &price.zone)).collect(),
             prorated_returns: self.terms.prorated_returns,
             shows,
             pause: self.pause(&remaining),
@@ -60,7 +61,7 @@ struct SeasonView {
     dates: usize,
     /// For all dates.
     full_prices: Vec<SeasonPrice>,
-    /// For the dates in `shows`.
+    /// For the dates in `shows`, and the zones that are for sale on all of them.
     prices: Vec<SeasonPrice>,
     /// Whether returning a date refunds its share. Otherwise the dates that a buyer keeps cost
     /// their single prices, and the rest is refunded.

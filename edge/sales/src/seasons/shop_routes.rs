@@ -10,10 +10,11 @@ use base::http::{Data, Json, Page, Paging, Path, Query};
 use base::time::Time;
 use client_sdk::pb;
 use serde::{Deserialize, Serialize};
+use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::{Season, SeasonView};
+use super::{Season, SeasonView, is_for_sale};
 use crate::admission::items::{Item, ReserveRequest, in_trip};
 use crate::admission::reserve_routes::Buyer;
 use crate::app::{App, Routes};
@@ -115,8 +116,14 @@ async fn read_availability(app: &App, id: &str) -> Result<SeasonAvailability> {
         ..Default::default()
     };
     let read = season.call(app, &trips, |client| client.get_season(request.clone())).await?;
-    let zones = read.zones.into_iter().map(|it| SeasonZone { zone: it.zone, available: it.free });
-    Ok(SeasonAvailability { zones: zones.collect(), free_seats: read.free_seats })
+    let zones = read.zones.into_iter().filter(|it| is_for_sale(&remaining, &it.zone));
+    let zones = zones.map(|it| SeasonZone { zone: it.zone, available: it.free }).collect();
+    let mut free_seats = read.free_seats;
+    for (_, show) in remaining.iter().filter(|(_, show)| !show.terms.off_sale.is_empty()) {
+        let for_sale = app.shows.seat_zones(&app.cluster, show).await?;
+        free_seats.retain(|seat| for_sale.contains_key(&String::from_iter(seat.nfc())));
+    }
+    Ok(SeasonAvailability { zones, free_seats })
 }
 
 /// Named seats, or a quantity in a zone.

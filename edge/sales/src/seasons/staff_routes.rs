@@ -53,7 +53,7 @@ struct SeasonRequest {
     /// Upcoming shows with the same seats, zones and currency.
     #[schema(min_items = 2, max_items = 64)]
     show_ids: Vec<String>,
-    /// For all dates together. Each zone needs one.
+    /// For all dates together. Each zone needs one, unless it is off sale on a date.
     prices: Vec<SeasonPrice>,
     /// Lets buyers return single dates for their share of the price.
     #[serde(default)]
@@ -71,7 +71,7 @@ async fn create_season(
 ) -> Result<Created<SeasonView>> {
     let title = validate::line("title", &body.title, 1..=200)?;
     let shows = dates(&app, &staff.org.id, &body.show_ids).await?;
-    check_prices(&app, &shows[0], &body.prices)?;
+    check_prices(&app, &shows, &body.prices)?;
     // Also if its dates are free, because they can get prices later.
     if body.prices.iter().any(|price| price.amount == 0) {
         free_fares::require_pricing(&staff, "prices")?;
@@ -134,10 +134,19 @@ async fn dates(app: &App, org: &str, ids: &[String]) -> Result<Vec<Show>> {
     Ok(shows)
 }
 
-fn check_prices(app: &App, show: &Show, prices: &[SeasonPrice]) -> Result<()> {
+fn check_prices(app: &App, shows: &[Show], prices: &[SeasonPrice]) -> Result<()> {
+    let terms = &shows[0].terms;
+    let names = terms.zones.iter().chain(&terms.off_sale).map(|zone| zone.name.as_str());
+    let names = Vec::from_iter(names.filter(|&zone| {
+        prices.iter().any(|price| price.zone == zone)
+            || shows.iter().all(|show| show.terms.ensure_for_sale(zone).is_ok())
+    }));
+    if names.is_empty() {
+        return Err(Error::invalid("show_ids", "no zone is for sale on all of these dates"));
+    }
     let prices = Vec::from_iter(prices.iter().map(|it| Price::new(Some(&it.zone), it.amount, 0)));
-    pricing::check(&prices, &Vec::from_iter(show.terms.zones.iter().map(|it| it.name.as_str())))?;
-    pricing::check_payable(&app.config, &show.terms.currency, &prices)
+    pricing::check(&prices, &names)?;
+    pricing::check_payable(&app.config, &terms.currency, &prices)
 }
 
 async fn own(app: &App, staff: &Member, id: &str) -> Result<Season> {

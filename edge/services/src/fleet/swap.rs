@@ -52,8 +52,9 @@ impl Swap {
             pricing::check(prices, &Vec::from_iter(zones.iter().map(String::as_str)))?;
             pricing::check_payable(&app.config, &show.terms.currency, prices)?;
             repriced = pricing::differ(&offer.prices, prices, &zones);
-            offer.prices = prices.to_vec();
             offer.ignores_fare_table |= repriced;
+            repriced |= pricing::differ_in_sale(&offer.prices, prices, &zones);
+            offer.prices = prices.to_vec();
         }
         let unpriced = |zone: &&String| PricedZone::new(&offer.prices, zone, false).is_none();
         if let Some(zone) = zones.iter().find(unpriced) {

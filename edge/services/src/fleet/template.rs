@@ -209,7 +209,9 @@ impl<'a> Template<'a> {
         let trip = edit::live_trip(self.app, show).await?;
         let merged = trip_stops::merge(&self.line.id, &trip.stops, self.stops(day)?, &[]);
         let zones = Vec::from_iter(trip.zones.into_iter().map(|zone| zone.zone));
-        let repriced = pricing::differ(&scheduled.prices, &show.terms.offer().prices, &zones);
+        let prices = show.terms.offer().prices;
+        let repriced = pricing::differ(&scheduled.prices, &prices, &zones)
+            || pricing::differ_in_sale(&scheduled.prices, &prices, &zones);
         let mut own = times::differences(&trip.stops, &merged.before_renaming);
         own.extend(Aspect::select([
             (Aspect::Title, trip.title != self.line.name),

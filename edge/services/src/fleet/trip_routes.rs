@@ -27,6 +27,7 @@ use super::crew::{self, CrewMember};
 use super::overlaps::{self, Demand};
 use super::{buses, lines, named_in, sold};
 use crate::app::{App, Routes};
+use crate::sale_state::SaleState;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -54,6 +55,11 @@ pub(super) struct CatalogTrip {
     #[serde(flatten)]
     pub(super) show: ShowView,
     state: CatalogState,
+    /// Whether the cluster accepts holds, which `state` does not consider. Null if the trip is
+    /// cancelled or archived, or the cluster did not answer.
+    sale_state: Option<SaleState>,
+    /// Null unless the trip's rules have this time.
+    sale_opens_at: Option<Time>,
     cancel_reason: Option<String>,
     prices: Vec<Price>,
     zones: Vec<String>,
@@ -89,7 +95,9 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
         crew = crew::of(&app.store, schedule).await?;
     }
     let shop_tickets = sql!(select, show.id).count(&app.store.reader).await?;
-    let tickets = sold::tickets(app, show).await;
+    let live = sold::read(app, show).await;
+    let (trip, tickets) = (live.as_ref().map(|it| &it.0), live.as_ref().map(|it| it.1));
+    let last_departure = show.terms.boarding_ends(show.terms.leg_count() - 1);
     let overrides = overrides::of(&app.store, show).await?;
     Ok(CatalogTrip {
         show: ShowView::load(app, show).await?,
@@ -101,9 +109,17 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
             TripState::Open if show.is_listed() => CatalogState::OnSale,
             TripState::Open => CatalogState::Hidden,
         },
+        sale_state: trip.map(|trip| SaleState::of(trip, last_departure)),
+        sale_opens_at: trip.and_then(|trip| Time::from_wire(trip.rules?.sale_opens_at_ms)),
         cancel_reason: show.cancel_reason.clone(),
         prices: show.terms.offer().prices,
-        zones: show.terms.zones.iter().map(|zone| zone.name.clone()).collect(),
+        zones: show
+            .terms
+            .zones
+            .iter()
+            .chain(&show.terms.off_sale)
+            .map(|it| it.name.clone())
+            .collect(),
         capacity: show.terms.capacity,
         tickets: tickets.unwrap_or(shop_tickets),
         shop_tickets,
@@ -153,7 +169,9 @@ macro_rules! filtered {
             $period,
             ") AS shows WHERE (trip_state <> 'removed'
                 OR listed_until < $4 AND COALESCE(schedule_revision, 1) <> 0)
-            AND search_text LIKE $5 ESCAPE '!' AND ($6 IS NULL OR bus_id = $6)
+            AND",
+            sales::search_text_matches!("$5"),
+            "AND ($6 IS NULL OR bus_id = $6)
             AND ($7 IS NULL OR schedule_id = $7) AND ($8 IS NULL OR event_id = $8)
             AND ($9 IS NULL OR EXISTS (SELECT 1 FROM crew WHERE user_id = $9
                 AND subject_id = COALESCE(

@@ -103,12 +103,17 @@ fn new_entry(
 ) -> Result<Entry> {
     let quantity = validate::number("passengers", request.passengers.len() as u32, 1..=MAX_PARTY)?;
     let zones = &show.terms.zones;
+    let numbered = Vec::from_iter(zones.iter().filter(|zone| !zone.general_admission));
+    // Without a zone, the cluster chooses among all seats.
+    let sells_all_seats = show.terms.off_sale.iter().all(|zone| zone.general_admission);
     let zone = match (request.zone, zones.as_slice()) {
         (Some(name), _) => {
+            show.terms.ensure_for_sale(&name)?;
             let zone = zones.iter().find(|zone| zone.name.nfc().eq(name.nfc()));
             Some(zone.ok_or_else(|| Error::invalid("zone", "is not a zone of this show"))?)
         }
-        (None, _) if zones.iter().any(|zone| !zone.general_admission) => None,
+        (None, _) if !numbered.is_empty() && sells_all_seats => None,
+        (None, _) if numbered.len() == 1 => Some(numbered[0]),
         (None, [only]) => Some(only),
         (None, _) => return Err(Error::invalid("zone", "is required for this show")),
     };

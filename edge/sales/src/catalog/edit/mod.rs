@@ -182,9 +182,12 @@ fn changed_aspects(
     offer: &Offer,
 ) -> Vec<Aspect> {
     let leaves_table = offer.ignores_fare_table && !show.terms.ignores_fare_table;
+    let zones = Vec::from_iter(trip.zones.iter().map(|zone| zone.zone.clone()));
+    let is_repriced = differs_in_price(show, trip, &offer.prices)
+        || pricing::differ_in_sale(&show.terms.offer().prices, &offer.prices, &zones);
     let mut aspects = Aspect::select([
         (Aspect::Title, change.title.as_ref().is_some_and(|title| *title != trip.title)),
-        (Aspect::Prices, leaves_table || differs_in_price(show, trip, &offer.prices)),
+        (Aspect::Prices, leaves_table || is_repriced),
         (Aspect::WaitingRoom, offer.waiting_room != show.terms.waiting_room),
     ]);
     if !change.stops.is_empty() {
