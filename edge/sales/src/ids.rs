@@ -9,6 +9,8 @@ use client_sdk::ids::{CommandId, HoldId};
 
 /// The most parts that a bundle can have.
 pub const MAX_BOOKINGS: usize = 64;
+/// The most attempts to change one reservation.
+pub(crate) const MAX_AMENDMENTS: usize = 64;
 
 /// Stores and serialises an id by its text.
 macro_rules! as_text {
@@ -69,7 +71,13 @@ impl OrderId {
     pub(crate) fn holds(self) -> impl Iterator<Item = HoldId> {
         let second = HoldIds::Second(self);
         let plain = (0..MAX_BOOKINGS).map(move |position| second.plain(position));
-        self.bookings().chain(plain).chain([second.bundle()])
+        let amended = (1..=MAX_AMENDMENTS).flat_map(move |attempt| self.amended_holds(attempt));
+        self.bookings().chain(plain).chain([second.bundle()]).chain(amended)
+    }
+
+    /// The ids that an attempt to change the reservation can give its hold.
+    pub(crate) fn amended_holds(self, attempt: usize) -> [HoldId; 2] {
+        ["amended hold", "second amended hold"].map(|part| self.derive(part, attempt).into())
     }
 
     pub fn payment(self, attempt: u32) -> PaymentId {

@@ -83,7 +83,7 @@ impl RateLimits {
             (_, id) if method.is_safe() && under(&self.browse_prefixes) => (&self.browse, id),
             (_, None) => (&self.general, None),
             ("/bookings/reserve" | "/v1/inventory/lock" | "/journeys", id) => (&self.reserve, id),
-            ("/season-tickets/{id}/reserve", id) => (&self.reserve, id),
+            ("/season-tickets/{id}/reserve" | "/bookings/{id}/changes", id) => (&self.reserve, id),
             ("/bookings/{id}/exchanges" | "/bookings/{id}/seat-changes", id) => (&self.reserve, id),
             ("/bookings/{id}/returns" | "/exchanges/{id}/cancel", id) => (&self.cancel, id),
             ("/waitlist", id) if !method.is_safe() => (&self.reserve, id),

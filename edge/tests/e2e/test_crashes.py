@@ -56,6 +56,23 @@ def test_crash_after_the_hold(shop):
     assert_reconciled(shop)
 
 
+@pytest.mark.parametrize("point", ["amendment_recorded", "amendment_sent"])
+def test_crash_while_changing_a_reservation(shop, point):
+    order = Order(shop)
+    user, seen = order.user.keyed(), order.booking
+    change = {"if_version": seen["version"], "seats": ["1A", "2B"]}
+    with crash_at(shop, point):
+        user.post(f"{order.path}/changes", **change)
+    order.booking = ok(order.user.get(order.path))
+    assert (order.booking["seats"], order.booking["amount"]) == (["1A", "2B"], 2 * seen["amount"])
+    shop.await_taken(order.show, {"1A": "held", "2B": "held"})
+    assert ok(user.post(f"{order.path}/changes", **change)) == order.booking
+    stale = order.user.post("payments", booking_id=seen["id"], if_version=seen["version"])
+    assert stale.json()["error"]["code"] == "RESERVATION_CHANGED"
+    order.buy().assert_booked()
+    assert_reconciled(shop)
+
+
 @pytest.mark.parametrize("point", ["payment_begun", "payment_recorded", "intent_created"])
 def test_crash_while_starting_a_payment(shop, point):
     shop.stripe.calls.clear()

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use base::error::{Error, Result};
+use base::store::Transaction;
 use base::store::group_commit::Slot;
-use identity::accounts::guests;
+use identity::accounts::guests::{self, BuyerLock};
 
 use super::items::Item;
 use super::limits::{self, Demand};
@@ -21,6 +22,8 @@ pub enum Access<'a> {
     Queued,
     /// The places go to the waitlist before they reach the waiting room.
     Waitlist,
+    /// The buyer holds the places already.
+    Holder,
     /// Staff serve the buyer, at the counter or on the phone.
     Staff,
 }
@@ -66,6 +69,17 @@ impl Admitted<'_> {
             }
         }
         Ok(None)
+    }
+
+    /// Fails if the request exceeds a limit. The buyer stays locked until `tx` ends.
+    pub(super) async fn enforce(&self, tx: &mut Transaction) -> Result<()> {
+        if !self.demands.is_empty() {
+            BuyerLock::of(tx, self.user).await?.acquire(tx).await?;
+        }
+        for demand in &self.demands {
+            demand.refusal(&mut **tx, self.user).await?.map_or(Ok(()), Err)?;
+        }
+        Ok(())
     }
 
     pub(super) fn was_over_limit(&self, app: &App) -> bool {

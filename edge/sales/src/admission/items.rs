@@ -68,6 +68,10 @@ pub struct Item {
     pub legs: Legs,
     pub request: ReserveRequest,
     pub(super) tickets: u32,
+    /// The tickets of the reservation that this changes, which the buyer's limits count already.
+    pub(super) reserved: u32,
+    /// Replaces the configured lifetime of the hold.
+    pub(super) ttl_ms: Option<u64>,
     /// Sells from this channel's places. Only staff can name one.
     pub(crate) channel: Option<String>,
     /// Staff can choose another than `Online`.
@@ -164,6 +168,8 @@ impl Item {
             legs,
             request,
             tickets,
+            reserved: 0,
+            ttl_ms: None,
             channel: None,
             method: PaymentMethod::Online,
             replaces: false,
@@ -171,6 +177,11 @@ impl Item {
             by_staff: false,
             season: None,
         })
+    }
+
+    /// The tickets that the buyer gains.
+    pub(super) fn added(&self) -> u32 {
+        self.tickets.saturating_sub(self.reserved)
     }
 
     /// Complimentary and season tickets have their own price, and use up no limited places.
@@ -270,16 +281,32 @@ impl Item {
             return Ok(request.passengers.iter().map(one).collect());
         }
         let zones = app.shows.seat_zones(&app.cluster, show).await?;
-        let places = request.seats.iter().enumerate().map(|(position, seat)| {
+        let mut places = Vec::with_capacity(request.seats.len());
+        for (position, seat) in request.seats.iter().enumerate() {
             let index = zones.get(seat).or_else(|| zones.get(&String::from_iter(seat.nfc())));
-            let index = index.ok_or_else(|| unknown(pb::Code::UnknownSeat, "seat", seat))?;
+            let Some(&index) = index else {
+                Box::pin(self.ensure_for_sale(app, seat)).await?;
+                return Err(unknown(pb::Code::UnknownSeat, "seat", seat));
+            };
             let passenger = request.passengers.get(position).copied().unwrap_or_default();
-            Ok(Places { zone: &show.terms.zones[*index], passenger, quantity: 1 })
-        });
-        places.collect()
+            places.push(Places { zone: &show.terms.zones[index], passenger, quantity: 1 });
+        }
+        Ok(places)
+    }
+
+    async fn ensure_for_sale(&self, app: &App, seat: &str) -> Result<()> {
+        let Show { trip_id, terms, .. } = &*self.show;
+        if terms.off_sale.is_empty() {
+            return Ok(());
+        }
+        let read = app.trips.get(trip_id, ReadQuery::default(), Detail::Seats, Audience::Public);
+        let read = read.await?;
+        let found = read.trip.seats.iter().find(|it| it.name.nfc().eq(seat.nfc()));
+        found.map_or(Ok(()), |seat| terms.ensure_for_sale(&seat.zone))
     }
 
     fn zone(&self) -> Result<&PricedZone> {
+        self.request.zone.iter().try_for_each(|zone| self.show.terms.ensure_for_sale(zone))?;
         match (&self.request.zone, self.show.terms.zones.as_slice()) {
             (None, [only]) => Ok(only),
             (None, _) => Err(Error::invalid("zone", "is required with a quantity")),
@@ -291,7 +318,7 @@ impl Item {
     }
 
     pub fn command(&self, app: &App, user: &str, id: HoldId, quote: &Quote) -> Result<Command> {
-        let (terms, ttl_ms) = (&self.show.terms, app.config.checkout.hold_ttl_ms);
+        let (terms, ttl_ms) = (&self.show.terms, self.ttl_ms.or(app.config.checkout.hold_ttl_ms));
         let mut hold = HoldRequest {
             zone: self.request.quantity.and_then(|_| quote.zone.clone()),
             seats: self.request.seats.clone(),

@@ -7,7 +7,7 @@ use base::time::Time;
 use identity::accounts::guests::{self, BuyerLock};
 use sqlx::AssertSqlSafe;
 
-use super::limits::{self, COUNTED};
+use super::limits::{self, COUNTED, QUANTITY};
 use crate::app::App;
 use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::locked::Locked;
@@ -62,7 +62,7 @@ pub async fn admit(app: &App, order: &Order) -> Result<bool> {
 async fn busiest_day(tx: &mut Transaction, booking: &Booking) -> Result<i64> {
     let (user, tenant, at) = (&booking.user_id, &booking.tenant_id, booking.created_at);
     let select = AssertSqlSafe(format!(
-        "SELECT created_at, quantity FROM bookings
+        "SELECT created_at, {QUANTITY} FROM bookings
         WHERE user_id IN ({}) AND tenant_id = $2 AND {COUNTED}
             AND created_at > $4 AND created_at < $5
         ORDER BY created_at",

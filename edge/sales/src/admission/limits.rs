@@ -25,6 +25,9 @@ const BUYER_LIMIT_EXCEEDED: Code = Code::new("BUYER_LIMIT_EXCEEDED", 409);
 pub(super) const COUNTED: &str = "(status = 'confirmed' OR exchange IS NULL AND (
     status IN ('confirming', 'review') OR status IN ('reserved', 'paying') AND expires_at > $3))";
 
+/// Includes the places that a pending change adds.
+pub(super) const QUANTITY: &str = "quantity + added_quantity";
+
 const LIVE: &str = "(status IN ('confirming', 'review', 'confirmed')
     OR status IN ('reserved', 'paying') AND expires_at > $3)";
 
@@ -103,13 +106,14 @@ impl Activity {
             "SELECT
             COUNT(DISTINCT CASE WHEN created_at > $4 THEN COALESCE(journey_id, id) END)
                 AS orders_last_hour,
-            CAST(COALESCE(SUM(CASE WHEN {COUNTED} THEN quantity END), 0)
+            CAST(COALESCE(SUM(CASE WHEN {COUNTED} THEN {QUANTITY} END), 0)
                 AS BIGINT) AS tickets_last_day,
             CAST(COALESCE(SUM(CASE WHEN status IN ('reserved', 'paying') AND expires_at > $3
-                THEN quantity END), 0) AS BIGINT) AS unpaid_tickets,
+                THEN {QUANTITY} END), 0) AS BIGINT) AS unpaid_tickets,
             CAST(COALESCE(SUM(CASE WHEN status IN ('reserved', 'paying', 'cancelled')
                 AND refund_status IS NULL
                 THEN quantity * (CASE WHEN expires_at < $3 THEN expires_at ELSE $3 END - created_at)
+                    + amended_seat_ms
                 END), 0) AS BIGINT) / 60000 AS unpaid_seat_minutes
             FROM bookings WHERE user_id IN ({buyer}) AND tenant_id = $2 AND created_at > $5"
         ));
@@ -145,15 +149,22 @@ pub(super) async fn demands(
 ) -> Result<Vec<Demand>> {
     let mut demands = Vec::new();
     for (position, item) in items.iter().enumerate() {
+        let (tickets, is_change) = (item.added(), item.reserved > 0);
+        if is_change && tickets == 0 {
+            continue;
+        }
         let mut limits = app.hooks()?.buyer_limits(&item.show.tenant_id).await?;
+        if is_change {
+            limits.orders_per_hour = None;
+        }
         if item.replaces {
             limits.tickets_per_day = None;
         }
         if limits != BuyerLimits::default() {
-            add(&mut demands, &item.show.tenant_id, item.tickets, Limit::Organisation(limits));
+            add(&mut demands, &item.show.tenant_id, tickets, Limit::Organisation(limits));
         }
         if !item.replaces_in_show && !by_staff {
-            let added = add_for_show(app, &mut demands, user, &item.show, item.tickets).await;
+            let added = add_for_show(app, &mut demands, user, &item.show, tickets).await;
             added.map_err(|error| in_trip(error, position, items.len()))?;
         }
         // An exchange stays within its event.
@@ -243,7 +254,7 @@ impl Demand {
         // An open exchange may replace tickets of another show, which do not count for this one.
         let counted = if matches!(self.limit, Limit::Show { .. }) { LIVE } else { COUNTED };
         let select = format!(
-            "SELECT quantity, ride FROM bookings
+            "SELECT {QUANTITY} AS quantity, ride FROM bookings
             WHERE user_id IN ({}) AND {scope} = $2 AND {counted}",
             guests::same_buyer(user)
         );

@@ -1,10 +1,11 @@
 //! How a buyer obtains seats: the waiting room's pass, limits, prices, the hold and its row.
 //!
 //! Every way to obtain seats takes the same steps. An [`items::Item`] is on sale and has a price,
-//! [`gate::admit`] checks the waiting room, and only its result can record an order, which enforces
-//! the buyer's limits.
+//! [`gate::admit`] checks the waiting room, and only its result can record an order or a change of
+//! one, which enforces the buyer's limits.
 
 pub mod adopt;
+pub(crate) mod amend;
 mod bundle;
 mod fingerprint;
 pub mod gate;

@@ -119,8 +119,12 @@ async fn is_replayed_from_row(app: &App, items: &[Item], id: HoldId) -> Result<b
     }
     match Box::pin(bookings::get(&app.store, id)).await {
         Err(error) if error.status() == 404 => Ok(false),
-        row => Ok(matches!(row?.hold_ids(), HoldIds::Second(_)) || items.len() > 1),
+        row => row.map(|row| has_replaced_holds(&row) || items.len() > 1),
     }
+}
+
+fn has_replaced_holds(first: &Booking) -> bool {
+    matches!(first.hold_ids(), HoldIds::Second(_)) || first.applied_amendment().is_some()
 }
 
 /// Also returns whether the cluster replayed an earlier grant.
@@ -330,6 +334,7 @@ impl Grant {
             end_reason: None,
             refund_policy: item.show.refund_policy,
             exchange: None,
+            amendments: None,
             expires_at: Time(self.expires_at_ms.cast_signed()),
             created_at: Time::now(),
             traceparent: client_sdk::trace::current(),
@@ -362,8 +367,8 @@ async fn replay(
 ) -> Result<Placed> {
     let row = bookings::get(&app.store, id).await?;
     // First holds say nothing about an order that has replaced them.
-    let is_second = |first: &Booking| matches!(first.hold_ids(), HoldIds::Second(_));
-    let was_replaced = is_second(&row) && granted.is_some_and(|it| !is_second(it.first()));
+    let was_replaced =
+        has_replaced_holds(&row) && granted.is_some_and(|it| !has_replaced_holds(it.first()));
     let mut stored = deadlines::current_order(app, row).await?;
     // The cluster grants anew if the key was used on another trip or if it has forgotten the id.
     let is_new = |new: &Booking| {

@@ -1,25 +1,30 @@
-//! The routes that reserve, at once or through the queue.
+//! The routes that reserve, at once or through the queue, and that change a reservation.
 
 use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use base::error::{Error, Result};
-use base::http::{Created, Data, IdempotencyKey, Json, mark_replayed};
+use base::http::{Created, Data, IdempotencyKey, Json, Path, mark_replayed};
 use client_sdk::new_command_id;
 use identity::auth::SignedIn;
 use metrics::counter;
 use utoipa_axum::routes;
 
+use super::amend;
 use super::gate::{self, Access};
 use super::items::{Item, ReserveRequest};
 use super::queue::{self, RequestView};
 use super::reserve::{self, Placed};
 use crate::admission::pass::QueueHeaders;
 use crate::app::{App, Routes};
-use crate::orders::BookingView;
+use crate::orders::amendments::AmendRequest;
+use crate::orders::{BookingView, bookings};
 
 pub(crate) fn routes() -> Routes {
-    Routes::new().routes(routes!(reserve_seats)).routes(routes!(lock_inventory))
+    Routes::new()
+        .routes(routes!(reserve_seats))
+        .routes(routes!(lock_inventory))
+        .routes(routes!(change_reservation))
 }
 
 /// The signed-in buyer and the headers of a request that reserves.
@@ -95,6 +100,25 @@ async fn reserve_seats(
         (status = 303, description = "Queue")))]
 async fn lock_inventory(app: State<App>, buyer: Buyer, body: Json<ReserveRequest>) -> Response {
     reserve_seats(app, buyer, body).await
+}
+
+/// Give an unpaid reservation other places. After a refusal it is as it was
+#[utoipa::path(post, path = "/api/v1/bookings/{id}/changes", security(("token" = [])),
+    params(("Queue-Token" = Option<String>, Header, description = "The waiting room's pass")),
+    responses((status = 200, body = Data<BookingView>)))]
+async fn change_reservation(
+    State(app): State<App>,
+    Buyer { user: SignedIn(user), key, queue, .. }: Buyer,
+    Path(id): Path<String>,
+    Json(body): Json<AmendRequest>,
+) -> Result<Response> {
+    let id = bookings::get_if(&app.store, &id, |owner| user.id == owner).await?.id;
+    let key = key.command_id(&user.id).map(|key| key.to_string());
+    let replayed = amend::run(&app, id, &queue, key, body).await?;
+    let booking = bookings::get(&app.store, id).await?;
+    booking.ensure_live()?;
+    let view = Data::from(Box::pin(booking.view(&app)).await?);
+    Ok(if replayed { mark_replayed(view) } else { view.into_response() })
 }
 
 async fn try_reserve(app: &App, buyer: &Buyer, request: ReserveRequest) -> Result<Response> {

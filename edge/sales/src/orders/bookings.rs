@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use unicode_normalization::UnicodeNormalization as _;
 use utoipa::ToSchema;
 
+use super::amendments::Amendments;
 use super::exchange::Exchange;
 use super::ride::Ride;
 use super::split::{self, SeatChange};
@@ -78,6 +79,8 @@ pub struct Booking {
     /// As it was at the reservation. `None` is the default.
     pub refund_policy: Option<RefundPolicy>,
     pub exchange: Option<Exchange>,
+    /// Set once the buyer has tried to change the reservation.
+    pub(crate) amendments: Option<Amendments>,
     pub expires_at: Time,
     pub created_at: Time,
     /// The trace context of the reservation, if it was sampled.
@@ -86,7 +89,7 @@ pub struct Booking {
 row!(Booking: id, hold_id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats, zone,
     quantity, from_stop, to_stop, ride, fares, fare_class, amount, currency, status, payment_id,
     refund_status, end_reason, expires_at, created_at, traceparent, refund_policy, exchange,
-    seat_changes, season_title, wheelchair);
+    seat_changes, season_title, wheelchair, amendments);
 
 impl Booking {
     pub fn order_id(&self) -> OrderId {

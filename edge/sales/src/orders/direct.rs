@@ -82,6 +82,7 @@ pub(super) async fn pay_nothing(app: &App, order: &Order) -> Result<Payment> {
         }
     }
     let mut locked = Locked::begin(app, order.id()).await?;
+    locked.change.order.first().ensure_not_amended_since(order.first())?;
     let provider = app.config.payments.provider;
     let payment = locked.change.pay_directly(Purchase::Original, PaymentMethod::Free, provider);
     let payment = payment.ok_or_else(|| Code::CONFLICT.error("the booking is paid already"))?;

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{OrderId, PaymentId};
 
-job!(pub(super) ConfirmBooking(OrderId));
+job!(pub(crate) ConfirmBooking(OrderId));
 job!(pub(super) ReleaseSeats(HoldId));
 job!(pub(super) RefundPayment(PaymentId));
 job!(

@@ -4,6 +4,7 @@
 //! `locked.rs` stores their result under the order's lock. Calls to the cluster and the provider
 //! happen outside transactions and are safe to repeat (`saga.rs`, `sync.rs`).
 
+pub(crate) mod amendments;
 mod booking_routes;
 pub mod bookings;
 pub mod cancellation;

@@ -12,7 +12,7 @@ use utoipa_axum::routes;
 
 use super::bookings::{self, Booking};
 use super::cancellation::cancel_as;
-use super::{deadlines, saga};
+use super::{amendments, deadlines, saga};
 use crate::app::{App, Routes};
 use crate::orders;
 use crate::payments::records::Payment;
@@ -44,6 +44,8 @@ async fn get_if(app: &App, id: &str, allowed: impl Fn(&str) -> bool) -> Result<(
 struct PaymentRequest {
     /// A journey's id, or that of any of its bookings, pays for all of them.
     booking_id: String,
+    /// That booking's `version`, as the buyer saw it. Another one gets 409 `RESERVATION_CHANGED`.
+    if_version: Option<String>,
 }
 
 /// Start paying for a reservation
@@ -55,8 +57,12 @@ async fn create_payment(
     Json(body): Json<PaymentRequest>,
 ) -> Result<Created<Payment>> {
     let booking = bookings::get_if(&app.store, &body.booking_id, |owner| user.id == owner).await?;
-    let purchase = booking.purchase();
+    let (id, purchase) = (booking.id, booking.purchase());
     let order = deadlines::current_order(&app, booking).await?;
+    let booking = order.booking(id)?;
+    if booking.is_unpaid() && body.if_version.is_some_and(|seen| seen != booking.version()) {
+        return Err(amendments::changed());
+    }
     if order.first().is_unpaid() && order.amount() == 0 {
         return super::direct::pay_nothing(&app, &order).await.map(Created);
     }

@@ -105,7 +105,7 @@ pub(super) async fn lock(tx: &mut Transaction, id: OrderId) -> Result<Order> {
 pub(super) async fn take_reservation(tx: &mut Transaction, id: OrderId) -> Result<Booking> {
     let mut order = lock(tx, id).await?;
     order.first().ensure_live()?;
-    if order.status() != BookingStatus::Reserved {
+    if order.status() != BookingStatus::Reserved || order.first().amendments.is_some() {
         return Err(Code::CONFLICT.error("the new places are being bought separately"));
     }
     sql!("DELETE FROM orders WHERE id = $1", id).execute(&mut **tx).await?;

@@ -14,6 +14,7 @@ use super::locked::{self, Locked};
 pub(super) use super::payment_sync::sync_payment;
 use super::sync::{self, Synced};
 use super::{Order, Purchase, holds};
+use crate::admission::amend;
 use crate::app::App;
 use crate::catalog::events::Status;
 use crate::ids::OrderId;
@@ -73,8 +74,15 @@ pub(super) async fn start_payment(
 }
 
 async fn new_attempt(app: &App, order: &Order, purchase: Purchase, number: u32) -> Result<Payment> {
-    let expires_at = holds::begin_payment(app, &order.bookings_of(purchase)).await?;
+    let read = order.lead(purchase);
+    let begun = holds::begin_payment(app, &order.bookings_of(purchase)).await;
+    if begun.is_err() {
+        // A change ends the hold that it replaces.
+        bookings::get(&app.store, read.id).await?.ensure_not_amended_since(read)?;
+    }
+    let expires_at = begun?;
     let mut locked = Locked::begin(app, order.id()).await?;
+    locked.change.order.lead(purchase).ensure_not_amended_since(read)?;
     locked.change.start_payment(purchase, number, Provider::current(app)?.name(), expires_at);
     locked.change.order.ensure_payable(purchase)?;
     if locked.change.order.purchase_of(order.id().payment(number)) != purchase {
@@ -119,10 +127,15 @@ async fn confirm_purchase(app: &App, order: &Order, purchase: Purchase) -> Resul
 }
 
 /// The job for [`confirm_order`]. An attempt that was in flight may have sold seats after they were
-/// released, or issued a ticket for a seat that had just been cancelled.
+/// released, or issued a ticket for a seat that had just been cancelled. It also completes a
+/// pending change of a reservation.
 pub(super) async fn confirm_and_verify(app: &App, id: OrderId) -> Result<()> {
     confirm_order(app, id).await?;
     let bookings = super::get(&app.store, id).await?.bookings;
+    if bookings[0].pending_amendment().is_some() {
+        amend::complete(app, &bookings[0]).await?;
+        return Box::pin(confirm_and_verify(app, id)).await;
+    }
     if bookings.iter().any(|booking| booking.is_open_exchange() && booking.is_unpaid()) {
         locked::update(app, id, Change::end_stale_exchanges).await?;
     }

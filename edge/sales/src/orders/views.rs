@@ -59,6 +59,9 @@ pub struct BookingView {
     pub amount: i64,
     pub currency: String,
     status: BookingStatus,
+    /// Present while it is unpaid. Changes with its places and prices; pass it as `if_version`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    version: Option<String>,
     /// Null once the booking is paid or cancelled.
     expires_at: Option<Time>,
     created_at: Time,
@@ -184,6 +187,7 @@ impl Order {
             amount: booking.amount,
             currency: booking.currency.clone(),
             status: booking.visible_status(),
+            version: booking.is_unpaid().then(|| booking.version()),
             expires_at: expires.then_some(booking.expires_at),
             created_at: booking.created_at,
             payment_id: booking.payment_id.map(|id| id.to_string()),

@@ -54,6 +54,23 @@ impl Fares {
         self.0.iter().map(|fare| fare.quantity).sum()
     }
 
+    /// Gives tickets the prices of `earlier` ones of the same zone and passenger type, one for one.
+    pub(crate) fn with_prices_of(self, earlier: &Self) -> Self {
+        let (mut left, mut fares) = (earlier.0.clone(), Vec::new());
+        for mut fare in self.0 {
+            for old in &mut left {
+                let quantity = old.quantity.min(fare.quantity);
+                if quantity > 0 && old.passenger == fare.passenger && old.zone == fare.zone {
+                    fares.push(Fare { quantity, ..old.clone() });
+                    old.quantity -= quantity;
+                    fare.quantity -= quantity;
+                }
+            }
+            fares.extend((fare.quantity > 0).then_some(fare));
+        }
+        Self(fares)
+    }
+
     /// The cluster refuses any quantity that could saturate.
     pub fn total(&self) -> i64 {
         let amounts = self.0.iter().map(|fare| fare.price.saturating_mul(fare.quantity.into()));

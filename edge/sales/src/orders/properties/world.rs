@@ -374,6 +374,7 @@ fn reservation(
         fare_class: None,
         season_title: None,
         wheelchair: false,
+        amendments: None,
         amount: price * i64::from(quantity),
         currency: "EUR".into(),
         status: BookingStatus::Reserved,

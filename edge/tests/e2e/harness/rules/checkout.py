@@ -22,6 +22,9 @@ class Resources(routes.Resources):
         request = ok(buyer.reserve(self.shop.show(), "1A"), 202)
         return buyer.await_status(request["status_url"], "reserved")["id"]
 
+    def booking_version(self):
+        return self.order.booking["version"]
+
     def review(self):
         ok(self.org.owner.put("operator/fraud", rules=RISK_RULES))
         booking = ok(self.owner.reserve(org_show(self.org), zone="Floor", quantity=7), 201)
@@ -38,6 +41,11 @@ RULES = [
     Rule("GET orders/{journey}", OWNER | ADMIN),
     Rule("POST journeys/{journey}/cancel", OWNER | ADMIN),
     Rule("GET reservation-requests/{reservation_request}", OWNER | ADMIN),
+    Rule(
+        "POST bookings/{booking}/changes",
+        OWNER,
+        {"if_version": "{booking_version}", "seats": ["1A", "1B"]},
+    ),
     Rule("GET shows/{show}/fares", PUBLIC),
     Rule("GET operator/pricing", can("pricing")),
     Rule("PUT operator/pricing", can("pricing"), {"rules": PRICE_RULES}),
