@@ -131,7 +131,7 @@ async function rideFields({ agent, booking }, onChoose, problem) {
 
 /** @param {PlaceChoice} places @param {Booking} booking */
 function zoneField({ selection: { availability } }, booking) {
-  const zones = availability.map.zones.map(({ name }) => {
+  const zones = availability.zonesForSale.map(({ name }) => {
     const [free, most] = [availability.free(name), availability.freeWithChanges(name)];
     const split = most > free && `${most} with a seat change`;
     return {

@@ -1,13 +1,14 @@
 // The checkout of an unpaid order: review, payment, and another attempt after a decline.
 
 import { policyNotes } from "../after-sale/policy.js";
-import { ignoring } from "../api/http.js";
+import { hasCode, ignoring } from "../api/http.js";
 import { currentUser, userCommand } from "../api/session.js";
 import { shop } from "../api/shop.js";
+import { changeLink, whyFixed } from "../show/reservations.js";
 import { countdown } from "../ui/countdown.js";
 import { h } from "../ui/dom.js";
 import { alertBox } from "../ui/errors.js";
-import { confirmButton, form, submitButton } from "../ui/form.js";
+import { confirmButton, form, linkButton, submitButton } from "../ui/form.js";
 import { count, joined, money } from "../ui/format.js";
 import { externalPaymentLink } from "./external.js";
 import { priceChangeNotice } from "./quoted.js";
@@ -22,6 +23,8 @@ const STEPS = ["Seats", "Review", "Payment"];
 /** @param {Journey} order @param {Payment | null} payment @param {ViewContext} context */
 export function paymentCard(order, payment, context) {
   const release = () => userCommand(`/bookings/${order.id}/cancel`).then(context.reload);
+  const [first] = order.bookings;
+  const change = first.seats.length > 0 ? "Change seats" : "Change tickets";
   return h(
     "div",
     "card stack",
@@ -32,6 +35,7 @@ export function paymentCard(order, payment, context) {
     paymentStep(order, payment, context),
     policyNotes(order.bookings),
     h("hr"),
+    !whyFixed(first) && linkButton(change, changeLink(first), "secondary"),
     confirmButton("Cancel reservation", "Your tickets go back on sale.", release),
   );
 }
@@ -59,7 +63,12 @@ export function paymentStep({ id, bookings, amount, currency }, payment, { reloa
       ? stripeForm(payment, confirm, signal)
       : sandboxForm(payment, confirm);
   }
-  const start = () => userCommand("/payments", { booking_id: id }).then(reload);
+  const if_version = bookings.find((booking) => booking.id === id)?.version;
+  const start = () =>
+    userCommand("/payments", { booking_id: id, if_version }).then(reload, async (error) => {
+      if (hasCode(error, "RESERVATION_CHANGED")) await reload();
+      throw error;
+    });
   if (payment?.status === "failed") {
     const reason = payment.failed_reason ?? "The payment failed.";
     return form(start, alertBox(`${reason} You have not been charged.`), submitButton("Try again"));

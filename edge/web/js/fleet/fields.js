@@ -1,6 +1,6 @@
 // Form fields and headers that several of the fleet's pages share.
 
-import { consolePage, fieldRow, select, tabs } from "../console/ui.js";
+import { checkbox, consolePage, fieldRow, select, tabs } from "../console/ui.js";
 import { amountField, amountText, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
 import { linkButton } from "../ui/form.js";
@@ -13,7 +13,7 @@ import { count, joined } from "../ui/format.js";
 const DUTIES = { driver: "Driver", conductor: "Conductor", attendant: "Attendant" };
 const TIMETABLE_TABS = { schedules: "Schedules", routes: "Routes", imports: "GTFS uploads" };
 
-/** A fare and a price per leg for each zone. */
+/** A fare and a price per leg for each zone, unless it is not for sale. */
 export class PriceFields {
   element = h("div", "stack");
   /** @type {string[]} */
@@ -36,9 +36,11 @@ export class PriceFields {
     const currency = this.#currency;
     const rows = zones.map((zone, index) => {
       const price = priceOf(this.#initial, zone);
+      // A zone that never had a fare must not become free when it goes on sale.
+      const amount = price?.for_sale === false && price.amount === 0 ? undefined : price?.amount;
       const prefix = zones.length > 1 ? `${zone}: ` : "";
-      return fieldRow(
-        amountField(`${prefix}Fare`, { name: `amount-${index}`, currency, amount: price?.amount }),
+      const amounts = fieldRow(
+        amountField(`${prefix}Fare`, { name: `amount-${index}`, currency, amount }),
         this.#hasLegs &&
           amountField(`${prefix}Plus per leg`, {
             name: `leg-${index}`,
@@ -46,33 +48,54 @@ export class PriceFields {
             amount: price?.per_leg ?? 0,
           }),
       );
+      if (zones.length === 1) return amounts;
+      const offSale = checkbox(`${zone} is not for sale`, {
+        name: `off-sale-${index}`,
+        checked: price?.for_sale === false,
+        onchange: () => this.#disableOffSale(),
+      });
+      return h("div", "zone-price", amounts, offSale);
     });
-    return fill(this.element, ...rows);
+    fill(this.element, ...rows);
+    this.#disableOffSale();
+    return this.element;
+  }
+
+  #disableOffSale() {
+    for (const row of this.element.querySelectorAll(".zone-price")) {
+      const inputs = [...row.querySelectorAll("input")];
+      const isOffSale = Boolean(inputs.pop()?.checked);
+      for (const input of inputs) input.disabled = isOffSale;
+    }
   }
 
   /** Fills in the prices of renamed zones. @param {Record<string, string>} renamed */
   follow(renamed) {
     for (const [from, to] of Object.entries(renamed)) {
       const [price, index] = [priceOf(this.#initial, from), this.#zones.indexOf(to)];
-      if (!price || priceOf(this.#initial, to)?.zone) continue;
+      if (!price || (priceOf(this.#initial, to)?.zone && !Object.hasOwn(renamed, to))) continue;
       const amounts = { [`amount-${index}`]: price.amount, [`leg-${index}`]: price.per_leg };
       for (const input of this.element.querySelectorAll("input")) {
         // A default leaves alone what was typed.
-        if (input.name in amounts)
+        if (input.name in amounts && (price.amount > 0 || price.for_sale !== false))
           input.defaultValue = amountText(amounts[input.name], this.#currency);
+        if (input.name === `off-sale-${index}`) input.defaultChecked = price.for_sale === false;
       }
     }
+    this.#disableOffSale();
   }
 
-  /** @param {Record<string, string>} values @returns {Price[]} */
+  /** @param {Record<string, string>} values @returns {Input<"Price">[]} */
   read(values) {
     /** @param {string} name */
     const minor = (name) => readAmount(values[name] ?? "0", this.#currency);
-    return this.#zones.map((zone, index) => ({
-      zone,
-      amount: minor(`amount-${index}`),
-      per_leg: minor(`leg-${index}`),
-    }));
+    return this.#zones.map((zone, index) => {
+      if (!values[`off-sale-${index}`])
+        return { zone, amount: minor(`amount-${index}`), per_leg: minor(`leg-${index}`) };
+      // The amounts stay for the day on which the zone goes on sale again.
+      const { amount = 0, per_leg = 0 } = priceOf(this.#initial, zone) ?? {};
+      return { zone, amount, per_leg, for_sale: false };
+    });
   }
 }
 

@@ -11,7 +11,7 @@ import {
 } from "../console/ui.js";
 import { reloadPage } from "../router.js";
 import { seatControl } from "../seat-control/panel.js";
-import { h } from "../ui/dom.js";
+import { fill, h } from "../ui/dom.js";
 import { button, field, form, linkButton, submitButton } from "../ui/form.js";
 import { dateAndTime, joined, money, timeOfDay } from "../ui/format.js";
 import { read, readAll, write } from "./api.js";
@@ -48,10 +48,17 @@ export async function tripPage({ id, org, signal }) {
   ];
   const elsewhere = trip.tickets - trip.shop_tickets;
   const intro = joined(dateAndTime(trip.starts_at, trip.time_zones[0]), trip.venue);
+  const status = h("p", "toolbar", ...statusOf(trip));
+  // A failure leaves the old state. The seat map then says that it is reconnecting.
+  const showSale = () =>
+    read(`/catalog/trips/${id}`).then(
+      (now) => fill(status, ...statusOf(now)),
+      () => {},
+    );
   return consolePage(
     trip.title,
     { back: { label: "Trips", href: "#/console/trips" }, intro, actions },
-    h("p", "toolbar", stateBadge(trip), h("span", "muted", remark(trip))),
+    status,
     trip.vehicle_conflict && h("p", "notice warning", `Double-booked: ${trip.vehicle_conflict}.`),
     stats([
       { label: "Tickets sold", value: ticketCount(trip) },
@@ -60,7 +67,7 @@ export async function tripPage({ id, org, signal }) {
       ...(trip.plate ? [{ label: "Vehicle", value: trip.plate }] : []),
     ]),
     shortcuts(trip, org),
-    isLive && (await seatControl(trip, mayEdit, signal)),
+    isLive && (await seatControl(trip, mayEdit, signal, showSale)),
     !trip.event_id && panel("Stops", stopTable(trip)),
     await pricePanel(trip, mayEdit),
     mayEdit && (await waitingRoomPanel(trip.id)),
@@ -80,6 +87,13 @@ function shortcuts({ id, state }, { permissions }) {
     mayBoard && link("Passenger list", `passengers/${id}`),
     permissions.includes("catalog") && link("Find orders", `orders?show=${id}`),
   );
+}
+
+/** @param {Trip} trip */
+function statusOf(trip) {
+  const opens = dateAndTime(trip.sale_opens_at, trip.time_zones[0]);
+  const start = trip.sale_state === "not_yet_open" && `The sale opens on ${opens}.`;
+  return [stateBadge(trip), h("span", "muted", start, " ", remark(trip))];
 }
 
 /** @param {Trip} trip */
@@ -114,7 +128,10 @@ async function pricePanel(trip, mayEdit) {
 /** @param {Trip} trip */
 function priceTable({ zones, prices, currency }) {
   /** @param {string} zone @param {"amount" | "per_leg"} part */
-  const amount = (zone, part) => money(priceOf(prices, zone)?.[part] ?? 0, currency);
+  const amount = (zone, part) => {
+    const price = priceOf(prices, zone);
+    return price?.for_sale === false ? "Not for sale" : money(price?.[part] ?? 0, currency);
+  };
   return table(
     "Prices",
     [

@@ -22,17 +22,31 @@ import { polledView } from "../ui/polled-view.js";
 /** @import { ViewContext } from "../ui/polled-view.js" */
 /** @typedef {import("#api").Schema<"Order">} Order */
 
+const CHANGED = "Your reservation has changed. Check the places and the total before you pay.";
+
 /** @param {import("../router.js").PageContext} context */
 export async function bookingPage({ id: linked, query, signal }) {
   const paid = query.get("payment");
   const id = paid ? await returnFromPayment(linked, paid, signal) : linked;
   const booking = (await userRequest("GET", `/bookings/${id}`)).data;
+  /** @type {string | undefined} */
+  let shown;
+  /** @param {Journey} purchase */
+  const changeNotice = (purchase) => {
+    const before = shown;
+    shown = isUnpaid(purchase) ? purchase.bookings.map(({ version }) => version).join() : undefined;
+    const isChanged = Boolean(before && shown) && before !== shown;
+    return isChanged && h("p", { class: "notice warning", role: "alert" }, CHANGED);
+  };
   const view = await polledView(
     {
       load: async () => (await userRequest("GET", `/orders/${booking.journey_id ?? id}`)).data,
       key: (order) => JSON.stringify(order),
       isSettled,
-      render: (order, context) => render(order, purchaseOf(order, booking.id), context),
+      render: (order, context) => {
+        const purchase = purchaseOf(order, booking.id);
+        return h("div", "stack", changeNotice(purchase), render(order, purchase, context));
+      },
     },
     signal,
   );

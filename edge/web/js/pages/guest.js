@@ -10,14 +10,17 @@ import { formPage } from "../ui/layout.js";
 /** @import { Session } from "../api/types.js" */
 /** @import { PageContext } from "../router.js" */
 
-/** The show of the page that the sign-in leads back to. @param {URLSearchParams} query */
-function nextShow(query) {
-  return /^\/(?:shows\/|queue\/|journey\?.*?\btrip=)([\w-]+)/.exec(query.get("next") ?? "")?.[1];
+/** A show of the page that the sign-in leads back to. @param {URLSearchParams} query */
+async function nextShow(query) {
+  const next = query.get("next") ?? "";
+  const season = /^\/seasons\/([\w-]+)/.exec(next)?.[1];
+  if (season) return (await request("GET", `/season-tickets/${season}`)).data.shows.at(0)?.id;
+  return /^\/(?:shows\/|queue\/|journey\?.*?\btrip=)([\w-]+)/.exec(next)?.[1];
 }
 
 /** A link for the sign-in page, if the seller allows guests. @param {URLSearchParams} query */
 export async function guestOption(query) {
-  const show = nextShow(query);
+  const show = await nextShow(query).catch(() => null);
   const options = show ? await request("GET", `/shows/${show}/checkout`).catch(() => null) : null;
   const link = linkButton("Continue without an account", `#/guest?${query}`, "secondary");
   return options?.data.guests && h("div", "stack", link, h("hr"));
@@ -27,7 +30,7 @@ export async function guestOption(query) {
 export function guestPage({ query }) {
   /** @param {Record<string, string>} values */
   const submit = async ({ full_name, email }) => {
-    const body = { show_id: nextShow(query) ?? "", full_name, email };
+    const body = { show_id: (await nextShow(query)) ?? "", full_name, email };
     open((await request("POST", "/auth/guests", { body })).data, `${query.get("next")}`);
   };
   return formPage(

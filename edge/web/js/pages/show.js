@@ -3,10 +3,12 @@
 import { policyNotes } from "../after-sale/policy.js";
 import { request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
-import { currentUser, userRequest } from "../api/session.js";
+import { currentUser } from "../api/session.js";
 import { passengersOf } from "../checkout/passengers.js";
 import { LiveMap } from "../show/live.js";
 import { passengerList } from "../show/passenger-list.js";
+import { ReservationSelection } from "../show/reservation-selection.js";
+import { Reservations } from "../show/reservations.js";
 import { seatPicker } from "../show/seat-picker.js";
 import { Selection } from "../show/selection.js";
 import { initialLegs, scheduleLine, stopPicker } from "../show/stops.js";
@@ -20,22 +22,29 @@ import { waitlistNotice } from "../waitlist/links.js";
 
 /** @param {import("../router.js").PageContext} context */
 export async function showPage({ id, query, signal }) {
-  const show = (await request("GET", `/shows/${id}`)).data;
-  const live = new LiveMap(signal);
-  const [availability, place, pending] = await Promise.all([
-    live.load(show, initialLegs(show, query), buyerSource(show)),
-    show.waiting_room_active && currentUser() ? queuePlace(id) : null,
-    currentUser() && pendingNotice(id),
+  const [{ data: show }, reservations] = await Promise.all([
+    request("GET", `/shows/${id}`),
+    Reservations.load(id),
   ]);
-  const selection = new Selection(availability, passengersOf(query));
+  const { legs, edited } = startOf(show, query, reservations);
+  const live = new LiveMap(signal);
+  const [availability, place] = await Promise.all([
+    live.load(show, legs, buyerSource(show)),
+    show.waiting_room_active && currentUser() ? queuePlace(id) : null,
+  ]);
+  const selection = edited
+    ? new ReservationSelection(availability, edited)
+    : new Selection(availability, passengersOf(query));
+  const fixed = () => reservations.fixedSeats(availability.legs, edited);
+  reservations.watch(selection, signal);
   const pass = place?.queue_token ?? null;
   const seated = availability.map.seats.length > 0;
   const main = h(
     "div",
     "stack",
-    !show.event_id && show.stops.length > 2 && stopPicker(availability),
+    !edited && !show.event_id && show.stops.length > 2 && stopPicker(availability),
     buyerWheelchairOption(availability),
-    seated ? seatPicker(selection, live.badge) : zoneList(selection),
+    seated ? seatPicker(selection, live.badge, { fixed }) : zoneList(selection),
   );
   return h(
     "div",
@@ -44,9 +53,9 @@ export async function showPage({ id, query, signal }) {
     h("div", {}, h("h1", {}, show.title), scheduleLine(availability)),
     show.description && h("p", "show-description", show.description),
     show.refund_policy && policyNotes([show]),
-    pending,
-    waitlistNotice(selection),
-    pass && place?.expires_at && countdown("Time to choose", place.expires_at, signal),
+    ...reservations.notices(signal, edited),
+    !edited && waitlistNotice(selection),
+    !edited && pass && place?.expires_at && countdown("Time to choose", place.expires_at, signal),
     h(
       "div",
       "show",
@@ -63,19 +72,16 @@ export async function showPage({ id, query, signal }) {
 }
 
 /**
- * Leads back to the checkout, since the user's own seats appear as taken.
- * @param {string} id
+ * The stops to show, and the reservation that the page changes: the one in the link, or else the
+ * newest between these stops.
+ * @param {import("../api/types.js").Show} show
+ * @param {URLSearchParams} query
+ * @param {Reservations} reservations
  */
-async function pendingNotice(id) {
-  const bookings = (await userRequest("GET", "/bookings/pending")).data;
-  const booking = bookings.find(({ show_id }) => show_id === id);
-  return (
-    booking &&
-    h(
-      "p",
-      "notice info",
-      "You have a reservation awaiting payment. ",
-      h("a", { href: `#/bookings/${booking.id}` }, "Go to checkout"),
-    )
-  );
+function startOf(show, query, { changeable }) {
+  const linked = changeable.find(({ id }) => id === query.get("booking"));
+  const { from_stop, to_stop } = linked ?? initialLegs(show, query, changeable[0]);
+  const newest = changeable.find((it) => it.from_stop === from_stop && it.to_stop === to_stop);
+  const edited = linked ?? (query.has("separate") ? undefined : newest);
+  return { legs: { from_stop, to_stop }, edited };
 }

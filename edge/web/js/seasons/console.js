@@ -2,6 +2,7 @@
 
 import { checkbox, confirmAction, consolePage, fieldRow, table, withNote } from "../console/ui.js";
 import { go, read, write } from "../fleet/api.js";
+import { priceOf } from "../fleet/fields.js";
 import { amountField, readAmount } from "../ui/amount.js";
 import { fill, h } from "../ui/dom.js";
 import { field, form, linkButton, submitButton } from "../ui/form.js";
@@ -98,8 +99,13 @@ async function newSeasonPage({ query }) {
 /** @param {import("../fleet/api.js").Trip[]} trips */
 function seasonForm(trips) {
   const [chosen, prices] = [new Set(), h("div")];
-  /** The first chosen date, whose zones have price fields. */
-  const first = () => trips.find(({ id }) => chosen.has(id));
+  /** The first chosen date, with the zones that are for sale on all of them. */
+  const first = () => {
+    const dates = trips.filter(({ id }) => chosen.has(id));
+    const isForSale = (/** @type {string} */ zone) =>
+      dates.every((date) => priceOf(date.prices, zone)?.for_sale !== false);
+    return dates.length > 0 ? { ...dates[0], zones: dates[0].zones.filter(isForSale) } : null;
+  };
   let shownZones = "";
   /** @param {string} id */
   const toggle = (id) => {

@@ -5,6 +5,7 @@ import { ApiError, ignoring, request } from "../api/http.js";
 import { queuePlace } from "../api/queue.js";
 import { currentUser, userRequest } from "../api/session.js";
 import { Availability } from "../show/availability.js";
+import { Reservations } from "../show/reservations.js";
 import { seatPicker } from "../show/seat-picker.js";
 import { Selection } from "../show/selection.js";
 import { generalSale } from "../show/source.js";
@@ -40,6 +41,9 @@ export async function seasonPage({ id, signal }) {
   );
   if (!availability) return offSale(season, PAUSED);
   const selection = new SeasonSelection(availability, id);
+  const reservations = await Reservations.load(show.id);
+  const fixed = () => reservations.fixedSeats(legs);
+  reservations.watch(selection, signal);
   const seated = availability.map.seats.length > 0;
   const dates = h("span", "badge neutral", count(season.shows.length, "date"));
   const texts = { legend_taken: "Taken on at least one date", state_sold: "taken on a date" };
@@ -53,13 +57,14 @@ export async function seasonPage({ id, signal }) {
     queued.length > 1 &&
       h("p", "notice info", `${queued.length} dates have a waiting room. You queue for each.`),
     season.shows.some((it) => it.refund_policy) && policyNotes(season.shows),
+    ...reservations.notices(signal),
     h(
       "div",
       "show",
       h(
         "div",
         "stack",
-        seated ? seatPicker(selection, dates, { texts }) : zoneList(selection),
+        seated ? seatPicker(selection, dates, { texts, fixed }) : zoneList(selection),
         dateList(season),
       ),
       h("div", "stack sidebar", seated && zoneList(selection), summary),

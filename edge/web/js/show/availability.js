@@ -68,7 +68,7 @@ export class Availability extends Observable {
   /**
    * @param {number} minVersion
    * @param {SeatMap} [streamed] The seats on general sale, which then need no request.
-   * @returns {Promise<boolean>} False if the trip now has other stops or another layout.
+   * @returns {Promise<boolean>} False if the trip now has other stops, seats or zones for sale.
    */
   async refresh(minVersion, streamed) {
     const { legs, source } = this;
@@ -76,6 +76,7 @@ export class Availability extends Observable {
     if (definition(map) !== this.#definition) return false;
     // Price rules can depend on the occupancy.
     const fares = await source.fares(this.show, legs, map.version);
+    if (zoneNames(fares) !== zoneNames(this.fares)) return false;
     // A channel's release keeps the version, and a restore of the cluster takes it back.
     const isNew = streamed || map.version > this.map.version;
     if (legs !== this.legs || source !== this.source || !isNew) return true;
@@ -89,6 +90,15 @@ export class Availability extends Observable {
     this.map = map;
     this.seats = seatsByName(map);
     this.notify();
+  }
+
+  /** A source without any fares is one for staff. @param {string} zone */
+  isForSale(zone) {
+    return this.fares.length === 0 || this.fares.some((fare) => fare.zone === zone);
+  }
+
+  get zonesForSale() {
+    return this.map.zones.filter(({ name }) => this.isForSale(name));
   }
 
   /** @param {string} zone @param {Passenger} passenger */
@@ -191,6 +201,11 @@ export class Availability extends Observable {
 /** What a page draws only once. @param {SeatMap} map */
 function definition({ incarnation, stops, plan_url }) {
   return JSON.stringify([incarnation, stops, plan_url]);
+}
+
+/** @param {ZoneFares[]} fares */
+function zoneNames(fares) {
+  return JSON.stringify(fares.map(({ zone }) => zone));
 }
 
 /** @param {SeatMap} map */

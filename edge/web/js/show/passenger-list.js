@@ -16,7 +16,7 @@ export function passengerList(selection) {
     const { tickets } = selection;
     // The party's size decides its fare class.
     const prices = types.map((passenger) =>
-      availability.partyPrices(tickets.map(({ zone }) => ({ zone, passenger }))),
+      selection.pricesOf(tickets.map(({ zone }) => ({ zone, passenger }))),
     );
     const rows = tickets.map(({ seat }, index) => ({
       label: seat ? `Passenger in ${availability.seatText(seat)}` : `Passenger ${index + 1}`,

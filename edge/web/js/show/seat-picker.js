@@ -20,10 +20,12 @@ const MAX_VEHICLE_ROW = 8;
  * @param {Record<string, string>} [options.texts]
  * @param {boolean} [options.staff] Shows why a seat is not free.
  * @param {boolean} [options.singleSeats] Offers neither standing places nor whole tables.
+ * @param {() => Map<string, string>} [options.fixed] The buyer's seats that cannot be changed here,
+ *   each with the reason.
  */
 export function seatPicker(selection, connection, options = {}) {
-  const { title = "Choose your seats", texts = {}, staff, singleSeats } = options;
-  const { availability } = selection;
+  const { title = "Choose your seats", texts = {}, staff, singleSeats, fixed } = options;
+  const { availability, own } = selection;
   const picker = h("seatgrid-picker", {
     "map-only": true,
     staff,
@@ -40,19 +42,29 @@ export function seatPicker(selection, connection, options = {}) {
     );
     picker.availability = {
       states: seats.map(({ state }) => state[0]),
-      zones: zones.map(({ name, totals }) => ({ name, free: totals.free })),
+      zones: zones.map(({ name, totals }) => ({
+        name,
+        free: totals.free,
+        for_sale: availability.isForSale(name),
+      })),
       rules: { whole_units: !singleSeats && Boolean(rules.whole_units) },
     };
   });
   selection.subscribe(() => {
     const { seats, zone, quantity } = selection.choice;
-    picker.selected = seats;
+    const others = [...(fixed?.().keys() ?? [])];
+    const quantities = own.quantity ? { [own.zone]: own.quantity } : {};
+    picker.own = { seats: [...own.seats, ...others], quantities };
+    picker.selected = [...seats, ...others];
     picker.quantities = quantity ? { [zone]: quantity } : {};
   });
   picker.addEventListener("seatgrid-select", (event) => {
     event.preventDefault();
     const zone = increasedZone(selection, event.detail);
-    if (zone === undefined) selection.chooseSeats(event.detail.seats);
+    const [{ seats }, reasons] = [event.detail, fixed?.() ?? new Map()];
+    const refused = [...reasons.keys()].find((seat) => !seats.includes(seat));
+    if (refused) selection.explain(reasons.get(refused));
+    else if (zone === undefined) selection.chooseSeats(seats.filter((it) => !reasons.has(it)));
     else if (!singleSeats) selection.changeQuantity(zone, 1);
   });
   return h("section", "card stack", h("div", "spread", h("h2", {}, title), connection), picker);

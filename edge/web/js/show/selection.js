@@ -16,6 +16,10 @@ const REPLACED = "Your earlier selection was replaced. Book it separately to get
 export class Selection extends Observable {
   /** Explains a change that the buyer did not ask for. */
   notice = "";
+  /** True from the moment it is sent, unless that fails. */
+  isSubmitted = false;
+  /** Runs before a failure is reported. */
+  onRefusal = async () => {};
   #storageKey;
   /**
    * A reservation that is in flight or unanswered.
@@ -27,13 +31,15 @@ export class Selection extends Observable {
    * @param {import("./availability.js").Availability} availability
    * @param {Passenger[]} party The passengers that the link names.
    * @param {string} scope Separates the selections of different pages for one show.
+   * @param {Choice} own The places that the buyer holds already. They are chosen at first.
    */
-  constructor(availability, party, scope = "selection") {
+  constructor(availability, party, scope = "selection", own = EMPTY) {
     super();
     this.availability = availability;
+    this.own = own;
     this.#storageKey = `seatgrid.${scope}.${availability.show.id}`;
     /** @type {Choice} */
-    this.choice = JSON.parse(sessionStorage.getItem(this.#storageKey) ?? "null") ?? EMPTY;
+    this.choice = JSON.parse(sessionStorage.getItem(this.#storageKey) ?? "null") ?? own;
     const stored = JSON.parse(sessionStorage.getItem(`${this.#storageKey}.passengers`) ?? "null");
     /**
      * By ticket. Tickets beyond its end are for adults.
@@ -60,8 +66,23 @@ export class Selection extends Observable {
       const passenger = this.passengers[index] ?? "adult";
       return { seat, zone, passenger };
     });
-    const prices = availability.partyPrices(tickets);
+    const prices = this.pricesOf(tickets);
     return tickets.map((ticket, index) => ({ ...ticket, price: prices[index] }));
+  }
+
+  /** @param {{zone: string, passenger: Passenger}[]} tickets */
+  pricesOf(tickets) {
+    return this.availability.partyPrices(tickets);
+  }
+
+  /** The label of the button that submits it. */
+  get action() {
+    return "Reserve";
+  }
+
+  /** What the buyer should know before submitting it, or an empty string. */
+  get status() {
+    return this.availability.saleNotice;
   }
 
   get total() {
@@ -79,6 +100,21 @@ export class Selection extends Observable {
     return this.choice.zone === zone ? this.choice.quantity : 0;
   }
 
+  /** Includes the buyer's own standing places. @param {string} zone */
+  free(zone) {
+    return this.availability.free(zone) + (this.own.zone === zone ? this.own.quantity : 0);
+  }
+
+  /** The most tickets that can be chosen in a zone. @param {string} zone */
+  most(zone) {
+    return this.availability.freeWithChanges(zone);
+  }
+
+  /** Whether the buyer can choose the seat. @param {string} name */
+  isFree(name) {
+    return this.availability.seats.get(name)?.state === "free" || this.own.seats.includes(name);
+  }
+
   /** @param {string[]} seats */
   chooseSeats(seats) {
     this.#choose({ ...EMPTY, seats }, this.choice.quantity ? REPLACED : "");
@@ -87,9 +123,15 @@ export class Selection extends Observable {
   /** @param {string} zone @param {number} change */
   changeQuantity(zone, change) {
     const quantity = this.quantityIn(zone) + change;
-    if (quantity < 0 || (change > 0 && quantity > this.availability.freeWithChanges(zone))) return;
-    const choice = { seats: [], zone, quantity, split: quantity > this.availability.free(zone) };
+    if (quantity < 0 || (change > 0 && quantity > this.most(zone))) return;
+    const choice = { seats: [], zone, quantity, split: quantity > this.free(zone) };
     this.#choose(choice, this.size > this.quantityIn(zone) ? REPLACED : "");
+  }
+
+  /** @param {string} notice */
+  explain(notice) {
+    this.notice = notice;
+    this.notify();
   }
 
   clear() {
@@ -117,6 +159,7 @@ export class Selection extends Observable {
     const body = this.#requestBody();
     const key = this.#pendingKey() ?? newIdempotencyKey();
     this.#attempt = { body: JSON.stringify(body), key };
+    this.isSubmitted = true;
     try {
       const { data } = await send(body, key);
       sessionStorage.removeItem(this.#storageKey);
@@ -124,7 +167,9 @@ export class Selection extends Observable {
       return data;
     } catch (error) {
       if (error instanceof ApiError && !error.outcomeUnknown) this.#attempt = null;
+      this.isSubmitted = false;
       this.#dropUnavailable();
+      if (!this.#attempt) await this.onRefusal();
       throw error;
     }
   }
@@ -150,22 +195,18 @@ export class Selection extends Observable {
   }
 
   #pendingKey() {
-    return this.#attempt?.body === JSON.stringify(this.#requestBody()) ? this.#attempt.key : null;
-  }
-
-  /** @param {string} name */
-  #isFree(name) {
-    return this.availability.seats.get(name)?.state === "free";
+    if (!this.#attempt) return null;
+    return this.#attempt.body === JSON.stringify(this.#requestBody()) ? this.#attempt.key : null;
   }
 
   #dropUnavailable() {
     // During a reservation, the seats may be taken by the buyer's own hold.
     if (this.#pendingKey()) return this.notify();
     const { seats, zone, quantity, split } = this.choice;
-    const lost = seats.filter((name) => !this.#isFree(name));
-    const free = split ? this.availability.freeWithChanges(zone) : this.availability.free(zone);
+    const lost = seats.filter((name) => !this.isFree(name));
+    const free = split ? this.most(zone) : this.free(zone);
     if (lost.length > 0) {
-      const kept = seats.filter((name) => this.#isFree(name));
+      const kept = seats.filter((name) => this.isFree(name));
       this.#choose(
         { ...EMPTY, seats: kept },
         `No longer available: ${this.availability.seatList(lost)}.`,

@@ -13,11 +13,12 @@ import { dateAndTime, duration, joined, timeOfDay } from "../ui/format.js";
 const storageKey = (show) => `seatgrid.stops.${show.id}`;
 
 /**
- * The stops in the link, those last chosen in this tab, or the longest journey.
+ * The stops in the link, those last chosen in this tab, the `fallback`, or the longest journey.
  * @param {Show} show
  * @param {URLSearchParams} query
+ * @param {Legs} [fallback]
  */
-export function initialLegs(show, query) {
+export function initialLegs(show, query, fallback) {
   if (query.has("from")) {
     const legs = validLegs(show, Number(query.get("from")), Number(query.get("to")));
     sessionStorage.setItem(storageKey(show), JSON.stringify(legs));
@@ -26,8 +27,8 @@ export function initialLegs(show, query) {
     history.replaceState(null, "", `#/shows/${show.id}${rest.size ? `?${rest}` : ""}`);
     return legs;
   }
-  const saved = JSON.parse(sessionStorage.getItem(storageKey(show)) ?? "{}");
-  return validLegs(show, saved.from_stop, saved.to_stop);
+  const saved = JSON.parse(sessionStorage.getItem(storageKey(show)) ?? "null") ?? fallback;
+  return validLegs(show, saved?.from_stop, saved?.to_stop);
 }
 
 /** @param {Availability} availability */

@@ -21,10 +21,12 @@ import { seatTitle } from "../ui/seats.js";
 export function selectionSummary(selection, pass, signal, page) {
   const { availability } = selection;
   const { show } = availability;
-  const mustQueue = show.waiting_room_active && !pass;
+  // Giving up places needs no pass, so the server decides for a reservation.
+  const isReserved = selection.own.seats.length + selection.own.quantity > 0;
+  const mustQueue = show.waiting_room_active && !pass && !isReserved;
   const notice = h("p", { class: "notice warning", role: "status" });
   const [items, size, total] = [h("ul", "line-items"), h("span"), h("strong")];
-  const submit = submitButton(mustQueue ? "Join the waiting room" : "Reserve");
+  const submit = submitButton("");
   const totalLine = h("p", { class: "spread total", role: "status" }, size, total);
   const alternative = h("div", { class: "stack", hidden: true });
   const action = form(proceed, alternative, h("div", "stack summary-action", totalLine, submit));
@@ -37,8 +39,8 @@ export function selectionSummary(selection, pass, signal, page) {
     if (!currentUser()) return location.assign(signInLink());
     const quoted = selection.total;
     const next = await selection.reserve(pass).then(
-      ({ id }) => {
-        rememberQuote(id, quoted);
+      ({ id, version }) => {
+        rememberQuote(id, quoted, version);
         return `#/bookings/${id}`;
       },
       (error) => {
@@ -65,7 +67,8 @@ export function selectionSummary(selection, pass, signal, page) {
     // A refusal is shown until the buyer chooses again.
     if (choice !== selection.choice && !selection.notice) action.reset();
     choice = selection.choice;
-    setText(notice, selection.notice || availability.saleNotice);
+    setText(notice, selection.notice || selection.status);
+    setText(submit, mustQueue ? "Join the waiting room" : selection.action);
     setText(size, count(selection.size, "ticket"));
     setText(total, money(selection.total, show.currency));
     fill(items, ...lineItems(selection));

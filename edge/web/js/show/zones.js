@@ -9,14 +9,25 @@ import { iconButton } from "../ui/icons.js";
 
 /** @param {Selection} selection */
 export function zoneList(selection) {
-  const { zones, seats } = selection.availability.map;
-  const hint = seats.length > 0 && "Add tickets here to get the best available seats.";
+  const { availability, own } = selection;
+  const { zones, seats } = availability.map;
+  const picks = seats.length > 0 && own.seats.length + own.quantity === 0;
+  const hint = picks && "Add tickets here to get the best available seats.";
+  const rows = zones.map((zone) =>
+    availability.isForSale(zone.name) ? zoneRow(zone, selection) : offSaleRow(zone.name),
+  );
   return h(
     "section",
     "card stack",
     h("div", {}, h("h2", {}, "Prices"), h("small", {}, hint)),
-    h("ul", "stack", ...zones.map((zone) => zoneRow(zone, selection))),
+    h("ul", "stack", ...rows),
   );
+}
+
+/** @param {string} name */
+function offSaleRow(name) {
+  const text = h("p", {}, h("strong", {}, name), h("small", {}, "Not for sale"));
+  return h("li", "zone off-sale", h("span", "swatch"), text);
 }
 
 /** @param {import("../api/types.js").Zone} zone @param {Selection} selection */
@@ -39,7 +50,7 @@ function zoneRow({ name, general_admission }, selection) {
     setText(quantity, `${chosen}`);
     // A natively disabled button would lose the keyboard focus.
     assign(fewer, { "aria-disabled": chosen === 0 });
-    assign(more, { "aria-disabled": chosen >= most });
+    assign(more, { "aria-disabled": chosen >= selection.most(name) });
   });
   return h(
     "li",

@@ -11,6 +11,7 @@ const MESSAGES = {
   MAX_PER_USER_EXCEEDED: "Together with your other bookings, this exceeds the ticket limit.",
   NETWORK: "We could not reach the shop. Check your connection and try again.",
   NOT_ENTITLED: "These seats are reserved for eligible passengers. Please choose again.",
+  RESERVATION_CHANGED: "This reservation has just changed. Check it and try again.",
   RESERVATION_EXPIRED: "This reservation has expired.",
   SALE_NOT_OPEN: "The sale has not begun yet.",
   SEAT_TAKEN: "Another buyer has just reserved one of these seats. Please choose again.",

@@ -86,8 +86,9 @@ function joinForm(availability, query) {
 
 /** @param {Availability} availability @param {string | null} linked */
 function zoneField(availability, linked) {
-  const { zones, totals } = availability.map;
-  const numbered = zones.filter((zone) => !zone.general_admission).length;
+  const [zones, { totals }] = [availability.zonesForSale, availability.map];
+  const numbered = availability.map.zones.filter((zone) => !zone.general_admission);
+  const offersAny = numbered.length > 1 && numbered.every((zone) => zones.includes(zone));
   const soldOut = zones.find((zone) => zone.totals.free === 0 && totals.free > 0);
   const select = h("select", { name: "zone" });
   availability.subscribe(() => {
@@ -99,7 +100,7 @@ function zoneField(availability, linked) {
         joined(name, availability.priceText(name)),
       ),
     );
-    fill(select, numbered > 1 && h("option", { value: "" }, "Any numbered seat"), ...options);
+    fill(select, offersAny && h("option", { value: "" }, "Any numbered seat"), ...options);
   });
   return labelled(
     "Category",

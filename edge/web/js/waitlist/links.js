@@ -43,13 +43,13 @@ export function waitlistsLink() {
 }
 
 /** @param {Availability} availability @param {number} party */
-function shortage({ show, legs, map, offersSeatChanges }, party) {
+function shortage({ show, legs, map, zonesForSale, offersSeatChanges }, party) {
   const ends = [map.rules.sale_closes_at, show.stops[legs.from_stop].departure];
   const opens = map.rules.sale_opens_at;
   if (map.closed || map.frozen || ends.some(hasPassed) || (opens && !hasPassed(opens))) return "";
   if (offersSeatChanges && map.totals.free < Math.max(party, 1)) return ONLY_SPLIT;
   if (map.totals.free === 0) return "Sold out.";
   if (map.totals.free < party) return "Not enough tickets are left for your party.";
-  const zones = map.zones.filter(({ totals }) => totals.free === 0).map(({ name }) => name);
+  const zones = zonesForSale.filter(({ totals }) => totals.free === 0).map(({ name }) => name);
   return zones.length ? `Sold out: ${zones.join(", ")}.` : "";
 }
