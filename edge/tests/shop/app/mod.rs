@@ -43,7 +43,7 @@ pub(crate) struct TestApp {
     pub(crate) admin: Http,
     /// Has an API key with the scope `manage`.
     pub(crate) gateway: Http,
-    public: Http,
+    pub(crate) public: Http,
     accounts: seatgrid_edge::Database,
     mailbox: Mailbox,
     /// Renamed to detect when the edge has read the change feed.
