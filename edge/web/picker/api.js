@@ -1,5 +1,6 @@
 // Requests to the edge.
 
+/** @typedef {{alternatives?: string[], available?: number, session?: unknown}} Details */
 /** @typedef {(url: URL, init: RequestInit) => Promise<Response>} Fetch */
 
 const TIMEOUT_MS = 20_000;
@@ -8,13 +9,13 @@ const MAX_RETRY_WAIT_MS = 3000;
 
 export class ApiError extends Error {
   /**
-   * @param {{code: string, message?: string, details?: {alternatives?: string[]}}} error
+   * @param {{code: string, message?: string, details?: Details}} error
    * @param {Response} [response] Absent if the edge did not answer.
    */
   constructor({ code, message, details }, response) {
     super(message ?? code);
     this.code = code;
-    this.alternatives = details?.alternatives ?? [];
+    this.details = details ?? {};
     this.status = response?.status ?? 0;
     this.retryAfterMs = 1000 * (Number(response?.headers.get("Retry-After")) || 1);
     /** The same request may succeed later. */
@@ -63,14 +64,11 @@ export class Api {
   }
 
   /**
-   * A GET, or with a body a PUT. Retries reuse the idempotency key, so it acts at most once.
+   * Retries temporary failures, so a change needs an idempotency key.
    * @param {URL} url
-   * @param {object} [body]
+   * @param {{method: string, headers: Record<string, string>, body: string}} [init]
    */
-  async request(url, body) {
-    const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
-    const headers = { "Content-Type": "application/json", "Idempotency-Key": key };
-    const init = body && { method: "PUT", headers, body: JSON.stringify(body) };
+  async request(url, init) {
     for (let attempt = 1; ; attempt++) {
       try {
         const response = await this.open(url, { ...init, signal: AbortSignal.timeout(TIMEOUT_MS) });

@@ -9,12 +9,10 @@ const MAX_COUNTED = 100;
 /**
  * Each hold gets the first class that has room for all its places, and uses that room up.
  * @param {{classes: ClassStock[], rules: {max_seats_per_hold: number}}} seating
- * @param {Set<string>} zoned The classes that were seen to have an entry per zone.
- * @param {{name: string | null, places: Places}[]} released Holds that are given back first.
  * @param {Places[]} holds
  * @returns {(string | null)[]} Null if no class has room.
  */
-export function cheapestClasses({ classes, rules }, zoned, released, holds) {
+export function cheapestClasses({ classes, rules }, holds) {
   const counted = Math.min(MAX_COUNTED, rules.max_seats_per_hold);
   const stock = classes.map((it) => ({
     ...it,
@@ -22,19 +20,6 @@ export function cheapestClasses({ classes, rules }, zoned, released, holds) {
   }));
   /** @param {string} name @param {string} zone */
   const entry = (name, zone) => stock.find((it) => it.name === name && (it.zone ?? zone) === zone);
-  for (const { name, places } of released) {
-    if (name === null) continue;
-    for (const zone of places) {
-      const open = entry(name, zone);
-      // A sold-out entry is not listed. It was the cheapest with room when it was taken.
-      const rank = Math.max(
-        0,
-        stock.findIndex((it) => it.name === name),
-      );
-      if (open) open.places++;
-      else stock.splice(rank, 0, { name, zone: zoned.has(name) ? zone : null, places: 1 });
-    }
-  }
   return holds.map((places) => {
     for (const { name } of stock) {
       const used = places.flatMap((zone) => entry(name, zone) ?? []);

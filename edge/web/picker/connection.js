@@ -1,21 +1,27 @@
-// Keeps the model in step with the edge, and holds places if there is a token.
+// Keeps the model in step with a trip's seating, and with the cart if there is a token.
 
-import { ApiError, sleep } from "./api.js";
-import { cheapestClasses } from "./classes.js";
-import { Feed } from "./feed.js";
-import { heldLines, selectedLines, totalOf } from "./lines.js";
+import { carts } from "./cart.js";
+import { Changes, invalid } from "./changes.js";
+import { isEqual } from "./equal.js";
+import { without } from "./model.js";
+import { changeNotice } from "./notices.js";
 import { Plan } from "./plan.js";
+import { Session } from "./session.js";
+import { followSeating } from "./shared.js";
 
-/** @import { Api } from "./api.js" */
+/** @import { ApiError } from "./api.js" */
 /** @import { Seating } from "./feed.js" */
-/** @import { Choice, Hold } from "./index.js" */
+/** @import { Cart, Choice, HoldOptions } from "./index.js" */
 /** @import { Model, Proposal } from "./model.js" */
-/** @import { Legs, Session } from "./session.js" */
+/** @import { Legs } from "./session.js" */
+/** @import { Source } from "./source.js" */
 /**
  * @typedef {object} Host
  * @property {() => void} render
  * @property {(proposal?: Proposal) => void} propose
+ * @property {(choice: Choice) => void} select Leaves the notice as it is.
  * @property {(type: string, detail: object) => void} emit
+ * @property {(cart: Cart | undefined) => void} report Fires the events for changed holds.
  */
 
 const RECHECK_MS = 2000;
@@ -25,275 +31,239 @@ export class Connection {
   seating;
   /** Why the map is not live. @type {ApiError | null} */
   failure = null;
-  /** A change of the holds or the legs is under way. */
-  busy = false;
-  /**
-   * What the edge offered for a refused choice.
-   * @type {{seats: string[], choice: Choice} | undefined}
-   */
-  offer;
-  #api;
+  /** @type {Session | undefined} */
+  session;
+  /** @type {Changes | undefined} */
+  changes;
+  #source;
   #url;
   #model;
   #host;
-  /** @type {Feed | undefined} */
+  #stopped = new AbortController();
+  /** @type {AbortController | undefined} */
   #feed;
-  #stopped = false;
-  #refreshing = false;
+  /** The legs whose seating is being loaded. @type {Partial<Legs> | undefined} */
+  #loading;
+  #cartShown = false;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #expiry;
-  /** @type {ReturnType<typeof setTimeout> | undefined} */
-  #retry;
-  /** The price of the holds when they were last read or changed. @type {number | undefined} */
-  #total;
-  /** The classes that have an entry per zone, also after they have sold out. @type {Set<string>} */
-  #zoned = new Set();
+  /** Called once the trip is shown, or cannot be. */
+  #settle = () => {};
+  #settled = new Promise((resolve) => (this.#settle = () => resolve(undefined)));
 
-  /**
-   * @param {Api} api
-   * @param {URL} url
-   * @param {Session | undefined} session
-   * @param {Model} model
-   * @param {Host} host
-   */
-  constructor(api, url, session, model, host) {
-    this.#api = api;
-    this.#url = url;
-    this.session = session;
+  /** @param {Source} source @param {Model} model @param {Host} host */
+  constructor(source, model, host) {
+    this.#source = source;
+    this.#url = source.url;
     this.#model = model;
     this.#host = host;
+    if (source.trip === null) return;
+    const root = new URL("/api/v1/picker/", source.url);
+    const listener = { onCart: () => this.#onCart(), onError: this.fail.bind(this) };
+    this.session = new Session(
+      carts.join(source, root, listener, this.#stopped.signal),
+      source.trip,
+    );
+    this.changes = new Changes(this, this.session, model, host);
+    this.#url = new URL(`${this.session.path}/seating`, root);
+  }
+
+  get stopped() {
+    return this.#stopped.signal.aborted;
+  }
+
+  /** The seating is being loaded, or a change of the cart is under way. */
+  get busy() {
+    return !this.seating || this.#loading !== undefined || Boolean(this.changes?.busy);
   }
 
   get canHold() {
     return Boolean(this.seating?.on_sale) && !this.busy && this.failure?.temporary !== false;
   }
 
-  /** @param {Legs} [legs] */
-  async start(legs) {
-    while (this.session && !this.#stopped) {
-      const error = await this.session.read().then(() => null, ApiError.from);
-      if (!error) break;
-      this.#onConnection(error);
-      if (!error.temporary) return;
-      await sleep(Math.max(RECHECK_MS, error.retryAfterMs));
-    }
-    if (!this.#stopped) this.follow(this.session?.fixedLegs ?? legs);
+  /** Also tries again after a refusal. */
+  start() {
+    this.#feed?.abort();
+    this.#feed = undefined;
+    if (this.session) this.session.client.read();
+    else this.follow(this.#source.legs);
   }
 
   stop() {
-    this.#stopped = true;
-    this.#feed?.stop();
+    this.#stopped.abort();
+    this.#feed?.abort();
+    this.#settle();
     clearTimeout(this.#expiry);
-    clearTimeout(this.#retry);
   }
 
   /** @param {Legs} [legs] */
   follow(legs) {
     const url = new URL(this.#url);
     for (const [name, stop] of Object.entries(legs ?? {})) url.searchParams.set(name, `${stop}`);
-    this.busy = true;
-    let first = true;
-    /** @param {Seating} seating */
-    const onSeating = (seating) => {
-      if (first) this.busy = first = false;
-      this.#onSeating(seating);
-    };
-    /** @param {ApiError | null} error */
-    const onConnection = (error) => this.#onConnection(error);
-    this.#feed?.stop();
-    this.#feed = new Feed(this.#api, url, { onSeating, onConnection }, this.seating);
+    this.#loading = legs ?? {};
+    this.#feed?.abort();
+    this.#feed = new AbortController();
+    const listener = { onSeating: this.#onSeating.bind(this), onConnection: this.fail.bind(this) };
+    followSeating(this.#source, url, listener, this.#feed.signal);
   }
 
-  /**
-   * @param {Choice} choice
-   * @param {boolean} [replace] The seats take the place of the held ones.
-   */
-  hold(choice, replace = false) {
-    const { session, seating } = this;
-    if (!session || !seating) return;
-    const legs = { from_stop: seating.from, to_stop: seating.to };
-    const model = this.#model;
-    const lines = [...heldLines(model, this), ...selectedLines(model, this, choice, replace)];
-    const selection = session.selection(choice, model.plan?.zones ?? [], replace);
-    return this.#change(() => session.replace({ ...selection, ...legs }), choice, totalOf(lines));
-  }
-
-  /**
-   * The prices of the places if `choice` were held now, and what that adds to the held total.
-   * @param {Choice} choice
-   * @param {boolean} replace
-   */
-  quote(choice, replace) {
-    const [{ session, seating }, model] = [this, this.#model];
-    if (!session || !seating) return undefined;
-    const { seats, best, standing } = session.selection(choice, model.plan?.zones ?? [], replace);
-    /** @type {(hold: Partial<Pick<Hold, "seats" | "zone" | "quantity">>) => string[]} */
-    const zonesOf = ({ seats = [], zone, quantity }) =>
-      zone ? Array(quantity).fill(zone) : seats.map((name) => model.zoneOf(name));
-    // The edge sends the holds in this order.
-    const holds = [{ seats }, best ?? {}, ...standing].map(zonesOf);
-    const released = session.open.map((it) => ({ name: it.fare_class, places: zonesOf(it) }));
-    const classes = cheapestClasses(seating, this.#zoned, released, holds);
-    /** @param {string} zone @param {number} hold */
-    const price = (zone, hold) =>
-      session.price(zone, session.fareClass(classes[hold]), seating.to - seating.from) ??
-      model.price(zone);
-    const after = holds.flatMap((zones, hold) => zones.map((zone) => price(zone, hold)));
-    const before = session.open.flatMap((it) => zonesOf(it).map((zone) => this.priceIn(it, zone)));
-    return {
-      /** @param {string} zone @param {boolean} isSeat */
-      priceOf: (zone, isSeat) =>
-        price(zone, isSeat ? 0 : holds.findLastIndex((zones) => zones.includes(zone))),
-      increase: sum(after) - sum(before),
-    };
-  }
-
-  async release() {
-    await this.#change(async () => this.session?.replace({}));
-  }
-
-  /** Reads the holds again, which may have been confirmed, released or reseated. */
+  /** Reads the cart again. */
   async refresh() {
+    if (!this.session || this.stopped) return;
+    const error = await this.session.client.read();
+    if (error && !error.temporary) this.fail(error);
+  }
+
+  /** @param {HoldOptions} [options] */
+  hold({ seats, quantities, ticketType } = {}) {
+    return this.#change((changes) => {
+      const choice = { seats: [...(seats ?? [])], quantities: { ...quantities } };
+      if (
+        !Object.values(choice.quantities).every(
+          (it) => Number.isInteger(it) && it >= 0 && it <= 100,
+        )
+      )
+        throw invalid("a quantity must be a whole number from 0 to 100");
+      return changes.hold(seats || quantities ? choice : undefined, ticketType);
+    });
+  }
+
+  /** @param {string[]} [names] */
+  release(names) {
+    return this.#change((changes) => {
+      const places = names?.flatMap((name) => this.#model.releasedWith(this.#place(name)));
+      return changes.release([...new Set(places ?? this.#model.openPlaces)]);
+    });
+  }
+
+  /** @param {string} name @param {string} type */
+  setTicketType(name, type) {
+    return this.#change((changes) => changes.setTicketType(this.#place(name).id, type));
+  }
+
+  /** @param {string} name A place's id or seat. */
+  #place(name) {
+    const place = this.#model.openPlaces.find(({ id, seat }) => id === name || seat === name);
+    if (!place) throw invalid(`${JSON.stringify(name)} is not a held place of this trip`);
+    return place;
+  }
+
+  /**
+   * Waits for the trip and for earlier changes.
+   * @param {(changes: Changes) => Promise<ApiError | null>} change
+   */
+  async #change(change) {
+    const { changes } = this;
+    await this.#settled;
+    await changes?.session.client.enqueue(async () => {});
+    const cart = changes?.session.cart;
+    if (!changes || !cart || !this.seating || this.stopped)
+      throw this.failure ?? invalid("the picker shows no cart");
+    this.#host.propose({ notice: "" });
+    const error = await change(changes);
+    if (error) throw error;
+    return structuredClone(changes.session.cart ?? cart);
+  }
+
+  /** Copies the cart to the model. @param {boolean} expected This picker has changed it. */
+  showCart(expected) {
+    const [{ session }, model] = [this, this.#model];
+    if (!session) return;
+    const before = model.places;
+    Object.assign(model, { holds: session.holds, places: session.places });
+    if (model.frozen !== (session.cart?.state === "checkout")) {
+      model.frozen = !model.frozen;
+      this.#host.propose({ notice: "" });
+    }
+    this.#updatePrices();
+    if (this.#cartShown && !session.ended) {
+      const gone = before.filter(({ id }) => !model.places.some((it) => it.id === id));
+      const ended = gone.filter(({ id }) => !session.client.released.has(id));
+      const notice = changeNotice(model, before, ended, expected);
+      if (notice) this.#host.propose({ notice });
+      if (ended.length > 0) this.#host.emit("expire", { holds: structuredClone(model.holds) });
+    }
+    this.#cartShown = !session.ended;
+    const seats = model.places.flatMap(({ seat }) => seat ?? []);
+    const choice = without(model.choice, { seats, quantities: {} });
+    if (choice.seats.length < model.choice.seats.length) this.#host.select(choice);
+    clearTimeout(this.#expiry);
+    const left = session.millisecondsLeft;
+    if (left !== undefined)
+      this.#expiry = setTimeout(() => this.refresh(), left > 0 ? left : RECHECK_MS);
+    this.#host.render();
+    this.#host.report(session.cart);
+  }
+
+  /** Deselects the places that other buyers have taken. */
+  async dropLost() {
+    if (this.busy || this.#model.withoutLost() === undefined) return;
+    // They may have gone to this buyer's cart.
+    await this.session?.client.read();
+    if (!this.busy && !this.stopped) this.#host.propose(this.#model.withoutLost());
+  }
+
+  /** @param {ApiError | null} error Null once the seating is live. */
+  fail(error) {
     const { session } = this;
-    if (!session || this.#stopped) return;
-    // The reply to a running request may predate the change that this call is for.
-    if (this.#refreshing || this.busy) return this.#refreshLater();
-    this.#refreshing = true;
-    const error = await session.read().then(() => null, ApiError.from);
-    this.#refreshing = false;
-    if (this.#stopped) return;
-    if (error && !error.temporary) return this.#onConnection(error);
-    if (error || this.busy) return this.#refreshLater();
-    this.#announce(this.#model.holds, session.holds);
-    this.#sync();
-  }
-
-  /** @param {Hold} hold @param {string} zone */
-  priceIn({ fare_class, from_stop, to_stop }, zone) {
-    return this.session?.price(zone, fare_class, to_stop - from_stop) ?? this.#model.price(zone);
-  }
-
-  #refreshLater() {
-    this.#retry ??= setTimeout(() => {
-      this.#retry = undefined;
-      this.refresh();
-    }, RECHECK_MS);
-  }
-
-  /** Reports changes that the user did not make. @param {Hold[]} before @param {Hold[]} holds */
-  #announce(before, holds) {
-    const model = this.#model;
-    const ended = holds.length < before.length;
-    const reseated = holds.some(({ hold_id, seats }) =>
-      before.some((old) => old.hold_id === hold_id && `${old.seats}` !== `${seats}`),
-    );
-    const seats = holds.flatMap((hold) => hold.seats.map((it) => model.seatText(it))).join("; ");
-    const notices = [
-      ended && model.texts.get("expired"),
-      reseated && model.texts.get("reseated", { seats }),
-      this.#updateTotal(ended || before.length === 0 ? undefined : this.#total),
-    ].filter(Boolean);
-    if (notices.length > 0) this.#host.propose({ notice: notices.join(" ") });
-    if (ended) this.#host.emit("expire", { holds });
-  }
-
-  /**
-   * Records the price of the holds, and returns a notice if it differs from the one shown.
-   * @param {number} [shown]
-   */
-  #updateTotal(shown) {
-    const model = this.#model;
-    this.#total = totalOf(heldLines(model, this));
-    const [total, previous] = [model.money(this.#total), model.money(shown)];
-    const differs = total && previous && total !== previous;
-    return differs ? model.texts.get("repriced", { total, previous }) : "";
-  }
-
-  /**
-   * @param {() => Promise<void>} send
-   * @param {Choice} [choice]
-   * @param {number} [shown] The total that the user expects.
-   */
-  async #change(send, choice, shown) {
-    if (this.busy) return;
-    const model = this.#model;
-    this.busy = true;
+    if (this.stopped || error === this.failure) return;
+    const repeated = error?.code === this.failure?.code;
+    this.failure = error;
     this.#host.render();
-    const error = await send().then(() => null, ApiError.from);
-    // The request may have acted although its reply was lost.
-    if (error?.temporary) await this.session?.read().catch(() => {});
-    this.busy = false;
-    if (this.#stopped) return;
-    const notice = this.#updateTotal(shown);
-    const cleared = choice && { seats: [], quantities: {} };
-    if (!error) this.#host.propose({ choice: cleared, notice });
-    this.#sync();
     if (!error) return;
-    this.#host.propose({ notice: model.texts.error(error.code) });
+    this.#settle();
+    if (error.temporary) return;
+    if (!error.tripMissing) this.#feed?.abort();
+    if (repeated) return;
     this.#host.emit("error", { code: error.code, message: error.message });
-    // Only a rule's alternative is a whole choice.
-    if (choice && error.code === "SELECTION_RULE" && error.alternatives.length > 0)
-      this.offer = { seats: error.alternatives, choice };
-    this.#host.render();
+    if (error.tripMissing) this.refresh();
+    if (error.status !== 401 || !session) return;
+    session.ended = true;
+    this.showCart(true);
+  }
+
+  #onCart() {
+    const { session, seating } = this;
+    if (!session) return;
+    const legs = session.fixedLegs;
+    if (!this.#feed) {
+      session.ended = false;
+      return this.follow(legs ?? this.#source.legs);
+    }
+    if (!seating || this.changes?.sending || session.ended) return;
+    this.showCart(false);
+    this.changes?.resolveUnanswered();
+    // Another tab has held places on other legs.
+    const shown = this.#loading ?? { from_stop: seating.from, to_stop: seating.to };
+    if (legs && !isEqual(legs, shown) && !this.stopped) this.follow(legs);
   }
 
   /** @param {Seating} seating */
   #onSeating(seating) {
     const model = this.#model;
     const before = this.seating;
-    this.seating = seating;
-    for (const { name, zone } of seating.classes) if (zone) this.#zoned.add(name);
+    [this.seating, this.#loading] = [seating, undefined];
     model.plan = Plan.of(seating.plan);
     model.availability = seating;
-    this.#sync();
-    if (!before) this.#updateTotal();
+    this.#updatePrices();
+    if (!this.#cartShown) this.showCart(true);
+    this.#host.render();
+    this.#settle();
+    this.dropLost();
     const replaced =
       before &&
       (before.plan_url !== seating.plan_url || before.incarnation !== seating.incarnation);
-    const own = model.holds
-      .flatMap(({ seats }) => seats)
-      .flatMap((it) => model.plan?.seat(it) ?? []);
+    const own = model.places.flatMap(({ seat }) => model.plan?.seat(seat ?? "") ?? []);
     if (replaced || (!this.busy && own.some((seat) => model.isFree(seat)))) this.refresh();
   }
 
-  /** @param {ApiError | null} error */
-  #onConnection(error) {
-    if (this.#stopped) return;
-    const repeated = error?.code === this.failure?.code;
-    this.failure = error;
-    if (error && !error.temporary && !repeated) {
-      if (error.tripMissing) this.refresh();
-      else this.#feed?.stop();
-      if (error.status === 401) this.session?.forget();
-      this.#host.emit("error", { code: error.code, message: error.message });
-    }
-    this.#sync();
-  }
-
-  #sync() {
+  #updatePrices() {
     const { session, seating } = this;
-    const model = this.#model;
-    const changed = session && JSON.stringify(session.holds) !== JSON.stringify(model.holds);
-    if (session && seating) {
-      model.holds = session.holds;
-      const prices = seating.zones.flatMap(({ name, class: cheapest }) => {
-        const price = session.price(name, session.fareClass(cheapest), seating.to - seating.from);
-        return price === undefined ? [] : [[name, price]];
-      });
-      if (prices.length > 0) model.prices = Object.fromEntries(prices);
-      clearTimeout(this.#expiry);
-      const left = session.millisecondsLeft;
-      if (left !== undefined && this.failure?.temporary !== false)
-        this.#expiry = setTimeout(() => this.refresh(), left > 0 ? left : RECHECK_MS);
-    }
-    // While a request is under way, the seats may be taken by the user's own hold.
-    if (!this.busy) this.#host.propose(model.withoutLost());
-    this.#host.render();
-    if (changed && seating) this.#host.emit("hold", { holds: model.holds });
+    if (!session || !seating) return;
+    const prices = seating.zones.flatMap(({ name, class: cheapest }) => {
+      const price = session.price(name, session.fareClass(cheapest), seating.to - seating.from);
+      return price === undefined ? [] : [[name, price]];
+    });
+    this.#model.tokenPrices = prices.length > 0 ? Object.fromEntries(prices) : undefined;
   }
-}
-
-/** NaN unless every price is known. @param {(number | undefined)[]} prices */
-function sum(prices) {
-  return prices.reduce((/** @type {number} */ total, price) => total + (price ?? NaN), 0);
 }

@@ -82,6 +82,7 @@ export function button(attributes, onclick, ...children) {
 const ICONS = {
   plus: "M-6 0H6M0-6V6",
   minus: "M-6 0H6",
+  remove: "M-5-5 5 5M5-5-5 5",
   fit: "M-7-3v-4h4M3-7h4v4M7 3v4H3M-3 7h-4V3",
 };
 

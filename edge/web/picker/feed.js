@@ -1,12 +1,13 @@
 // Follows a trip's seating: a snapshot, then deltas, reconnecting for as long as that can help.
 
 import { ApiError, sleep } from "./api.js";
+import { takeStreamSlot } from "./slots.js";
 
 /** @import { Api } from "./api.js" */
 /** @import { ClassStock } from "./classes.js" */
 /** @import { PlanDocument } from "./index.js" */
 /** @typedef {{name: string, no_boarding?: boolean, no_alighting?: boolean}} Stop */
-/** @typedef {{name: string, free: number, class?: string | null}} ZoneStock */
+/** @typedef {{name: string, free: number, class?: string | null, for_sale?: boolean}} ZoneStock */
 /**
  * @typedef {object} Snapshot
  * @property {number} incarnation Changes when the trip is deleted and opened again.
@@ -44,6 +45,11 @@ import { ApiError, sleep } from "./api.js";
 /** The edge sends a heartbeat every 15 seconds. */
 const SILENCE_MS = 40_000;
 const MAX_BACKOFF_MS = 15_000;
+const POLL_MS = 2500;
+const MAX_CACHED_PLANS = 8;
+
+/** By URL, which names the content. @type {Map<string, Promise<PlanDocument>>} */
+const plans = new Map();
 
 export class Feed {
   #api;
@@ -54,6 +60,8 @@ export class Feed {
   /** @type {Seating | undefined} */
   #seating;
   #known;
+  /** The last snapshot as text, if it was polled. */
+  #polled = "";
 
   /** @param {Api} api @param {URL} url @param {Listener} listener @param {KnownPlan} [known] */
   constructor(api, url, listener, known) {
@@ -71,48 +79,59 @@ export class Feed {
   async #run() {
     const { signal } = this.#stopped;
     while (!signal.aborted) {
-      let error = await this.#stream().then(() => null, ApiError.from);
+      const stream = new AbortController();
+      const streams = !document.hidden && takeStreamSlot(this.#url.origin, stream);
+      const attempt = streams ? this.#stream(stream) : this.#poll();
+      let error = await attempt.then(() => null, ApiError.from);
       // Where a stream is refused or blocked, snapshots still keep the map usable.
-      if (error?.temporary && !signal.aborted) {
-        const polled = this.#api.request(this.#url).then((snapshot) => this.#reset(snapshot));
-        error = await polled.then(() => error, ApiError.from);
-      }
+      if (streams && error?.temporary && !signal.aborted)
+        error = await this.#poll().then(() => error, ApiError.from);
       if (signal.aborted) return;
-      if (error) this.#listener.onConnection(error);
+      if (error || !streams) this.#listener.onConnection(error);
       if (error && !error.temporary && !error.tripMissing) return;
+      if (!error && !streams) this.#failures = 0;
       const backoff = Math.min(MAX_BACKOFF_MS, 500 * 2 ** this.#failures++);
-      await sleep(Math.max(error?.retryAfterMs ?? 0, backoff) * (0.75 + Math.random() / 2));
+      const pause = Math.max(error?.retryAfterMs ?? 0, backoff, streams ? 0 : POLL_MS);
+      await sleep(pause * (0.75 + Math.random() / 2));
       while (document.hidden && !signal.aborted) await visibilityChange(signal);
     }
   }
 
-  /** Ends when the tab is hidden, because browsers allow six HTTP/1.1 connections per host. */
-  async #stream() {
-    const ended = new AbortController();
-    const signal = AbortSignal.any([this.#stopped.signal, ended.signal]);
+  async #poll() {
+    const snapshot = await this.#api.request(this.#url);
+    const text = JSON.stringify(snapshot);
+    if (text !== this.#polled) await this.#reset(snapshot);
+    this.#polled = text;
+  }
+
+  /** Ends when the tab is hidden, to leave its slot to others. @param {AbortController} stream */
+  async #stream(stream) {
+    const { signal } = stream;
     const url = new URL(this.#url);
     url.pathname += "/stream";
-    document.addEventListener("visibilitychange", () => document.hidden && ended.abort(), {
-      signal,
-    });
-    let watchdog = setTimeout(() => ended.abort(), SILENCE_MS / 4);
+    const end = () => stream.abort();
+    this.#stopped.signal.addEventListener("abort", end, { signal });
+    document.addEventListener("visibilitychange", () => document.hidden && end(), { signal });
+    const silence = new Error("the stream is silent");
+    let watchdog = setTimeout(() => stream.abort(silence), SILENCE_MS / 4);
     try {
       const { body } = await this.#api.open(url, { signal });
       for await (const { type, data } of events(body ?? new ReadableStream())) {
         clearTimeout(watchdog);
-        watchdog = setTimeout(() => ended.abort(), SILENCE_MS);
+        watchdog = setTimeout(() => stream.abort(silence), SILENCE_MS);
         if (type === "delta") this.#apply(JSON.parse(data));
         if (type !== "snapshot") continue;
         await this.#reset(JSON.parse(data));
-        this.#failures = 0;
+        [this.#failures, this.#polled] = [0, ""];
         if (!signal.aborted) this.#listener.onConnection(null);
-        if (document.hidden) return;
       }
     } catch (error) {
-      if (!(document.hidden && ended.signal.aborted)) throw error;
+      if (!signal.aborted || signal.reason === silence) throw error;
+      // A tab that was hidden while loading still gets its first snapshot.
+      if (!this.#seating && !this.#stopped.signal.aborted) await this.#poll();
     } finally {
       clearTimeout(watchdog);
-      ended.abort();
+      end();
     }
   }
 
@@ -126,7 +145,12 @@ export class Feed {
 
   /** @param {string} path */
   #readPlan(path) {
-    return this.#api.requestPublic(new URL(path, this.#url)).catch((error) => {
+    const url = new URL(path, this.#url);
+    const plan = plans.get(url.href) ?? this.#api.requestPublic(url);
+    plans.set(url.href, plan);
+    if (plans.size > MAX_CACHED_PLANS) plans.delete([...plans.keys()][0]);
+    return plan.catch((error) => {
+      plans.delete(url.href);
       // The layout has just been replaced, and the next snapshot names the new plan.
       throw error.status === 404 ? new ApiError({ code: "UNAVAILABLE" }) : error;
     });

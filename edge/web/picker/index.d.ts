@@ -31,7 +31,8 @@ export interface Availability {
    * channel. Any other letter is shown as taken.
    */
   states: ArrayLike<string>;
-  zones?: { name: string; free: number }[];
+  /** A zone with `for_sale: false` has no price, and its places cannot be selected. */
+  zones?: { name: string; free: number; for_sale?: boolean }[];
   rules?: { whole_units?: boolean; max_seats_per_hold?: number };
 }
 
@@ -47,6 +48,10 @@ export interface Hold {
   hold_id: string;
   state: "held" | "paying" | "confirmed";
   seats: string[];
+  /** What the buyer saw for each of `seats`. Absent if they have no labels. */
+  seat_labels?: string[];
+  /** Set only for best available seats. */
+  together?: boolean;
   /** Set only for standing places. */
   zone: string | null;
   quantity: number;
@@ -54,6 +59,42 @@ export interface Hold {
   to_stop: number;
   fare_class: string | null;
   expires_at: string | null;
+}
+
+/** One seat or one standing place. Its `id` stays the same when it is reseated. */
+export interface Place {
+  id: string;
+  trip_id: string;
+  hold_id: string;
+  state: Hold["state"];
+  /** Null for a standing place. */
+  seat: string | null;
+  label: string;
+  zone: string;
+  from_stop: number;
+  to_stop: number;
+  fare_class: string | null;
+  ticket_type: string | null;
+  /** In minor units. Null if the token has no price for it. */
+  price: number | null;
+  expires_at: string | null;
+}
+
+/** A token's places on all of its trips. */
+export interface Cart {
+  /** Grows when places, ticket types or prices change. Pass it to your checkout. */
+  version: number;
+  state: "open" | "checkout";
+  checkout_version: number | null;
+  currency: string | null;
+  /** Null unless every place has a price. */
+  total: number | null;
+  places: Place[];
+}
+
+/** Without `seats` and `quantities`, the selection is held. */
+export interface HoldOptions extends Partial<Choice> {
+  ticketType?: string;
 }
 
 /** The English texts, by the keys that `texts` accepts. */
@@ -65,21 +106,71 @@ export class SeatgridPicker extends HTMLElement {
   /** Without it, every seat is free. */
   availability: Availability | undefined;
   /** In minor units, by zone. A token's prices replace them. */
-  prices: Record<string, number>;
+  get prices(): Record<string, number>;
+  set prices(prices: Record<string, number> | undefined);
   /** Seat names. Setting them checks no rule and fires no event. */
-  selected: string[];
-  quantities: Record<string, number>;
+  get selected(): string[];
+  set selected(seats: readonly string[] | undefined);
+  get quantities(): Record<string, number>;
+  set quantities(quantities: Record<string, number> | undefined);
   /** The token's holds on the trip. */
   readonly holds: Hold[];
+  /** Undefined until it has been read, and after the token has ended. */
+  readonly cart: Cart | undefined;
+  /** Without a token: places that are already the buyer's. They stay selectable. */
+  get own(): Choice;
+  set own(places: Partial<Choice> | undefined);
   /** Replacements for `DEFAULT_TEXTS`. */
-  texts: Record<string, string | undefined>;
+  get texts(): Record<string, string | undefined>;
+  set texts(texts: Record<string, string | undefined> | undefined);
   /** Sends the element's requests. Replace it to add credentials. */
-  fetch: (url: URL, init: RequestInit) => Promise<Response>;
+  get fetch(): (url: URL, init: RequestInit) => Promise<Response>;
+  set fetch(send: ((url: URL, init: RequestInit) => Promise<Response>) | undefined);
   /** Zooms to a seat, unless it is already in view and large enough to select. */
   showSeat(name: string): void;
   showAll(): void;
-  /** Reads the token's holds again, for example after your server has confirmed them. */
+  /** Reads the cart now, instead of within a few seconds. */
   refresh(): Promise<void>;
+  /** Adds places to the cart. Like the next two, it rejects with an error that has a `code`. */
+  hold(options?: HoldOptions): Promise<Cart>;
+  /** Releases places by id or seat name, or else all on the trip. A table is released whole. */
+  release(places?: string | string[]): Promise<Cart>;
+  /** `place` is an id or a seat name. */
+  setTicketType(place: string, type: string): Promise<Cart>;
+}
+
+type PickerEvent = Extract<keyof HTMLElementEventMap, `seatgrid-${string}`>;
+type PickerProperty =
+  "plan" | "availability" | "prices" | "selected" | "quantities" | "texts" | "fetch";
+
+/** The attributes, properties and event handlers in JSX. */
+export type PickerProps = {
+  [Name in "token" | "trip" | "api" | "src" | "currency" | "locale"]?: string | undefined;
+} & {
+  [Name in "from" | "to" | "max"]?: number | string | undefined;
+} & {
+  [Name in "hold-on-click" | "map-only" | "readonly" | "staff" | "vehicle"]?:
+    boolean | "" | undefined;
+} & {
+  [Name in PickerProperty]?: SeatgridPicker[Name] | undefined;
+} & {
+  [Name in PickerEvent as `on${Name}`]?: ((event: HTMLElementEventMap[Name]) => void) | undefined;
+} & {
+  own?: Partial<Choice> | undefined;
+  theme?: "light" | "dark" | "auto" | undefined;
+};
+
+declare module "react" {
+  // These merge with React's, and keep this file valid in a project without React.
+  interface HTMLAttributes<T> {}
+  interface RefAttributes<T> {}
+  namespace JSX {
+    interface IntrinsicElements {
+      "seatgrid-picker": HTMLAttributes<SeatgridPicker> &
+        RefAttributes<SeatgridPicker> &
+        PickerProps;
+    }
+  }
 }
 
 declare global {
@@ -93,6 +184,8 @@ declare global {
     "seatgrid-select": CustomEvent<Choice>;
     /** The token's holds on the trip have changed. The list can be empty. */
     "seatgrid-hold": CustomEvent<{ holds: Hold[] }>;
+    /** The cart has been read or has changed, in any tab or on any of the token's trips. */
+    "seatgrid-cart": CustomEvent<{ cart: Cart | undefined }>;
     /** A hold has ended without the user's action. `holds` are the remaining ones. */
     "seatgrid-expire": CustomEvent<{ holds: Hold[] }>;
     "seatgrid-error": CustomEvent<{ code: string; message: string }>;

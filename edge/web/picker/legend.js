@@ -38,16 +38,20 @@ export function legend(plan, model, render) {
   const unavailable = model.staff ? ["sold", "held", "blocked", "allocated"] : ["taken"];
   /** @type {Look[]} */
   const looks = model.readonly ? [] : ["selected", ...unavailable];
+  const own = h("li", {}, swatch(model, "own"), texts.legend("own"));
   const element = h(
     "ul",
     { class: "legend", part: "legend", "aria-label": texts.get("legend") },
     ...zones.map(({ item }) => item),
     ...looks.map((look) => h("li", {}, swatch(model, look), texts.legend(look))),
+    own,
     plan.seats.some(({ attributes }) => attributes.includes("accessible")) &&
       h("li", {}, swatch(model, "free", "#55637a", true), texts.get("accessible")),
   );
   const update = () => {
-    for (const { zone, price, filter } of zones) {
+    own.hidden = model.own.seats.length === 0 && !model.places.some(({ seat }) => seat);
+    for (const { zone, price, filter, item } of zones) {
+      item.hidden = !model.isForSale(zone.name);
       setText(price, model.money(model.price(zone.name)));
       if (filter) assign(filter, { "aria-pressed": `${model.highlighted === zone.name}` });
     }

@@ -156,6 +156,19 @@ export class SeatMap {
     if (seat) this.#focus(seat);
   }
 
+  /** What `restore` needs to show the same view in another map of the plan. */
+  get state() {
+    const { isZoomed, scale, view } = this.#viewport;
+    const focus = this.#focused ? this.#cursor?.name : undefined;
+    return { scale: isZoomed ? scale : 0, center: centerOf(view), focus };
+  }
+
+  /** @param {SeatMap["state"]} state */
+  restore({ scale, center, focus }) {
+    if (scale) this.#viewport.moveTo(center, scale, false);
+    if (focus) this.focusSeat(focus);
+  }
+
   get #seatPixels() {
     return this.#viewport.scale * SEAT_SIZE;
   }

@@ -3,12 +3,12 @@
 import { moneyFormat } from "./money.js";
 import { Texts } from "./texts.js";
 
-/** @import { Availability, Choice, Hold } from "./index.js" */
+/** @import { Availability, Choice, Hold, Place } from "./index.js" */
 /** @import { Plan, Seat, Section, Zone } from "./plan.js" */
 /** @typedef {"free" | "selected" | "own" | Unavailable} Look */
 /** @typedef {"taken" | "held" | "sold" | "blocked" | "allocated"} Unavailable */
-/** A choice that the user asked for, or the reason for refusing it. */
-/** @typedef {{choice?: Choice, notice: string}} Proposal */
+/** A choice or a release that the user asked for, or the reason for refusing it. */
+/** @typedef {{choice?: Choice, release?: Place[], notice: string}} Proposal */
 
 /** @type {Record<string, Unavailable>} */
 const STATES = { h: "held", p: "held", s: "sold", b: "blocked", a: "allocated" };
@@ -16,14 +16,23 @@ const STATES = { h: "held", p: "held", s: "sold", b: "blocked", a: "allocated" }
 export class Model {
   /** @type {Plan | undefined} */
   plan;
-  /** Without it, every seat is free. @type {Availability | undefined} */
-  availability;
   /** @type {Choice} */
   choice = { seats: [], quantities: {} };
+  /** The chosen ticket types of selected places, by the key of their line. */
+  ticketTypes = new Map();
+  /** Places that a page without a token has reserved for the buyer. @type {Choice} */
+  own = { seats: [], quantities: {} };
   /** @type {Hold[]} */
   holds = [];
+  /** The cart's places on this trip. @type {Place[]} */
+  places = [];
+  /** The cart is in checkout. */
+  frozen = false;
+  holdOnClick = false;
   /** In minor units, by zone. @type {Record<string, number>} */
   prices = {};
+  /** They replace `prices`. @type {Record<string, number> | undefined} */
+  tokenPrices;
   /** The only zone that is not dimmed, or an empty string. */
   highlighted = "";
   texts = new Texts();
@@ -36,6 +45,31 @@ export class Model {
   vehicle = false;
   /** Tells apart the reasons why a seat is not free. */
   staff = false;
+  /** @type {Availability | undefined} */
+  #availability;
+  /** @type {Set<string>} */
+  #notForSale = new Set();
+  #format = "";
+
+  /** Without it, every seat is free. */
+  get availability() {
+    return this.#availability;
+  }
+
+  set availability(availability) {
+    const closed = availability?.zones?.filter(({ for_sale }) => for_sale === false);
+    this.#availability = availability;
+    this.#notForSale = new Set(closed?.map(({ name }) => name));
+  }
+
+  get isBooked() {
+    return this.places.length > 0 && this.places.every(({ state }) => state === "confirmed");
+  }
+
+  /** The places that the buyer can release. */
+  get openPlaces() {
+    return this.places.filter(({ state }) => state === "held");
+  }
 
   /**
    * A malformed locale or currency is ignored.
@@ -43,6 +77,8 @@ export class Model {
    * @param {string | null} [currency]
    */
   setFormat(locale, currency) {
+    if (this.#format === `${locale} ${currency}`) return;
+    this.#format = `${locale} ${currency}`;
     try {
       this.locale = Intl.getCanonicalLocales(locale).at(0);
     } catch {
@@ -52,16 +88,33 @@ export class Model {
     this.formatMoney = isCode ? moneyFormat(this.locale, currency.toUpperCase()) : undefined;
   }
 
-  /** @param {Seat} seat */
-  isFree({ index }) {
-    return !this.availability || this.availability.states[index] === "f";
+  /** @param {string} zone */
+  isForSale(zone) {
+    return this.staff || !this.#notForSale.has(zone);
+  }
+
+  /** Whether this buyer can have it. @param {Seat} seat */
+  isFree({ index, name, zone }) {
+    if (this.own.seats.includes(name)) return true;
+    const isFree = !this.#availability || this.#availability.states[index] === "f";
+    return isFree && this.isForSale(zone.name);
+  }
+
+  /** Whether a click on it changes something. @param {Seat} seat */
+  isEnabled(seat) {
+    if (this.frozen) return false;
+    const place = this.places.find((it) => it.seat === seat.name);
+    if (place) return this.holdOnClick && place.state === "held";
+    return this.choice.seats.includes(seat.name) || this.isFree(seat);
   }
 
   /** @param {Seat} seat @returns {Look} */
   look(seat) {
-    if (this.holds.some(({ seats }) => seats.includes(seat.name))) return "own";
-    if (this.choice.seats.includes(seat.name)) return "selected";
+    if (this.places.some((place) => place.seat === seat.name)) return "own";
+    if (this.choice.seats.includes(seat.name))
+      return this.own.seats.includes(seat.name) ? "own" : "selected";
     if (this.isFree(seat)) return "free";
+    if (!this.isForSale(seat.zone.name)) return "blocked";
     return STATES[this.availability?.states[seat.index] ?? ""] ?? "taken";
   }
 
@@ -84,17 +137,29 @@ export class Model {
   freeIn(zone) {
     const known = this.availability?.zones?.find(({ name }) => name === zone.name);
     const seats = () => this.plan?.seats.filter((it) => it.zone === zone && this.isFree(it)).length;
-    return known?.free ?? zone.capacity ?? seats() ?? 0;
+    const ownSeats = this.own.seats.filter((name) => this.zoneOf(name) === zone.name);
+    const own = ownSeats.length + countIn(this.own, zone.name);
+    if (!this.isForSale(zone.name)) return own;
+    return known ? known.free + own : (zone.capacity ?? seats() ?? 0);
   }
 
   /** @param {string} zone */
   quantityIn(zone) {
-    return Object.hasOwn(this.choice.quantities, zone) ? this.choice.quantities[zone] : 0;
+    return countIn(this.choice, zone);
+  }
+
+  /**
+   * With holding on click, a zone's counter includes its held standing places.
+   * @param {string} zone
+   */
+  counted(zone) {
+    return this.quantityIn(zone) + this.#heldOnClick(zone).length;
   }
 
   /** @param {string} zone */
   price(zone) {
-    return Object.hasOwn(this.prices, zone) ? this.prices[zone] : undefined;
+    const prices = this.tokenPrices ?? this.prices;
+    return Object.hasOwn(prices, zone) && this.isForSale(zone) ? prices[zone] : undefined;
   }
 
   /** Empty if the amount or the currency is unknown. @param {number | undefined} amount */
@@ -119,6 +184,41 @@ export class Model {
     return this.plan && seat ? this.texts.seat(this.plan, seat) : name;
   }
 
+  /** The cart can be ahead of the plan after a layout update. @param {Place} place */
+  placeText({ seat, label }) {
+    if (seat === null) return label;
+    if (this.plan?.seat(seat)) return this.seatText(seat);
+    return label === seat ? this.texts.get("unnamed_seat", { name: seat }) : label;
+  }
+
+  /** In plan order. A whole table is named once. @param {string[]} names */
+  seatsText(names) {
+    const { plan } = this;
+    const index = (/** @type {string} */ name) => plan?.seat(name)?.index ?? 0;
+    const sorted = names.toSorted((a, b) => index(a) - index(b));
+    const texts = sorted.map((name) => {
+      const [seat, place] = [plan?.seat(name), this.places.find((it) => it.seat === name)];
+      const unit = seat ? this.unitOf(seat) : [];
+      const isWhole = unit.length > 1 && unit.every((it) => names.includes(it.name));
+      if (plan && isWhole) return this.texts.unit(plan, unit);
+      return place ? this.placeText(place) : this.seatText(name);
+    });
+    return [...new Set(texts)].join("; ");
+  }
+
+  /** The seats that are sold together with a seat, including it. @param {Seat} seat */
+  unitOf(seat) {
+    const whole = seat.unit !== 0 && this.availability?.rules?.whole_units;
+    return whole ? (this.plan?.seats.filter(({ unit }) => unit === seat.unit) ?? []) : [seat];
+  }
+
+  /** A held place, and those that can only be released with it. @param {Place} place */
+  releasedWith(place) {
+    const seat = this.plan?.seat(place.seat ?? "");
+    const names = seat ? this.unitOf(seat).map(({ name }) => name) : [];
+    return this.openPlaces.filter((it) => it.id === place.id || names.includes(it.seat ?? ""));
+  }
+
   /** @param {Section} section @param {number} index */
   sectionText({ label }, index) {
     return label || this.texts.get("unnamed_section", { number: index + 1 });
@@ -140,15 +240,14 @@ export class Model {
   /** @param {Seat} seat @returns {Proposal | undefined} */
   toggle(seat) {
     const { seats, quantities } = this.choice;
-    const whole = seat.unit !== 0 && this.availability?.rules?.whole_units;
-    const group = whole
-      ? (this.plan?.seats.filter(({ unit }) => unit === seat.unit) ?? [])
-      : [seat];
+    if (!this.isEnabled(seat)) return undefined;
+    const place = this.places.find((it) => it.seat === seat.name);
+    if (place) return { release: this.releasedWith(place), notice: "" };
+    const group = this.unitOf(seat);
     if (seats.includes(seat.name)) {
       const kept = seats.filter((name) => !group.some((member) => member.name === name));
       return { choice: { seats: kept, quantities }, notice: "" };
     }
-    if (this.look(seat) !== "free") return undefined;
     const added = group.filter((member) => this.isFree(member)).map(({ name }) => name);
     const notice = added.length > 1 ? this.texts.get("whole_unit", { count: added.length }) : "";
     return this.#withinLimit({ seats: [...new Set([...seats, ...added])], quantities }, notice);
@@ -157,7 +256,9 @@ export class Model {
   /** @param {Zone} zone @param {number} change @returns {Proposal | undefined} */
   step(zone, change) {
     const quantity = this.quantityIn(zone.name) + change;
-    if (quantity < 0 || (change > 0 && quantity > this.freeIn(zone))) return undefined;
+    if (this.frozen || (change > 0 && quantity > this.freeIn(zone))) return undefined;
+    const held = this.#heldOnClick(zone.name).slice(-1);
+    if (quantity < 0) return held.length > 0 ? { release: held, notice: "" } : undefined;
     // One request finds the best seats of only one zone.
     const kept = Object.entries(this.choice.quantities).filter(
       ([name]) =>
@@ -181,8 +282,7 @@ export class Model {
       return !seat || !this.isFree(seat);
     });
     const notices = [];
-    if (lost.length > 0)
-      notices.push(texts.get("lost", { seats: lost.map((it) => this.seatText(it)).join("; ") }));
+    if (lost.length > 0) notices.push(texts.get("lost", { seats: this.seatsText(lost) }));
     const quantities = Object.entries(this.choice.quantities).map(([name, wanted]) => {
       const zone = plan.zones.find((it) => it.name === name);
       const count = Math.min(wanted, zone ? this.freeIn(zone) : 0);
@@ -194,16 +294,40 @@ export class Model {
     return { choice: { seats, quantities: positive(quantities) }, notice: notices.join(" ") };
   }
 
-  /** @param {Choice} choice @param {string} notice @returns {Proposal} */
-  #withinLimit(choice, notice) {
-    const held = this.holds.reduce((sum, { quantity }) => sum + quantity, 0);
+  /** Empty if the choice is within the limits. @param {Choice} choice */
+  limitNotice(choice) {
     const perHold = this.availability?.rules?.max_seats_per_hold || Infinity;
     const largest = Math.max(choice.seats.length, ...Object.values(choice.quantities));
-    const overall = placesIn(choice) + held > this.limit;
-    if (!overall && largest <= perHold) return { choice, notice };
-    const refusal = this.texts.get("limit", { count: overall ? this.limit : perHold });
-    return { notice: `${notice} ${refusal}`.trim() };
+    const overall = placesIn(choice) + this.places.length > this.limit;
+    if (!overall && largest <= perHold) return "";
+    return this.texts.get("limit", { count: overall ? this.limit : perHold });
   }
+
+  /** @param {Choice} choice @param {string} notice @returns {Proposal} */
+  #withinLimit(choice, notice) {
+    const refusal = this.limitNotice(choice);
+    return refusal ? { notice: `${notice} ${refusal}`.trim() } : { choice, notice };
+  }
+
+  /** @param {string} zone */
+  #heldOnClick(zone) {
+    return this.openPlaces.filter((it) => this.holdOnClick && it.seat === null && it.zone === zone);
+  }
+}
+
+/** @param {Choice} choice @param {Choice} removed @returns {Choice} */
+export function without({ seats, quantities }, removed) {
+  return {
+    seats: seats.filter((name) => !removed.seats.includes(name)),
+    quantities: positive(
+      Object.entries(quantities).map(([zone, count]) => [zone, count - countIn(removed, zone)]),
+    ),
+  };
+}
+
+/** @param {Choice} choice @param {string} zone */
+function countIn({ quantities }, zone) {
+  return Object.hasOwn(quantities, zone) ? quantities[zone] : 0;
 }
 
 /** @param {Choice} choice */

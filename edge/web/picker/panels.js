@@ -1,12 +1,9 @@
-// The parts beside the map: stops, quantities by zone, the selection and the holds.
+// The choice of stops, and of quantities by zone.
 
-import { assign, button, fill, h, iconButton, setText } from "./dom.js";
+import { assign, fill, h, iconButton, setText } from "./dom.js";
 import { swatch } from "./legend.js";
-import { heldLines, selectedLines, totalOf } from "./lines.js";
-import { placesIn } from "./model.js";
 
 /** @import { Connection } from "./connection.js" */
-/** @import { Line } from "./lines.js" */
 /** @import { Model, Proposal } from "./model.js" */
 /** @import { Plan } from "./plan.js" */
 /** @typedef {{element: HTMLElement, update: () => void}} Panel */
@@ -75,9 +72,10 @@ export function zonesPanel(plan, model, propose) {
       const standing = zone.capacity !== null && texts.get("standing");
       const parts = [model.money(model.price(zone.name)), model.freeText(free), standing];
       setText(stock, parts.filter(Boolean).join(" · "));
-      setText(quantity, `${chosen}`);
-      assign(fewer, { "aria-disabled": chosen === 0 });
-      assign(more, { "aria-disabled": chosen >= free });
+      setText(quantity, `${model.counted(zone.name)}`);
+      assign(fewer, { "aria-disabled": model.frozen || model.counted(zone.name) === 0 });
+      assign(more, { "aria-disabled": model.frozen || chosen >= free });
+      element.hidden = !model.isForSale(zone.name);
     };
     return { element, update };
   });
@@ -94,89 +92,4 @@ export function zonesPanel(plan, model, propose) {
     h("ul", {}, ...rows.map((row) => row.element)),
   );
   return { element, update: () => rows.forEach((row) => row.update()) };
-}
-
-/** @param {Model} model @param {Connection | undefined} connection @returns {Panel} */
-export function selectionPanel(model, connection) {
-  const { texts } = model;
-  const [list, empty] = [
-    h("ul", { class: "lines" }),
-    h("small", {}, texts.get("nothing_selected")),
-  ];
-  const hold = button(
-    { class: "primary" },
-    () => connection?.hold(model.choice),
-    texts.get("hold"),
-  );
-  const panel = h(
-    "div",
-    { class: "panel", part: "panel summary", role: "group", "aria-label": texts.get("selection") },
-    h("p", { class: "title" }, texts.get("selection")),
-    empty,
-    list,
-  );
-  const action = h("div", { class: "action" }, hold);
-  const element = h("div", { class: "contents" }, panel, connection?.session && action);
-  const update = () => {
-    const lines = selectedLines(model, connection);
-    fill(list, ...lineItems(model, lines));
-    [list.hidden, empty.hidden] = [lines.length === 0, lines.length > 0];
-    action.classList.toggle("sticky", lines.length > 0);
-    assign(hold, { "aria-disabled": placesIn(model.choice) === 0 || !connection?.canHold });
-  };
-  return { element, update };
-}
-
-/**
- * @param {Model} model
- * @param {Connection} connection
- * @param {AbortSignal} signal
- * @returns {Panel}
- */
-export function holdsPanel(model, connection, signal) {
-  const { texts } = model;
-  const [list, timer] = [h("ul", { class: "lines" }), h("span", { role: "timer", part: "timer" })];
-  const release = button({}, () => connection.release(), texts.get("release"));
-  const footer = h("div", { class: "spread" }, timer, release);
-  const element = h(
-    "div",
-    { class: "panel holds", part: "panel holds", role: "group", "aria-label": texts.get("held") },
-    h("p", { class: "title" }, texts.get("held")),
-    list,
-    footer,
-  );
-  const tick = () => {
-    const left = connection.session?.millisecondsLeft;
-    const seconds = Math.max(0, Math.ceil((left ?? 0) / 1000));
-    const time = `${Math.floor(seconds / 60)}:${`${seconds % 60}`.padStart(2, "0")}`;
-    footer.hidden = left === undefined;
-    setText(timer, texts.get("time_left", { time }));
-  };
-  const ticker = setInterval(tick, 1000);
-  signal.addEventListener("abort", () => clearInterval(ticker));
-  const update = () => {
-    const lines = heldLines(model, connection);
-    element.hidden = lines.length === 0;
-    fill(list, ...lineItems(model, lines));
-    assign(release, { "aria-disabled": connection.busy });
-    tick();
-  };
-  return { element, update };
-}
-
-/**
- * The lines, and their total if every price is known.
- * @param {Model} model
- * @param {Line[]} lines
- */
-function lineItems(model, lines) {
-  /** @param {Line} line @param {string} [kind] */
-  const item = ({ text, price }, kind = "") =>
-    h("li", { class: `spread ${kind}` }, h("span", {}, text), h("span", {}, model.money(price)));
-  const price = totalOf(lines);
-  const hasTotal = lines.length > 1 && model.formatMoney && price !== undefined;
-  return [
-    ...lines.map((line) => item(line)),
-    hasTotal && item({ text: model.texts.get("total"), price }, "total"),
-  ];
 }

@@ -1,35 +1,32 @@
 // The `<seatgrid-picker>` element. Its public interface is described in index.d.ts.
 
-import { button, fill, h, setText } from "./dom.js";
-import { fitScale, grown } from "./geometry.js";
-import { legend } from "./legend.js";
-import { MARGIN, SeatMap } from "./map.js";
-import { Model } from "./model.js";
+import { isEqual } from "./equal.js";
+import { Model, placesIn } from "./model.js";
 import { Plan } from "./plan.js";
-import { styleSheet } from "./styles.js";
 import { Texts } from "./texts.js";
-import { MAX_FIT_SCALE } from "./viewport.js";
+import { View } from "./view.js";
 
 /** @import { Connection } from "./connection.js" */
-/** @import { Availability, PlanDocument, SeatgridPicker as Interface } from "./index.js" */
+/** @import { Availability, Cart, Choice, Hold, HoldOptions, PlanDocument } from "./index.js" */
+/** @import { SeatgridPicker as Interface } from "./index.js" */
 /** @import { Proposal } from "./model.js" */
 /**
  * The code for requests and side panels. The shop draws only the map, and does not download it.
- * @typedef {object} Controls
- * @property {typeof import("./api.js").Api} Api
- * @property {typeof Connection} Connection
- * @property {typeof import("./session.js").Session} Session
- * @property {typeof import("./panels.js")} panels
+ * @typedef {{Connection: typeof Connection} & typeof import("./source.js")
+ *   & typeof import("./panels.js") & typeof import("./summary.js")} Controls
  */
 
 const SOURCE_ATTRIBUTES = ["token", "trip", "api", "src", "from", "to"];
-const VIEW_ATTRIBUTES = ["readonly", "vehicle", "staff", "map-only", "max", "currency", "locale"];
-const PROPERTIES = ["plan", "availability", "prices", "texts", "selected", "quantities", "fetch"];
-const MIN_SIDEWAYS_WIDTH_PX = 520;
+const DRAWING_ATTRIBUTES = ["readonly", "vehicle", "staff", "map-only"];
+const OTHER_ATTRIBUTES = ["hold-on-click", "max", "currency", "locale"];
+const PROPERTIES = "plan availability prices texts selected quantities own fetch".split(" ");
 
 /** A server that imports this module has no DOM. */
 const Base =
   globalThis.HTMLElement ?? /** @type {typeof HTMLElement} */ (/** @type {unknown} */ (Object));
+
+/** @type {Interface["fetch"]} */
+const defaultFetch = (url, init) => fetch(url, init);
 
 /** @type {Controls | undefined} */
 let controls;
@@ -43,37 +40,33 @@ export function definePicker(loaded) {
 
 /** @implements {Interface} */
 export class SeatgridPicker extends Base {
-  static observedAttributes = [...SOURCE_ATTRIBUTES, ...VIEW_ATTRIBUTES];
+  static observedAttributes = [...SOURCE_ATTRIBUTES, ...DRAWING_ATTRIBUTES, ...OTHER_ATTRIBUTES];
 
   #model = new Model();
-  #root = h("div", { class: "picker" });
-  #notice = h("span", { role: "status" });
-  #offer = button({}, () => this.#acceptOffer());
-  #notices = h("div", { class: "notice", part: "notice" }, this.#notice, this.#offer);
+  #view = new View(this.attachShadow({ mode: "open" }), this.#model, {
+    propose: (proposal) => this.#onUser(proposal),
+    render: () => this.#schedule("render"),
+    acceptOffer: () => this.#acceptOffer(),
+  });
   #message = "";
-  /** @type {Interface["fetch"]} */
-  #fetch = (url, init) => fetch(url, init);
+  #fetch = defaultFetch;
   /** @type {Interface["texts"]} */
   #texts = {};
   /** @type {Connection | undefined} */
   #connection;
-  /** @type {SeatMap | undefined} */
-  #map;
-  /** @type {{update: () => void}[]} */
-  #views = [];
-  /** The plan that the views were built for. @type {Plan | undefined} */
-  #built;
+  /** What the last events said. @type {{holds: Hold[], cart: Cart | undefined}} */
+  #reported = { holds: [], cart: undefined };
+  #active = false;
   #teardown = new AbortController();
-  /** Work for the next microtask, so that several changes are applied together. */
-  #pending = { connect: false, build: false, render: false };
-  #resizes = new ResizeObserver(() => requestAnimationFrame(() => this.#resize()));
-  #space = "";
+  /**
+   * Work for the next microtask, so that several changes are applied together.
+   * @type {Set<string>}
+   */
+  #pending = new Set();
+  #resizes = new ResizeObserver(() => requestAnimationFrame(() => this.#view.resize()));
 
   constructor() {
     super();
-    const shadow = this.attachShadow({ mode: "open" });
-    shadow.adoptedStyleSheets = [styleSheet()];
-    shadow.append(this.#root);
     // Properties that were set before the element was defined hide the accessors.
     for (const name of PROPERTIES.filter((name) => Object.hasOwn(this, name))) {
       const value = Reflect.get(this, name);
@@ -84,23 +77,21 @@ export class SeatgridPicker extends Base {
 
   connectedCallback() {
     this.#resizes.observe(this);
-    this.#schedule("connect");
+    this.#schedule("render");
   }
 
   disconnectedCallback() {
     this.#resizes.disconnect();
-    this.#connection?.stop();
-    this.#teardown.abort();
+    // A framework that moves the element inserts it again before this runs.
+    this.#schedule("render");
   }
 
   /** @param {string} name @param {string | null} before @param {string | null} after */
   attributeChangedCallback(name, before, after) {
     if (before === after) return;
-    if (before !== null && (name === "trip" || name === "src")) {
-      const choice = { seats: [], quantities: {} };
-      Object.assign(this.#model, { plan: undefined, availability: undefined, choice });
-    }
-    this.#schedule(SOURCE_ATTRIBUTES.includes(name) ? "connect" : "build");
+    if (before !== null && (name === "trip" || name === "src")) this.#leaveTrip();
+    if (SOURCE_ATTRIBUTES.includes(name)) this.#schedule("connect");
+    else this.#schedule(DRAWING_ATTRIBUTES.includes(name) ? "build" : "render");
   }
 
   /** @returns {PlanDocument | undefined} */
@@ -109,7 +100,9 @@ export class SeatgridPicker extends Base {
   }
 
   set plan(document) {
-    this.#set({ plan: document && Plan.of(document) });
+    if (!document && this.#connection) return;
+    if (!isEqual(document, this.plan))
+      this.#set({ plan: document ? Plan.of(document) : undefined });
   }
 
   /** @returns {Availability | undefined} */
@@ -118,15 +111,15 @@ export class SeatgridPicker extends Base {
   }
 
   set availability(availability) {
-    this.#set({ availability });
+    if (availability || !this.#connection) this.#set({ availability: availability ?? undefined });
   }
 
   get prices() {
-    return this.#model.prices;
+    return this.#model.tokenPrices ?? this.#model.prices;
   }
 
   set prices(prices) {
-    this.#set({ prices });
+    this.#set({ prices: prices ?? {} });
   }
 
   get selected() {
@@ -134,7 +127,7 @@ export class SeatgridPicker extends Base {
   }
 
   set selected(seats) {
-    this.#set({ choice: { ...this.#model.choice, seats: [...seats] } });
+    this.#set({ choice: { ...this.#model.choice, seats: [...(seats ?? [])] } });
   }
 
   get quantities() {
@@ -145,16 +138,31 @@ export class SeatgridPicker extends Base {
     this.#set({ choice: { ...this.#model.choice, quantities: { ...quantities } } });
   }
 
+  /** @returns {Choice} */
+  get own() {
+    return structuredClone(this.#model.own);
+  }
+
+  /** @param {Partial<Choice> | undefined} own */
+  set own(own) {
+    this.#set({ own: { seats: [...(own?.seats ?? [])], quantities: { ...own?.quantities } } });
+  }
+
   get holds() {
     return structuredClone(this.#model.holds);
   }
 
+  get cart() {
+    return structuredClone(this.#reported.cart);
+  }
+
   get texts() {
-    return this.#texts;
+    return { ...this.#texts };
   }
 
   set texts(texts) {
-    this.#texts = texts;
+    if (isEqual({ ...texts }, this.#texts)) return;
+    this.#texts = { ...texts };
     this.#model.texts = new Texts(texts);
     this.#schedule("build");
   }
@@ -164,21 +172,52 @@ export class SeatgridPicker extends Base {
   }
 
   set fetch(send) {
-    this.#fetch = (url, init) => send(url, init);
-    this.#schedule("connect");
+    const before = this.#fetch;
+    this.#fetch = send ?? defaultFetch;
+    if (this.#fetch === before) return;
+    // An inline function is new on every render, so it must not restart a working connection.
+    if (before === defaultFetch) this.#schedule("connect");
+    else if (this.#connection?.failure?.temporary === false) this.#connection.start();
   }
 
   /** @param {string} name */
   showSeat(name) {
-    this.#map?.showSeat(name);
+    this.#view.map?.showSeat(name);
   }
 
   showAll() {
-    this.#map?.showAll();
+    this.#view.map?.showAll();
   }
 
   async refresh() {
     await this.#connection?.refresh();
+  }
+
+  /** @param {HoldOptions} [options] */
+  async hold(options) {
+    return this.#withToken().hold(options);
+  }
+
+  /** @param {string | string[]} [places] */
+  async release(places) {
+    return this.#withToken().release(typeof places === "string" ? [places] : places);
+  }
+
+  /** @param {string} place @param {string} type */
+  async setTicketType(place, type) {
+    return this.#withToken().setTicketType(place, type);
+  }
+
+  #withToken() {
+    this.#flush();
+    if (this.#connection?.session) return this.#connection;
+    const error = new Error("the picker must be in a document, and have a token and a trip");
+    throw Object.assign(error, { code: "VALIDATION_ERROR" });
+  }
+
+  /** Vue writes a false value as this text. @param {string} name */
+  #has(name) {
+    return (this.getAttribute(name) ?? "false") !== "false";
   }
 
   /** @param {Partial<Model>} fields */
@@ -187,162 +226,152 @@ export class SeatgridPicker extends Base {
     this.#schedule("render");
   }
 
-  /** @param {"connect" | "build" | "render"} work */
+  /** @param {"leave" | "connect" | "build" | "render"} work */
   #schedule(work) {
-    const idle = !Object.values(this.#pending).includes(true);
-    this.#pending[work] = true;
-    if (!idle) return;
-    queueMicrotask(() => {
-      const { connect, build } = this.#pending;
-      this.#pending = { connect: false, build: false, render: false };
-      if (!this.isConnected) return;
-      if (connect) this.#connect();
-      const isNew = this.#built !== this.#model.plan;
-      if (connect || build || isNew) this.#build();
-      this.#render();
-      this.#resize();
-      if (isNew && this.#built) this.#emit("ready", {});
+    if (this.#pending.size === 0) queueMicrotask(() => this.#flush());
+    this.#pending.add(work);
+  }
+
+  #flush() {
+    const [work, view] = [this.#pending, this.#view];
+    if (work.size === 0) return;
+    this.#pending = new Set();
+    const wasActive = this.#active;
+    this.#active = this.isConnected;
+    if (work.has("leave")) this.#reportLeaving();
+    if (!this.#active) return this.#disconnect();
+    const connect = work.has("connect") || !wasActive;
+    if (connect) this.#connect();
+    this.#readAttributes();
+    const isNew = view.plan !== this.#model.plan;
+    const build = work.has("build") || !wasActive || isNew;
+    view.keepingFocus(() => {
+      const restore = build ? view.buildMap() : undefined;
+      if (build || connect) this.#buildPanels();
+      view.update(this.#message, this.#connection);
+      view.resize();
+      restore?.();
     });
+    if (isNew && view.plan) this.#emit("ready", {});
+  }
+
+  #leaveTrip() {
+    this.#disconnect();
+    this.#model.ticketTypes.clear();
+    this.#set({ plan: undefined, availability: undefined, holds: [], places: [], highlighted: "" });
+    this.#set({ choice: { seats: [], quantities: {} } });
+    this.#schedule("leave");
+  }
+
+  #reportLeaving() {
+    this.#reported.holds = [];
+    this.#emit("select", structuredClone(this.#model.choice));
+    this.#emit("hold", { holds: [] });
+  }
+
+  #disconnect() {
+    this.#connection?.stop();
+    this.#teardown.abort();
+    [this.#connection, this.#message] = [undefined, ""];
   }
 
   #connect() {
-    if (!controls) return;
-    const { Api, Connection, Session } = controls;
-    const [token, trip, origin, src, from, to] = SOURCE_ATTRIBUTES.map((it) =>
-      this.getAttribute(it),
-    );
-    const api = new Api(this.#fetch, token);
-    const session =
-      token && trip ? new Session(api, origin ?? new URL(import.meta.url).origin, trip) : undefined;
-    const url = session?.seatingUrl ?? (src && new URL(src, location.href));
-    this.#connection?.stop();
-    this.#connection = undefined;
-    this.#model.holds = [];
-    if (!url) return;
-    this.#connection = new Connection(api, url, session, this.#model, {
+    const send = this.#fetch === defaultFetch ? defaultFetch : this.#customFetch;
+    const source = controls?.sourceOf(this, send);
+    this.#disconnect();
+    // With a token, the places stay until its cart is read: it is usually the same cart.
+    if (!source?.trip) {
+      Object.assign(this.#model, { holds: [], places: [], frozen: false, tokenPrices: undefined });
+      this.#report(undefined);
+    }
+    if (!source || !controls) return;
+    this.#connection = new controls.Connection(source, this.#model, {
       render: () => this.#schedule("render"),
-      propose: (proposal) => this.#apply(proposal, false),
+      propose: (proposal) => this.#apply(proposal),
+      select: (choice) => this.#select(choice, false),
       emit: (type, detail) => this.#emit(type, detail),
+      report: (cart) => this.#report(cart),
     });
-    this.#connection.start(
-      from && to ? { from_stop: Number(from), to_stop: Number(to) } : undefined,
-    );
+    this.#connection.start();
   }
 
-  #build() {
-    const model = this.#model;
-    const { plan } = model;
-    this.#teardown.abort();
-    this.#teardown = new AbortController();
-    [this.#built, this.#map, this.#views, this.#space] = [plan, undefined, [], ""];
-    this.#readAttributes();
-    if (!plan) return void fill(this.#root, this.#notices);
-    const connection = this.#connection;
-    const hasPanels = !this.hasAttribute("map-only") && !model.readonly;
-    const hasMap = plan.seats.length > 0 || plan.shapes.length > 0;
-    if (hasMap) this.#map = this.#newMap(plan);
-    const key = hasMap ? [legend(plan, model, () => this.#schedule("render"))] : [];
-    const stops =
-      hasPanels && controls && connection ? [controls.panels.stopsPanel(model, connection)] : [];
-    const panels = hasPanels && controls ? this.#panels(plan, controls) : [];
-    this.#views = [...key, ...stops, ...panels];
-    /** @param {{element: Element}[]} views */
-    const elements = (views) => views.map(({ element }) => element);
-    const main = [...elements(stops), this.#map?.element, this.#notices, ...elements(key)];
-    fill(
-      this.#root,
-      h("div", { class: "main" }, ...main),
-      hasPanels && h("div", { class: "side" }, ...elements(panels)),
-    ).classList.toggle("columns", hasPanels && hasMap);
-  }
+  /** @type {Interface["fetch"]} */
+  #customFetch = (url, init) => this.#fetch.call(undefined, url, init);
 
-  /** @param {Plan} plan @param {Controls} controls */
-  #panels(plan, { panels: { holdsPanel, selectionPanel, zonesPanel } }) {
+  #buildPanels() {
     const [model, connection] = [this.#model, this.#connection];
-    return [
-      zonesPanel(plan, model, (proposal) => this.#apply(proposal, true)),
-      selectionPanel(model, connection),
-      ...(connection?.session ? [holdsPanel(model, connection, this.#teardown.signal)] : []),
-    ];
-  }
-
-  /** @param {Plan} plan */
-  #newMap(plan) {
-    return new SeatMap(plan, this.#model, (proposal) => this.#apply(proposal, true));
+    this.#teardown.abort();
+    const { signal } = (this.#teardown = new AbortController());
+    if (!controls || !model.plan || model.readonly || this.#has("map-only"))
+      return this.#view.setPanels([], []);
+    this.#view.setPanels(connection ? [controls.stopsPanel(model, connection)] : [], [
+      controls.zonesPanel(model.plan, model, (proposal) => this.#onUser(proposal)),
+      controls.selectionPanel(model, connection, () => this.#schedule("render")),
+      ...(connection?.changes ? [controls.holdsPanel(model, connection.changes, signal)] : []),
+    ]);
   }
 
   #readAttributes() {
-    const model = this.#model;
-    model.readonly = this.hasAttribute("readonly");
-    model.vehicle = this.hasAttribute("vehicle");
-    model.staff = this.hasAttribute("staff");
-    const locale = this.getAttribute("locale") ?? undefined;
-    model.setFormat(locale, this.#connection?.session?.currency ?? this.getAttribute("currency"));
-  }
-
-  #render() {
-    const model = this.#model;
-    const { texts } = model;
-    const { failure, seating, session, offer } = this.#connection ?? {};
+    const [model, session] = [this.#model, this.#connection?.session];
+    model.readonly = this.#has("readonly");
+    model.vehicle = this.#has("vehicle");
+    model.staff = this.#has("staff");
+    model.holdOnClick = this.#has("hold-on-click") && session !== undefined;
     model.limit = Math.min(
       Number(this.getAttribute("max")) || Infinity,
       session?.limit ?? Infinity,
     );
-    this.#map?.update();
-    for (const view of this.#views) view.update();
-    const notices = [
-      failure && !failure.temporary && texts.error(failure.code),
-      this.#message,
-      failure && texts.get("reconnecting"),
-      !model.plan && texts.get("loading"),
-      seating?.on_sale === false && texts.get("not_on_sale"),
-    ];
-    setText(this.#notice, notices.find(Boolean) || "");
-    this.#notices.classList.toggle("empty", !notices.some(Boolean));
-    this.#offer.hidden = !offer;
-    const seats = offer?.seats.map((name) => model.seatText(name)).join("; ") ?? "";
-    setText(this.#offer, texts.get("choose_instead", { seats }));
+    const locale = this.getAttribute("locale") ?? undefined;
+    model.setFormat(locale, session?.currency ?? this.getAttribute("currency"));
   }
 
-  #resize() {
-    const [map, plan] = [this.#map, this.#built];
-    const width = map?.element.clientWidth;
-    const space = () => `${width} ${this.#map?.element.clientHeight}`;
-    if (!map || !plan || !width || this.#space === space()) return;
-    const sideways = this.#model.vehicle && prefersSideways(plan, width);
-    if (sideways !== map.plan.sideways) {
-      this.#map = this.#newMap(sideways ? plan.turned() : plan);
-      map.element.replaceWith(this.#map.element);
-      this.#map.update();
-    }
-    this.#map?.resize();
-    this.#space = space();
+  /** @param {Proposal | undefined} proposal */
+  #onUser(proposal) {
+    if (!proposal) return;
+    const [model, { choice, release }] = [this.#model, proposal];
+    const { busy, changes } = this.#connection ?? {};
+    const adds = choice !== undefined && placesIn(choice) > placesIn(model.choice);
+    // Further clicks queue up, but a place on its way to the cart cannot be deselected.
+    if (busy && !(model.holdOnClick && changes?.busy && (adds || !choice))) return;
+    if (changes) changes.offer = undefined;
+    this.#apply({ notice: proposal.notice });
+    if (release) changes?.release(release);
+    if (choice && this.#select(choice, true) && adds && model.holdOnClick) changes?.holdClicked();
   }
 
-  /**
-   * @param {Proposal | undefined} proposal
-   * @param {boolean} byUser Only then can the host refuse.
-   */
-  #apply(proposal, byUser) {
-    const connection = this.#connection;
-    if (!proposal || (byUser && connection?.busy)) return;
-    const { choice, notice } = proposal;
-    const [model, before] = [this.#model, this.#model.choice];
-    if (connection) connection.offer = undefined;
-    this.#message = notice;
+  /** @param {Proposal | undefined} proposal */
+  #apply(proposal) {
+    if (!proposal) return;
+    this.#message = proposal.notice;
     this.#schedule("render");
-    if (!choice) return;
-    model.choice = choice;
+    if (proposal.choice) this.#select(proposal.choice, false);
+  }
+
+  /** @param {Choice} choice @param {boolean} byUser Only then can the page refuse. */
+  #select(choice, byUser) {
+    const [model, { changes }] = [this.#model, this.#connection ?? {}];
+    const before = model.choice;
+    if (changes) changes.offer = undefined;
+    this.#set({ choice });
     const accepted = this.#emit("select", structuredClone(choice), byUser);
     // A listener may have set a selection of its own.
     if (!accepted && model.choice === choice) model.choice = before;
+    return accepted;
   }
 
   #acceptOffer() {
-    const offer = this.#connection?.offer;
-    if (!offer) return;
-    this.#connection?.hold({ ...offer.choice, seats: offer.seats }, true);
-    this.#map?.focusSeat(offer.seats[0]);
+    const changes = this.#connection?.changes;
+    const seat = changes?.offer?.seats[0];
+    changes?.acceptOffer();
+    if (seat) this.#view.map?.focusSeat(seat);
+  }
+
+  /** @param {Cart | undefined} cart */
+  #report(cart) {
+    const [before, { holds }] = [this.#reported, this.#model];
+    this.#reported = { holds, cart };
+    if (!isEqual(before.holds, holds)) this.#emit("hold", { holds: this.holds });
+    if (!isEqual(before.cart, cart)) this.#emit("cart", { cart: this.cart });
   }
 
   /** @param {string} type @param {object} detail */
@@ -350,17 +379,4 @@ export class SeatgridPicker extends Base {
     const options = { detail, cancelable, bubbles: true, composed: true };
     return this.dispatchEvent(new CustomEvent(`seatgrid-${type}`, options));
   }
-}
-
-/**
- * A vehicle is turned if its decks are then drawn larger.
- * @param {Plan} plan
- * @param {number} width
- */
-function prefersSideways(plan, width) {
-  const box = grown(plan.sections.at(0)?.box ?? plan.bounds, MARGIN);
-  const height = innerHeight * 0.7;
-  const upright = Math.min(MAX_FIT_SCALE, fitScale(box, width, height));
-  const isLong = box.y1 - box.y0 > box.x1 - box.x0;
-  return width >= MIN_SIDEWAYS_WIDTH_PX && isLong && fitScale(box, height, width) >= upright * 0.8;
 }

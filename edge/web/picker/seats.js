@@ -92,7 +92,7 @@ export class SeatLayer {
     if (!model.readonly) {
       assign(drawn.element, {
         "aria-checked": `${look === "selected" || look === "own"}`,
-        "aria-disabled": look !== "free" && look !== "selected",
+        "aria-disabled": !model.isEnabled(seat),
         "aria-label": model.describe(seat).join(", "),
       });
     }

@@ -1,12 +1,20 @@
-// What a picker token allows on one trip, and the places that it holds there.
+// What a picker token allows on one trip, and the places that its cart has there.
 
-/** @import { Api } from "./api.js" */
-/** @import { Choice, Hold } from "./index.js" */
-/** @import { Zone } from "./plan.js" */
+import { cheapestClasses } from "./classes.js";
+
+/** @import { CartClient } from "./cart.js" */
+/** @import { Seating } from "./feed.js" */
+/** @import { Cart, Hold } from "./index.js" */
 /** @typedef {{from_stop: number, to_stop: number}} Legs */
-/** @typedef {{zone: string, quantity: number}} Quantity */
-/** @typedef {{seats: string[], best?: Quantity, standing: Quantity[]}} Selection */
-/** @typedef {{zone: string | null, class: string | null, amount: number, per_leg: number}} Price */
+/** @typedef {{name: string, label: string | null}} TicketType */
+/**
+ * @typedef {object} Price
+ * @property {string | null} zone
+ * @property {string | null} class
+ * @property {string} [ticket_type]
+ * @property {number} amount
+ * @property {number} per_leg
+ */
 /**
  * @typedef {object} Grant
  * @property {string} trip_id
@@ -16,57 +24,49 @@
  */
 /**
  * @typedef {object} State
+ * @property {string} expires_at
  * @property {number} max_places
- * @property {number} places
  * @property {string | null} currency
  * @property {string | null} fare_class
  * @property {boolean} cheapest_class
+ * @property {TicketType[]} ticket_types
  * @property {Grant[]} trips
  * @property {Hold[]} holds
+ * @property {Cart} cart
  */
 
 export class Session {
-  /** @type {State} */
-  #state = {
-    max_places: 0,
-    places: 0,
-    currency: null,
-    fare_class: null,
-    cheapest_class: false,
-    trips: [],
-    holds: [],
-  };
-  /** Counts the changes, so that a read that overlaps one is discarded. */
-  #changes = 0;
-  #api;
-  #root;
-  #trip;
+  /** The edge has refused the token, so its cart is no longer known. */
+  ended = false;
 
-  /** @param {Api} api @param {string} origin @param {string} trip */
-  constructor(api, origin, trip) {
-    this.#api = api;
-    this.#root = new URL("/api/v1/picker/", new URL(origin, location.href));
-    this.#trip = trip;
-    this.seatingUrl = new URL(`trips/${encodeURIComponent(trip)}/seating`, this.#root);
+  /** @param {CartClient} client @param {string} trip */
+  constructor(client, trip) {
+    this.client = client;
+    this.trip = trip;
+    this.path = `trips/${encodeURIComponent(trip)}`;
   }
 
   get currency() {
-    return this.#state.currency;
+    return this.client.state?.currency;
+  }
+
+  get cart() {
+    return this.ended ? undefined : this.client.state?.cart;
   }
 
   get holds() {
-    return this.#state.holds.filter(({ trip_id }) => trip_id === this.#trip);
+    const holds = this.ended ? [] : (this.client.state?.holds ?? []);
+    return holds.filter(({ trip_id }) => trip_id === this.trip);
   }
 
-  /** The holds that a new selection replaces. */
-  get open() {
-    return this.holds.filter(({ state }) => state === "held");
+  get places() {
+    return this.cart?.places.filter(({ trip_id }) => trip_id === this.trip) ?? [];
   }
 
   /** The token's places, without those on its other trips. */
   get limit() {
-    const { max_places, places } = this.#state;
-    return this.holds.reduce((sum, { quantity }) => sum + quantity, max_places - places);
+    const elsewhere = (this.cart?.places.length ?? 0) - this.places.length;
+    return (this.client.state?.max_places ?? 0) - elsewhere;
   }
 
   /** The legs that the token or its holds prescribe. @returns {Legs | undefined} */
@@ -75,66 +75,51 @@ export class Session {
     return from_stop === null || to_stop === null ? undefined : { from_stop, to_stop };
   }
 
-  /** Undefined if nothing is held that can expire. */
+  /** Until the first hold ends. Undefined if nothing is held that can expire. */
   get millisecondsLeft() {
-    const ends = this.open.map(({ expires_at }) => Date.parse(expires_at ?? ""));
-    return ends.length > 0 ? Math.min(...ends) - Date.now() - this.#api.clockOffsetMs : undefined;
+    const open = this.holds.filter(({ state }) => state === "held");
+    const ends = open.map(({ expires_at }) => Date.parse(expires_at ?? ""));
+    return ends.length > 0 ? Math.min(...ends) - this.client.now : undefined;
   }
 
   get #grant() {
-    return this.#state.trips.find(({ trip_id }) => trip_id === this.#trip);
+    return this.client.state?.trips.find(({ trip_id }) => trip_id === this.trip);
   }
 
   /** The class that the token's holds get. @param {string | null | undefined} cheapest */
   fareClass(cheapest) {
-    return this.#state.cheapest_class ? cheapest : this.#state.fare_class;
+    const { state } = this.client;
+    return (state?.cheapest_class ? cheapest : state?.fare_class) ?? null;
   }
 
-  /** @param {string} zone @param {string | null | undefined} fareClass @param {number} legs */
-  price(zone, fareClass, legs) {
-    const prices = this.#grant?.prices ?? [];
-    /** @param {string | null} zone @param {string | null} name */
-    const entry = (zone, name) => prices.find((it) => it.zone === zone && it.class === name);
-    const name = fareClass ?? null;
-    const price = entry(zone, name) ?? entry(zone, null) ?? entry(null, name) ?? entry(null, null);
-    return price && price.amount + price.per_leg * legs;
+  /** The class of each new hold. @param {Seating} seating @param {string[][]} holds Zones. */
+  fareClasses(seating, holds) {
+    return cheapestClasses(seating, holds).map((name) => this.fareClass(name));
   }
 
-  async read() {
-    const changes = this.#changes;
-    const state = await this.#api.request(new URL("session", this.#root));
-    if (changes === this.#changes) this.#state = state;
-  }
-
-  /** After the token has ended, its open holds are no longer known. */
-  forget() {
-    this.#state = { ...this.#state, holds: [] };
+  /** The types that a zone offers. The first is the default. @param {string} zone */
+  ticketTypes(zone) {
+    const all = this.client.state?.ticket_types ?? [];
+    const prices = this.#grant?.prices.filter((it) => (it.zone ?? zone) === zone) ?? [];
+    const priced = all.filter(({ name }) => prices.some((it) => (it.ticket_type ?? name) === name));
+    return priced.length > 0 ? priced : all;
   }
 
   /**
-   * The chosen places in addition to the held ones, or with `replace` instead of its seats.
-   * @param {Choice} choice It has a quantity for at most one zone with seats.
-   * @param {Zone[]} zones
-   * @param {boolean} replace
-   * @returns {Selection}
+   * Predicts the edge's price of a place.
+   * @param {string} zone
+   * @param {string | null} fareClass
+   * @param {number} legs
+   * @param {string | undefined} [type]
    */
-  selection({ seats, quantities }, zones, replace) {
-    const wanted = new Map(Object.entries(quantities));
-    const best = zones.find(({ name, capacity }) => capacity === null && wanted.has(name))?.name;
-    for (const { zone, quantity } of this.open)
-      if (zone !== null) wanted.set(zone, (wanted.get(zone) ?? 0) + quantity);
-    const parts = [...wanted].map(([zone, quantity]) => ({ zone, quantity }));
-    return {
-      seats: [...new Set([...(replace ? [] : this.open.flatMap((hold) => hold.seats)), ...seats])],
-      standing: parts.filter(({ zone }) => zone !== best),
-      best: parts.find(({ zone }) => zone === best),
-    };
-  }
-
-  /** Replaces the open holds. @param {Partial<Selection & Legs>} selection */
-  async replace(selection) {
-    const url = new URL("selection", this.seatingUrl);
-    this.#changes++;
-    this.#state = await this.#api.request(url, selection).finally(() => this.#changes++);
+  price(zone, fareClass, legs, type = this.ticketTypes(zone).at(0)?.name) {
+    const rank = (/** @type {Price} */ it) =>
+      (it.ticket_type ? 4 : 0) + (it.zone === null ? 0 : 2) + (it.class === null ? 0 : 1);
+    const price = (this.#grant?.prices ?? [])
+      .filter((it) => (it.zone ?? zone) === zone && (it.class ?? fareClass) === fareClass)
+      .filter((it) => (it.ticket_type ?? type) === type)
+      .sort((a, b) => rank(b) - rank(a))
+      .at(0);
+    return price && price.amount + price.per_leg * legs;
   }
 }

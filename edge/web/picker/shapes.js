@@ -32,8 +32,11 @@ export class ShapeLayer {
   update() {
     const model = this.#model;
     for (const [element, { zone, stock }] of this.#standing) {
-      const [count, free] = [model.quantityIn(zone.name), model.freeIn(zone)];
-      setText(stock, count ? model.texts.get("selected_count", { count }) : model.freeText(free));
+      const [count, free] = [model.counted(zone.name), model.freeIn(zone)];
+      const left = model.isForSale(zone.name)
+        ? model.freeText(free)
+        : model.texts.get("not_for_sale");
+      setText(stock, count ? model.texts.get("selected_count", { count }) : left);
       assign(element, { "data-look": count ? "selected" : free ? "free" : "taken" });
       element.classList.toggle("dimmed", model.isDimmed(zone));
     }

@@ -13,7 +13,9 @@ const DARK = `
 `;
 
 const FRAME = `
-:host { display: block; container-type: inline-size; }
+:host { display: block; }
+.container { container-type: inline-size; }
+.sizer { display: grid; grid-template-columns: minmax(14em, 60em); overflow: hidden; }
 :host([hidden]), [hidden] { display: none !important; }
 * { box-sizing: border-box; margin: 0; }
 .picker {
@@ -51,6 +53,7 @@ button, select {
   touch-action: manipulation;
 }
 button:hover, select:hover { border-color: var(--muted); }
+select:disabled { cursor: default; }
 button[aria-disabled] { border-color: var(--line); opacity: .45; cursor: default; }
 .action { display: grid; border-radius: var(--radius); }
 .action.sticky { position: sticky; bottom: .75em; box-shadow: 0 4px 14px #0003; }
@@ -76,7 +79,12 @@ button[aria-disabled] { border-color: var(--line); opacity: .45; cursor: default
 .stepper { gap: .15em; }
 .stepper span { min-width: 1.5em; text-align: center; }
 .lines, [role="timer"] { font-size: .92em; font-variant-numeric: tabular-nums; }
-.lines span:last-child { flex: none; }
+.lines li { display: flex; align-items: center; gap: .5em; }
+.lines .name { display: grid; flex: 1; gap: .25em; justify-items: start; min-width: 0; }
+.lines .price { flex: none; }
+.lines select { max-width: 100%; min-height: 2.4em; padding-inline: .5em .8em; }
+.lines .icon { margin-inline-end: -.5em; border-color: transparent; color: var(--muted); }
+.lines:has(.icon:not([hidden])) .total { padding-inline-end: 2.75em; }
 .total { padding-top: .5em; border-top: 1px solid var(--line); font-weight: 600; }
 .notice {
   display: flex; flex-wrap: wrap; align-items: center; justify-content: space-between; gap: .5em;

@@ -1,6 +1,6 @@
 // Every text that the picker shows. `{name}` is replaced by a value.
 
-/** @import { Plan, Seat } from "./plan.js" */
+/** @import { Plan, Row, Seat } from "./plan.js" */
 
 export const DEFAULT_TEXTS = {
   loading: "Loading the seat map…",
@@ -10,6 +10,7 @@ export const DEFAULT_TEXTS = {
   row: "row {row}",
   seat: "seat {seat}",
   unnamed_seat: "Seat {name}",
+  unit: "{name} ({count} seats)",
   section: "Section",
   unnamed_section: "Section {number}",
   all_sections: "All sections",
@@ -20,8 +21,10 @@ export const DEFAULT_TEXTS = {
   legend: "Legend",
   free_count: "{count} free",
   none_free: "None free",
+  not_for_sale: "Not for sale",
   selected_count: "{count} selected",
   legend_selected: "Selected",
+  legend_own: "Yours",
   legend_taken: "Taken",
   legend_sold: "Sold",
   legend_held: "Reserved",
@@ -51,6 +54,9 @@ export const DEFAULT_TEXTS = {
   total: "Total",
   hold: "Reserve",
   held: "Reserved for you",
+  booked: "Booked for you",
+  ticket_type: "Ticket type: {place}",
+  remove_place: "Remove {place}",
   time_left: "Time left: {time}",
   release: "Release",
   choose_instead: "Choose {seats} instead",
@@ -61,6 +67,11 @@ export const DEFAULT_TEXTS = {
   lost: "No longer available: {seats}.",
   fewer_left: "{zone} has only {count} left.",
   expired: "Your reservation has ended.",
+  partly_expired: "Your reservation has ended for: {places}.",
+  cart_updated: "Your reservation has been updated.",
+  frozen: "Your reservation is in checkout and cannot be changed.",
+  not_together: "These seats are not next to each other: {seats}.",
+  class_left: "Only {count} left at this fare.",
   reseated: "Your seats have changed. You now have: {seats}.",
   repriced: "The price has changed. Your reservation costs {total} instead of {previous}.",
   error: "The request failed. Please try again.",
@@ -70,6 +81,11 @@ export const DEFAULT_TEXTS = {
   error_INSUFFICIENT_STOCK: "Not enough places are left.",
   error_TOKEN_LIMIT_EXCEEDED: "You cannot reserve that many places.",
   error_MAX_PER_USER_EXCEEDED: "You cannot reserve that many places.",
+  error_CLASS_CLOSED: "This fare is no longer available.",
+  error_NOT_FOR_SALE: "These places are not for sale.",
+  error_CART_CHANGED:
+    "Your reservation has changed in the meantime. Please check it and try again.",
+  error_CART_FROZEN: "Your reservation is in checkout and cannot be changed.",
   error_SALE_NOT_OPEN: "The sale has not started.",
   error_SALE_CLOSED: "The sale has ended.",
   error_UNAUTHORIZED: "Your session has ended. Please reload the page.",
@@ -107,16 +123,31 @@ export class Texts {
     return this.#texts[`error_${code}`] ?? this.get("error");
   }
 
+  /** @param {{name: string, label?: string | null}} type */
+  ticketType({ name, label }) {
+    return this.#texts[`ticket_type_${name}`] ?? label ?? name;
+  }
+
   /** For example "Stalls, row C, seat 12". @param {Plan} plan @param {Seat} seat */
   seat(plan, { name, label, row }) {
     if (!label) return this.get("unnamed_seat", { name });
+    return this.#inRow(plan, row, this.get("seat", { seat: label }));
+  }
+
+  /** For example "Table 3 (6 seats)". @param {Plan} plan @param {Seat[]} seats */
+  unit(plan, seats) {
+    const [{ row }, count] = [seats[0], seats.length];
+    const isRow = row.label && row.seats.length === count && seats.every((it) => it.row === row);
+    const range = `${this.seat(plan, seats[0])} – ${this.seat(plan, seats[count - 1])}`;
+    return this.get("unit", { name: isRow ? this.#inRow(plan, row, "") : range, count });
+  }
+
+  /** @param {Plan} plan @param {Row} row @param {string} seat */
+  #inRow(plan, row, seat) {
     const section = plan.sections.length > 1 ? row.section.label : "";
     // A label such as "Table 3" needs no word before it.
     const isNamed = !row.label || /^\p{L}{3,} /u.test(row.label);
-    const place = [
-      isNamed ? row.label : this.get("row", { row: row.label }),
-      this.get("seat", { seat: label }),
-    ];
+    const place = [isNamed ? row.label : this.get("row", { row: row.label }), seat];
     const text = place.filter(Boolean).join(", ");
     return section ? `${section}, ${text}` : text.replace(/^./u, (first) => first.toUpperCase());
   }

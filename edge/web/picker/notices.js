@@ -1,0 +1,46 @@
+// What the buyer is told when the cart changes.
+
+import { isEqual } from "./equal.js";
+import { totalOf } from "./lines.js";
+
+/** @import { Place } from "./index.js" */
+/** @import { Model } from "./model.js" */
+
+/**
+ * Explains how `model.places` differ from the places that were shown before.
+ * @param {Model} model
+ * @param {Place[]} before
+ * @param {Place[]} ended Those of them that the buyer did not release.
+ * @param {boolean} expected This picker has just changed the cart.
+ */
+export function changeNotice(model, before, ended, expected) {
+  const { places, texts } = model;
+  const earlier = (/** @type {Place} */ { id }) => before.find((it) => it.id === id);
+  const notices = [];
+  if (ended.length > 0) {
+    const names = [...new Set(ended.map((it) => model.placeText(it)))].join("; ");
+    notices.push(texts.get(places.length > 0 ? "partly_expired" : "expired", { places: names }));
+  }
+  if (places.some((it) => earlier(it) && earlier(it)?.seat !== it.seat)) {
+    const seats = model.seatsText(places.flatMap(({ seat }) => seat ?? []));
+    notices.push(texts.get("reseated", { seats }));
+  }
+  /** @param {Place[]} list */
+  const choices = (list) => Object.fromEntries(list.map((it) => [it.id, it.ticket_type]));
+  if (isEqual(choices(before), choices(places)))
+    notices.push(repricedNotice(model, places, priceOf(model, before)));
+  else if (notices.length === 0 && !expected) notices.push(texts.get("cart_updated"));
+  return notices.filter(Boolean).join(" ");
+}
+
+/** @param {Model} model @param {Place[]} places @param {number | undefined} shown */
+export function repricedNotice(model, places, shown) {
+  const [total, previous] = [model.money(priceOf(model, places)), model.money(shown)];
+  const differs = total && previous && total !== previous;
+  return differs ? model.texts.get("repriced", { total, previous }) : "";
+}
+
+/** @param {Model} model @param {Place[]} places */
+function priceOf(model, places) {
+  return totalOf(places.map(({ price, zone }) => ({ price: price ?? model.price(zone) })));
+}
