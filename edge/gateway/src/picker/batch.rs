@@ -253,7 +253,7 @@ fn can_merge(a: &pb::GetHoldResponse, b: &pb::GetHoldResponse) -> bool {
 }
 
 /// Holds places with the class and the deadline that they have. They are the buyer's already, so
-/// the command is exempt from the buyer limit and the end of the sale, as far as the cluster allows.
+/// the command is exempt from the buyer limit and the end of the sale, where that is possible.
 fn hold_again(trip: &pb::GetTripResponse, id: HoldId, places: &[Kept<'_>]) -> Command {
     let (old, rules) = (places[0].0.hold.clone(), trip.rules.unwrap_or_default());
     let deadline = places.iter().map(|(hold, _)| hold.hold.expires_at_ms).min().unwrap_or(0);

@@ -107,7 +107,8 @@ fn action() -> impl Strategy<Value = Action> {
         4 => tab().prop_map(|tab| Reload { tab }),
         12 => (tab(), edit(), delivery)
             .prop_map(|(tab, edit, delivery)| Change { tab, edit, delivery }),
-        2 => (tab(), nth(), any::<bool>()).prop_map(|(tab, nth, child)| SetType { tab, nth, child }),
+        2 => (tab(), nth(), any::<bool>())
+            .prop_map(|(tab, nth, child)| SetType { tab, nth, child }),
         1 => (tab(), 0..2_usize, nth()).prop_map(|(tab, trip, seat)| Replace { tab, trip, seat }),
         3 => tab().prop_map(|tab| Retry { tab }),
         2 => (edit(), option::of(edit())).prop_map(|(edit, other)| Race { edit, other }),

@@ -67,7 +67,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// A request may succeed only on the present cart, and must not be called stale without a cause.
+    /// A request succeeds only on the present cart, and is not called stale without a cause.
     pub(super) fn check_version(&self, tab: usize, was_current: bool, reply: &Reply) -> Result<()> {
         let Tab { cart, seen, .. } = &self.tabs[tab];
         ensure!(was_current || !reply.is_ok(), "a request succeeded on the outdated {cart:?}");
