@@ -2,9 +2,10 @@
 
 import json
 import os
+import ssl
 from datetime import timedelta
 from pathlib import Path
-from urllib.request import ProxyHandler, Request, build_opener
+from urllib.request import HTTPSHandler, ProxyHandler, Request, build_opener
 
 import pytest
 
@@ -51,8 +52,11 @@ def test_every_option_reaches_the_cluster():
         cluster.run("fault", "list")
         url = f"{cluster.shop.url}/api/v1/trips/{cluster.trips[0]}"
         request = Request(url, headers={"Authorization": f"Bearer {cluster.shop.api_key}"})
-        with build_opener(ProxyHandler({})).open(request) as reply:
-            assert cluster.trips[0] in json.load(reply).values()
+        trusting = HTTPSHandler(
+            context=ssl.create_default_context(cafile=cluster.credentials.ca_file)
+        )
+        with build_opener(ProxyHandler({}), trusting).open(request) as reply:
+            assert json.load(reply)["data"]["trip_id"] == cluster.trips[0]
 
 
 def test_a_failed_start_shows_the_binarys_error():

@@ -1,10 +1,13 @@
 // "seatgrid/testing". `.ci/packages` tests it with the binary's npm package.
 
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
+import { once } from "node:events";
+import { existsSync, readFileSync } from "node:fs";
 import { mkdtemp, rm, symlink } from "node:fs/promises";
+import { get } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { json } from "node:stream/consumers";
 import { after, afterEach, test } from "node:test";
 
 import { InvalidRequestError } from "seatgrid";
@@ -59,8 +62,10 @@ test("every option reaches the cluster", async (t) => {
   assert.equal((await client.getHold(held)).state, "EXPIRED");
   await cluster.run("fault", "list");
   const headers = { Authorization: `Bearer ${cluster.shop.apiKey}` };
-  const reply = await fetch(`${cluster.shop.url}/api/v1/trips/${tripId}`, { headers });
-  assert.ok(Object.values(await reply.json()).includes(tripId));
+  const ca = readFileSync(cluster.tls.caFile);
+  const request = get(`${cluster.shop.url}/api/v1/trips/${tripId}`, { headers, ca, agent: false });
+  const [reply] = await once(request, "response");
+  assert.equal((await json(reply)).data.trip_id, tripId);
 });
 
 test("a cluster that is not stopped does not keep the process alive", async () => {
@@ -74,7 +79,7 @@ test("a failed start names its cause", async () => {
     TestCluster.start({ nodes: 0 }),
     /with 2:\n.*invalid value '0' for '--nodes/,
   );
-  await assert.rejects(TestCluster.start({ fault: true }), /fault: is not one of nodes/);
+  await assert.rejects(TestCluster.start({ fault: true }), /fault is not one of nodes/);
   process.env.SEATGRID_BIN = "echo";
   await assert.rejects(TestCluster.start(), /printed 'dev --ephemeral .* instead of its addresses/);
 });

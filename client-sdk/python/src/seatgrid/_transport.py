@@ -219,9 +219,19 @@ class Connection:
             raise lost(message, sent=stream.peer is not None) from None
         finally:
             if channel is not self._channel:
-                channel.close()
+                _close(channel)
 
     def close(self) -> None:
         if self._channel is not None:
-            self._channel.close()
+            _close(self._channel)
             self._channel = None
+
+
+def _close(channel: Channel) -> None:
+    """Does not wait for the node to end TLS, because the event loop may stop before that."""
+    # grpclib has no public access to its transport.
+    transport = channel._protocol and getattr(channel._protocol.connection, "_transport", None)
+    is_tls = transport and not transport.is_closing() and transport.get_extra_info("ssl_object")
+    channel.close()
+    if transport and is_tls:
+        transport.abort()
