@@ -15,7 +15,7 @@ import {
   update,
 } from "../../web/js/halls/edits.js";
 import { fileText, openFile, toFile } from "../../web/js/halls/file.js";
-import { isBlock, problems, seatsOf } from "../../web/js/halls/model.js";
+import { gridOf, isBlock, problems, seatsOf } from "../../web/js/halls/model.js";
 import { keepSeatNames } from "../../web/js/halls/seat-names.js";
 import { Plan } from "../../web/picker/plan.js";
 import { PHONE } from "./buyer.js";
@@ -139,7 +139,11 @@ test("a drawn hall is used for two shows, and a later edit changes neither", asy
   for (const day of ["15", "16"]) {
     await owner.press("Add show");
     await fill(owner, { Start: `${YEAR}-01-${day}T20:00` });
-    await owner.submit("Put on sale", { Standard: "20", Premium: "35", Standing: "10" });
+    await owner.submit("Put on sale", {
+      "Standard: Fare": "20",
+      "Premium: Fare": "35",
+      "Standing: Fare": "10",
+    });
     await page.getByRole("link", { name: `${day} Jan` }).waitFor();
   }
   const [hall] = await api("/catalog/halls");
@@ -199,6 +203,10 @@ test("a seat list is read in the encodings of spreadsheets, and is not editable"
   await upload(Buffer.from(`\ufeff${list}Parterre;A;3;Ложа\r\n`.replaceAll(";", "\t"), "utf16le"));
   await owner.assertSees("3 places");
   assert.deepEqual((await api("/catalog/halls"))[0].zones, ["Fauteuil é", "Ложа"]);
+  await owner.press("Rename zones");
+  await owner.audit("hall-rename-zones");
+  await owner.submit("Save names", { "New name for Ложа": "Box <b>" });
+  await owner.page.locator("seatgrid-picker").getByText("Box <b>").first().waitFor();
 
   const buffer = Buffer.from("Row,Seat,Price Level,<b>Note\nA,1-4,P1,x\nA,aisle\nA,5-8\n");
   const warning = 'line 1: column 4 ("<b>Note") is not used';
@@ -237,6 +245,21 @@ test("saved seats keep their names, and other seats do not get them", () => {
   assert.equal(names(save(replaced, split))[1], "Tables: Tables-1-1");
 });
 
+test("a saved row keeps its seat names whatever it is called", () => {
+  const save = (hall, saved) => openFile(fileText(toFile(keepSeatNames(hall, saved), "H"))).hall;
+  const edit = (hall, fields) => save(update(hall, hall.items[0].id, fields), hall);
+  const rows = ({ items }) => seatsOf(items[0]).map(([it]) => `${it.row}=${it.name.slice(7, -2)}`);
+  const drawn = add(EMPTY_HALL, { ...BLOCK, rows: 3 }, { x: 0, y: 0 });
+  const first = save(update(drawn, drawn.items[0].id, { skipped: ["B"] }), EMPTY_HALL);
+  assert.deepEqual(rows(first), ["A=A", "C=C", "D=D"]);
+  assert.deepEqual(rows(edit(first, { skipped: [], rows: 4 })), ["A=A", "B=C", "C=D", "D=D~2"]);
+  assert.deepEqual(rows(edit(first, { rowLabels: { 1: "Box" } })), ["A=A", "Box=C", "D=D"]);
+  assert.deepEqual(rows(edit(first, { firstRow: "1" })), ["1=A", "2=C", "3=D"]);
+  assert.deepEqual(rows(edit(first, { firstRow: "C", rows: 2 })), ["C=C", "D=D"]);
+  const twice = update(first, first.items[0].id, { rowLabels: { 0: "D" } });
+  assert.match([...problems(twice).values()][0], /row D, seat 1 twice/);
+});
+
 function randomHall(seed) {
   const pick = (...options) => options[(seed = (seed * 48271) % 0x7fffffff) % options.length];
   let hall = addZone(addZone(EMPTY_HALL));
@@ -250,13 +273,21 @@ function randomHall(seed) {
       item.whole = item.type === "table" && pick(true, false);
       const mark = { zone: item.whole ? undefined : pick(0, 2), attributes: pick([], ["aisle"]) };
       item.marks = { "0,0": mark, "3,9": mark };
+      for (const position of pick([], ["0,1"], ["0,6", "1,0", "1,1"])) {
+        item.marks[position] = { deleted: true };
+      }
     }
     if (item.type === "rows") {
       Object.assign(item, { rows: pick(1, 4), firstRow: pick("A", "1"), firstSeat: pick(1, 10) });
       Object.assign(item, { step: pick(1, 2), reversed: pick(true, false) });
       Object.assign(item, { aisles: pick([], [1], [3, 4, 20]), curve: pick(0, 1, 50, 270) });
+      // The server refuses a tighter curve for two seats, which would overlap.
+      if (item.seats === 2) item.curve = Math.min(item.curve, 230);
+      item.skipped = pick([], [], ["B", "2"], ["A"]);
     }
     hall = add(hall, item, { x: 1000 * index, y: pick(-500, 0, 35) });
+    const rowLabels = pick({}, { 0: `Box "${index}"` });
+    if (item.type === "rows") hall = update(hall, hall.items.at(-1).id, { rowLabels });
   }
   return add(hall, TEMPLATES["Standing area"], { x: 0, y: 0 });
 }
@@ -272,8 +303,14 @@ test("the server reads a drawn hall as the editor shows it, and the editor reope
     assert.equal(fileText(toFile(openFile(text).hall ?? assert.fail(text), "Hall")), text);
     for (const block of hall.items.filter(isBlock)) {
       const { x, y, rotate } = BLOCK;
-      const alone = await planOf({ ...hall, items: [{ ...block, x, y, rotate }] });
-      for (const [index, seat] of seatsOf(block).flat().entries()) {
+      // The editor draws a block as if it had all its seats and plain row numbers.
+      const plain = { x, y, rotate, firstRow: "1", marks: {}, skipped: [], rowLabels: {} };
+      const alone = await planOf({ ...hall, items: [{ ...block, ...plain }] });
+      for (const [index, seat] of gridOf(block).flat().entries()) {
+        if (seat.deleted) {
+          assert.equal(plan.seat(seat.name), undefined);
+          continue;
+        }
         const [read, shown] = [plan.seat(seat.name), toPlan(block, alone.seats[index])];
         assert.deepEqual(
           [read.label, read.zone.name, read.attributes.toSorted(), read.unit > 0],

@@ -1,12 +1,12 @@
 //! What an update or a vehicle swap would do, as staff see it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use base::error::{Error, Result};
 use base::time::Time;
 use client_sdk::ids::TripId;
-use client_sdk::pb;
 use client_sdk::plan::Plan;
+use client_sdk::{TripView, pb};
 use gateway::inventory::views::{Entitlement, non_empty};
 use serde::Serialize;
 use tokio::task::spawn_blocking;
@@ -15,6 +15,8 @@ use utoipa::ToSchema;
 use super::seat_labels::SeatLabels;
 use super::shows::Show;
 use crate::app::App;
+
+const MAX_RELABELLINGS: usize = 100;
 
 /// What a change would do. The counts are complete, and the lists have the first entries.
 #[derive(Serialize, ToSchema)]
@@ -31,6 +33,9 @@ pub struct ChangePlan {
     shrunk: u32,
     /// Those that do not fit, then those that move.
     moves: Vec<SwapMove>,
+    /// Sold or reserved seats that stay with their buyer, but get another label.
+    relabelled: usize,
+    relabellings: Vec<ChangedLabel>,
     allocations: Vec<ChangedAllocation>,
     classes: Vec<ChangedClass>,
     units: Vec<ChangedUnit>,
@@ -67,6 +72,13 @@ struct SwapMove {
     new_zones: Vec<String>,
     /// A segment that its split booking no longer needs.
     joined: bool,
+}
+
+#[derive(Serialize, ToSchema)]
+struct ChangedLabel {
+    seat: String,
+    label: String,
+    new_label: String,
 }
 
 #[derive(Serialize, ToSchema)]
@@ -182,6 +194,8 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
             retimed: plan.retimed,
             shrunk: plan.shrunk,
             moves: moves.collect(),
+            relabelled: 0,
+            relabellings: Vec::new(),
             allocations: allocations.collect(),
             classes: plan.classes.into_iter().map(Into::into).collect(),
             units: units.collect(),
@@ -194,7 +208,7 @@ impl From<pb::PreviewUpdateResponse> for ChangePlan {
 }
 
 impl ChangePlan {
-    /// Adds the labels of the seats that move. `layout` is the new one, if it changes.
+    /// Adds the labels of the seats that move, and those that change. `layout` is the new one.
     #[base::boxed]
     pub async fn labelled(
         self,
@@ -203,7 +217,7 @@ impl ChangePlan {
         layout: Option<pb::Layout>,
     ) -> Result<Self> {
         let mut plan = self;
-        if plan.moves.is_empty() && plan.units.is_empty() {
+        if plan.moves.is_empty() && plan.units.is_empty() && (layout.is_none() || plan.kept == 0) {
             return Ok(plan);
         }
         let old = app.shows.seat_labels(&app.cluster, show).await?;
@@ -214,7 +228,26 @@ impl ChangePlan {
             one.seat_labels = old.list(&one.seats);
             one.new_seat_labels = new.as_ref().unwrap_or(&old).list(&one.new_seats);
         }
+        if let Some(new) = new.filter(|new| !old.is_empty() && *new != *old) {
+            let id = &show.trip_id;
+            let trip = app.cluster.call(id, |client| client.trip(id, TripView::with_seats()));
+            plan.list_relabelled(trip.await?.seats, &old, &new);
+        }
         Ok(plan)
+    }
+
+    fn list_relabelled(&mut self, seats: Vec<pb::SeatInfo>, old: &SeatLabels, new: &SeatLabels) {
+        use pb::SeatState::{Held, Paying, Sold};
+        let listed: HashSet<&String> = self.moves.iter().flat_map(|one| &one.seats).collect();
+        let taken = seats.into_iter().filter(|seat| matches!(seat.state(), Held | Paying | Sold));
+        let kept = taken.map(|seat| seat.name).filter(|seat| !listed.contains(seat));
+        let changed = kept.filter_map(|seat| {
+            let (label, new_label) = (old.get(Some(&seat))?, new.get(Some(&seat))?);
+            (label != new_label).then_some(ChangedLabel { seat, label, new_label })
+        });
+        self.relabellings = changed.collect();
+        self.relabelled = self.relabellings.len();
+        self.relabellings.truncate(MAX_RELABELLINGS);
     }
 }
 

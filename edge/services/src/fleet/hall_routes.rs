@@ -50,18 +50,25 @@ impl HallChangeRequest {
         if show.event_id.is_none() {
             return Err(Code::CONFLICT.error("only the show of an event can have a hall"));
         }
-        let rules = new_rules(app, show, &source).await?;
+        let trip = edit::live_trip(app, show).await?;
+        let rules = new_rules(app, show, trip.rules.unwrap_or_default(), &source).await?;
+        let mut zones = source.renamed_zones(app, &show.id, &trip, &document.layout).await?;
+        zones.extend(self.zone_mapping.clone());
         let keep_seats = source.is_hall_of(app, &show.id).await?;
         let layout = NewLayout { layout: document.to_wire(), rules, keep_seats };
         let prices = self.prices.as_deref();
-        Ok((Swap::plan(app, staff, show, layout, &self.zone_mapping, prices).await?, source))
+        Ok((Swap::plan(app, staff, show, layout, &zones, prices).await?, source))
     }
 }
 
 /// A show's first units are sold whole. If it has some already, the seller's setting stays.
-async fn new_rules(app: &App, show: &Show, hall: &Source) -> Result<Option<pb::SaleRules>> {
-    let (id, present) =
-        (&show.trip_id, edit::live_trip(app, show).await?.rules.unwrap_or_default());
+async fn new_rules(
+    app: &App,
+    show: &Show,
+    present: pb::SaleRules,
+    hall: &Source,
+) -> Result<Option<pb::SaleRules>> {
+    let id = &show.trip_id;
     if hall.largest_unit > 0 && !present.whole_units {
         let trip = app.cluster.call(id, |client| client.trip(id, TripView::with_seats())).await?;
         if trip.seats.iter().any(|seat| seat.unit != 0) {

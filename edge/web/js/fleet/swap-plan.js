@@ -29,6 +29,7 @@ export function planView(plan) {
     h("p", `notice ${hasLoss ? "warning" : "info"}`, text),
     moves.length > 0 && table("Changed bookings and blocks", columns, moves),
     unlisted > 0 && h("p", "muted", `The list leaves out ${count(unlisted, "further booking")}.`),
+    ...relabelledSeats(plan),
     lines.length > 0 && h("ul", {}, ...lines.map((line) => h("li", {}, line))),
     ...plan.paused_seasons.map(({ title, reason }) =>
       h("p", "notice warning", `After this change, the season ${title} cannot be sold: ${reason}.`),
@@ -36,6 +37,22 @@ export function planView(plan) {
     consent.length > 0 &&
       checkbox(`Yes, ${consent.join(" and ")}`, { name: "force", required: "" }),
   ];
+}
+
+/** @param {SwapPlan} plan */
+function relabelledSeats({ relabelled, relabellings }) {
+  if (relabelled === 0) return [];
+  const part = relabelled > relabellings.length ? ` The first ${relabellings.length} follow.` : "";
+  const text = `New labels for ${count(relabelled, "sold or reserved seat")}. The shop's buyers keep their places and get new tickets.${part}`;
+  const list = table(
+    "Seats with a new label",
+    [
+      { label: "Now", cell: (it) => it.label },
+      { label: "Afterwards", cell: (it) => it.new_label },
+    ],
+    relabellings,
+  );
+  return [h("p", "notice warning", text), list];
 }
 
 /** @param {Move} move */

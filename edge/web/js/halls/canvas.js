@@ -1,10 +1,11 @@
 // The editor's drawing, and its pointer and keyboard controls.
 
 import { assign, fill, h, setText, svg } from "../ui/dom.js";
+import { count } from "../ui/format.js";
 import { ROTATION_STEP } from "./commands.js";
 import { drawArea, drawBlock } from "./drawing.js";
 import { GRID, seatId, snap, toPlan } from "./edits.js";
-import { describe, isBlock, seatsOf } from "./model.js";
+import { describe, gridOf, isBlock } from "./model.js";
 import { Viewport } from "./viewport.js";
 
 /** @import { Commands } from "./commands.js" */
@@ -21,6 +22,7 @@ const ARROWS = {
   ArrowUp: { x: 0, y: -1 },
   ArrowDown: { x: 0, y: 1 },
 };
+const DELETE_KEYS = ["Delete", "Backspace"];
 /** A shorter drag is a click. */
 const MIN_DRAG_PX = 4;
 
@@ -201,6 +203,7 @@ export class Canvas {
   #key(event) {
     const item = this.#itemAt(event.target);
     if (event.key === "Escape") this.#state.clearSelection();
+    else if (this.#state.mode === "seats" && DELETE_KEYS.includes(event.key)) this.#removeSeats();
     else if (!item || event.altKey) return false;
     else if (this.#state.mode === "blocks") return this.#blockKey(item, event);
     else return isBlock(item) && this.#seatKey(item, event.key);
@@ -235,25 +238,33 @@ export class Canvas {
     return true;
   }
 
+  #removeSeats() {
+    setText(this.status, `${count(this.#state.selectedSeats().length, "seat")} deleted`);
+    this.#commands.remove();
+  }
+
   /** @param {Block} block @param {string} key */
   #seatKey(block, key) {
     const by = key === " " || key === "Enter" ? { x: 0, y: 0 } : ARROWS[key];
     if (!by) return false;
-    const rows = seatsOf(block);
+    const rows = gridOf(block);
     /** @param {number} value @param {unknown[]} list */
     const within = (value, list) => Math.max(0, Math.min(list.length - 1, value));
     const { x, y } = this.#cursor;
     this.#cursor = { x: within(x + by.x, rows[0]), y: within(y + by.y, rows) };
     const seat = rows[this.#cursor.y][this.#cursor.x];
     const id = seatId(block, seat.position);
-    if (!(key in ARROWS)) this.#state.toggleSeat(id);
+    if (!(key in ARROWS) && !seat.deleted) this.#state.toggleSeat(id);
     this.image.querySelector(".cursor")?.classList.remove("cursor");
-    this.image.querySelector(`[data-seat="${id}"]`)?.classList.add("cursor");
+    this.image.querySelector(`[data-seat="${id}"], [data-gap="${id}"]`)?.classList.add("cursor");
     const point = this.#geometry.outline(block)?.rows[this.#cursor.y]?.[this.#cursor.x];
     const at = point && toPlan(block, point);
     if (at) this.viewport.reveal({ x0: at.x, y0: at.y, x1: at.x, y1: at.y });
     const state = this.#state.seats.has(id) ? "selected" : "not selected";
-    setText(this.status, `Row ${seat.row}, seat ${seat.number}, ${state}`);
+    setText(
+      this.status,
+      `Row ${seat.row}, seat ${seat.number}, ${seat.deleted ? "deleted" : state}`,
+    );
     return true;
   }
 }

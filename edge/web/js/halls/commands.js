@@ -1,6 +1,6 @@
-// What the editor's buttons and keys do to the selected item.
+// What the editor's buttons and keys do to the selection.
 
-import { add, freePlace, remove, snap, turned, update } from "./edits.js";
+import { add, freePlace, remove, removeSeats, snap, turned, update } from "./edits.js";
 
 /** @import { Geometry } from "./geometry.js" */
 /** @import { Item, Point } from "./model.js" */
@@ -39,10 +39,10 @@ export class Commands {
     );
   }
 
+  /** Deletes the selected item or seats. */
   remove() {
-    const { hall, item } = this.#state;
-    if (!item) return;
-    this.#state.change(remove(hall, item.id));
+    const { hall, item, seats } = this.#state;
+    this.#state.change(item ? remove(hall, item.id) : removeSeats(hall, seats));
     this.#state.clearSelection();
   }
 

@@ -56,16 +56,21 @@ export function numberControl(label, min, max, { get, set }) {
   return textControl(label, attributes, { get: () => `${get()}`, set: (it) => set(Number(it)) });
 }
 
-/** A zone's or a section's name, or a label. @param {string} label @param {Binding<string>} binding */
-export function nameControl(label, { get, set }) {
+/**
+ * The name of a zone, section or row, or a label.
+ * @param {string} label
+ * @param {Binding<string>} binding
+ * @param {string} [placeholder] What an empty field stands for. Without it, a name is required.
+ */
+export function nameControl(label, { get, set }, placeholder) {
   /** @param {string} name */
   const checked = (name) => {
-    if (!name) throw new Error("Enter a name.");
+    if (!name && !placeholder) throw new Error("Enter a name.");
     if (/\p{Cc}/u.test(name)) throw new Error("Remove the tab or control character.");
     if (new TextEncoder().encode(name).length > 64) throw new Error("This name is too long.");
     set(name);
   };
-  return textControl(label, {}, { get, set: checked });
+  return textControl(label, { placeholder }, { get, set: checked });
 }
 
 /**

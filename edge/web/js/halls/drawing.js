@@ -3,13 +3,14 @@
 import { svg } from "../ui/dom.js";
 import { count } from "../ui/format.js";
 import { seatId } from "./edits.js";
-import { seatsOf } from "./model.js";
+import { gridOf } from "./model.js";
 
 /** @import { Outline } from "./geometry.js" */
 /** @import { Area, Block, Point, Zone } from "./model.js" */
 
 const SEAT_RADIUS = 10;
-const ROW_LABEL_DISTANCE = 23;
+const ROW_LABEL_DISTANCE = 20;
+const HALF_LETTER_WIDTH = 3;
 
 /** @param {Area} area */
 export function drawArea({ type, label, width, height, round, capacity, color }) {
@@ -27,7 +28,7 @@ export function drawArea({ type, label, width, height, round, capacity, color })
 /** @param {Block} block @param {Outline} outline @param {Zone[]} zones */
 export function drawBlock(block, { rows, table }, zones) {
   const colors = new Map(zones.map(({ id, color }) => [id, color]));
-  const seats = seatsOf(block).slice(0, rows.length);
+  const seats = gridOf(block).slice(0, rows.length);
   const floor = rows.map((row) => path([row[0], ...row]));
   const labels = table
     ? [svg("text", "hall-title", block.firstRow)]
@@ -37,10 +38,15 @@ export function drawBlock(block, { rows, table }, zones) {
   const circles = seats.flatMap((row, index) =>
     row.slice(0, rows[index].length).map((seat, place) => {
       const { x, y } = rows[index][place];
+      const [id, transform] = [seatId(block, seat.position), `translate(${x} ${y})`];
+      if (seat.deleted) {
+        const gap = svg("circle", { class: "hall-gap", r: SEAT_RADIUS });
+        return svg("g", { "data-gap": id, transform }, gap);
+      }
       const color = colors.get(seat.zone);
       return svg(
         "g",
-        { "data-seat": seatId(block, seat.position), transform: `translate(${x} ${y})` },
+        { "data-seat": id, transform },
         svg("circle", { class: "hall-seat", r: SEAT_RADIUS, fill: color, stroke: color }),
         svg("text", {}, `${seat.number}`),
         block.attributes.length + seat.attributes.length > 0 &&
@@ -64,7 +70,8 @@ function path(points) {
 /** Beyond the first of the points. @param {string} name @param {Point[]} points @param {number} end */
 function rowLabel(name, [first, second], end) {
   const angle = second ? Math.atan2(first.y - second.y, first.x - second.x) : end * Math.PI;
-  const x = first.x + ROW_LABEL_DISTANCE * Math.cos(angle);
-  const y = first.y + ROW_LABEL_DISTANCE * Math.sin(angle);
+  const distance = ROW_LABEL_DISTANCE + HALF_LETTER_WIDTH * name.length;
+  const x = first.x + distance * Math.cos(angle);
+  const y = first.y + distance * Math.sin(angle);
   return svg("text", { class: "hall-label", x, y }, name);
 }

@@ -7,13 +7,13 @@ import { confirmLeaving, renameLocation } from "../router.js";
 import { fill, h } from "../ui/dom.js";
 import { button, field, form, submitButton } from "../ui/form.js";
 import { count } from "../ui/format.js";
-import { EMPTY_HALL } from "./edits.js";
+import { EMPTY_HALL, renameZones } from "./edits.js";
 import { fileText, openFile, toFile } from "./file.js";
 import { Geometry } from "./geometry.js";
 import { inspector } from "./inspector.js";
 import { problems, seatCounts, shorten, standingAreas } from "./model.js";
 import { SHOWS_KEEP_PLAN, notEditable, planPreview, saveLayout } from "./parts.js";
-import { keepSeatNames } from "./seat-names.js";
+import { keepSeatNames, zoneRenames } from "./seat-names.js";
 import { EditorState } from "./state.js";
 import { workspace } from "./workspace.js";
 import { zonePanel } from "./zones.js";
@@ -30,8 +30,9 @@ export async function editorPage({ id, signal }) {
   const back = { label: "Halls", href: "#/console/halls" };
   const opened = saved ? openFile(saved.layout) : { hall: EMPTY_HALL, name: "" };
   if ("reason" in opened) return consolePage("Edit hall", { back }, notEditable(opened.reason));
+  const hall = renameZones(opened.hall, saved?.renamed_zones ?? {});
   const state = new EditorState(
-    opened.hall.zones.length > 0 ? opened.hall : { ...opened.hall, zones: EMPTY_HALL.zones },
+    hall.zones.length > 0 ? hall : { ...hall, zones: EMPTY_HALL.zones },
   );
   const geometry = new Geometry(state);
   const file = new SavedFile(state, opened.name, saved);
@@ -104,7 +105,7 @@ class SavedFile {
       submitButton("Save hall"),
     ];
     const bar = h("div", "hall-file", name, this.#status, h("div", "toolbar", ...buttons));
-    this.element = form(() => this.#save(this.#hall?.version), bar);
+    this.element = form(() => this.#save(this.#hall), bar);
   }
 
   get hasChanges() {
@@ -139,29 +140,42 @@ class SavedFile {
     return this.#text();
   }
 
-  /** @param {number} [version] */
-  async #save(version = 0) {
+  /** @param {Schema<"Hall">} [stored] The version to replace. */
+  async #save(stored) {
     const [body, title] = [{ name: this.#name.value, layout: this.#validText() }, this.#title()];
     const plan = this.#plan();
     try {
-      this.#hall = await (this.#hall
-        ? write("PUT", `/catalog/halls/${this.#hall.id}`, { ...body, if_version: version })
+      this.#hall = await (stored
+        ? write("PUT", `/catalog/halls/${stored.id}`, {
+            ...body,
+            if_version: stored.version,
+            rename_zones: this.#renames(stored),
+          })
         : write("POST", "/catalog/halls", body));
     } catch (error) {
       if (!(error instanceof ApiError) || error.code !== "VERSION_MISMATCH") throw error;
-      return this.#offerToReplace(error.details.version);
+      return this.#offerToReplace(await read(`/catalog/halls/${stored?.id}`));
     }
     [this.#savedText, this.#savedPlan, this.#layoutName] = [body.layout, plan, title];
     renameLocation(`#/console/halls/${this.#hall.id}/edit`);
     this.refresh();
   }
 
-  /** @param {number} [version] */
-  #offerToReplace(version) {
+  /** Zones without seats are in neither file. @param {Schema<"Hall">} stored */
+  #renames(stored) {
+    const present = toFile(this.#state.hall, "").zones.map(({ name }) => name);
+    const pairs = zoneRenames(this.#state.hall, this.#savedPlan).filter(
+      ({ from, to }) => stored.zones.includes(from) && present.includes(to),
+    );
+    return Object.fromEntries(pairs.map(({ from, to }) => [from, to]));
+  }
+
+  /** @param {Schema<"Hall">} stored */
+  #offerToReplace(stored) {
     const text =
       "This hall was saved elsewhere after you opened it. Saving replaces those changes. To keep them, go back, download your drawing and reload the page.";
     const confirm = submitButton("Replace them", "destructive");
-    openDialog("Replace other changes?", confirm, () => this.#save(version), [
+    openDialog("Replace other changes?", confirm, () => this.#save(stored), [
       h("p", "muted", text),
     ]);
   }

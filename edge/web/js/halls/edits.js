@@ -1,7 +1,7 @@
 // Changes to a hall. Each returns a new value.
 
 import { ZONE_COLORS } from "../../picker/plan.js";
-import { isBlock, rowNames, standingAreas } from "./model.js";
+import { isBlock, rowNames, seatsOf, standingAreas } from "./model.js";
 
 /** @import { Area, Block, Box, Hall, Item, Mark, Point } from "./model.js" */
 
@@ -18,6 +18,8 @@ export const BLOCK = {
   section: "Stalls",
   firstRow: "A",
   rows: 5,
+  skipped: [],
+  rowLabels: {},
   seats: 12,
   firstSeat: 1,
   step: 1,
@@ -106,6 +108,7 @@ function freeRow(hall, { section, firstRow, rows }) {
 export function add(hall, original, at) {
   const item = { ...original, ...snap(at), id: newItemId() };
   if (isBlock(item)) {
+    [item.rowLabels, item.rowKeys] = [{}, undefined];
     item.firstRow = freeRow(hall, item);
     if (!hall.zones.some(({ id }) => id === item.zone)) item.zone = hall.zones[0].id;
   } else if (item.type === "standing") {
@@ -187,6 +190,21 @@ export function markSeats(hall, seats, change) {
   return { ...hall, items };
 }
 
+/** A block that loses its last seat is removed. @param {Hall} hall @param {Set<string>} seats */
+export function removeSeats(hall, seats) {
+  const { items } = markSeats(hall, seats, () => ({ deleted: true }));
+  /** @param {Item} item */
+  const remains = (item) =>
+    hall.items.includes(item) || (isBlock(item) && seatsOf(item).flat().length > 0);
+  return { ...hall, items: items.filter(remains) };
+}
+
+/** @param {Hall} hall @param {Block} block */
+export function restoreSeats(hall, { id, marks }) {
+  const kept = Object.entries(marks).filter(([, mark]) => !mark.deleted);
+  return update(hall, id, { marks: Object.fromEntries(kept) });
+}
+
 /** @param {string[]} attributes @param {string} name @param {boolean} present */
 export function withAttribute(attributes, name, present) {
   return [...attributes.filter((other) => other !== name), ...(present ? [name] : [])].sort();
@@ -197,7 +215,10 @@ export function addZone(hall) {
   const name = freeZoneName(hall, `Zone ${hall.zones.length + 1}`);
   return {
     ...hall,
-    zones: [...hall.zones, { id: nextId(hall.zones), name, color: freeColor(hall) }],
+    zones: [
+      ...hall.zones,
+      { id: nextId(hall.zones), serial: newItemId(), name, color: freeColor(hall) },
+    ],
   };
 }
 
@@ -205,6 +226,17 @@ export function addZone(hall) {
 export function updateZone(hall, id, fields) {
   const zones = hall.zones.map((zone) => (zone.id === id ? { ...zone, ...fields } : zone));
   return { ...hall, zones };
+}
+
+/** @param {Hall} hall @param {Record<string, string>} renamed By old name. @returns {Hall} */
+export function renameZones({ zones, items }, renamed) {
+  const names = new Map(Object.entries(renamed));
+  return {
+    zones: zones.map((zone) => ({ ...zone, name: names.get(zone.name) ?? zone.name })),
+    items: items.map((item) =>
+      item.type === "standing" ? { ...item, label: names.get(item.label) ?? item.label } : item,
+    ),
+  };
 }
 
 /** Its blocks get the first zone that remains, and its single seats that of their block.

@@ -1,25 +1,19 @@
 // Converts between the editor's hall and a layout file (docs/layout-format.md).
 
-import { BLOCK, newItemId } from "./edits.js";
+import { newItemId } from "./edits.js";
 import {
-  isBlock,
-  rowNames,
-  seatCounts,
-  seatNumbers,
-  seatsOf,
-  sectionKey,
-  standingAreas,
-} from "./model.js";
+  ROW_AND_PLACE,
+  placement,
+  readBlocks,
+  readPlacement,
+  rowObjects,
+  some,
+} from "./file-rows.js";
+import { isBlock, seatCounts, seatsOf, sectionKey, standingAreas } from "./model.js";
 
-/** @import { Area, Block, Hall, Item, Placed } from "./model.js" */
+/** @import { Area, Block, Hall, Item } from "./model.js" */
 
 /** @typedef {ReturnType<typeof toFile>} LayoutFile */
-/** @typedef {ReturnType<typeof rowObject>} RowObject */
-
-/** The format's default. */
-const SEAT_SPACING = 25;
-/** What follows the prefix in the template of a seat name. */
-const ROW_AND_PLACE = "-{row}-{place}";
 
 /** Keys that are undefined are not written. @param {Hall} hall @param {string} name */
 export function toFile(hall, name) {
@@ -38,7 +32,7 @@ export function toFile(hall, name) {
   // The format refuses a zone without seats, so a block cannot name one either.
   const used = seatCounts(hall);
   /** @param {Block} block */
-  const zoneOf = (block) => (used.has(block.zone) ? block.zone : seatsOf(block)[0][0].zone);
+  const zoneOf = (block) => (used.has(block.zone) ? block.zone : seatsOf(block).flat()[0]?.zone);
   const zones = hall.zones.filter((zone) => used.has(zone.id));
   const exceptions = blocks.flatMap((block) => {
     const common = zoneOf(block);
@@ -70,23 +64,13 @@ export function toFile(hall, name) {
         name: sectionKey(label),
         label: sectionKey(label) === label ? undefined : label,
         at: [0, 0],
-        rows: groups[index].map((block) => rowObject(block, zoneName(zoneOf(block)))),
+        rows: groups[index].flatMap((block) => rowObjects(block, zoneName(zoneOf(block)))),
       })),
     ),
     /** @type {Record<string, string[]> | undefined} */
     marks: some(marks) && Object.fromEntries(marks),
     units: some(tables.map((table) => names(seatsOf(table)[0]))),
   };
-}
-
-/** @template T @param {T[]} list */
-function some(list) {
-  return list.length > 0 ? list : undefined;
-}
-
-/** @param {Placed} item */
-function placement({ x, y, rotate }) {
-  return { at: [x, y], rotate: rotate || undefined };
 }
 
 /** @param {Area} area */
@@ -99,44 +83,6 @@ function shapeObject(area) {
     size: [area.width, area.height],
     round: area.round || undefined,
   };
-}
-
-/** @param {Block} block @param {string} [zone] */
-export function rowObject(block, zone) {
-  const names = rowNames(block).map((name) => (/\d/.test(name) ? Number(name) : name));
-  const isTable = block.type === "table";
-  const radius = block.curve && arcFactor(block) / block.curve;
-  return {
-    row: isTable ? names[0] : undefined,
-    from: isTable ? undefined : names[0],
-    to: isTable ? undefined : names.at(-1),
-    pattern: pattern(block),
-    seat_name: block.prefix && block.prefix + ROW_AND_PLACE,
-    table: isTable ? (block.round ? "round" : "rectangle") : undefined,
-    ...placement(block),
-    curve: Math.round(radius * 100) / 100 || undefined,
-    zone,
-    attributes: some(block.attributes),
-  };
-}
-
-/** The first row's arc in degrees times its radius. @param {Block} block */
-function arcFactor(block) {
-  return ((block.seats + aislesOf(block).length - 1) * SEAT_SPACING * 180) / Math.PI;
-}
-
-/** @param {Block} block */
-function aislesOf({ aisles, seats }) {
-  return aisles.filter((left) => left < seats);
-}
-
-/** @param {Block} block */
-function pattern(block) {
-  const [numbers, ends] = [seatNumbers(block), [...aislesOf(block), block.seats]];
-  const runs = ends.map((end, index) => numbers.slice(ends[index - 1] ?? 0, end));
-  // A lone number would be read digit by digit.
-  const asRange = block.step === 1 || block.seats === 1;
-  return runs.map((run) => (asRange ? `${run[0]}..${run.at(-1)}` : run.join(" "))).join(" _ ");
 }
 
 /** The text of a file, with one line for each zone, shape and block. @param {LayoutFile} file */
@@ -200,9 +146,9 @@ function fromFile(file) {
     seats: new Set(seats),
   }));
   const blocks = (file.sections ?? []).flatMap(({ name, label = name, rows }) =>
-    rows.map((row) => {
-      const zone = zones.findIndex((it) => it.name === row.zone);
-      const block = { ...readBlock(row), section: label, zone };
+    readBlocks(rows).map(([read, zoneName]) => {
+      const zone = zones.findIndex((it) => it.name === zoneName);
+      const block = { ...read, section: label, zone };
       const seats = seatsOf(block).flat();
       const entries = seats.flatMap(({ name, position }) => {
         const attributes = marks.filter(({ seats }) => seats.has(name)).map((it) => it.name);
@@ -210,7 +156,7 @@ function fromFile(file) {
         return zoneOf.has(name) || attributes.length > 0 ? [[position, mark]] : [];
       });
       const whole = block.type === "table" && units.has(seats[0].name);
-      return { ...block, whole, marks: Object.fromEntries(entries) };
+      return { ...block, whole, marks: { ...block.marks, ...Object.fromEntries(entries) } };
     }),
   );
   const areas = (file.shapes ?? []).map(({ kind, label, size, round = false, ...rest }) => {
@@ -221,42 +167,4 @@ function fromFile(file) {
   /** @type {Item[]} */
   const items = [...areas, ...blocks];
   return { zones, items: items.map((item) => ({ ...item, id: newItemId() })) };
-}
-
-/** @param {{at: number[], rotate?: number}} object */
-function readPlacement({ at: [x, y], rotate = 0 }) {
-  return { id: 0, x: Number(x), y: Number(y), rotate: Number(rotate) };
-}
-
-/** @param {RowObject} row @returns {Block} */
-function readBlock(row) {
-  const runs = row.pattern.split(" _ ").map((run) => run.split(" ").flatMap(expand));
-  const numbers = runs.flat();
-  /** @param {string | number} name */
-  const ordinal = (name) => (typeof name === "number" ? name : name.charCodeAt(0));
-  const first = row.row ?? row.from ?? "";
-  /** @type {Block} */
-  const block = {
-    ...BLOCK,
-    ...readPlacement(row),
-    type: row.table ? "table" : "rows",
-    round: row.table === "round",
-    prefix: row.seat_name?.split(/-?\{/)[0],
-    firstRow: `${first}`,
-    rows: ordinal(row.to ?? first) - ordinal(first) + 1,
-    seats: numbers.length,
-    firstSeat: Math.min(...numbers),
-    step: Math.abs(numbers[1] - numbers[0]) === 2 ? 2 : 1,
-    reversed: numbers[1] < numbers[0],
-    aisles: runs.slice(1).map((_, index) => runs.slice(0, index + 1).flat().length),
-    attributes: row.attributes ?? [],
-  };
-  return { ...block, curve: row.curve ? Math.round(arcFactor(block) / row.curve) : 0 };
-}
-
-/** The numbers of a pattern's word, such as `7` or `14..1`. @param {string} word */
-function expand(word) {
-  const [from, to = from] = word.split("..").map(Number);
-  const length = Math.abs(to - from) + 1;
-  return Array.from({ length }, (_, index) => from + index * Math.sign(to - from));
 }

@@ -5,7 +5,7 @@ import { sleep } from "../api/clock.js";
 import { staffRequest } from "../console/api.js";
 import { describeError } from "../ui/errors.js";
 import { BLOCK, toPlan } from "./edits.js";
-import { rowObject } from "./file.js";
+import { rowObject } from "./file-rows.js";
 import { isBlock, rowNames } from "./model.js";
 
 /** @import { Block, Box, Item, Point } from "./model.js" */
@@ -29,7 +29,7 @@ function formOf(block) {
   return {
     ...BLOCK,
     firstRow: "1",
-    rows: rowNames(block).length,
+    rows: Math.max(1, rowNames(block).length),
     type,
     seats,
     aisles,

@@ -13,8 +13,8 @@ import {
   selectControl,
   textControl,
 } from "./controls.js";
-import { MAX_POSITION, markSeats, turned, update, withAttribute } from "./edits.js";
-import { describe, isBlock } from "./model.js";
+import { MAX_POSITION, markSeats, restoreSeats, turned, update, withAttribute } from "./edits.js";
+import { describe, gridOf, isBlock, rowNames } from "./model.js";
 
 /** @import { Binding, Control } from "./controls.js" */
 /** @import { Geometry } from "./geometry.js" */
@@ -37,7 +37,8 @@ const NUMBERINGS = [
 ];
 const HELP = {
   blocks: "Select a block, table or area to edit it.",
-  seats: "Select seats to give them a zone or attributes. Drag across seats to select several.",
+  seats:
+    "Select seats to give them a zone or attributes, or to delete them. Drag across seats to select several.",
 };
 
 /** @param {EditorState} state @param {Geometry} geometry */
@@ -60,6 +61,11 @@ export function inspector(state, geometry) {
   );
 }
 
+/** @template {Item} T @param {EditorState} state @param {T} item */
+function current(state, item) {
+  return /** @type {T} */ (state.hall.items.find(({ id }) => id === item.id) ?? item);
+}
+
 /**
  * Returns a function that binds a field of the item.
  * @template {Item} T
@@ -67,10 +73,9 @@ export function inspector(state, geometry) {
  * @param {T} item
  */
 function binder(state, item) {
-  const now = () => /** @type {T} */ (state.hall.items.find(({ id }) => id === item.id) ?? item);
   /** @template {keyof T & string} K @param {K} key @returns {Binding<T[K]>} */
   return (key) => ({
-    get: () => now()[key],
+    get: () => current(state, item)[key],
     set: (value) => {
       const isTyped = typeof value !== "boolean" && !["zone", "attributes"].includes(key);
       state.change(update(state.hall, item.id, { [key]: value }), isTyped ? key : undefined);
@@ -90,6 +95,7 @@ function blockFields(state, block) {
   return [
     columns(nameControl("Section", bind("section")), zoneControl(state, bind("zone"))),
     ...(block.type === "table" ? tableFields(state, block) : rowFields(state, block)),
+    restoreButton(state, block),
     attributeFields((name) => ({
       get: () => attributes.get().includes(name),
       set: (present) => attributes.set(withAttribute(attributes.get(), name, present)),
@@ -132,7 +138,52 @@ function rowFields(state, block) {
         aisles.set([...numbers].sort((a, b) => a - b));
       },
     }),
+    ...rowNameFields(state, block),
   ];
+}
+
+/** @param {EditorState} state @param {Block} block @returns {Control[]} */
+function rowNameFields(state, block) {
+  const bind = binder(state, block);
+  const [skipped, labels] = [bind("skipped"), bind("rowLabels")];
+  const list = {
+    pattern: "[,; ]*(([A-Za-z]|[1-9]\\d{0,3})([,; ]+|$))*",
+    title: "Letters or numbers, such as I, O.",
+    placeholder: "I, O",
+  };
+  const names = () => rowNames(current(state, block));
+  /** @param {string} name @param {number} index */
+  const nameField = (name, index) => {
+    const set = (/** @type {string} */ label) => labels.set({ ...labels.get(), [index]: label });
+    return nameControl(`Name of row ${name}`, { get: () => labels.get()[index] ?? "", set }, name);
+  };
+  return [
+    textControl("Skip these row letters or numbers", list, {
+      get: () => skipped.get().join(", "),
+      set: (text) => skipped.set([...new Set(text.toUpperCase().match(/\w+/g))].sort()),
+    }),
+    group(
+      h("details"),
+      h("summary", {}, "Row names"),
+      keyedGroup(h("div", "hall-fields"), names, () => names().map(nameField)),
+    ),
+  ];
+}
+
+/** @param {EditorState} state @param {Block} block @returns {Control} */
+function restoreButton(state, block) {
+  const element = button("", () => {
+    element.closest("section")?.querySelector("input")?.focus();
+    state.change(restoreSeats(state.hall, current(state, block)));
+  });
+  const refresh = () => {
+    const deleted = gridOf(current(state, block))
+      .flat()
+      .filter((seat) => seat.deleted);
+    element.textContent = `Restore ${count(deleted.length, "deleted seat")}`;
+    element.hidden = deleted.length === 0;
+  };
+  return { element, refresh };
 }
 
 /** @param {EditorState} state @param {Block} table */
@@ -204,7 +255,8 @@ function seatFields(state) {
     const all = state.selectedSeats();
     if (all.length !== 1) return count(all.length, "seat");
     const [{ block, seat }] = all;
-    return `${describe({ ...block, firstRow: seat.row, rows: 1 })}, seat ${seat.number}`;
+    const row = `${block.type === "table" ? "table" : "row"} ${seat.row}`;
+    return `${block.section}, ${row}, seat ${seat.number}`;
   };
   return [
     liveText("h2", title),

@@ -3,8 +3,10 @@
 /** @typedef {{x: number, y: number}} Point */
 /** @typedef {{x0: number, y0: number, x1: number, y1: number}} Box */
 /** @typedef {Point & {id: number, rotate: number}} Placed */
-/** @typedef {{id: number, name: string, color: string}} Zone */
-/** What a seat has apart from its block. @typedef {{zone?: number, attributes?: string[]}} Mark */
+/** `serial` tells an added zone from a deleted one with its id.
+ * @typedef {{id: number, serial?: number, name: string, color: string}} Zone */
+/** What a seat has apart from its block.
+ * @typedef {{zone?: number, attributes?: string[], deleted?: boolean}} Mark */
 /**
  * @typedef {object} BlockFields
  * @property {"rows" | "table"} type
@@ -12,6 +14,9 @@
  * @property {string} [prefix] The first part of its seat names, if that is not its section's key.
  * @property {string} firstRow A letter or a number. A table has one row.
  * @property {number} rows
+ * @property {string[]} skipped The letters or numbers that no row gets.
+ * @property {Record<number, string>} rowLabels Names that replace a row's letter or number, by index.
+ * @property {string[]} [rowKeys] The second part of each row's seat names, if the block was saved.
  * @property {number} seats In each row.
  * @property {number} firstSeat
  * @property {number} step 2 for only odd or only even numbers.
@@ -42,10 +47,11 @@
  * @typedef {object} Seat
  * @property {string} position Its row and place in the block, which renumbering does not change.
  * @property {string} name
- * @property {string} row
+ * @property {string} row As buyers see it.
  * @property {number} number
  * @property {number} zone
  * @property {string[]} attributes Without those of its block.
+ * @property {boolean} deleted
  */
 
 /** Seat names have at most 32 bytes, and the row and the number need the rest. */
@@ -60,11 +66,27 @@ export function isBlock(item) {
   return item.type === "rows" || item.type === "table";
 }
 
-/** Stops early if the letters run out. @param {Pick<Block, "firstRow" | "rows">} block */
-export function rowNames({ firstRow, rows }) {
+/**
+ * The letter or number of each row. Stops early if the letters run out.
+ * @param {Pick<Block, "firstRow" | "rows" | "skipped">} block
+ */
+export function rowNames({ firstRow, rows, skipped }) {
   const letter = LETTERS.indexOf(firstRow);
-  if (letter >= 0) return [...LETTERS.slice(letter, letter + rows)];
-  return Array.from({ length: rows }, (_, row) => `${Number(firstRow) + row}`);
+  const names =
+    letter >= 0
+      ? [...LETTERS.slice(letter)]
+      : Array.from({ length: rows + skipped.length }, (_, row) => `${Number(firstRow) + row}`);
+  return names.filter((name) => !skipped.includes(name)).slice(0, rows);
+}
+
+/** What buyers see of each row. @param {Block} block */
+export function shownRows(block) {
+  return rowNames(block).map((name, index) => block.rowLabels[index] || name);
+}
+
+/** What each row contributes to its seat names. @param {Block} block */
+export function rowKeys(block) {
+  return rowNames(block).map((name, index) => block.rowKeys?.[index] ?? name);
 }
 
 /** From left to right. @param {Block} block */
@@ -89,24 +111,30 @@ export function shorten(text, bytes) {
 }
 
 /**
- * Row by row. A name depends only on the seat's own prefix, row and number.
+ * Row by row, with the deleted seats. A name depends only on the seat's prefix, row and number.
  * @param {Block} block
  * @returns {Seat[][]}
  */
-export function seatsOf(block) {
+export function gridOf(block) {
   const seats = knownSeats.get(block) ?? listSeats(block);
   knownSeats.set(block, seats);
   return seats;
 }
 
+/** Row by row. @param {Block} block */
+export function seatsOf(block) {
+  return gridOf(block).map((row) => row.filter((seat) => !seat.deleted));
+}
+
 /** @param {Block} block */
 function listSeats(block) {
-  const [key, numbers] = [block.prefix ?? sectionKey(block.section), seatNumbers(block)];
-  return rowNames(block).map((row, index) =>
+  const [prefix, numbers] = [block.prefix ?? sectionKey(block.section), seatNumbers(block)];
+  const keys = rowKeys(block);
+  return shownRows(block).map((row, index) =>
     numbers.map((number, place) => {
-      const position = `${index},${place}`;
-      const { zone = block.zone, attributes = [] } = block.marks[position] ?? {};
-      return { position, name: `${key}-${row}-${number}`, row, number, zone, attributes };
+      const [position, name] = [`${index},${place}`, `${prefix}-${keys[index]}-${number}`];
+      const { zone = block.zone, attributes = [], deleted = false } = block.marks[position] ?? {};
+      return { position, name, row, number, zone, attributes, deleted };
     }),
   );
 }
@@ -115,8 +143,8 @@ function listSeats(block) {
 export function describe(item) {
   if (!isBlock(item)) return item.label;
   if (item.type === "table") return `${item.section}, table ${item.firstRow}`;
-  const last = rowNames(item).at(-1);
-  const rows = last === item.firstRow ? `row ${last}` : `rows ${item.firstRow} to ${last}`;
+  const [first = item.firstRow, ...others] = shownRows(item);
+  const rows = others.length > 0 ? `rows ${first} to ${others.at(-1)}` : `row ${first}`;
   return `${item.section}, ${rows}`;
 }
 
@@ -148,13 +176,14 @@ export function problems(hall) {
     const seats = seatsOf(block).flat();
     /** @param {Seat} seat */
     const label = ({ row, number }) => `${block.section}-${row}-${number}`;
-    const repeated = seats.find((seat) => labels.has(label(seat)));
-    for (const seat of seats) labels.add(label(seat));
+    const [repeated] = seats.filter((seat) => labels.size === labels.add(label(seat)).size);
     if (repeated) {
       const seat = `${block.type === "table" ? "table" : "row"} ${repeated.row}, seat ${repeated.number}`;
       found.set(block.id, `${block.section} has ${seat} twice. Change a section or a number.`);
     } else if (rowNames(block).length < block.rows) {
       found.set(block.id, `${describe(block)}: the letters end at Z. Number the rows instead.`);
+    } else if (seats.length === 0) {
+      found.set(block.id, `${describe(block)} has no seats. Restore them, or delete the block.`);
     } else if (block.whole && seats.some((seat) => seat.zone !== seats[0].zone)) {
       found.set(block.id, `${describe(block)} is sold whole, so its seats need the same zone.`);
     }

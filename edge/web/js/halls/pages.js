@@ -21,7 +21,7 @@ import { count, dateAndTime, joined } from "../ui/format.js";
 import { openFile } from "./file.js";
 import { SHOWS_KEEP_PLAN, notEditable, planPreview, saveLayout } from "./parts.js";
 
-/** @import { Schema } from "#api" */
+/** @import { Input, Schema } from "#api" */
 /** @import { ConsoleContext } from "../console/frame.js" */
 
 /** @typedef {Schema<"HallDetails">} Hall */
@@ -79,6 +79,7 @@ export async function hallPage({ id, org }) {
   const actions = [
     "hall" in opened && linkButton("Edit plan", `#/console/halls/${id}/edit`),
     button("Rename", () => rename(hall)),
+    button("Rename zones", () => renameZones(hall)),
     button("Replace file", () => replaceFile(hall)),
     button("Download", () => saveLayout(hall.name, hall.layout)),
     confirmAction("Delete hall", "Its shows stay on sale with the plan that they have.", remove),
@@ -90,13 +91,13 @@ export async function hallPage({ id, org }) {
     "reason" in opened && notEditable(opened.reason),
     panel(
       "Plan",
-      planPreview(() => hall.layout),
+      planPreview(() => hall.layout, hall.renamed_zones),
     ),
     panel("Upcoming shows", h("p", "muted", SHOWS_KEEP_PLAN), ...showTable(hall, org.time_zone)),
   );
 }
 
-/** @param {Hall} hall @param {{name?: string, layout?: string}} fields */
+/** @param {Hall} hall @param {Omit<Input<"HallEdit">, "if_version">} fields */
 async function save({ id, version }, fields) {
   try {
     await write("PUT", `/catalog/halls/${id}`, { ...fields, if_version: version });
@@ -111,6 +112,28 @@ async function save({ id, version }, fields) {
 function rename(hall) {
   const fields = [field("Hall name", { ...NAME, value: hall.name })];
   openDialog("Rename hall", submitButton("Save name"), ({ name }) => save(hall, { name }), fields);
+}
+
+/** @param {Hall} hall */
+function renameZones(hall) {
+  const fields = hall.zones.map((zone, index) =>
+    field(`New name for ${zone}`, {
+      name: `zone-${index}`,
+      required: "",
+      maxlength: 64,
+      value: zone,
+    }),
+  );
+  /** @param {Record<string, string>} values */
+  const submit = (values) => {
+    const names = hall.zones.map((zone, index) => [zone, values[`zone-${index}`]]);
+    return save(hall, { rename_zones: Object.fromEntries(names) });
+  };
+  const text = `${SHOWS_KEEP_PLAN} Their prices and fare classes then follow the new names.`;
+  openDialog("Rename zones", submitButton("Save names"), submit, [
+    h("p", "muted", text),
+    ...fields,
+  ]);
 }
 
 /** @param {Hall} hall */

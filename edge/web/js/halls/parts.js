@@ -13,17 +13,23 @@ export const SHOWS_KEEP_PLAN = "Shows on sale keep their plan until you apply th
 
 /** @param {string} reason */
 export function notEditable(reason) {
-  const text = `The editor cannot open this hall: ${reason}. You can use it for shows. To change it, download the file, edit it and choose Replace file.`;
+  const text = `The editor cannot open this hall: ${reason}. You can use it for shows and rename its zones. For other changes, download the file, edit it and choose Replace file.`;
   return h("p", "notice info", text);
 }
 
-/** The plan and the warnings of a layout file, or its error. @param {() => string} layout */
-export function planPreview(layout) {
+/**
+ * The plan and the warnings of a layout file, or its error.
+ * @param {() => string} layout
+ * @param {Record<string, string>} [renamed] The names of zones, by their name in the file.
+ */
+export function planPreview(layout, renamed = {}) {
   const element = h("div", "stack", h("p", "muted", "Drawing the plan…"));
   const show = async () => {
     const picker = document.createElement("seatgrid-picker");
     picker.toggleAttribute("readonly");
     const plan = await previewPlan(layout());
+    const names = new Map(Object.entries(renamed));
+    for (const zone of plan.zones) zone.name = names.get(zone.name) ?? zone.name;
     fill(element, fileWarnings(plan.warnings), Object.assign(picker, { plan }));
   };
   show().catch((error) => fill(element, alertBox(describeError(error))));

@@ -1,12 +1,20 @@
-// Keeps the names of saved seats, by which a show's bookings find them in a new plan.
+// Follows saved seats and zones through edits, so that a show finds them in a new plan.
 
-import { isBlock, rowNames, seatNumbers, seatsOf, sectionKey } from "./model.js";
+import {
+  isBlock,
+  rowKeys,
+  rowNames,
+  seatNumbers,
+  seatsOf,
+  sectionKey,
+  standingAreas,
+} from "./model.js";
 
 /** @import { Block, Hall } from "./model.js" */
 
 /**
- * Gives each block the prefix with which it was saved, whatever its section is named now. A block
- * gets another prefix if its seats would take the names of other seats.
+ * Gives each block the prefix and row keys with which it was saved, whatever its section and rows
+ * are named now. A block gets another prefix if its seats would take the names of other seats.
  * @param {Hall} hall
  * @param {Hall} saved
  * @returns {Hall}
@@ -22,7 +30,10 @@ export function keepSeatNames(hall, saved) {
   const named = new Map();
   /** @type {Set<string>} */
   const taken = new Set();
-  for (const block of hall.items.filter(isBlock).sort((a, b) => priority(a) - priority(b))) {
+  const blocks = hall.items
+    .filter(isBlock)
+    .map((block) => ({ ...block, rowKeys: keptRowKeys(block, before.get(block.id)) }));
+  for (const block of blocks.sort((a, b) => priority(a) - priority(b))) {
     for (const prefix of prefixes(block, before.get(block.id))) {
       const candidate = prefix === block.prefix ? block : { ...block, prefix };
       const seats = seatsOf(candidate).flat();
@@ -35,9 +46,45 @@ export function keepSeatNames(hall, saved) {
   return { ...hall, items: hall.items.map((item) => named.get(item.id) ?? item) };
 }
 
+/**
+ * A row is the saved row at its position. If rows were added or removed at the front, it is the one
+ * with its letter or number.
+ * @param {Block} block
+ * @param {Block} [old]
+ */
+function keptRowKeys(block, old) {
+  if (!old || block.type === "table") return undefined;
+  const [names, oldNames, oldKeys] = [rowNames(block), rowNames(old), rowKeys(old)];
+  const byPosition = block.firstRow === old.firstRow || block.rows === old.rows;
+  const taken = new Set(oldKeys);
+  return names.map((name, index) => {
+    const kept = oldKeys[byPosition ? index : oldNames.indexOf(name)];
+    if (kept) return kept;
+    let key = name;
+    for (let number = 2; taken.has(key); number++) key = `${name}~${number}`;
+    return key;
+  });
+}
+
 /** @param {Block} block */
 function numbering(block) {
-  return JSON.stringify([rowNames(block), seatNumbers(block)]);
+  return JSON.stringify([rowKeys(block), seatNumbers(block)]);
+}
+
+/** The present names of the saved zones, by their saved name. @param {Hall} hall @param {Hall} saved */
+export function zoneRenames(hall, saved) {
+  /** @param {Hall} of @returns {[string, string][]} */
+  const names = (of) => [
+    ...of.zones.map(
+      ({ id, serial, name }) => /** @type {[string, string]} */ ([`${id}.${serial}`, name]),
+    ),
+    ...standingAreas(of).map(({ id, label }) => /** @type {[string, string]} */ ([`${id}`, label])),
+  ];
+  const now = new Map(names(hall));
+  return names(saved).flatMap(([key, from]) => {
+    const to = now.get(key);
+    return to === undefined ? [] : [{ from, to }];
+  });
 }
 
 /** The values for `Block.prefix`, the preferred one first. @param {Block} block @param {Block} [old] */

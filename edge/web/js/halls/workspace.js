@@ -16,7 +16,8 @@ import { problems } from "./model.js";
 const KEYS = {
   blocks:
     "Drag a block or use the arrow keys; hold Shift for larger steps. R rotates, Ctrl+D duplicates, Delete removes, Ctrl+Z undoes.",
-  seats: "In a block, the arrow keys move between seats and Space selects one.",
+  seats:
+    "In a block, the arrow keys move between seats and Space selects one. Delete removes the selected seats.",
 };
 const ZOOM_STEP = 1.4;
 
@@ -109,6 +110,10 @@ function editButtons(state, commands, canvas) {
       commands.duplicate();
       canvas.showSelected();
     }),
-    tool("Delete", hasItem, () => commands.remove()),
+    tool(
+      "Delete",
+      () => hasItem() || state.selectedSeats().length > 0,
+      () => commands.remove(),
+    ),
   );
 }

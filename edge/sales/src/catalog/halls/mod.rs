@@ -2,8 +2,9 @@
 //! so a later change of the hall does not affect it.
 
 mod routes;
+mod zones;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use base::error::{Error, Result};
 use base::service::Upload;
@@ -16,6 +17,7 @@ use identity::orgs::plans::{self, Resource};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use self::zones::Zone;
 use crate::app::{App, Service};
 
 pub(crate) const SERVICE: Service = Service {
@@ -40,17 +42,30 @@ struct Hall {
     /// Seats and standing places.
     capacity: i64,
     zones: Vec<String>,
+    #[serde(skip)]
+    zone_names: Vec<Zone>,
     updated_at: Time,
 }
-row!(Hall: id, name, version, capacity, zones, updated_at);
+row!(Hall: id, name, version, capacity, zones, zone_names, updated_at);
+
+impl Hall {
+    /// The stored `zones` are those of the file.
+    fn apply_zone_names(&mut self) {
+        self.zone_names = zones::of_file(&self.zones, &self.zone_names);
+        self.zones = self.zone_names.iter().map(|zone| zone.name.clone()).collect();
+    }
+}
 
 /// The halls of the organisation `$1`, without their layouts.
-const HALLS: &str = "(SELECT id, name, name_key, version, capacity, zones, updated_at FROM halls
-    WHERE tenant_id = $1) AS halls";
+const HALLS: &str = "(SELECT id, name, name_key, version, capacity, zones, zone_names, updated_at
+    FROM halls WHERE tenant_id = $1) AS halls";
 
 async fn get(db: impl Executor, org: &str, id: &str) -> Result<Hall> {
     let select = sqlx::AssertSqlSafe(format!("SELECT * FROM {HALLS} WHERE id = $2"));
-    sql!(select, org, id).optional(db).await?.ok_or_else(|| Error::not_found("hall"))
+    let found: Option<Hall> = sql!(select, org, id).optional(db).await?;
+    let mut hall = found.ok_or_else(|| Error::not_found("hall"))?;
+    hall.apply_zone_names();
+    Ok(hall)
 }
 
 async fn count(db: impl Executor, org: &str) -> Result<i64> {
@@ -61,6 +76,7 @@ async fn count(db: impl Executor, org: &str) -> Result<i64> {
 pub struct Source {
     hall: String,
     layout_hash: String,
+    zones: Vec<Zone>,
     /// The seats of its largest table or other unit; 0 without units.
     pub largest_unit: u32,
 }
@@ -85,32 +101,64 @@ impl Source {
         Ok(select.optional::<(String,)>(&app.store.reader).await?.map(|(hall,)| hall == self.hall))
     }
 
+    /// The new names of the zones that this hall has renamed since the show got its plan.
+    #[base::boxed]
+    pub async fn renamed_zones(
+        &self,
+        app: &App,
+        show: &str,
+        trip: &pb::GetTripResponse,
+        layout: &Layout,
+    ) -> Result<BTreeMap<String, String>> {
+        let select = "SELECT hall_zones FROM shows WHERE id = $1 AND hall_id = $2";
+        let found: Option<CopiedZones> =
+            sql!(select, show, self.hall).optional(&app.store.reader).await?;
+        let renamed = |CopiedZones { hall_zones }| {
+            zones::renamed_since(&trip.zones, hall_zones, &self.zones, layout)
+        };
+        Ok(found.map(renamed).unwrap_or_default())
+    }
+
     /// Records that the show has this layout.
     pub async fn assign(&self, app: &App, show: &str) -> Result<()> {
-        let update = "UPDATE shows SET hall_id = $2, hall_layout_hash = $3 WHERE id = $1";
-        sql!(update, show, self.hall, self.layout_hash).execute(&app.store.writer).await.map(drop)
+        let update = "UPDATE shows SET hall_id = $2, hall_layout_hash = $3, hall_zones = $4
+            WHERE id = $1";
+        let update = sql!(update, show, self.hall, self.layout_hash, self.zones);
+        update.execute(&app.store.writer).await.map(drop)
     }
 }
+
+struct CopiedZones {
+    hall_zones: Option<Vec<Zone>>,
+}
+row!(CopiedZones: hall_zones);
 
 /// The layout of the hall that a request names as `hall_id`, within the limits of the plan.
 #[base::boxed]
 pub async fn layout(app: &App, org: &Org, id: &str) -> Result<(LayoutDocument, Source)> {
-    let select = "SELECT layout, layout_hash, capacity, zones FROM halls
+    let select = "SELECT layout, layout_hash, capacity, zones, zone_names FROM halls
         WHERE tenant_id = $1 AND id = $2";
     let found: Option<StoredFile> = sql!(select, org.id, id).optional(&app.store.reader).await?;
-    let StoredFile { layout, layout_hash, capacity, zones } =
+    let StoredFile { layout, layout_hash, capacity, zones, zone_names } =
         found.ok_or_else(|| Error::invalid("hall_id", "hall not found"))?;
     plans::check(app, org, Resource::Places, capacity)?;
+    let named = zones::of_file(&zones, &zone_names);
     let parse = move || LayoutDocument::parse_stored(&layout, capacity.cast_unsigned(), &zones);
     let parsed = tokio::task::spawn_blocking(parse).await.map_err(Error::internal)?;
     let mut file = parsed.map_err(|error| Error::invalid("layout", &error))?;
+    let mut names = zones::own_names(&named);
+    for zone in &mut file.layout.zones {
+        if let Some(name) = names.remove(&zone.name) {
+            zone.name = name;
+        }
+    }
     // The cluster ranks a plan by its stage. A file without positions cannot have one.
     let has_positions = file.geometry.as_ref().is_some_and(|geometry| !geometry.x.is_empty());
     if !has_positions && file.layout.seats().all(|seat| seat.rank() == 0) {
         file.layout.rank_from_front();
     }
     let largest_unit = largest_unit(&file.to_wire());
-    Ok((file, Source { hall: id.to_owned(), layout_hash, largest_unit }))
+    Ok((file, Source { hall: id.to_owned(), layout_hash, zones: named, largest_unit }))
 }
 
 struct StoredFile {
@@ -118,8 +166,9 @@ struct StoredFile {
     layout_hash: String,
     capacity: i64,
     zones: Vec<String>,
+    zone_names: Vec<Zone>,
 }
-row!(StoredFile: layout, layout_hash, capacity, zones);
+row!(StoredFile: layout, layout_hash, capacity, zones, zone_names);
 
 /// The capacity and the zones that are stored beside a hall's file.
 fn summary(layout: &Layout) -> (i64, Vec<String>) {

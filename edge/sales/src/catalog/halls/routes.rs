@@ -1,8 +1,11 @@
 //! Routes for an organisation's halls.
 
+use std::collections::BTreeMap;
+
 use axum::extract::State;
 use base::error::{Code, Error, Result};
 use base::http::{Created, Data, Json, Page, Paging, Path, Query};
+use base::store::columns::to_json;
 use base::store::{Transaction, row, sql};
 use base::time::Time;
 use base::{ids, validate};
@@ -15,6 +18,7 @@ use serde_json::json;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
+use super::zones::{self, Zone};
 use super::{HALLS, Hall};
 use crate::app::{App, Routes};
 
@@ -31,7 +35,6 @@ pub(super) fn routes() -> Routes {
 /// A valid layout file.
 struct CheckedFile {
     text: String,
-    hash: String,
     capacity: i64,
     zones: Vec<String>,
     warnings: Vec<String>,
@@ -41,8 +44,14 @@ impl CheckedFile {
     async fn new(app: &App, org: &Org, file: &LayoutFile) -> Result<Self> {
         let (document, text) = (file.parse(app, Some(org)).await?, file.text());
         let (capacity, zones) = super::summary(&document.layout);
-        Ok(Self { hash: ids::hash(&text), text, capacity, zones, warnings: document.warnings })
+        Ok(Self { text, capacity, zones, warnings: document.warnings })
     }
+}
+
+/// Changes with everything that a show gets from its hall.
+fn layout_hash(text: &str, zones: &[Zone]) -> String {
+    let names = zones::own_names(zones);
+    if names.is_empty() { ids::hash(text) } else { ids::hash(to_json(&(text, names))) }
 }
 
 #[derive(Serialize, ToSchema)]
@@ -76,7 +85,10 @@ async fn list_halls(
     staff: Staff<can::View>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<Hall>> {
-    paging.select(&app.store, HALLS, "name_key", |statement| statement.bind(&staff.org.id)).await
+    let mut page: Page<Hall> =
+        paging.select(&app.store, HALLS, "name_key", |select| select.bind(&staff.org.id)).await?;
+    page.data.iter_mut().for_each(Hall::apply_zone_names);
+    Ok(page)
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -96,7 +108,7 @@ async fn create_hall(
     Json(body): Json<NewHall>,
 ) -> Result<Created<SavedHall>> {
     let (org, id, name) = (&staff.org, ids::new(), valid_name(&body.name)?);
-    let CheckedFile { text, hash, capacity, zones, warnings } =
+    let CheckedFile { text, capacity, zones, warnings } =
         CheckedFile::new(&app, org, &body.layout).await?;
     let mut tx = app.store.begin().await?;
     orgs::lock(&mut tx, &org.id).await?;
@@ -105,13 +117,13 @@ async fn create_hall(
     let insert = "INSERT INTO halls
         (id, tenant_id, name, name_key, version, capacity, zones, updated_at, layout_hash, layout)
         VALUES ($1, $2, $3, $4, 1, $5, $6, $7, $8, $9)";
-    let updated_at = Time::now();
+    let (updated_at, hash) = (Time::now(), layout_hash(&text, &[]));
     let insert = sql!(insert, id, org.id, name, key, capacity, zones, updated_at, hash, text);
     insert.execute(&mut *tx).await?;
     let details = json!({"name": name, "capacity": capacity});
     audit::record(&mut tx, staff.actor(), "hall.create", &id, details).await?;
     tx.commit().await?;
-    let hall = Hall { id, name, version: 1, capacity, zones, updated_at };
+    let hall = Hall { id, name, version: 1, capacity, zones, zone_names: Vec::new(), updated_at };
     Ok(Created(SavedHall { hall, warnings }))
 }
 
@@ -121,6 +133,8 @@ struct HallDetails {
     hall: Hall,
     /// The text of the layout file.
     layout: String,
+    /// The zones that were renamed apart from the file, by their name in it.
+    renamed_zones: BTreeMap<String, String>,
     /// The next 500 shows that got their layout from this hall.
     shows: Vec<HallShow>,
 }
@@ -163,7 +177,8 @@ async fn get_hall(
     let shows = rows.into_iter().map(|ShowRow { id, title, starts_at, hall_layout_hash }| {
         HallShow { id, title, starts_at, outdated: hall_layout_hash != hash }
     });
-    Ok(HallDetails { hall, layout, shows: shows.collect() }.into())
+    let renamed_zones = zones::own_names(&hall.zone_names);
+    Ok(HallDetails { hall, layout, renamed_zones, shows: shows.collect() }.into())
 }
 
 /// Absent fields keep their value.
@@ -176,9 +191,11 @@ struct HallEdit {
     #[schema(min_length = 1, max_length = 100)]
     name: Option<String>,
     layout: Option<LayoutFile>,
+    /// New zone names by present name. A `layout` that is sent with it must have the new names.
+    rename_zones: Option<BTreeMap<String, String>>,
 }
 
-/// Rename a hall or replace its layout. Its shows do not change
+/// Rename a hall or its zones, or replace its layout. Its shows do not change
 #[utoipa::path(put, path = "/api/v1/catalog/halls/{id}", security(("token" = ["staff:catalog"])),
     responses((status = 200, body = Data<SavedHall>)))]
 async fn update_hall(
@@ -206,17 +223,41 @@ async fn update_hall(
     let update = "UPDATE halls SET name = $2, name_key = $3, version = version + 1, updated_at = $4
         WHERE id = $1";
     sql!(update, id, name, key, Time::now()).execute(&mut *tx).await?;
-    let mut new_layout = false;
-    if let Some(CheckedFile { text, hash, capacity, zones, .. }) = &file {
-        let update = "UPDATE halls SET layout = $2, layout_hash = $3, capacity = $4, zones = $5
-            WHERE id = $1 AND (layout_hash <> $3 OR capacity <> $4 OR zones <> $5)";
-        new_layout = sql!(update, id, text, hash, capacity, zones).execute(&mut *tx).await? == 1;
-    }
+    let in_file = file.as_ref().map(|file| &file.zones[..]);
+    let zones = zones::edit(old.zone_names, body.rename_zones.as_ref(), in_file)?;
+    let new_layout = (file.is_some() || body.rename_zones.is_some())
+        && save_plan(&mut tx, &id, file.as_ref(), zones).await?;
     let hall = super::get(&mut *tx, org, &id).await?;
-    let details = json!({"name": name, "version": hall.version, "new_layout": new_layout});
+    let mut details = json!({"name": name, "version": hall.version, "new_layout": new_layout});
+    let renamed = body.rename_zones.iter().flatten().filter(|(from, to)| from != to);
+    let renamed = Vec::from_iter(renamed.map(|(from, to)| json!({"from": from, "to": to})));
+    if !renamed.is_empty() {
+        details["renamed_zones"] = renamed.into();
+    }
     audit::record(&mut tx, staff.actor(), "hall.update", &id, details).await?;
     tx.commit().await?;
     Ok(SavedHall { hall, warnings: file.map(|file| file.warnings).unwrap_or_default() }.into())
+}
+
+/// Returns whether the hall now gives shows another plan.
+async fn save_plan(
+    tx: &mut Transaction,
+    id: &str,
+    file: Option<&CheckedFile>,
+    named: Vec<Zone>,
+) -> Result<bool> {
+    sql!("UPDATE halls SET zone_names = $2 WHERE id = $1", id, named).execute(&mut **tx).await?;
+    let update = if let Some(CheckedFile { text, capacity, zones, .. }) = file {
+        let update = "UPDATE halls SET layout = $2, layout_hash = $3, capacity = $4, zones = $5
+            WHERE id = $1 AND (layout_hash <> $3 OR capacity <> $4 OR zones <> $5)";
+        sql!(update, id, text, layout_hash(text, &named), capacity, zones)
+    } else {
+        let select = sql!("SELECT layout FROM halls WHERE id = $1", id);
+        let (text,): (String,) = select.one(&mut **tx).await?;
+        let update = "UPDATE halls SET layout_hash = $2 WHERE id = $1 AND layout_hash <> $2";
+        sql!(update, id, layout_hash(&text, &named))
+    };
+    Ok(update.execute(&mut **tx).await? == 1)
 }
 
 /// Delete a hall. Its shows stay on sale
