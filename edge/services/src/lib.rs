@@ -11,6 +11,7 @@ mod orders;
 mod pdfs;
 mod reports;
 mod retention;
+mod sale_state;
 mod search;
 pub mod waiting_room;
 mod waitlist;

@@ -14,23 +14,26 @@ use crate::app::App;
 /// The console stays usable while a shard is down.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// `None` if the trip has ended in the cluster, or the cluster does not answer.
-pub(super) async fn tickets(app: &App, show: &Show) -> Option<i64> {
+/// The trip with its count. `None` if it has ended in the cluster, or the cluster does not answer.
+pub(super) async fn read(app: &App, show: &Show) -> Option<(pb::GetTripResponse, i64)> {
     if matches!(show.trip_state, TripState::Cancelled | TripState::Removed) {
         return None;
     }
-    tokio::time::timeout(TIMEOUT, count(app, show)).await.ok()?.ok()
+    let read = async {
+        let trip = edit::live_trip(app, show).await?;
+        count(app, show, &trip).await.map(|tickets| (trip, tickets))
+    };
+    tokio::time::timeout(TIMEOUT, read).await.ok()?.ok()
 }
 
-async fn count(app: &App, show: &Show) -> Result<i64> {
-    let trip = edit::live_trip(app, show).await?;
+async fn count(app: &App, show: &Show, trip: &pb::GetTripResponse) -> Result<i64> {
     let totals = trip.totals.unwrap_or_default();
     // The totals count a place once, even if several passengers use it on different legs.
     if trip.stops.len() <= 2 || totals.sold + totals.blocked == 0 && trip.live_holds == 0 {
         return Ok(totals.sold.into());
     }
     let request = pb::ListHoldsRequest {
-        trip_id: trip.trip_id,
+        trip_id: trip.trip_id.clone(),
         states: vec![pb::HoldState::Confirmed.into()],
         page_size: 1000,
         ..Default::default()

@@ -21,6 +21,7 @@ use utoipa::ToSchema;
 
 use super::timetable::Ride;
 use crate::app::App;
+use crate::sale_state::SaleState;
 
 /// A shard that is down must not take the other results with it.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
@@ -280,11 +281,9 @@ fn price_zones<'a>(
 }
 
 fn is_on_sale(trip: &pb::GetTripResponse, departure: Time) -> bool {
-    let rules = trip.rules.unwrap_or_default();
-    let offset_ms = if rules.close_at_departure { rules.close_offset_ms } else { 0 };
-    !(trip.frozen || trip.closed || Time(departure.0.saturating_add(offset_ms)).has_passed())
-        && Time::from_wire(rules.sale_opens_at_ms).is_none_or(Time::has_passed)
-        && !Time::from_wire(rules.sale_closes_at_ms).is_some_and(Time::has_passed)
+    let closes_at_departure = trip.rules.is_some_and(|rules| rules.close_at_departure);
+    SaleState::of(trip, Some(departure)) == SaleState::Open
+        && (closes_at_departure || !departure.has_passed())
 }
 
 async fn operator_name(app: &App, id: Option<&str>) -> Result<Option<String>> {

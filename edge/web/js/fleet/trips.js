@@ -24,9 +24,21 @@ const STATES = {
   removed: ["Removed", "neutral"],
 };
 
+/** @type {Record<string, Parameters<typeof badge>>} */
+const RESTRICTED_SALES = {
+  not_yet_open: ["Not on sale yet", "info"],
+  paused: ["Sale paused", "warning"],
+  closed: ["Sale closed", "neutral"],
+};
+
 /** @param {Trip} trip */
-export function stateBadge(trip) {
-  return badge(...STATES[trip.state]);
+export function stateBadge({ state, sale_state }) {
+  const sale = RESTRICTED_SALES[sale_state ?? ""];
+  if (state === "on_sale") {
+    return sale_state ? badge(...(sale ?? STATES.on_sale)) : badge("Sale unknown", "warning");
+  }
+  const isUpcoming = state === "hidden" || state === "unpriced";
+  return h("span", {}, badge(...STATES[state]), " ", isUpcoming && sale && badge(...sale));
 }
 
 /** @param {Trip["overrides"]} aspects */

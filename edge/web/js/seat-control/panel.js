@@ -1,6 +1,6 @@
 // The trip page's live seat map, where staff block seats, set channels and pause the sale.
 
-import { sleep } from "../api/clock.js";
+import { hasPassed, sleep } from "../api/clock.js";
 import { hasCode } from "../api/http.js";
 import { badge, panel } from "../console/ui.js";
 import { write } from "../fleet/api.js";
@@ -22,8 +22,13 @@ import { ALL_SEATS, staffMap } from "./source.js";
 
 const POLL_MS = 2000;
 
-/** @param {Show} show @param {boolean} mayEdit @param {AbortSignal} signal */
-export async function seatControl(show, mayEdit, signal) {
+/**
+ * @param {Show} show
+ * @param {boolean} mayEdit
+ * @param {AbortSignal} signal
+ * @param {() => void} onSaleChange
+ */
+export async function seatControl(show, mayEdit, signal, onSaleChange) {
   let availability;
   try {
     const legs = { from_stop: 0, to_stop: show.stops.length - 1 };
@@ -35,7 +40,9 @@ export async function seatControl(show, mayEdit, signal) {
   }
   const selection = new Selection(availability, [], "seat-control");
   const connection = badge("Live", "success");
-  poll(availability, connection, signal);
+  const checkSale = saleCheck(availability, onSaleChange);
+  availability.subscribe(checkSale);
+  poll(availability, connection, signal, checkSale);
   const card =
     availability.map.seats.length > 0
       ? seatPicker(selection, connection, { title: "Seats", staff: true, singleSeats: true })
@@ -57,8 +64,9 @@ export async function seatControl(show, mayEdit, signal) {
  * @param {Availability} availability
  * @param {HTMLElement} connection
  * @param {AbortSignal} signal
+ * @param {() => void} onPoll
  */
-async function poll(availability, connection, signal) {
+async function poll(availability, connection, signal, onPoll) {
   for (await sleep(POLL_MS); !signal.aborted; await sleep(POLL_MS)) {
     if (document.hidden) continue;
     const sameTrip = await availability.refresh(0).catch(() => null);
@@ -69,7 +77,27 @@ async function poll(availability, connection, signal) {
     }
     setText(connection, sameTrip ? "Live" : "Reconnecting…");
     connection.className = `badge ${sameTrip ? "success" : "warning"}`;
+    if (sameTrip) onPoll();
   }
+}
+
+/**
+ * Returns a function that reports a change of the sale's state, which time alone can bring.
+ * @param {Availability} availability
+ * @param {() => void} onChange
+ */
+function saleCheck(availability, onChange) {
+  const read = () => {
+    const { frozen, closed, rules } = staffMap(availability);
+    const passed = [rules.sale_opens_at, rules.sale_closes_at].map((it) => hasPassed(it ?? null));
+    return JSON.stringify([frozen, closed, rules, passed]);
+  };
+  let known = read();
+  return () => {
+    const now = read();
+    if (now !== known) onChange();
+    known = now;
+  };
 }
 
 /** @param {Availability} availability */
