@@ -12,6 +12,7 @@ use utoipa::IntoParams;
 use super::local::Day;
 use super::shows::{Show, ShowView, like_pattern};
 use crate::app::App;
+use crate::search_text_matches;
 
 /// With `NULLS LAST`, the database would walk the index of start times through all past shows.
 const ORDER: &str = "starts_at IS NULL, starts_at, id";
@@ -37,15 +38,20 @@ pub(super) async fn upcoming(
     filter: &ShowFilter,
     paging: Paging,
 ) -> Result<Page<ShowView>> {
-    let source = "(SELECT * FROM shows WHERE listed_until > $1
+    let source = concat!(
+        "(SELECT * FROM shows WHERE listed_until > $1
             UNION ALL SELECT * FROM shows WHERE listed_until IS NULL) AS upcoming
         WHERE status = 'published' AND suspended = 0
         AND ($2 IS NULL OR starts_at >= $2) AND ($3 IS NULL OR starts_at < $3)
         AND ($4 IS NULL OR trip_id = $4) AND trip_state = 'open'
-        AND search_text LIKE $5 ESCAPE '!' AND search_text LIKE $6 ESCAPE '!'
-        AND search_text LIKE $7 ESCAPE '!' AND search_text LIKE $8 ESCAPE '!'
-        AND search_text LIKE $9 ESCAPE '!' AND search_text LIKE $10 ESCAPE '!'
-        AND ($11 IS NULL OR starts_on = $11 OR starts_on = '' AND starts_at BETWEEN $12 AND $13)";
+        AND ($11 IS NULL OR starts_on = $11 OR starts_on = '' AND starts_at BETWEEN $12 AND $13)",
+        concat!(" AND", search_text_matches!("$5")),
+        concat!(" AND", search_text_matches!("$6")),
+        concat!(" AND", search_text_matches!("$7")),
+        concat!(" AND", search_text_matches!("$8")),
+        concat!(" AND", search_text_matches!("$9")),
+        concat!(" AND", search_text_matches!("$10")),
+    );
     let date = filter.date.map(|Day(day)| day.to_string());
     let (first, last) = filter.date.map(|day| shop_day(app, day)).transpose()?.unzip();
     let words = validate::line("q", filter.q.as_deref().unwrap_or(""), 0..=200)?;

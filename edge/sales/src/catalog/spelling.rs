@@ -15,6 +15,88 @@ pub fn fold(text: &str) -> String {
     folded
 }
 
+/// Like [`fold`], but with umlauts written out: "Müller" becomes "mueller".
+pub fn expand(text: &str) -> String {
+    let mut expanded = String::new();
+    for letter in text.nfkc().flat_map(char::to_lowercase) {
+        match letter {
+            'ä' => expanded.push_str("ae"),
+            'ö' | 'ø' => expanded.push_str("oe"),
+            'ü' => expanded.push_str("ue"),
+            'å' => expanded.push_str("aa"),
+            _ => expanded.push(letter),
+        }
+    }
+    fold(&expanded)
+}
+
+/// Makes "mueller" and "muller" equal. [`crate::search_text_matches`] does the same in SQL.
+pub fn contract(folded: &str) -> String {
+    folded.replace("ae", "a").replace("oe", "o").replace("ue", "u").replace("aa", "a")
+}
+
+/// The SQL condition that `search_text` matches a parameter from `like_pattern`, however either
+/// writes its umlauts. The stored text has lost their dots, so both sides are contracted.
+#[macro_export]
+macro_rules! search_text_matches {
+    (@contract $text:literal) => {
+        concat!(
+            "REPLACE(REPLACE(REPLACE(REPLACE(",
+            $text,
+            ", 'ae', 'a'), 'oe', 'o'), 'ue', 'u'), 'aa', 'a')"
+        )
+    };
+    ($pattern:literal) => {
+        concat!(
+            " (search_text LIKE ",
+            $pattern,
+            " ESCAPE '!' OR ",
+            $crate::search_text_matches!(@contract "search_text"),
+            " LIKE ",
+            $crate::search_text_matches!(@contract $pattern),
+            " ESCAPE '!') "
+        )
+    };
+}
+
+/// The words that were typed to find a person.
+pub(crate) struct NameQuery(Vec<Word>);
+
+struct Word {
+    folded: String,
+    expanded: String,
+    contracted: String,
+}
+
+impl NameQuery {
+    pub(crate) fn new(typed: &str) -> Self {
+        let (folded, expanded) = (fold(typed), expand(typed));
+        let word = |(folded, expanded): (&str, &str)| Word {
+            folded: folded.to_owned(),
+            expanded: expanded.to_owned(),
+            contracted: contract(folded),
+        };
+        Self(words(&folded).zip(words(&expanded)).map(word).collect())
+    }
+
+    /// Whether the name contains every word. Contracted spellings are compared only as whole
+    /// words, so that "Joe" does not find "John".
+    pub(crate) fn matches(&self, name: &str) -> bool {
+        let (folded, expanded) = (fold(name), expand(name));
+        let contracted = contract(&folded);
+        let is_found = |word: &Word| {
+            folded.contains(&word.folded)
+                || expanded.contains(&word.expanded)
+                || words(&contracted).any(|whole| whole == word.contracted)
+        };
+        !self.0.is_empty() && self.0.iter().all(is_found)
+    }
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty())
+}
+
 /// For lower-case letters and punctuation that have no Unicode decomposition.
 fn plain_spelling(letter: char) -> Option<&'static str> {
     Some(match letter {

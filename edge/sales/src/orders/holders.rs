@@ -8,7 +8,7 @@ use base::validate;
 use client_sdk::ids::HoldId;
 
 use super::bookings::Booking;
-use crate::catalog::spelling;
+use crate::catalog::spelling::NameQuery;
 use crate::ids::{OrderId, TicketId};
 
 pub(super) const TABLE: Table = Table {
@@ -44,33 +44,21 @@ impl Holders {
         self.0.get(&ticket).map_or("", Names::printed)
     }
 
-    /// The tickets whose name contains every typed word, ignoring case and accents.
+    /// The tickets whose name contains every typed word, in any spelling of it.
     pub fn matching(&self, typed: &str) -> Vec<TicketId> {
-        let words = fold(typed);
-        let found = self.0.iter().filter(|(_, names)| contains(names.printed(), &words));
+        let query = NameQuery::new(typed);
+        let found = self.0.iter().filter(|(_, names)| query.matches(names.printed()));
         found.map(|(id, _)| *id).collect()
     }
 
     /// Like [`Self::matching`], but also finds a buyer that does not travel.
     pub fn matching_bookings(&self, typed: &str) -> BTreeSet<HoldId> {
-        let words = fold(typed);
+        let query = NameQuery::new(typed);
         let found = self.0.iter().filter(|(_, names)| {
-            names.passenger.iter().chain([&names.buyer]).any(|name| contains(name, &words))
+            names.passenger.iter().chain([&names.buyer]).any(|name| query.matches(name))
         });
         found.map(|(id, _)| id.booking).collect()
     }
-}
-
-/// Lower-case words without accents or punctuation, separated by single spaces.
-fn fold(name: &str) -> String {
-    let folded = spelling::fold(name);
-    let words = folded.split(|letter: char| !letter.is_alphanumeric());
-    Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ")
-}
-
-fn contains(name: &str, folded_words: &str) -> bool {
-    let name = fold(name);
-    !folded_words.is_empty() && folded_words.split(' ').all(|word| name.contains(word))
 }
 
 macro_rules! select {

@@ -15,3 +15,13 @@ pub(super) fn key(name: &str) -> String {
 pub(super) fn fold(name: &str) -> String {
     spelling::fold(&key(name))
 }
+
+/// Like [`fold`], with umlauts written out.
+pub(super) fn expand(name: &str) -> String {
+    spelling::expand(&key(name))
+}
+
+/// The same for "Köln", "Koln" and "Koeln".
+pub(super) fn contract(name: &str) -> String {
+    spelling::contract(&fold(name))
+}

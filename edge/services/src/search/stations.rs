@@ -28,7 +28,7 @@ struct Entry {
 
 pub(super) struct Suggester {
     entries: Vec<Entry>,
-    /// The distinct words of all folded names.
+    /// The distinct words of all folded and expanded names.
     vocabulary: Vec<String>,
 }
 
@@ -44,7 +44,9 @@ impl Suggester {
         };
         let entries = Vec::from_iter(stations.into_iter().map(|station| {
             let folded = names::fold(&station.name);
-            let words = folded.split_whitespace().map(&mut index_of).collect();
+            let expanded = names::expand(&station.name);
+            let umlauts = expanded.split_whitespace().filter(|word| !folded.contains(word));
+            let words = folded.split_whitespace().chain(umlauts).map(&mut index_of).collect();
             Entry { station, folded, words }
         }));
         Self { entries, vocabulary }

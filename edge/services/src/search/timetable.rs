@@ -152,7 +152,7 @@ impl Timetable {
         let (departures, arrivals) = Default::default();
         let station = Station { name: name.to_owned(), time_zone, calls: 0, departures, arrivals };
         if id == self.stations.len() {
-            self.by_folded_name.entry(names::fold(name)).or_default().push(id);
+            self.by_folded_name.entry(names::contract(name)).or_default().push(id);
             self.stations.push(station);
         } else {
             self.stations[id] = station;
@@ -178,7 +178,8 @@ impl Timetable {
     pub(super) fn find_station(&self, name: &str) -> Option<StationId> {
         let is_served = |id: &&StationId| self.stations[**id].calls > 0;
         self.by_key.get(&names::key(name)).filter(is_served).copied().or_else(|| {
-            let mut similar = self.by_folded_name.get(&names::fold(name))?.iter().filter(is_served);
+            let mut similar =
+                self.by_folded_name.get(&names::contract(name))?.iter().filter(is_served);
             similar.next().copied().filter(|_| similar.next().is_none())
         })
     }
