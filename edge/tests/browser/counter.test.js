@@ -39,6 +39,7 @@ test("staff set seats aside, sell to a latecomer and print the passenger list", 
   );
   await staff.press("Pause sale");
   await staff.assertSees("The sale is paused.");
+  await staff.assertSees("Sale paused");
   await staff.assertSees("1 sold");
   await staff.audit("trip-seats");
   await staff.press("Resume sale");
@@ -53,6 +54,11 @@ test("staff set seats aside, sell to a latecomer and print the passenger list", 
   await staff.assertSees("Take €40.00");
   await staff.audit("counter-sold");
   await staff.follow("Passenger list");
+  await staff.press("Check in Late Buyer, seat 3A");
+  await staff.press("Undo check-in: Late Buyer, seat 3A");
+  await staff.press("Yes, undo");
+  await staff.assertSees("0 of 2 passengers checked in");
+  await page.locator(":focus").getByRole("button", { name: "Check in Late Buyer" }).waitFor();
   await staff.press("Check in <b>Child, seat 3B");
   await staff.assertSees("1 of 2 passengers checked in. 1 more place sold elsewhere.");
   await staff.audit("passenger-list");
@@ -76,6 +82,10 @@ test("staff set seats aside, sell to a latecomer and print the passenger list", 
   await staff.follow("Takings");
   await page.getByRole("row", { name: "Test Buyer 2 0 €40.00 €20.00 €20.00" }).waitFor();
   await staff.audit("takings");
+
+  await shop.api(`/trips/${show.trip_id}/sale`, { action: "close" });
+  await staff.follow(/^Trips$/);
+  await page.getByRole("cell", { name: "Sale closed" }).waitFor();
 });
 
 test("a card sale is refunded to the card and totalled apart from cash", async (t) => {
@@ -156,4 +166,23 @@ test("a guest books a free wheelchair place, and the theatre admits it by name",
     await staff.page.locator(".facts").innerText(),
     /^Show\s+Open rehearsal\s+Venue\s+Studio\s+Starts/i,
   );
+
+  // A second tab shows the order while the ticket is undone and admitted again.
+  const [{ order_id }] = await shop.api("/operator/orders", undefined, token);
+  const office = await visit(t, `/console/orders/${order_id}`, { session });
+  await office.press("Undo check-in: Test Guest");
+  await staff.page.getByLabel("Trip", { exact: true }).selectOption({ index: 1 });
+  await staff.page.getByRole("row", { name: "Test Guest" }).getByText("Undo").click();
+  await staff.press("Yes, undo");
+  await staff.assertSees("Check-in undone");
+  await staff.press("Check in Test Guest");
+  await staff.page.getByRole("row", { name: "Test Guest" }).getByText("Undo").waitFor();
+  await staff.audit("check-in-found");
+  await office.press("Yes, undo");
+  await office.assertSees("checked in again since then");
+  await office.page.reload();
+  await office.audit("order-checked-in");
+  await office.press("Undo check-in: Test Guest");
+  await office.press("Yes, undo");
+  await office.page.getByRole("cell", { name: "Valid" }).waitFor();
 });

@@ -198,6 +198,10 @@ async function checkIn(manager, [adult, child], refunded) {
   await scan(manager, adult, "Admitted");
   await scan(manager, adult, "Already used");
   await manager.audit("check-in-refused");
+  await manager.press("Undo check-in");
+  await manager.press("Yes, undo");
+  await manager.assertSees("Check-in undone");
+  await scan(manager, adult, "Admitted");
   await scan(manager, refunded, "Cancelled and refunded");
   await manager.press("Scan with the camera");
   await manager.assertSees("2 of 2 passengers checked in");

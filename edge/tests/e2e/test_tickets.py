@@ -65,6 +65,15 @@ def test_the_emailed_link_gives_a_pdf_whose_codes_scan_and_verify(shop):
     assert "Minh" not in str(claims)
 
 
+def test_the_pdf_and_the_code_have_the_whole_name_of_the_zone(shop):
+    zone = "Zweiter Rang Mitte mit eingeschränkter Sicht auf die Bühne"
+    layout = {"name": "Hall", "zones": [{"name": zone}], "rows": [["1A"]]}
+    pdf = Purchase(shop, org_show(shop, layout=layout), "1A").pdf()
+    assert set(zone.split()) <= set(text_of(pdf).split())
+    [code] = scan(pdf)
+    assert jwt.decode(code, options={"verify_signature": False})["zone"] == zone
+
+
 def test_a_changed_seat_or_time_gives_a_new_ticket_under_the_old_link(shop):
     purchase = Purchase(shop, org_show(shop), "1A")
     link, [old_code] = link_in(shop.mail.wait(purchase.user.email)), purchase.codes()

@@ -2,9 +2,12 @@
 
 use axum::extract::State;
 use base::error::Result;
-use base::http::{Data, Empty, IdempotencyKey, Json, Path};
+use base::http::{Data, Empty, IdempotencyKey, Json, Path, Query};
+use base::time::Time;
 use identity::auth::Booker;
 use identity::orgs::{Staff, can};
+use serde::Deserialize;
+use utoipa::IntoParams;
 use utoipa_axum::routes;
 
 use super::door::{self, Admission, CheckInRequest, Conditions, Inspector};
@@ -60,14 +63,23 @@ fn inspector<'a>(id: &'a str, org: Option<&'a str>, key: &IdempotencyKey) -> Ins
     Inspector { id, org, request_id: key.command_id(id).map(|id| id.to_string()) }
 }
 
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct UndoQuery {
+    /// Of the check-in to undo. A later one then stays, with `TICKET_USED`, and a retry succeeds.
+    #[param(inline)]
+    checked_in_at: Option<Time>,
+}
+
 /// Undo a ticket's check-in
-#[utoipa::path(delete, path = "/api/v1/operator/check-ins/{id}",
+#[utoipa::path(delete, path = "/api/v1/operator/check-ins/{id}", params(UndoQuery),
     security(("token" = ["staff:check_in"])), responses((status = 200, body = Data<Empty>)))]
 async fn undo_check_in(
     State(app): State<App>,
     staff: Staff<can::CheckIn>,
     Path(id): Path<String>,
+    Query(query): Query<UndoQuery>,
 ) -> Result<Data<Empty>> {
-    door::undo(&app, &staff, id.parse()?).await?;
+    door::undo(&app, &staff, id.parse()?, query.checked_in_at).await?;
     Ok(Empty {}.into())
 }

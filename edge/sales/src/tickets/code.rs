@@ -20,6 +20,9 @@ pub(super) const TICKET_CANCELLED: Code = Code::new("TICKET_CANCELLED", 410);
 /// More than a QR code can hold.
 pub(super) const MAX_CODE_BYTES: usize = 4096;
 
+/// Longer stop names are cut in the code, to keep it easy to scan.
+const MAX_NAME_CHARS: usize = 32;
+
 /// The names are short because every byte makes the QR code denser.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claims {
@@ -50,7 +53,26 @@ pub struct Claims {
     pub exp: Option<i64>,
 }
 
+fn cut(name: &str) -> String {
+    name.chars().take(MAX_NAME_CHARS).collect()
+}
+
 impl Claims {
+    /// What is signed.
+    pub(super) fn shortened(&self) -> Self {
+        Self { from: cut(&self.from), to: cut(&self.to), ..self.clone() }
+    }
+
+    /// Whether this scanned code says something else than a new one for `present` would. Codes of
+    /// earlier releases cut the zone's name, and have none if the booking has several zones. A seat
+    /// that has only gained or lost its label is the same.
+    pub(super) fn differs_from(self, present: &Self) -> bool {
+        let is_cut = |zone: &String| present.zone.as_ref().is_some_and(|now| cut(now) == *zone);
+        let zone = self.zone.filter(|zone| !is_cut(zone)).or(present.zone.clone());
+        let label = present.label.clone().map(|now| self.label.unwrap_or(now));
+        Self { zone, label, ..self } != present.shortened()
+    }
+
     /// Checks the signature only: online, the booking's present state decides the rest.
     pub(super) fn verify(scanned: &str, keys: &JwkSet) -> Result<Self> {
         let not_a_ticket = || INVALID_TICKET.error("this is not a ticket's code");
@@ -142,5 +164,21 @@ impl Ticket {
 
     pub(super) fn refusal(&self, code: Code, message: &str) -> Error {
         code.error(message).detail("ticket", json!(self))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_code_with_a_cut_zone_is_outdated_only_by_another_zone() {
+        let claims = |zone: &str| -> Claims {
+            let claims = json!({"id": "", "n": 1, "trip": "", "from": "", "to": "", "zone": zone});
+            serde_json::from_value(claims).unwrap()
+        };
+        let zone = "c0a8f2de-5b1c-4f6e-9d37-8e2b41a7c905";
+        assert!(!claims(&zone[..32]).differs_from(&claims(zone)));
+        assert!(claims(&zone[..32]).differs_from(&claims("Stalls")));
     }
 }

@@ -17,9 +17,6 @@ use crate::orders::tickets::Ticket;
 use crate::orders::{self, Order, holders, ride, sync};
 use crate::payments::records::PaymentMethod;
 
-/// Longer names are cut in the code, though not in print, to keep it easy to scan.
-const MAX_NAME_CHARS: usize = 32;
-
 /// Everything that is printed.
 #[derive(Serialize)]
 pub struct Content {
@@ -50,6 +47,7 @@ pub struct Call {
 
 #[derive(Serialize)]
 pub struct Page {
+    /// With whole names, unlike `code`.
     pub claims: Claims,
     pub code: String,
     /// The passenger's name, or else the buyer's.
@@ -86,7 +84,8 @@ impl Content {
         let sign = |(claims, ticket): (Claims, &Ticket)| {
             let (holder, checked_in_at) = (names.get(ticket.id).to_owned(), ticket.checked_in_at);
             let seat_changes = booking.changes_of(claims.seat.as_ref());
-            key.sign(&claims).map(|code| Page { claims, code, holder, seat_changes, checked_in_at })
+            let code = key.sign(&claims.shortened());
+            code.map(|code| Page { claims, code, holder, seat_changes, checked_in_at })
         };
         let pages =
             claims(config, &order, booking, &show).into_iter().map(sign).collect::<Result<_>>()?;
@@ -128,16 +127,15 @@ pub(super) fn claims<'a>(
     show: &Show,
 ) -> Vec<(Claims, &'a Ticket)> {
     let ride = &booking.ride;
-    let short = |name: &String| String::from_iter(name.chars().take(MAX_NAME_CHARS));
     let group = Claims {
         id: booking.id.to_string(),
         n: 1,
         trip: show.trip_id.to_string(),
-        from: short(&ride.origin.name),
-        to: short(&ride.destination.name),
+        from: ride.origin.name.clone(),
+        to: ride.destination.name.clone(),
         seat: None,
         label: None,
-        zone: booking.zone.as_ref().map(short),
+        zone: booking.zone.clone(),
         fare: None,
         group: Some(booking.quantity),
         dep: ride.origin.time.map(Time::unix_s),
@@ -151,7 +149,7 @@ pub(super) fn claims<'a>(
         n: ticket.id.number,
         seat: ticket.seat.clone(),
         label: ride.seat_labels.get(ticket.seat.as_ref()),
-        zone: Some(short(&ticket.zone)),
+        zone: Some(ticket.zone.clone()),
         fare: Some(ticket.passenger.to_string()),
         group: None,
         ..group.clone()

@@ -19,11 +19,12 @@ use crate::orders::bookings::Booking;
 use crate::orders::locked::Locked;
 use crate::orders::ride::Ride;
 use crate::orders::split::TicketSeatChange;
-use crate::orders::tickets::{self, Scan};
+use crate::orders::tickets::{self, Scan, TICKET_USED};
 use crate::orders::{Order, bookings, holders, sync};
 
 /// Boarding for a departure just after midnight starts on the day before.
 const BOARDING_S: u32 = 2 * 3600;
+const VOID: &str = "the ticket was cancelled, returned or exchanged";
 
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -125,12 +126,7 @@ impl Check<'_> {
         let locked = Locked::begin(self.app, stored.order_id()).await?;
         let booking = locked.change.order.booking(stored.id)?.clone();
         let (present, first) = self.present(&locked.change.order, &booking)?;
-        // Codes of earlier releases have no zone if the booking has several. A seat that has only
-        // gained or lost its label is the same.
-        let outdated = self.scanned.clone().is_some_and(|scanned| {
-            let label = present.label.clone().map(|now| scanned.label.unwrap_or(now));
-            Claims { zone: scanned.zone.or(present.zone.clone()), label, ..scanned } != present
-        });
+        let outdated = self.scanned.clone().is_some_and(|code| code.differs_from(&present));
         let (ticket, ride) = (Ticket::from(present), &booking.ride);
         self.ensure_trip(&ticket, ride)?;
         let request_id = &self.inspector.request_id;
@@ -167,13 +163,10 @@ impl Check<'_> {
         let claims = content::claims(&self.app.config, order, booking, &self.show);
         let present =
             claims.into_iter().find(|(claims, _)| is_in_group || claims.n == self.id.number);
-        let message = "the ticket was cancelled, returned or exchanged";
         match (present.filter(|_| self.show.trip_state != TripState::Cancelled), &self.scanned) {
             (Some((claims, first)), _) => Ok((claims, first.clone())),
-            (None, Some(code)) => {
-                Err(Ticket::from(code.clone()).refusal(TICKET_CANCELLED, message))
-            }
-            (None, None) if own.is_some() => Err(TICKET_CANCELLED.error(message)),
+            (None, Some(code)) => Err(Ticket::from(code.clone()).refusal(TICKET_CANCELLED, VOID)),
+            (None, None) if own.is_some() => Err(TICKET_CANCELLED.error(VOID)),
             (None, None) => Err(Error::not_found("ticket")),
         }
     }
@@ -221,16 +214,33 @@ fn is_today(ride: &Ride) -> bool {
         || ride.has_started(now.plus_s(BOARDING_S)) && !ride.is_over(now)
 }
 
-/// Makes a ticket usable again after it was scanned by mistake.
-pub(super) async fn undo(app: &App, staff: &Member, id: TicketId) -> Result<()> {
+/// Makes a ticket usable again after it was admitted by mistake. With `only`, no check-in from
+/// another time is undone, and a retry changes nothing.
+pub(super) async fn undo(
+    app: &App,
+    staff: &Member,
+    id: TicketId,
+    only: Option<Time>,
+) -> Result<()> {
     let booking = bookings::get(&app.store, id.booking).await?;
     if booking.tenant_id != staff.org.id {
         return Err(Error::not_found("booking"));
     }
     let mut locked = Locked::begin(app, booking.order_id()).await?;
+    let is_issued = locked.change.order.tickets_of(id.booking).any(|ticket| ticket.id == id);
     let tickets = locked.change.order.tickets_of_code(id);
-    let at = tickets.first().and_then(|ticket| ticket.checked_in_at);
-    let details = json!({ "checked_in_at": at.ok_or_else(|| Error::not_found("check-in"))? });
+    let at = match (tickets.first().map(|ticket| ticket.checked_in_at), only) {
+        (Some(Some(at)), Some(expected)) if at != expected => {
+            let error = TICKET_USED.error("the ticket has been checked in again since then");
+            return Err(error.detail("checked_in_at", json!(at)));
+        }
+        (Some(Some(at)), _) => at,
+        (Some(None), Some(_)) => return Ok(()),
+        (None, Some(_)) if is_issued => return Err(TICKET_CANCELLED.error(VOID)),
+        _ => return Err(Error::not_found("check-in")),
+    };
+    let seats = Vec::from_iter(tickets.iter().filter_map(|ticket| ticket.seat.clone()));
+    let details = booking.ride.seat_labels.add_to(json!({ "checked_in_at": at }), &seats);
     tickets.into_iter().for_each(|ticket| ticket.undo_check_in());
     audit::record(&mut locked.tx, staff.actor(), "check_in.undo", &id.to_string(), details).await?;
     locked.commit().await

@@ -6,6 +6,7 @@ import { endReason, placeOf, statusBadge } from "../checkout/ticket.js";
 import { staffCommand, staffRequest } from "../console/api.js";
 import { badge, consolePage, openDialog, panel, table, withNote } from "../console/ui.js";
 import { reloadPage } from "../router.js";
+import { undoButton } from "../tickets/undo.js";
 import { assign, fill, h } from "../ui/dom.js";
 import { button, field, linkButton, submitButton } from "../ui/form.js";
 import { dateAndTime, joined, money } from "../ui/format.js";
@@ -101,12 +102,20 @@ function bookingPanel(order, booking) {
         { label: "Name", cell: (it) => withNote(it.name, PASSENGER_LABELS[it.passenger]) },
         { label: "State", cell: ({ state }) => badge(...STATES[state]) },
         { label: "Price", cell: ({ price }) => money(price, booking.currency), numeric: true },
-        { label: "Actions", cell: (it) => it.state === "valid" && renameButton(order, it) },
+        { label: "Actions", cell: (it) => ticketAction(order, it) },
       ],
       tickets,
       "No tickets have been issued.",
     ),
   );
+}
+
+/** @param {Order} order @param {Ticket} ticket */
+function ticketAction(order, ticket) {
+  const { id, state, checked_in_at } = ticket;
+  if (state === "valid") return renameButton(order, ticket);
+  const whose = joined(ticket.name, placeName(ticket));
+  return state === "used" && checked_in_at && undoButton({ id, checked_in_at }, whose, reloadPage);
 }
 
 /** @param {Order} order @param {Ticket} ticket */

@@ -1,7 +1,7 @@
 // The console's check-in page. A handheld scanner types the code and presses Enter.
 
 import { staffCommand, staffRequest } from "../console/api.js";
-import { confirmAction, consolePage, panel } from "../console/ui.js";
+import { consolePage, panel } from "../console/ui.js";
 import { fill, h } from "../ui/dom.js";
 import { button, labelled, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
@@ -33,14 +33,12 @@ async function checkInPage({ org, signal }) {
   const waiting = verdict("neutral", "Ready", "The result of each scan appears here.");
   const result = h("div", { role: "status" }, waiting);
 
-  /** @param {string} id */
-  const undoButton = (id) =>
-    confirmAction("Undo check-in", "The ticket can then be used again.", async () => {
-      await staffRequest("DELETE", `/operator/check-ins/${id}`);
-      fill(result, verdict("neutral", "Check-in undone", "The ticket can be used again."));
-      trips.reload();
-      finder.refresh();
-    });
+  const showUndone = () => {
+    fill(result, verdict("neutral", "Check-in undone", "The ticket can be used again."));
+    scanner.querySelector("input")?.focus({ preventScroll: true });
+    trips.reload();
+    finder.refresh();
+  };
 
   /**
    * @param {(conditions: Conditions) => Promise<{data: Schema<"Admission">}>} send
@@ -52,7 +50,7 @@ async function checkInPage({ org, signal }) {
     try {
       const trip_id = trips.selected();
       const { data } = await send({ trip_id, today_only: !trip_id && !anyDay });
-      fill(result, admitted(data, undoButton(data.ticket.id)));
+      fill(result, admitted(data, showUndone));
       trips.count(data.ticket.admits);
     } catch (error) {
       fill(
@@ -64,6 +62,7 @@ async function checkInPage({ org, signal }) {
             scanner.querySelector("input")?.focus({ preventScroll: true });
             admit(send, true);
           }),
+          showUndone,
         ),
       );
     }
@@ -74,10 +73,13 @@ async function checkInPage({ org, signal }) {
   const check = (code) =>
     admit((conditions) => staffCommand("/operator/check-ins", { ...conditions, code }));
   /** @type {ReturnType<typeof passengerFinder>} */
-  const finder = passengerFinder(trips.showId, (id) =>
-    admit((conditions) =>
-      staffCommand(`/operator/check-ins/${id}`, conditions).finally(finder.refresh),
-    ),
+  const finder = passengerFinder(
+    trips.showId,
+    (id) =>
+      admit((conditions) =>
+        staffCommand(`/operator/check-ins/${id}`, conditions).finally(finder.refresh),
+      ),
+    showUndone,
   );
   const scanner = panel(
     "Scan a ticket",

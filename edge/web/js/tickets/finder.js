@@ -1,17 +1,18 @@
 // Check-in for a passenger without a code, by the order's reference or by name.
 
-import { badge, panel, table } from "../console/ui.js";
+import { panel, table } from "../console/ui.js";
 import { read } from "../fleet/api.js";
 import { fill, h } from "../ui/dom.js";
 import { field, form, submitButton } from "../ui/form.js";
 import { dateAndTime, joined } from "../ui/format.js";
-import { checkInButton } from "./passenger-list.js";
+import { checkInButton, checkedIn } from "./passenger-list.js";
 
 /**
  * @param {() => string | undefined} selectedShow
  * @param {(ticket: string) => Promise<void>} admit
+ * @param {() => void} onUndone
  */
-export function passengerFinder(selectedShow, admit) {
+export function passengerFinder(selectedShow, admit, onUndone) {
   const results = h("div", { class: "passengers", "aria-live": "polite" });
   let query = new URLSearchParams();
 
@@ -27,7 +28,7 @@ export function passengerFinder(selectedShow, admit) {
           label: "Check-in",
           cell: (it) =>
             it.checked_in_at
-              ? badge("Checked in", "success")
+              ? checkedIn(it, onUndone)
               : form(() => admit(it.ticket_id ?? ""), checkInButton(it)),
         },
       ],

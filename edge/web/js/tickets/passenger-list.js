@@ -10,6 +10,7 @@ import { assign, fill, h, setText } from "../ui/dom.js";
 import { button, form, submitButton } from "../ui/form.js";
 import { count, dateAndTime, joined, timeOfDay } from "../ui/format.js";
 import { seatPhrase } from "../ui/seats.js";
+import { undoButton } from "./undo.js";
 
 /** @import { Show } from "../api/types.js" */
 /** @typedef {import("#api").Schema<"ListedPassenger">} Passenger */
@@ -29,6 +30,7 @@ export async function passengerListPage({ id, org }) {
     setText(progress, `${done} of ${count(own.length, "passenger")} checked in.${rest}`);
   };
   showProgress();
+  const cells = new CheckInCells(show, showProgress);
   const [timeZone] = show.time_zones;
   return consolePage(
     "Passenger list",
@@ -40,14 +42,14 @@ export async function passengerListPage({ id, org }) {
     !complete && h("p", "notice warning", INCOMPLETE),
     progress,
     ...(show.event_id
-      ? [passengerTable("Visitors", show, passengers, showProgress)]
-      : show.stops.map((_, index) => stopSection(show, index, passengers, showProgress))),
+      ? [passengerTable("Visitors", show, passengers, cells)]
+      : show.stops.map((_, index) => stopSection(show, index, passengers, cells))),
     h("small", {}, joined(org.name, `As of ${dateAndTime(new Date().toJSON(), timeZone)}`)),
   );
 }
 
-/** @param {Show} show @param {number} index @param {Passenger[]} all @param {() => void} onChange */
-function stopSection(show, index, all, onChange) {
+/** @param {Show} show @param {number} index @param {Passenger[]} all @param {CheckInCells} cells */
+function stopSection(show, index, all, cells) {
   const { name, departure, arrival } = show.stops[index];
   const boarding = all.filter(({ from_stop }) => from_stop === index);
   const alighting = all.filter(({ to_stop }) => to_stop === index).length;
@@ -63,12 +65,12 @@ function stopSection(show, index, all, onChange) {
     "section",
     "boarding-stop",
     h("div", "spread", h("h2", {}, title), h("span", "muted", counts)),
-    boarding.length > 0 && passengerTable(`Boarding at ${name}`, show, boarding, onChange),
+    boarding.length > 0 && passengerTable(`Boarding at ${name}`, show, boarding, cells),
   );
 }
 
-/** @param {string} label @param {Show} show @param {Passenger[]} rows @param {() => void} onChange */
-function passengerTable(label, show, rows, onChange) {
+/** @param {string} label @param {Show} show @param {Passenger[]} rows @param {CheckInCells} cells */
+function passengerTable(label, show, rows, cells) {
   /** @param {Passenger} it */
   const destination = (it) => show.stops[it.to_stop]?.name;
   /** @param {Passenger} it */
@@ -87,7 +89,7 @@ function passengerTable(label, show, rows, onChange) {
       ...(show.event_id ? [] : [{ label: "To", cell: destination }]),
       { label: "Fare", cell: (it) => it.passenger && PASSENGER_LABELS[it.passenger] },
       { label: "Order", cell: (it) => it.reference && h("span", "reference", it.reference) },
-      { label: "Check-in", cell: (it) => checkInCell(show, it, onChange) },
+      { label: "Check-in", cell: (it) => cells.add(it) },
     ],
     rows,
     "No tickets are sold yet.",
@@ -95,31 +97,86 @@ function passengerTable(label, show, rows, onChange) {
   return h("div", "passengers", element);
 }
 
-/** @param {Show} show @param {Passenger} passenger @param {() => void} onChange */
-function checkInCell({ trip_id }, passenger, onChange) {
-  const done = badge("Checked in", "success");
-  if (passenger.checked_in_at) return done;
-  const cell = h("div", { tabindex: -1 }, h("span", "tick-box"));
-  /** @param {string} time @param {HTMLElement} result */
-  const mark = (time, result) => {
+/** The list's column "Check-in". */
+class CheckInCells {
+  /** @type {Map<Passenger, HTMLElement>} */
+  #cells = new Map();
+  #show;
+  #onChange;
+
+  /** @param {Show} show @param {() => void} onChange */
+  constructor(show, onChange) {
+    this.#show = show;
+    this.#onChange = onChange;
+  }
+
+  /** @param {Passenger} passenger */
+  add(passenger) {
+    this.#cells.set(passenger, h("div", { tabindex: -1 }));
+    return this.#draw(passenger);
+  }
+
+  /** @param {Passenger} passenger @param {HTMLElement} [state] */
+  #draw(passenger, state) {
+    const cell = this.#cells.get(passenger) ?? h("div");
+    const onUndone = () => {
+      this.#set(passenger, null).focus();
+      this.#refresh();
+    };
+    if (passenger.checked_in_at) return fill(cell, checkedIn(passenger, onUndone, state));
+    const admit =
+      passenger.ticket_id && form(() => this.#admit(passenger), checkInButton(passenger));
+    return fill(cell, h("span", "tick-box"), admit);
+  }
+
+  /** @param {Passenger} passenger @param {string | null} time @param {HTMLElement} [state] */
+  #set(passenger, time, state) {
     passenger.checked_in_at = time;
-    fill(cell, result).focus();
-    onChange();
-  };
-  const admit = () =>
-    staffCommand(`/operator/check-ins/${passenger.ticket_id}`, { trip_id }).then(
-      ({ data }) => mark(data.checked_in_at, done),
-      (error) => {
-        if (!(error instanceof ApiError && error.details.checked_in_at)) throw error;
-        mark(error.details.checked_in_at, badge("Already used", "warning"));
-      },
-    );
-  if (passenger.ticket_id) cell.append(form(admit, checkInButton(passenger)));
-  return cell;
+    this.#onChange();
+    return this.#draw(passenger, state);
+  }
+
+  /** @param {Passenger} passenger */
+  async #admit(passenger) {
+    const body = { trip_id: this.#show.trip_id };
+    try {
+      const { data } = await staffCommand(`/operator/check-ins/${passenger.ticket_id}`, body);
+      this.#set(passenger, data.checked_in_at).focus();
+      if (data.ticket.admits > 1) this.#refresh();
+    } catch (error) {
+      if (!(error instanceof ApiError && error.details.checked_in_at)) throw error;
+      this.#set(passenger, error.details.checked_in_at, badge("Already used", "warning")).focus();
+    }
+  }
+
+  /** The other tickets of a group's code change too. A failure leaves their rows as they are. */
+  async #refresh() {
+    const before = [...this.#cells.keys()].map((it) => ({ it, shown: it.checked_in_at }));
+    const list = await read(`/operator/boarding/${this.#show.id}`).catch(() => null);
+    const times = new Map(list?.passengers.map((it) => [it.ticket_id, it.checked_in_at]));
+    for (const { it, shown } of before) {
+      const time = times.get(it.ticket_id);
+      // A row that staff have changed in the meantime is newer than the reply.
+      if (time !== undefined && time !== shown && it.checked_in_at === shown) this.#set(it, time);
+    }
+  }
 }
 
 /** @param {Passenger} passenger */
-export function checkInButton({ name, reference, seat, seat_label, zone }) {
-  const label = `Check in ${name || reference}, ${seatPhrase({ seat, seat_label }) || zone}`;
+function whose({ name, reference, seat, seat_label, zone }) {
+  return `${name || reference}, ${seatPhrase({ seat, seat_label }) || zone}`;
+}
+
+/** @param {Passenger} passenger */
+export function checkInButton(passenger) {
+  const label = `Check in ${whose(passenger)}`;
   return assign(submitButton("Check in", "secondary"), { "aria-label": label });
+}
+
+/** @param {Passenger} passenger @param {() => void} onUndone @param {HTMLElement} [state] */
+export function checkedIn(passenger, onUndone, state = badge("Checked in", "success")) {
+  const { ticket_id: id, checked_in_at } = passenger;
+  const undo =
+    id && checked_in_at && undoButton({ id, checked_in_at }, whose(passenger), onUndone, "Undo");
+  return h("div", "checked-in", state, undo);
 }

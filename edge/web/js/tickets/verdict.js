@@ -7,6 +7,7 @@ import { describeError } from "../ui/errors.js";
 import { count, dateAndTime, joined } from "../ui/format.js";
 import { icon } from "../ui/icons.js";
 import { seatTitle } from "../ui/seats.js";
+import { undoButton } from "./undo.js";
 
 /** @import { Schema } from "#api" */
 /** @import { Child } from "../ui/dom.js" */
@@ -28,8 +29,8 @@ const REFUSALS = {
   WRONG_TRIP: "Wrong trip",
 };
 
-/** @param {Admission} admission @param {Child} undo */
-export function admitted({ ticket, holder, outdated, ...ride }, undo) {
+/** @param {Admission} admission @param {() => void} onUndone */
+export function admitted({ ticket, holder, outdated, ...ride }, onUndone) {
   const early = ticket.departs_at && Date.parse(ticket.departs_at) - Date.now() > EARLY_MS;
   const notes = [
     outdated && "The seat or the times have changed since this ticket was printed.",
@@ -41,12 +42,16 @@ export function admitted({ ticket, holder, outdated, ...ride }, undo) {
     holder,
     ...notes.map((note) => note && h("p", "notice warning", note)),
     facts(ticket, ride),
-    undo,
+    undo(ticket, ride.checked_in_at, onUndone),
   );
 }
 
-/** @param {unknown} error @param {Child} override Offered for another day's ticket. */
-export function refused(error, override) {
+/**
+ * @param {unknown} error
+ * @param {Child} override Offered for another day's ticket.
+ * @param {() => void} onUndone
+ */
+export function refused(error, override, onUndone) {
   if (!(error instanceof ApiError) || !(error.code in REFUSALS)) {
     return verdict("warning", "Not checked", describeError(error));
   }
@@ -61,7 +66,15 @@ export function refused(error, override) {
     reason,
     ticket && facts(ticket, ride),
     mayOverride && override,
+    ticket && checked_in_at && undo(ticket, checked_in_at, onUndone),
   );
+}
+
+/** @param {Ticket} ticket @param {string} checked_in_at @param {() => void} onUndone */
+function undo(ticket, checked_in_at, onUndone) {
+  const whose =
+    ticket.admits > 1 ? `Group of ${ticket.admits}` : joined(seatTitle(ticket), ticket.zone);
+  return undoButton({ id: ticket.id, checked_in_at }, whose, onUndone);
 }
 
 /**
