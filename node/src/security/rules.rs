@@ -186,8 +186,8 @@ pub(super) fn of(path: &str) -> Option<Rule> {
         ("Parts", "RunPart" | "GetAvailability" | "AwaitMetadata" | "StepCut") => needs(NODE),
         ("Parts", "ListTickets") => needs(NODE),
 
-        ("TestClock", "AdvanceClock") => needs(OPERATE | CHAOS),
-        ("TestClock", "AwaitExpiry") => needs(NODE),
+        // A node forwards `AwaitExpiry` as the caller of `AdvanceClock`.
+        ("TestClock", "AdvanceClock" | "AwaitExpiry") => needs(OPERATE | CHAOS),
 
         ("Seasons", method) => seasons(method)?,
         ("Membership", method) => membership(method)?,
