@@ -217,9 +217,9 @@ export class Connection {
     if (repeated) return;
     this.#host.emit("error", { code: error.code, message: error.message });
     if (error.tripMissing) this.refresh();
-    if (error.status !== 401 || !session) return;
-    session.ended = true;
-    this.showCart(true);
+    if (session && error.status === 401) session.ended = true;
+    // The places of an earlier token may still be shown.
+    if (session?.ended || !this.#cartShown) this.showCart(true);
   }
 
   #onCart() {

@@ -7,7 +7,13 @@ import { takeStreamSlot } from "./slots.js";
 /** @import { ClassStock } from "./classes.js" */
 /** @import { PlanDocument } from "./index.js" */
 /** @typedef {{name: string, no_boarding?: boolean, no_alighting?: boolean}} Stop */
-/** @typedef {{name: string, free: number, class?: string | null, for_sale?: boolean}} ZoneStock */
+/**
+ * @typedef {object} ZoneStock
+ * @property {string} name
+ * @property {number} free
+ * @property {string | null} [class]
+ * @property {boolean | null} [for_sale]
+ */
 /**
  * @typedef {object} Snapshot
  * @property {number} incarnation Changes when the trip is deleted and opened again.

@@ -32,7 +32,7 @@ export interface Availability {
    */
   states: ArrayLike<string>;
   /** A zone with `for_sale: false` has no price, and its places cannot be selected. */
-  zones?: { name: string; free: number; for_sale?: boolean }[];
+  zones?: { name: string; free: number; for_sale?: boolean | null }[];
   rules?: { whole_units?: boolean; max_seats_per_hold?: number };
 }
 
