@@ -4,36 +4,107 @@ import { createServer } from "node:http";
 
 const { SEATGRID_URL: edge, SEATGRID_API_KEY: key, TRIP: trip = "concert-1", PORT } = process.env;
 const HOST = "127.0.0.1";
-const page = readFileSync(new URL("index.html", import.meta.url), "utf8");
-const escapeHtml = (text) => text.replace(/[&<>"]/g, (char) => `&#${char.charCodeAt(0)};`);
+const COOKIE = `cart-${Buffer.from(trip).toString("hex")}`;
+const TERMS = {
+  trips: [{ trip_id: trip, prices: [{ amount: 2500 }, { ticket_type: "child", amount: 1500 }] }],
+  ticket_types: [
+    { name: "adult", label: "Adult" },
+    { name: "child", label: "Child" },
+  ],
+  currency: "EUR",
+  max_places: 4,
+};
+
+const read = (name) => readFileSync(new URL(name, import.meta.url), "utf8");
+const [frame, picker] = [read("frame.html"), read("index.html")];
+const escapeHtml = (text) => `${text}`.replace(/[&<>"]/g, (char) => `&#${char.charCodeAt(0)};`);
+const money = (cents) => (cents / 100).toLocaleString("en", { style: "currency", currency: "EUR" });
+const page = (content) => ({ body: frame.replace("{content}", () => content) });
+const redirect = (Location) => ({ status: 303, headers: { Location } });
+const isBooked = ({ places }) => places.some(({ state }) => state === "confirmed");
 
 async function api(method, path, input) {
   const headers = { Authorization: `Bearer ${key}`, "Content-Type": "application/json" };
   const request = { method, headers, body: JSON.stringify(input) };
-  const { data, error } = await (await fetch(`${edge}/api/v1${path}`, request)).json();
-  return error ? Promise.reject(new Error(error.message)) : data;
+  const response = await fetch(`${edge}/api/v1${path}`, request);
+  const { data, error } = await response.json();
+  if (error) throw Object.assign(new Error(error.message), { status: response.status });
+  return data;
 }
 
-async function handle({ method, url }) {
-  if (url === "/") {
-    const trips = [{ trip_id: trip, prices: [{ amount: 2500 }] }];
-    const grant = { trips, currency: "EUR", max_places: 4, buyer_id: crypto.randomUUID() };
-    const values = { edge, trip, ...(await api("POST", "/picker-tokens", grant)) };
-    return page.replace(/{(\w+)}/g, (_, name) => escapeHtml(values[name]));
+/** Reopening gives the browser's cart a working token, also after Back from the checkout. */
+async function tokenFor(cookies = "") {
+  const id = cookies.match(`(?:^|; )${COOKIE}=([\\w-]+)`)?.[1];
+  try {
+    if (id && !isBooked((await api("GET", `/picker-tokens/${id}`)).cart))
+      return await api("POST", `/picker-tokens/${id}/reopen`, {});
+  } catch (error) {
+    if (error.status !== 404) throw error;
   }
-  const id = url.match(/^\/checkout\/([\w-]+)$/)?.[1];
-  if (method !== "POST" || !id) throw new Error("Not found");
-  // Ending the token makes its list of holds final. A real site takes the payment next.
-  const { holds } = await api("DELETE", `/picker-tokens/${id}`);
-  for (const { hold_id } of holds)
-    await api("POST", `/trips/${encodeURIComponent(trip)}/holds/${hold_id}/confirm`, {});
-  const places = holds.flatMap((it) => (it.zone ? `${it.quantity} × ${it.zone}` : it.seats));
-  return places.length ? escapeHtml(`Booked: ${places.join(", ")}`) : "The reservation has ended.";
+  return api("POST", "/picker-tokens", { ...TERMS, buyer_id: crypto.randomUUID() });
 }
 
-const server = createServer((request, response) => {
-  const headers = { "Content-Type": "text/html; charset=utf-8", "Cache-Control": "no-store" };
-  handle(request)
-    .then((body) => response.writeHead(200, headers).end(body))
-    .catch((error) => response.writeHead(400, headers).end(escapeHtml(error.message)));
+async function showPicker(request, query) {
+  const notice = query.has("changed") ? "Your reservation has changed. Please check it." : "";
+  const values = { edge, trip, notice, ...(await tokenFor(request.headers.cookie)) };
+  return {
+    ...page(picker.replace(/{(\w+)}/g, (_, name) => escapeHtml(values[name]))),
+    headers: { "Set-Cookie": `${COOKIE}=${values.id}; Path=/; HttpOnly; SameSite=Lax` },
+  };
+}
+
+async function showOrder(id) {
+  const { cart } = await api("GET", `/picker-tokens/${id}`);
+  if (cart.state !== "checkout" || cart.places.length === 0) return redirect("/");
+  const row = (...cells) => `<tr>${cells.map((it) => `<td>${escapeHtml(it)}</td>`).join("")}</tr>`;
+  const rows = cart.places.map(({ label, ticket_type, price }) =>
+    row(label, TERMS.ticket_types.find(({ name }) => name === ticket_type).label, money(price)),
+  );
+  const table = `<table>${rows.join("")}<tfoot>${row("Total", "", money(cart.total))}</table>`;
+  if (isBooked(cart)) return page(`<h1>Booked</h1>${table}<p><a href="/">Buy more tickets</a>`);
+  return page(`<h1>Checkout</h1>${table}
+    <form method="post" action="/carts/${id}/pay?version=${cart.version}">
+      <a href="/">Change seats</a><button>Pay ${money(cart.total)}</button>
+    </form>`);
+}
+
+/** Refused unless the cart is still the version that the buyer saw. */
+function freeze(id, query) {
+  return api("POST", `/picker-tokens/${id}/checkout`, { version: Number(query.get("version")) });
+}
+
+async function pay(id, query) {
+  // Another tab may have reopened the cart since the checkout began.
+  const { holds } = await freeze(id, query);
+  // A real site charges `cart.total` here, and refunds it if the confirmation is refused.
+  const commands = holds
+    .filter(({ state }) => state !== "confirmed")
+    .map(({ hold_id, fence }) => ({ command: "confirm", id: hold_id, body: { fence } }));
+  if (commands.length > 0)
+    await api("POST", `/trips/${encodeURIComponent(trip)}/batch`, { commands });
+}
+
+async function handle(request) {
+  const { pathname, searchParams: query } = new URL(request.url, `http://${HOST}`);
+  const [, id, action = ""] = pathname.match(/^\/carts\/([\w-]+)(?:\/(\w+))?$/) ?? [];
+  const route = `${request.method} ${id ? `cart ${action}`.trim() : pathname}`;
+  if (route === "GET /") return showPicker(request, query);
+  if (route === "GET cart") return showOrder(id);
+  if (route === "POST cart token")
+    return { body: (await api("POST", `/picker-tokens/${id}/renew`, {})).token };
+  const step = { "POST cart checkout": freeze, "POST cart pay": pay }[route];
+  if (!step) throw Object.assign(new Error("Not found"), { status: 404 });
+  return step(id, query).then(
+    () => redirect(`/carts/${id}`),
+    (error) => ([409, 410].includes(error.status) ? redirect("/?changed") : Promise.reject(error)),
+  );
+}
+
+const server = createServer(async (request, response) => {
+  const { status, headers, body } = await handle(request).catch((error) => ({
+    ...page(`<h1>Error</h1><p>${escapeHtml(error.message)}`),
+    status: error.status ?? 502,
+  }));
+  const common = { "Content-Type": "text/html; charset=utf-8", "Cache-Control": "no-store" };
+  response.writeHead(status ?? 200, { ...common, ...headers }).end(body);
 }).listen(PORT ?? 3000, HOST, () => console.log(`http://${HOST}:${server.address().port}`));

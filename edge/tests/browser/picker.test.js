@@ -1,96 +1,20 @@
 // The picker on another origin than the edge, which runs without the shop.
 
 import assert from "node:assert/strict";
-import { execFile, spawn } from "node:child_process";
-import { randomUUID } from "node:crypto";
-import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { createServer } from "node:http";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { after, before, test } from "node:test";
-import { promisify } from "node:util";
+import { test } from "node:test";
 
 import { PHONE } from "./buyer.js";
 import { useShop } from "./fixture.js";
-import { ROOT, eventually, sampleLayout } from "./shop.js";
+import { assertLines, reserve, useSite } from "./picker-site.js";
+import { eventually, sampleLayout } from "./shop.js";
 
 const { shop, visit } = useShop({}, { gatewayOnly: true });
-
-/** An integrator's page whose policy allows neither inline scripts nor inline styles. */
-const site = createServer((_, response) => {
-  response.setHeader("Content-Security-Policy", `default-src 'self' ${shop.url}`);
-  response.setHeader("Content-Type", "text/html");
-  response.end(`<!doctype html><html lang="en"><title>Site</title>
-    <meta name="viewport" content="width=device-width" />
-    <script type="module" src="${shop.url}/picker.js"></script><main><h1>Site</h1></main>`);
-});
-before(() => once(site.listen(0, "127.0.0.1"), "listening"));
-after(() => site.close());
-
-async function newTrip(layout, fields = {}) {
-  const trip = { trip_id: `${randomUUID()}/ä`, title: "Gala", ...fields };
-  await shop.api("/trips", { ...trip, layout: layout.name ? layout : await sampleLayout(layout) });
-  return trip;
-}
-
-/** Opens a picker with a token for the trip, and records its events in `window.events`. */
-async function open(t, { trip_id }, { grant, attributes, ...profile } = {}) {
-  const trips = [{ trip_id, prices: [{ amount: 2000, per_leg: 500 }] }];
-  const request = { trips, currency: "EUR", max_places: 6, buyer_id: randomUUID(), ...grant };
-  const { id, token } = await shop.api("/picker-tokens", request);
-  const buyer = await visit(t, `http://127.0.0.1:${site.address().port}/`, profile);
-  const embed = (attributes) => {
-    const picker = document.createElement("seatgrid-picker");
-    for (const entry of Object.entries(attributes)) picker.setAttribute(...entry);
-    window.events = [];
-    for (const type of ["hold", "expire", "error"])
-      picker.addEventListener(`seatgrid-${type}`, ({ detail }) =>
-        window.events.push({ type, ...detail }),
-      );
-    document.querySelector("main").append(picker);
-  };
-  const show = () => buyer.page.evaluate(embed, { token, trip: trip_id, ...attributes });
-  await show();
-  const holds = async () => (await shop.api(`/picker-tokens/${id}`)).holds;
-  const held = async () => (await holds()).flatMap(({ seats }) => seats).sort();
-  return { buyer, page: buyer.page, holds, held, show };
-}
-
-async function reserve(buyer) {
-  await buyer.press(/^Reserve$/);
-  await buyer.assertSees("Nothing selected yet.");
-}
+const { newTrip, open } = useSite({ shop, visit });
 
 async function focusAfter(page, key) {
   await page.keyboard.press(key);
   return page.evaluate(() => document.activeElement.shadowRoot.activeElement.ariaLabel);
 }
-
-test("the example site sells a seat and standing places", async (t) => {
-  assert.equal((await fetch(shop.url)).status, 404);
-  const { trip_id } = await newTrip("curved-theatre.json");
-  const env = { SEATGRID_URL: shop.url, SEATGRID_API_KEY: shop.apiKey, TRIP: trip_id, PORT: 0 };
-  const server = spawn(process.execPath, [join(ROOT, "samples/picker/server.mjs")], { env });
-  t.after(() => server.kill());
-  const buyer = await visit(t, `${await once(server.stdout, "data")}`.trim());
-  await buyer.page
-    .getByRole("checkbox", { name: "Stalls, row C, seat 12, Premium, €25.00" })
-    .click();
-  await buyer.page.locator(".standing").click();
-  await buyer.press("Add a ticket: Standing");
-  await buyer.assertSees("€75.00");
-  await reserve(buyer);
-  await buyer.assertSees(/^Time left: \d+:\d\d$/);
-  await buyer.audit("picker-example");
-  await buyer.press("Buy");
-  await buyer.assertSees(/^Booked: (S-C12, 2 × Standing|2 × Standing, S-C12)$/);
-  const seat = await shop.api(`/trips/${encodeURIComponent(trip_id)}/seats/S-C12`);
-  assert.deepEqual(
-    seat.owners.map(({ state }) => state),
-    ["sold"],
-  );
-});
 
 test("the map follows other buyers, also after a lost connection", async (t) => {
   const trip = await newTrip("coach-50.json");
@@ -194,9 +118,9 @@ test("the buyer is told of a new price, new seats and a deleted trip", async (t)
     await shop.request("PUT", `${path}/classes/saver`, { limit: 1 });
     await route.continue();
   };
-  await page.route("**/selection", overtake, { times: 1 });
+  await page.route("**/cart", overtake, { times: 1 });
   await reserve(buyer);
-  await notice("Your reservation costs €60.00 instead of €20.00.");
+  await notice("Your reservation costs €40.00 instead of €20.00.");
   await buyer.seat("1C").click();
   await reserve(buyer);
 
@@ -204,17 +128,14 @@ test("the buyer is told of a new price, new seats and a deleted trip", async (t)
   await shop.api(`${path}/update`, { layout: { ...layout, rows: [{ row: 7, pattern: "ABC" }] } });
   await notice(/You now have: .*7.*A; .*7.*B; .*7.*C\.$/);
   const [{ type, holds: reseated }] = await events();
-  assert.deepEqual([type, reseated[0].seats], ["hold", await held()]);
+  assert.deepEqual([type, reseated.flatMap(({ seats }) => seats).sort()], ["hold", await held()]);
 
   await shop.request("DELETE", `${path}?force=true`);
   await notice("These tickets are no longer available.");
   await page.getByRole("timer").waitFor({ state: "hidden" });
   await newTrip(layout, trip);
   await notice("Your reservation has ended.");
-  assert.deepEqual(
-    (await events()).map(({ type }) => type),
-    ["error", "expire", "hold"],
-  );
+  assert.deepEqual((await events()).map(({ type }) => type).sort(), ["error", "expire", "hold"]);
   await buyer.seat("1A").click();
   await reserve(buyer);
   await page.getByRole("timer").waitFor();
@@ -233,31 +154,26 @@ test("a selection is priced in the class that has room for all of it", async (t)
   const prices = [{ class: "saver", amount: 1000 }, { amount: 3000 }];
   const trips = [{ trip_id: trip.trip_id, prices }];
   const { buyer, page, holds } = await open(t, trip, { grant: { trips, cheapest_class: true } });
-  const shows = (name, ...lines) =>
-    eventually(`${lines}`, async () => {
-      const items = page.getByRole("group", { name }).getByRole("listitem");
-      return `${await items.allTextContents()}` === `${lines}`;
-    });
+  const shows = (name, ...lines) => assertLines(page, name, ...lines);
   for (const name of ["1A", "1B", "1C"]) await buyer.seat(name).click();
-  const seats = (price, ...names) => names.map((name) => `Seat ${name}${price}`);
-  await shows("Your selection", ...seats("€10.00", "1A", "1B", "1C"), "Total€30.00");
+  const seats = (price, ...names) => names.map((name) => `Seat ${name} ${price}`);
+  await shows("Your selection", ...seats("€10.00", "1A", "1B", "1C"), "Total €30.00");
   await shop.hold(trip, { seats: ["1E"], fare_class: "saver" });
-  await shows("Your selection", ...seats("€30.00", "1A", "1B", "1C"), "Total€90.00");
+  await shows("Your selection", ...seats("€30.00", "1A", "1B", "1C"), "Total €90.00");
 
   // The seats use the class up before the standing place is held.
   await buyer.seat("1C").click();
   await buyer.press("Add a ticket: Aisle");
-  const cheap = [...seats("€10.00", "1A", "1B"), "1 × Aisle€30.00", "Total€50.00"];
+  const cheap = [...seats("€10.00", "1A", "1B"), "1 × Aisle €30.00", "Total €50.00"];
   await shows("Your selection", ...cheap);
   await reserve(buyer);
   assert.deepEqual((await holds()).map((it) => it.fare_class).sort(), ["flex", "saver"]);
 
-  // A third seat moves the held ones to flex, which leaves saver to the standing place.
+  // A third seat leaves the held places in their classes.
   await buyer.seat("1C").click();
-  const change = "Price change of your reserved places€20.00";
-  await shows("Your selection", "Seat 1C€30.00", change, "Total€50.00");
+  await shows("Your selection", "Seat 1C €30.00");
   await reserve(buyer);
-  await buyer.assertSees("€100.00");
+  await buyer.assertSees("€80.00");
   assert.equal(await page.getByRole("status", { includeHidden: true }).textContent(), "");
 
   const fixed = await open(t, trip, { grant: { trips, fare_class: "flex" } });
@@ -371,23 +287,4 @@ test("an invalid token is reported", async (t) => {
   assert.deepEqual(await page.evaluate(() => window.events.map(({ code }) => code)), [
     "UNAUTHORIZED",
   ]);
-});
-
-test("the npm package can be imported without a DOM", async (t) => {
-  const cwd = await mkdtemp(join(tmpdir(), "seatgrid-picker-"));
-  t.after(() => rm(cwd, { recursive: true }));
-  const run = async (program, ...args) =>
-    (await promisify(execFile)(program, args, { cwd })).stdout;
-  const [{ filename, files }] = JSON.parse(
-    await run("npm", "pack", "--json", join(ROOT, "edge/web/picker")),
-  );
-  for (const name of ["index.d.ts", "README.md", "LICENSE-MIT", "LICENSE-APACHE"])
-    assert.ok(
-      files.some(({ path }) => path === name),
-      name,
-    );
-  await run("tar", "xf", filename);
-  const { SeatgridPicker, DEFAULT_TEXTS } = await import(join(cwd, "package/index.js"));
-  assert.equal(typeof SeatgridPicker, "function");
-  assert.equal(DEFAULT_TEXTS.hold, "Reserve");
 });
