@@ -41,6 +41,12 @@ pub(crate) enum Command {
             not start, 3 inconclusive (a fault did not fire)."
     )]
     Shop(commands::shop::Args),
+    /// Test your own booking service under faults, and compare its orders with the cluster.
+    #[command(
+        after_help = "Exit codes: 0 passed, 1 finding, 2 bad file, or a command failed, hung or \
+            printed bad output, 3 inconclusive (nothing was sold, or a fault did not strike)."
+    )]
+    Service(commands::service::Args),
     /// Check histories recorded by `run`, `seatgrid load` or your own system.
     #[command(
         after_help = "Exit codes: 0 consistent, 1 contradiction, 2 bad argument or input line, 3 undecided."

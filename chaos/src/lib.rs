@@ -6,6 +6,7 @@
 //! * [`invariant`]: the properties that the oracle checks.
 //! * [`real`]: fault plans run against real processes.
 //! * [`shop`]: fault plans run against a whole shop.
+//! * [`service`]: faults aimed at a user's own booking service.
 //! * [`verify`]: checks of recorded client histories.
 //! * [`report`]: HTML reports.
 
@@ -16,6 +17,7 @@ pub mod invariant;
 pub mod oracle;
 pub mod real;
 pub mod report;
+pub mod service;
 pub mod shop;
 pub mod sim;
 pub mod verify;

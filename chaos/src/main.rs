@@ -20,6 +20,7 @@ fn main() -> ExitCode {
         Command::Mutants(mutants) => commands::mutants::run(&mutants),
         Command::Run(run) => commands::run::run(&run),
         Command::Shop(shop) => commands::shop::run(&shop),
+        Command::Service(service) => commands::service::run(&service),
         Command::Verify(verify) => commands::verify::run(&verify),
         Command::Plans(plans) => commands::plans::run(&plans),
         Command::Node(node) => commands::node::run(&node),

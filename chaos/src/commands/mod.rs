@@ -9,6 +9,7 @@ mod page;
 pub(crate) mod plans;
 mod rules_table;
 pub(crate) mod run;
+pub(crate) mod service;
 pub(crate) mod shop;
 pub(crate) mod sim;
 pub(crate) mod verify;

@@ -27,6 +27,12 @@ pub(super) const SERVING_TIMEOUT: Duration = Duration::from_secs(30);
 /// Timeout of a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(400);
 
+/// The same with long timeouts.
+const LONG_STATUS_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Slow heartbeats save CPU, and long election timeouts keep leaders on a loaded machine.
+pub(crate) const SLOW_RAFT: &str = "raft = { heartbeat_ms = 300, election_timeout_min_ms = 1000, election_timeout_max_ms = 1500 }\n";
+
 /// How long a fault waits for leaders to target.
 const LEADERS_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -55,7 +61,7 @@ pub struct Cluster {
     /// Client with a long deadline, for admin operations.
     operator: Client,
     /// Client of the fault injection API.
-    pub(super) faults: Faults,
+    pub(crate) faults: Faults,
 }
 
 /// The cluster that a run targets.
@@ -88,7 +94,7 @@ impl Cluster {
         Self::start_on(plan, Hardware::default(), site, dir).await
     }
 
-    pub(super) async fn start_on(
+    pub(crate) async fn start_on(
         plan: &Plan,
         hardware: Hardware,
         site: &Site,
@@ -141,13 +147,15 @@ impl Cluster {
         let token_file = dir.join("faults.token");
         std::fs::write(&token_file, &token)?;
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let (raft, status_timeout) = match hardware.long_timeouts {
+            true => (SLOW_RAFT, LONG_STATUS_TIMEOUT),
+            false => ("", STATUS_TIMEOUT),
+        };
         let mut processes = BTreeMap::new();
         for member in &members {
             let config = dir.join(format!("node-{}.toml", member.id));
-            std::fs::write(
-                &config,
-                config_text(plan, &members, member.id, &network, &token_file)?,
-            )?;
+            let text = config_text(plan, &members, member.id, &network, &token_file)?;
+            std::fs::write(&config, format!("{raft}{text}"))?;
             let name = format!("node-{}", member.id);
             let machine = Machine::create(&plan.needs(), plan.disk_mib, dir, &name)?;
             let workers = (cores / members.len()).max(1);
@@ -160,7 +168,7 @@ impl Cluster {
         let direct: BTreeMap<u64, String> =
             members.iter().map(|member| (member.id, format!("http://{}", member.client))).collect();
         let operator = connect(direct.values(), SERVING_TIMEOUT).await?;
-        let inspector = connect(direct.values(), STATUS_TIMEOUT).await?;
+        let inspector = connect(direct.values(), status_timeout).await?;
         let faults = Faults::new(&inspector, &token).map_err(io::Error::other)?;
         let shards = plan.shards;
         Ok(Self {
@@ -343,12 +351,20 @@ struct Member {
     admin: SocketAddr,
 }
 
+/// A client whose calls have `deadline`. Connecting may take [`SERVING_TIMEOUT`] in any case.
 async fn connect<A: AsRef<str>>(
-    endpoints: impl IntoIterator<Item = A>,
+    endpoints: impl IntoIterator<Item = A> + Clone,
     deadline: Duration,
 ) -> io::Result<Client> {
-    let options = Options::default().deadline(deadline);
-    Client::connect(endpoints, options).await.map_err(io::Error::other)
+    let (options, began) = (Options::default().deadline(deadline), Instant::now());
+    loop {
+        match Client::connect(endpoints.clone(), options.clone()).await {
+            Err(error) if error.is_retryable() && began.elapsed() + deadline < SERVING_TIMEOUT => {
+                tokio::time::sleep(POLL).await;
+            }
+            result => return result.map_err(io::Error::other),
+        }
+    }
 }
 
 /// Routes from every node to its peers, and from clients to every node.

@@ -31,7 +31,7 @@ mod process_fault;
 mod purchase;
 pub mod run;
 pub mod shipped;
-mod trips;
+pub(crate) mod trips;
 pub mod volume;
 pub mod wall_clock;
 pub mod watchers;

@@ -42,7 +42,8 @@ fn name(number: u64) -> String {
     format!("{}", number + 1)
 }
 
-fn layout(seats: u64) -> pb::Layout {
+/// A coach whose seats are named from 1 on.
+pub(crate) fn layout(seats: u64) -> pb::Layout {
     let place = |n: u64| pb::Place { seat: name(n), ..Default::default() };
     let row = |first: u64| pb::Row {
         deck: 0,

@@ -12,6 +12,7 @@ use node::ports::Ports;
 
 use super::process::{Process, Seatgrid};
 use super::wait::{TIMEOUT, until};
+use crate::real::cluster::SLOW_RAFT;
 use crate::real::network::{CLIENTS, Network};
 
 /// The nodes of `cluster.toml`.
@@ -19,9 +20,7 @@ pub(super) const MEMBERS: RangeInclusive<u64> = 1..=3;
 /// The nodes that join when the cluster grows.
 pub(super) const JOINERS: RangeInclusive<u64> = 4..=5;
 
-/// Slow heartbeats save CPU, and long election timeouts keep leaders on a loaded machine.
 const SETTINGS: &str = "\
-raft = { heartbeat_ms = 300, election_timeout_min_ms = 1000, election_timeout_max_ms = 1500 }
 storage.segment_mib = 1
 memory.reserve_mib = 1
 retention.max_outage_credit_s = 10
@@ -52,7 +51,8 @@ impl Cluster {
         let routes = MEMBERS.map(|id| ((CLIENTS, id), addresses(&ports, id)[0])).collect();
         let network =
             if proxied { Network::start(&routes).await? } else { Network::straight(routes) };
-        let mut config = format!("{SETTINGS}[cluster]\nid = 'chaos'\nshards = {shards}\n");
+        let mut config =
+            format!("{SLOW_RAFT}{SETTINGS}[cluster]\nid = 'chaos'\nshards = {shards}\n");
         for id in MEMBERS {
             let [client, peer, admin] = addresses(&ports, id);
             let via = network.address(CLIENTS, id).context("a member has no route")?;

@@ -102,25 +102,7 @@ impl Journal {
     pub(super) fn history(&self) -> History {
         let mut history = History::new(false);
         for (number, call) in (1..).zip(&self.calls) {
-            let line = Line {
-                kind: call.kind,
-                outcome: call.outcome,
-                invoked_us: call.invoked_ms * 1_000,
-                completed_us: call.completed_ms * 1_000,
-                trip: "",
-                hold: "",
-                seats: Vec::new(),
-                legs: None,
-                again: false,
-                reacquired: false,
-                code: "",
-                shard: 0,
-                ttl_ms: 0,
-                position: 0,
-                fence: 0,
-                expires_at_ms: 0,
-                at_ms: 0,
-            };
+            let line = Line::timed(call.kind, call.outcome, call.invoked_ms, call.completed_ms);
             history.add(number, &line);
         }
         history

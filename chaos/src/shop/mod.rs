@@ -29,7 +29,7 @@ mod run;
 mod setup;
 mod staff;
 mod system;
-mod wait;
+pub(crate) mod wait;
 
 pub use fault::Fault;
 pub use nemesis::Fired;

@@ -6,12 +6,12 @@ use anyhow::{Context as _, Result};
 use tokio::time::{Instant, sleep};
 
 /// Time allowed for starting, recovering and settling. It suits debug builds on a loaded machine.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(90);
-pub(super) const POLL: Duration = Duration::from_millis(100);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(90);
+pub(crate) const POLL: Duration = Duration::from_millis(100);
 const MAX_PAUSE: Duration = Duration::from_secs(8);
 
 /// Repeats `attempt` until it succeeds, or until one that began after [`TIMEOUT`] has failed.
-pub(super) async fn until<T>(mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+pub(crate) async fn until<T>(mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
     let started = Instant::now();
     loop {
         let is_last = started.elapsed() > TIMEOUT;

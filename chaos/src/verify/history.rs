@@ -75,6 +75,31 @@ pub struct Line<'a> {
     pub at_ms: u64,
 }
 
+impl Line<'_> {
+    /// A call with only what the report's charts need.
+    pub(crate) fn timed(kind: Kind, outcome: Outcome, invoked_ms: u64, completed_ms: u64) -> Self {
+        Self {
+            kind,
+            outcome,
+            invoked_us: invoked_ms * 1_000,
+            completed_us: completed_ms * 1_000,
+            trip: "",
+            hold: "",
+            seats: Vec::new(),
+            legs: None,
+            again: false,
+            reacquired: false,
+            code: "",
+            shard: 0,
+            ttl_ms: 0,
+            position: 0,
+            fence: 0,
+            expires_at_ms: 0,
+            at_ms: 0,
+        }
+    }
+}
+
 /// The header as it is written.
 #[derive(Serialize)]
 pub(crate) struct FullHeader {

@@ -7,6 +7,8 @@ mod histories;
 mod plans;
 mod regressions;
 mod seeds;
+mod service;
+mod service_command;
 mod shop_command;
 mod shrink;
 mod sim_command;

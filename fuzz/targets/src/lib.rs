@@ -26,6 +26,7 @@ pub mod raft_codec;
 pub mod real_plan;
 pub mod reply;
 pub mod request;
+pub mod service_files;
 pub mod shard_record;
 pub mod shop_plan;
 pub mod sim_plan;
@@ -89,6 +90,7 @@ pub const TARGETS: &[Target] = targets![
     real_plan,
     reply,
     request,
+    service_files,
     shard_record,
     shop_plan,
     sim_plan,

@@ -2,6 +2,7 @@
 
 mod history;
 mod run;
+mod service;
 mod shop;
 mod sim;
 
@@ -12,6 +13,7 @@ use seatgrid_chaos::report::{self, Page, Tone};
 
 pub(super) use history::write_history;
 pub(super) use run::write_run;
+pub(super) use service::write_service;
 pub(super) use shop::write_shop;
 pub(super) use sim::write_simulation;
 

@@ -172,7 +172,8 @@ impl File {
             within(cluster.fsync_delay_ms.as_ref(), "cluster.fsync_delay_ms", 0, 0..=1_000)?;
         let attempt_timeout_ms =
             within(load.attempt_timeout_ms.as_ref(), "load.attempt_timeout_ms", 0, 50..=3_000)?;
-        Ok(PlanFile { plan, hardware: Hardware { fsync_delay_ms, attempt_timeout_ms } })
+        let hardware = Hardware { fsync_delay_ms, attempt_timeout_ms, long_timeouts: false };
+        Ok(PlanFile { plan, hardware })
     }
 }
 

@@ -67,6 +67,16 @@ pub struct Hardware {
     /// The attempt timeout that clients use with this hardware; 0 for the SDK's default.
     #[serde(skip)]
     pub(super) attempt_timeout_ms: u64,
+    /// Whether the nodes and the harness use long timeouts.
+    #[serde(skip)]
+    pub(super) long_timeouts: bool,
+}
+
+impl Hardware {
+    /// The host's own hardware, when the cluster's speed is not under test.
+    pub(crate) fn with_long_timeouts() -> Self {
+        Self { long_timeouts: true, ..Self::default() }
+    }
 }
 
 /// A validated plan.

@@ -1,0 +1,77 @@
+//! HTML report for the test of a booking service.
+
+use std::path::Path;
+
+use seatgrid_chaos::real::Verdict;
+use seatgrid_chaos::report::{ClusterEvents, FaultRecord, Page, Tone, checks_of};
+use seatgrid_chaos::service::{Finding, Fired};
+
+use super::{here, tone, write};
+use crate::commands::outcome::name;
+use crate::commands::service::Outcome;
+
+pub(in crate::commands) fn write_service(
+    path: &Path,
+    file: &Path,
+    outcome: &Outcome,
+) -> Result<(), String> {
+    let report = &outcome.report;
+    let mut facts = vec![("service", file.display().to_string())];
+    facts.extend(report.skipped.iter().map(|what| ("skipped", what.clone())));
+    facts.extend(here());
+    let findings = Vec::from_iter(report.findings.iter().map(describe));
+    let course = ClusterEvents {
+        faults: report.fired.iter().map(record).collect(),
+        counts_when:
+            "Each phase makes one purchase on its own trip. The run is invalid if a fault \
+                      does not strike its purchase."
+                .to_owned(),
+        ..ClusterEvents::default()
+    };
+    let sentence = match report.verdict {
+        Verdict::Passed => "The service's orders match the cluster after every fault",
+        Verdict::Invalid => "The run is inconclusive",
+        Verdict::Violated => "The service's orders do not match the cluster",
+    };
+    let page = Page {
+        tone: tone(report.verdict),
+        word: name(report.verdict),
+        sentence: format!("{sentence}: {}.", outcome.summary()),
+        proves: None,
+        reproduce: outcome.reproduce.clone(),
+        facts,
+        checks: checks_of(&report.rules),
+        history: &report.history,
+        calls_are: "A hold is a run of the command `buy`, and a cancel one of `refund`. Unknown is \
+                    an exit status other than 0.",
+        contradictions: &[],
+        violations: findings.iter().map(String::as_str).collect(),
+        invalid: &report.invalid,
+        course: Some(&course),
+        runs: Vec::new(),
+    };
+    write(path, &page)
+}
+
+fn describe(finding: &Finding) -> String {
+    let Finding { rule, phase, text, fix, timeline, .. } = finding;
+    let events = Vec::from_iter(timeline.iter().map(ToString::to_string)).join("\n");
+    format!("{rule} in {phase}: {text}\n{events}\nUsual fix: {fix}")
+}
+
+fn record(fired: &Fired) -> FaultRecord {
+    FaultRecord {
+        fault: fired.phase,
+        means: fired.means,
+        target: fired.trip.clone(),
+        met: String::new(),
+        from_ms: Some(fired.began_ms),
+        until_ms: fired.ended_ms,
+        holds_before: None,
+        verdict: match fired.missed {
+            None => (Tone::Good, "✓ ran"),
+            Some(_) => (Tone::Open, "? inconclusive"),
+        },
+        notes: Vec::from_iter(fired.missed.clone()),
+    }
+}
