@@ -1,0 +1,82 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"log"
+	"time"
+
+	"seatgrid"
+	pb "seatgrid/seatgridpb"
+)
+
+const feedGroup = "go-booking"
+
+// followFeed checks a ticket again whenever its booking is reseated or cancelled, as in a vehicle
+// swap. A change may be delivered twice, which only repeats the check.
+func (s *service) followFeed(ctx context.Context) {
+	for ctx.Err() == nil {
+		err := s.consume(ctx)
+		var expired *seatgrid.CursorExpiredError
+		if errors.As(err, &expired) {
+			err = errors.Join(err, s.resynchronise(ctx, expired.Shard))
+		}
+		log.Printf("change feed: %v; retrying", err)
+		time.Sleep(retryPause)
+	}
+}
+
+func (s *service) consume(ctx context.Context) error {
+	consumer, err := s.cluster.Consume(ctx, seatgrid.ConsumerOptions{Group: feedGroup})
+	if err != nil {
+		return err
+	}
+	defer consumer.Close()
+	for {
+		delivery, err := consumer.Next(ctx)
+		if err != nil {
+			return err
+		}
+		for _, change := range delivery.Changes {
+			switch change.GetChange().GetKind() {
+			case pb.ChangeKind_CHANGE_KIND_SWAPPED_IN, pb.ChangeKind_CHANGE_KIND_CANCELLED:
+				if err := s.recheck(ctx, change.Reference); err != nil {
+					return err
+				}
+			}
+		}
+		// The orders are stored first, so that a crash loses no change.
+		if err := delivery.Commit(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// resynchronise checks every ticket after changes were missed, and moves the group past the gap.
+func (s *service) resynchronise(ctx context.Context, shard uint32) error {
+	end, err := s.cluster.ReadFeed(ctx, &pb.ReadFeedRequest{
+		Shard: shard, From: &pb.FeedCursor{At: &pb.FeedCursor_End{End: true}},
+	})
+	if err != nil {
+		return err
+	}
+	for _, o := range s.orders.all() {
+		if err := s.recheck(ctx, o.ID); err != nil {
+			return err
+		}
+	}
+	_, err = s.cluster.UpdateGroup(ctx, &pb.UpdateGroupRequest{
+		Shard: shard, Group: feedGroup, Action: pb.GroupAction_GROUP_ACTION_RESET,
+		Cursor: &pb.FeedCursor{At: &pb.FeedCursor_Offset{Offset: end.NextOffset}},
+	})
+	return err
+}
+
+// recheck skips an order that is not paid yet, because it has still to read its seats.
+func (s *service) recheck(ctx context.Context, id string) error {
+	reopened, err := s.reopen(id, issuing)
+	if reopened {
+		go s.finish(ctx, id)
+	}
+	return err
+}

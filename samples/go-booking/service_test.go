@@ -1,0 +1,63 @@
+package main
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	pb "seatgrid/seatgridpb"
+	"seatgrid/seatgridtest"
+)
+
+type testProvider struct {
+	onCharge func() error
+	refunds  int
+}
+
+func (p *testProvider) charge(context.Context, order) error { return p.onCharge() }
+
+func (p *testProvider) refund(context.Context, order) error {
+	p.refunds++
+	return nil
+}
+
+func TestPaymentDecidesTheOrder(t *testing.T) {
+	cluster := seatgridtest.Start(t, seatgridtest.Options{})
+	client := cluster.Client(t)
+	slowPayment := func() error {
+		cluster.Advance(t, 20*time.Minute)
+		return nil
+	}
+	for _, c := range []struct {
+		name     string
+		onCharge func() error
+		step     step
+		hold     pb.HoldState
+		refunds  int
+	}{
+		{"accepted", func() error { return nil }, paid, pb.HoldState_HOLD_STATE_CONFIRMED, 0},
+		{"declined", func() error { return errDeclined }, unpaid, pb.HoldState_HOLD_STATE_RELEASED, 0},
+		{"too-slow", slowPayment, refunded, pb.HoldState_HOLD_STATE_EXPIRED, 1},
+	} {
+		cluster.OpenTrip(t, c.name, "1A")
+		orders, err := openStore(t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		payments := &testProvider{onCharge: c.onCharge}
+		s := &service{cluster: client, orders: orders, payments: payments}
+		if err := s.create(c.name, c.name, "buyer"); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		s.finish(ctx, c.name)
+
+		o, _ := orders.get(c.name)
+		hold, err := client.GetHold(ctx, &pb.GetHoldRequest{TripId: o.Trip, HoldId: o.HoldID})
+		if o.Step != c.step || hold.GetState() != c.hold || payments.refunds != c.refunds {
+			t.Errorf("%s: order %s, hold %s (%v), %d refunds",
+				c.name, o.Step, hold.GetState(), err, payments.refunds)
+		}
+	}
+}
