@@ -68,7 +68,8 @@ def test_the_emailed_link_gives_a_pdf_whose_codes_scan_and_verify(shop):
 def test_the_pdf_and_the_code_have_the_whole_name_of_the_zone(shop):
     zone = "Zweiter Rang Mitte mit eingeschränkter Sicht auf die Bühne"
     layout = {"name": "Hall", "zones": [{"name": zone}], "rows": [["1A"]]}
-    pdf = Purchase(shop, org_show(shop, layout=layout), "1A").pdf()
+    show = org_show(shop, prices=[{"amount": 1000}], layout=layout)
+    pdf = Purchase(shop, show, "1A").pdf()
     assert set(zone.split()) <= set(text_of(pdf).split())
     [code] = scan(pdf)
     assert jwt.decode(code, options={"verify_signature": False})["zone"] == zone

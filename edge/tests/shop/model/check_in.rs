@@ -1,12 +1,13 @@
-//! The invariants that are checked by scanning tickets.
+//! Check-ins, and the invariants that are checked by scanning tickets.
 
 use anyhow::{Context as _, Result, ensure};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::observation::{Observation, Sale};
-use super::world::{CONNECTING, World};
+use super::world::{CONNECTING, Skipped, World};
 use crate::app::buyer::Ticket;
+use crate::app::http::Refusal;
 
 /// A used ticket is valid again if its departure moves by this much.
 const POSTPONEMENT_MS: i64 = 6 * 3_600_000;
@@ -16,6 +17,35 @@ pub(super) async fn admit(world: &mut World<'_>, sale: &Sale, ticket: &Ticket) -
     let code = &world.before.first_codes[&ticket.id];
     let shown = world.org.scan(&world.shows[sale.trip], code).await?.ok()?["ticket"].take();
     record(world, &ticket.id, &shown).map(|()| shown)
+}
+
+/// Undoes the check-in of a ticket, which is admitted first if it is unused. The request is then
+/// retried, with `admit_again` after another check-in.
+pub(super) async fn undo(world: &mut World<'_>, sale: &Sale, admit_again: bool) -> Result<()> {
+    let (ticket, show) = (sale.tickets.last().context(Skipped)?, &world.shows[sale.trip]);
+    let scan = world.org.scan(show, &ticket.code).await?;
+    let time = match scan.code() {
+        "TICKET_USED" => scan.error["details"]["checked_in_at"].clone(),
+        _ => {
+            let mut admitted = scan.ok()?;
+            record(world, &ticket.id, &admitted["ticket"])?;
+            admitted["checked_in_at"].take()
+        }
+    };
+    let time = time.as_str().context("no time of check-in")?;
+    let path = format!("operator/check-ins/{}?checked_in_at={time}", ticket.id);
+    world.org.staff.delete(&path).await?.ok()?;
+    world.admitted.remove(&ticket.id);
+    if !admit_again {
+        return world.org.staff.delete(&path).await?.ok().map(drop);
+    }
+    admit(world, sale, ticket).await?;
+    world.org.staff.delete(&path).await?;
+    // This fails the scenario if the stale request has undone the second check-in.
+    match admit(world, sale, ticket).await {
+        Err(error) if !error.is::<Refusal>() => Err(error),
+        _ => Ok(()),
+    }
 }
 
 /// Fails if the ticket was admitted for this departure before.

@@ -45,6 +45,10 @@ pub(super) enum StaffAction {
     CheckIn {
         nth: usize,
     },
+    UndoCheckIn {
+        nth: usize,
+        admit_again: bool,
+    },
 }
 
 pub(super) fn actions() -> impl Strategy<Value = StaffAction> {
@@ -61,6 +65,8 @@ pub(super) fn actions() -> impl Strategy<Value = StaffAction> {
         1 => Just(OpenWaitingRoom),
         2 => Just(HalveChildFares),
         3 => pick().prop_map(|nth| CheckIn { nth }),
+        3 => (pick(), any::<bool>())
+            .prop_map(|(nth, admit_again)| UndoCheckIn { nth, admit_again }),
     ]
 }
 
@@ -101,6 +107,10 @@ impl StaffAction {
             }
             Self::OpenWaitingRoom => edit_schedule(world, "waiting_room", json!(true)).await?,
             Self::HalveChildFares => set_rule(world, Rule::HalfForChildren).await?,
+            Self::UndoCheckIn { nth, admit_again } => {
+                let sale = world.pick(nth, Booking::is_confirmed)?;
+                check_in::undo(world, &sale, admit_again).await?;
+            }
             Self::CheckIn { nth } => {
                 let sale = world.pick(nth, Booking::is_confirmed)?;
                 check_in::admit(world, &sale, sale.tickets.last().context(Skipped)?).await?;
