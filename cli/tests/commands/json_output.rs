@@ -149,6 +149,8 @@ fn every_command_prints_json() {
     let covered = Vec::from_iter(SCRIPT.lines().chain(STREAMS).chain(["node", "dev", "capacity"]));
     // `saga resolve` needs a failed refund and `rush` is slow. The edge's tests read their JSON.
     let covered = [covered, vec![CHECK_IN, "saga resolve", "rush"]].concat();
+    // It needs an ephemeral cluster, whose tests read its JSON.
+    let covered = [covered, vec!["clock advance"]].concat();
     // These need a secure cluster.
     let covered = [covered, crate::secure::SCRIPT.lines().collect()].concat();
     for command in commands(&scratch, "") {

@@ -203,6 +203,8 @@ async fn check_rpcs(callers: &[Caller]) {
                 "Peer" | "Control" => "",
                 // Only nodes may call it.
                 "Parts" => "",
+                // Only an ephemeral cluster allows it.
+                "TestClock" => "",
                 _ => expected(&format!("{service}.{name}")).unwrap_or_else(|| panic!("add {name}")),
             };
             let for_trip = |trip| {
