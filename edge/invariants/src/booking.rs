@@ -12,6 +12,8 @@ pub struct Booking {
     pub trip_id: String,
     pub title: String,
     pub status: String,
+    /// Present while it is unpaid.
+    pub version: Option<String>,
     pub seats: Vec<String>,
     #[serde(default)]
     pub seat_changes: Vec<SeatChange>,
@@ -84,6 +86,7 @@ impl Booking {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Fare {
     pub passenger: String,
+    pub quantity: u32,
     pub price: i64,
     pub single_price: Option<i64>,
 }

@@ -24,6 +24,17 @@ impl Buyer {
         self.http.post("bookings/reserve", request).await?.parse()
     }
 
+    /// Asks for other `places`, from a page that shows `seen`.
+    pub(crate) async fn change(&self, seen: &Booking, mut places: Value) -> Result<Reply> {
+        places["if_version"] = json!(seen.version.as_deref().unwrap_or_default());
+        self.http.post(&format!("bookings/{}/changes", seen.id), places).await
+    }
+
+    /// Starts the payment from a checkout page that shows `seen`.
+    pub(crate) async fn check_out(&self, seen: &Booking) -> Result<Reply> {
+        self.http.post("payments", json!({"booking_id": seen.id, "if_version": seen.version})).await
+    }
+
     /// Closes the connection after the time of some round trips to the node.
     pub(crate) async fn reserve_and_disconnect(
         &self,

@@ -230,7 +230,7 @@ impl Party {
     }
 
     /// The buyer, with a pass if there is a waiting room, and the request.
-    async fn enter(self, world: &World<'_>) -> Result<(Buyer, Value)> {
+    pub(super) async fn enter(self, world: &World<'_>) -> Result<(Buyer, Value)> {
         let buyer = self.pass_queues(world, &[self.trip]).await?;
         Ok((buyer, self.request(&world.shows[self.trip])))
     }
@@ -287,7 +287,7 @@ async fn pay_order(
     pay(world, &last.context(Skipped)?, payment).await
 }
 
-async fn pay(world: &mut World<'_>, sale: &Sale, payment: Payment) -> Result<()> {
+pub(super) async fn pay(world: &mut World<'_>, sale: &Sale, payment: Payment) -> Result<()> {
     if payment == Payment::Unpaid {
         return Ok(());
     }

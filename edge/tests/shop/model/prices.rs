@@ -79,6 +79,26 @@ impl Prices {
         Ok(())
     }
 
+    /// Tickets may keep the prices of `old` ones, one for one. The others cost what new ones do.
+    pub(super) fn check_changed(&self, old: &Booking, new: &Booking) -> Result<()> {
+        let (mut left, mut added) = (old.fares.clone(), new.clone());
+        if limited(old.fare_class.as_deref()) != limited(new.fare_class.as_deref()) {
+            left.clear();
+        }
+        for fare in &mut added.fares {
+            for old in &mut left {
+                if (&old.passenger, old.price) == (&fare.passenger, fare.price) {
+                    let kept = old.quantity.min(fare.quantity);
+                    (old.quantity, fare.quantity) = (old.quantity - kept, fare.quantity - kept);
+                }
+            }
+        }
+        added.fares.retain(|fare| fare.quantity > 0);
+        let total: i64 = new.fares.iter().map(|it| it.price * i64::from(it.quantity)).sum();
+        ensure!(new.amount == total, "the fares of {new:?} do not add up");
+        self.check_new(&added)
+    }
+
     /// For a booking that was made at some time since the last check, such as a waitlist offer.
     fn check_unseen(&self, booking: &Booking) -> Result<()> {
         let rules = Vec::from_iter(self.earlier_rules.iter().copied().chain([self.rule]));

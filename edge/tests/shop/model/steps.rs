@@ -8,6 +8,7 @@ use proptest::test_runner::{Config, RngSeed, TestRunner};
 use super::after_sale::{self, AfterSaleAction};
 use super::bank::{self, BankAction};
 use super::buyers::{self, BuyerAction, Payment};
+use super::changes::{self, ChangeAction};
 use super::counter::{self, CounterAction};
 use super::gateway::{self, GatewayAction};
 use super::halls::{self, HallAction};
@@ -46,6 +47,7 @@ pub(super) enum Action {
     AfterSale(AfterSaleAction),
     Support(SupportAction),
     Hall(HallAction),
+    Change(ChangeAction),
 }
 
 impl Action {
@@ -112,6 +114,12 @@ pub(super) fn generate(seed: u64) -> Vec<Step> {
         for (action, in_hall) in actions.iter_mut().step_by(2).zip(later) {
             *action = Action::Hall(in_hall);
         }
+    }
+    if seed % 3 != 1 {
+        let (party, changes) =
+            changes::scenario().new_tree(&mut runner).expect("no filters").current();
+        steps.push((0, Action::Buyer(BuyerAction::Reserve(party, Payment::Unpaid))));
+        steps.extend(changes.into_iter().map(|(round, change)| (round, Action::Change(change))));
     }
     steps.extend(rounds.into_iter().cycle().zip(actions));
     steps.sort_by_key(|step| step.0);

@@ -134,6 +134,7 @@ impl<'a> World<'a> {
             Action::Seller(action) => Box::pin(action.apply(self)).await,
             Action::Counter(action) => Box::pin(action.apply(self)).await,
             Action::Hall(action) => Box::pin(action.apply(self)).await,
+            Action::Change(action) => Box::pin(action.apply(self)).await,
             Action::Bank(action) => Box::pin(action.apply(self)).await,
             Action::Gateway(action) => Box::pin(action.apply(self)).await,
         };
