@@ -76,7 +76,7 @@ function freeze(id, query) {
 async function pay(id, query) {
   // Another tab may have reopened the cart since the checkout began.
   const { holds } = await freeze(id, query);
-  // A real site charges `cart.total` here, and refunds it if the confirmation is refused.
+  // A real site charges `cart.due` here, and refunds it if the confirmation is refused.
   const commands = holds
     .filter(({ state }) => state !== "confirmed")
     .map(({ hold_id, fence }) => ({ command: "confirm", id: hold_id, body: { fence } }));

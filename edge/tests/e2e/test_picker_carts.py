@@ -152,6 +152,26 @@ def test_checkout_freezes_the_cart_until_it_is_reopened(shop: Shop) -> None:
     assert trip.taken() == {"1B": "sold"}
 
 
+def test_a_sold_place_keeps_its_price_and_is_not_due_again(trip: Trip) -> None:
+    prices = [{"amount": 2500}, {"zone": "Standard", "ticket_type": "child", "amount": 1000}]
+    token = PickerToken(trip, ticket_types=TYPES, **priced(trip, *prices))
+    seen = cart(token.change(trip, add=[{"seat": "1A", "ticket_type": "child"}, FLOOR]))
+    [seat, floor] = ok(token.checkout(seen["version"]))["holds"]
+    ok(trip.command(seat, "confirm"))
+    ok(trip.command(floor, "begin-payment"))
+    ok(trip.command(seat, "swap", give=["1A"], take=["9A"]))
+    assert column(token.cart(), "zone") == ["First", "Floor"]
+    token.renew("reopen", terms=terms(**priced(trip, {"amount": 4000})))
+    second = cart(token.checkout(cart(token.change(trip, add=[FLOOR]))["version"]))
+    assert column(second, "ticket_type") == ["child", "adult", None]
+    assert (column(second, "price"), second["total"]) == ([1000, 2500, 4000], 7500)
+    assert second["due"] == 6500
+    ok(trip.command(floor, "confirm"))
+    assert cart(token.checkout(second["version"]))["due"] == 4000
+    dollars = terms(**priced(trip) | {"currency": "USD"})
+    refused(token.server.post(f"{token.path}/reopen", terms=dollars), 409, "CONFLICT")
+
+
 def test_an_ended_token_is_renewed_with_its_holds(sqlite_shop: Shop) -> None:
     key = OrgKey(sqlite_shop.org())
     trip = key.trip()

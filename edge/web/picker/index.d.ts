@@ -89,6 +89,8 @@ export interface Cart {
   currency: string | null;
   /** Null unless every place has a price. */
   total: number | null;
+  /** The total without confirmed places. */
+  due: number | null;
   places: Place[];
 }
 

@@ -165,6 +165,7 @@ impl<'a> Batch<'a> {
             zone: zone(index),
             ticket_type: ticket_type.clone(),
             chosen: !standing && hold.seats.is_empty(),
+            quote: None,
         }));
         self.commands.push(hold.into_command(&self.edit.trip, id, standing)?);
         Ok(())

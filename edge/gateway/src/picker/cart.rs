@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use utoipa::ToSchema;
 
 use super::prices::is_same_name;
-use super::tokens::{StoredPlace, Token, in_flight};
+use super::tokens::{Quote, StoredPlace, Token, in_flight};
 use crate::app::App;
 use crate::inventory::seating::Directory;
 use crate::inventory::views::{id_text, non_empty};
@@ -139,9 +139,23 @@ impl Cart {
         }
     }
 
+    /// The price of the places that are not confirmed.
+    pub(super) fn due(&self) -> Option<u64> {
+        let unsold = self.holds.iter().filter(|it| it.hold.state() != pb::HoldState::Confirmed);
+        unsold.flat_map(|hold| &hold.places).map(|place| place.price).sum()
+    }
+
+    /// Paying and confirmed places keep their prices.
     pub(super) fn stored_places(&self) -> Vec<StoredPlace> {
+        self.quoted_places(|hold| !hold.is_held())
+    }
+
+    pub(super) fn quoted_places(&self, is_quoted: fn(&CartHold) -> bool) -> Vec<StoredPlace> {
         let of_hold = |hold: &CartHold| {
-            Vec::from_iter(hold.places.iter().map(|place| place.stored(&hold.id, hold.chosen)))
+            Vec::from_iter(hold.places.iter().map(|place| StoredPlace {
+                quote: is_quoted(hold).then_some(Quote { price: place.price }),
+                ..place.stored(&hold.id, hold.chosen)
+            }))
         };
         self.holds.iter().flat_map(of_hold).collect()
     }
@@ -215,7 +229,16 @@ impl CartHold {
                 None => (&hold.zone, None),
             };
             let prices = token.terms.prices(&hold.trip_id, zone);
-            let ticket_type = prices.ticket_type(stored.and_then(|it| it.ticket_type.as_deref()));
+            let wanted = stored.and_then(|it| it.ticket_type.as_deref());
+            let (price, ticket_type) = match stored.and_then(|it| it.quote) {
+                Some(quote) if hold.state() != pb::HoldState::Held => {
+                    (quote.price, wanted.map(str::to_owned))
+                }
+                _ => {
+                    let offered = prices.ticket_type(wanted);
+                    (prices.price(&hold.fare_class, offered.as_deref(), to - from), offered)
+                }
+            };
             places.push(Place {
                 id: stored.map_or_else(|| place_id(&id, index), |it| it.id.clone()),
                 trip_id: hold.trip_id.clone(),
@@ -225,7 +248,7 @@ impl CartHold {
                 from_stop: from,
                 to_stop: to,
                 fare_class: non_empty(&hold.fare_class),
-                price: prices.price(&hold.fare_class, ticket_type.as_deref(), to - from),
+                price,
                 ticket_type,
             });
         }
@@ -242,7 +265,15 @@ impl Place {
         let (id, seat, ticket_type) =
             (self.id.clone(), self.seat.clone(), self.ticket_type.clone());
         let zone = Some(self.zone.clone());
-        StoredPlace { id, hold_id: hold_id.to_owned(), seat, zone, ticket_type, chosen }
+        StoredPlace {
+            id,
+            hold_id: hold_id.to_owned(),
+            seat,
+            zone,
+            ticket_type,
+            chosen,
+            quote: None,
+        }
     }
 }
 

@@ -6,7 +6,7 @@ use identity::auth::api_keys::ApiKey;
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::cart::Cart;
+use super::cart::{Cart, CartHold};
 use super::terms::Terms;
 use super::tokens::Token;
 use super::views::PickerCart;
@@ -24,7 +24,8 @@ pub(super) async fn freeze(app: &App, mut token: Token, version: u32) -> Result<
         if cart.holds.is_empty() {
             return Err(CART_EMPTY.error("the cart has no places"));
         }
-        if cart.token.freeze(app).await? {
+        let places = cart.quoted_places(|_| true);
+        if cart.token.freeze(app, places).await? {
             return Ok(cart);
         }
         token = cart.token.wait(app, started).await?;
@@ -47,7 +48,9 @@ pub(super) async fn renew(
                 cart.check_open()?;
             }
             check_covers(terms, &cart)?;
+            let places = cart.stored_places();
             token = cart.token;
+            token.row.places = places;
         }
         let checkout_version = token.row.checkout_version.filter(|_| !reopen);
         if token.renew(app, key, terms.unwrap_or(&token.terms), checkout_version).await? {
@@ -61,6 +64,12 @@ pub(super) async fn renew(
 fn check_covers(terms: &Terms, cart: &Cart) -> Result<()> {
     if terms.buyer_id != cart.token.terms.buyer_id {
         return Err(Error::invalid("buyer_id", "cannot change, because the holds have it"));
+    }
+    let has_fixed_price =
+        |hold: &CartHold| !hold.is_held() && hold.places.iter().any(|place| place.price.is_some());
+    if terms.currency() != cart.token.terms.currency() && cart.holds.iter().any(has_fixed_price) {
+        let message = "the currency cannot change, because a place is being paid for or sold";
+        return Err(Code::CONFLICT.error(message));
     }
     terms.check_limit(cart.size().into(), 0)?;
     for hold in &cart.holds {

@@ -64,6 +64,13 @@ pub(super) struct StoredPlace {
     pub(super) ticket_type: Option<String>,
     /// Whether the cluster chose the seats of the hold.
     pub(super) chosen: bool,
+    /// Once the hold is paying or confirmed, this and `ticket_type` take precedence over the terms.
+    pub(super) quote: Option<Quote>,
+}
+
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Quote {
+    pub(super) price: Option<u64>,
 }
 
 impl Token {
@@ -197,15 +204,16 @@ impl Token {
         Ok(is_saved)
     }
 
-    pub(super) async fn freeze(&mut self, app: &App) -> Result<bool> {
-        let update = "UPDATE picker_tokens SET revision = revision + 1, checkout_version = $3
+    pub(super) async fn freeze(&mut self, app: &App, places: Vec<StoredPlace>) -> Result<bool> {
+        let update = "UPDATE picker_tokens
+            SET revision = revision + 1, checkout_version = $3, places = $4
             WHERE id = $1 AND revision = $2 AND cart_version = $3";
-        let update = sql!(update, self.row.id, self.row.revision, self.row.cart_version);
+        let update = sql!(update, self.row.id, self.row.revision, self.row.cart_version, places);
         self.row.checkout_version = Some(self.row.cart_version);
         Ok(update.execute(&app.store.writer).await? == 1)
     }
 
-    /// Starts a new lifetime under `key` and `terms`.
+    /// Starts a new lifetime under `key` and `terms`, and saves the row's `places`.
     pub(super) async fn renew(
         &self,
         app: &App,
@@ -216,12 +224,13 @@ impl Token {
         let update = "UPDATE picker_tokens
             SET revision = revision + 1, generation = generation + ended, ended = 0,
                 api_key_id = $3, tenant_id = (SELECT tenant_id FROM api_keys WHERE id = $3),
-                terms = $4, expires_at = $5, checkout_version = $6
+                terms = $4, expires_at = $5, checkout_version = $6, places = $7
             WHERE id = $1 AND revision = $2";
         let sealed = app.store.vault.seal(&to_json(terms));
         let expires_at = Time::now().plus_ms(terms.ttl_ms.into());
-        let TokenRow { id, revision, .. } = &self.row;
-        let update = sql!(update, id, revision, key.id, sealed, expires_at, checkout_version);
+        let TokenRow { id, revision, places, .. } = &self.row;
+        let update =
+            sql!(update, id, revision, key.id, sealed, expires_at, checkout_version, places);
         Ok(update.execute(&app.store.writer).await? == 1)
     }
 

@@ -23,6 +23,8 @@ pub(super) struct PickerCart {
     currency: Option<String>,
     /// In minor units. Null if a place has no price.
     total: Option<u64>,
+    /// What to charge: the `total` without confirmed places.
+    due: Option<u64>,
     places: Vec<PickerCartPlace>,
 }
 
@@ -60,6 +62,7 @@ impl PickerCart {
             checkout_version,
             currency: cart.token.terms.currency(),
             total: cart.places().map(|place| place.price).sum(),
+            due: cart.due(),
             places: places.collect(),
         }
     }
