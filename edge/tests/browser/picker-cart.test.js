@@ -201,6 +201,35 @@ test("the buyer is told how many places a fare has left, and of seats apart", as
   assert.deepEqual(await held(), ["1A", "1E"]);
 });
 
+test("a buyer who cannot remove one place is told what to do", async (t) => {
+  const trip = await newTrip(VAN);
+  const { buyer, picker, held } = await open(t, trip);
+  await picker.evaluate((it) => it.hold({ seats: ["1A", "1B"] }));
+  await shop.api(`${tripPath(trip)}/sale`, { action: "freeze" });
+  await buyer.press("Remove Seat 1A");
+  await buyer.assertSees("You can keep your reservation or release all of it.");
+  await picker.evaluate((it) => it.hold({ seats: ["1C"] }).catch(() => {}));
+  await buyer.assertSees("The sale is paused.");
+  assert.deepEqual(await held(), ["1A", "1B"]);
+  await buyer.press("Release");
+  await eventually("the release", async () => (await held()).length === 0);
+});
+
+test("a reseating that changes the ticket type names the new price", async (t) => {
+  const trip = await newTrip(VAN);
+  const prices = [
+    { ticket_type: "adult", amount: 3000 },
+    { zone: "Van", ticket_type: "child", amount: 1000 },
+  ];
+  const ticket_types = [{ name: "adult" }, { name: "child" }];
+  const grant = { trips: [{ trip_id: trip.trip_id, prices }], ticket_types };
+  const { buyer, picker } = await open(t, trip, { grant });
+  await picker.evaluate((it) => it.hold({ seats: ["1A"], ticketType: "child" }));
+  const layout = { name: "Car", zones: [{ name: "Car" }], rows: [{ row: 7, pattern: "A" }] };
+  await shop.api(`${tripPath(trip)}/update`, { layout });
+  await buyer.assertSees("Your reservation costs €30.00 instead of €10.00.");
+});
+
 test("a table is offered only within the limit, named once and released whole", async (t) => {
   const trip = await newTrip("curved-theatre.json", { rules: { whole_units: true } });
   const { zone } = await shop.api(`${tripPath(trip)}/seats/T1-1`);

@@ -17,6 +17,9 @@ import { repricedNotice } from "./notices.js";
  * @property {(error: ApiError) => string} [onRefusal] Returns what to add to the notice.
  */
 
+/** Refusals of a release that are not about holding the other places again. */
+const NOT_ABOUT_THE_REST = /^(CART_|SELECTION_RULE|CONFLICT|TRIP_NOT_FOUND|FORBIDDEN)|SUSPENDED/;
+
 /** Each method resolves with the error, if any, which it has already shown and reported. */
 export class Changes {
   /**
@@ -230,15 +233,24 @@ export class Changes {
 
   /** @param {Change} change @param {ApiError} error */
   #refuse(change, error) {
-    const { texts } = this.#model;
-    const { code, message, details } = error;
-    const count = code === "CLASS_CLOSED" && details.available;
-    const notice = count ? texts.get("class_left", { count }) : texts.error(code);
+    const { code, message } = error;
+    const notice = this.#explain(change, error);
     const more = change.onRefusal?.(error) ?? "";
     if (error.status === 401) return this.#connection.fail(error);
     // The notice of a frozen cart lasts as long as that state does.
     this.#host.propose({ notice: code === "CART_FROZEN" ? "" : `${notice} ${more}`.trim() });
     this.#host.emit("error", { code, message });
+  }
+
+  /** @param {Change} change @param {ApiError} error */
+  #explain({ request }, { code, details, temporary }) {
+    const { texts, openPlaces } = this.#model;
+    const { remove } = request.body;
+    const keepsPlaces = remove && openPlaces.some(({ id }) => !remove.includes(id));
+    if (keepsPlaces && !temporary && !NOT_ABOUT_THE_REST.test(code))
+      return texts.get("remove_refused");
+    const count = code === "CLASS_CLOSED" && details.available;
+    return count ? texts.get("class_left", { count }) : texts.error(code);
   }
 }
 

@@ -21,12 +21,14 @@ export function changeNotice(model, before, ended, expected) {
     const names = [...new Set(ended.map((it) => model.placeText(it)))].join("; ");
     notices.push(texts.get(places.length > 0 ? "partly_expired" : "expired", { places: names }));
   }
-  if (places.some((it) => earlier(it) && earlier(it)?.seat !== it.seat)) {
+  const reseated = places.some((it) => earlier(it) && earlier(it)?.seat !== it.seat);
+  if (reseated) {
     const seats = model.seatsText(places.flatMap(({ seat }) => seat ?? []));
     notices.push(texts.get("reseated", { seats }));
   }
-  /** @param {Place[]} list */
-  const choices = (list) => Object.fromEntries(list.map((it) => [it.id, it.ticket_type]));
+  /** A new zone can lack the chosen ticket type. @param {Place[]} list */
+  const choices = (list) =>
+    Object.fromEntries(list.map((it) => [it.id, reseated ? null : it.ticket_type]));
   if (isEqual(choices(before), choices(places)))
     notices.push(repricedNotice(model, places, priceOf(model, before)));
   else if (notices.length === 0 && !expected) notices.push(texts.get("cart_updated"));

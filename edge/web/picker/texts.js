@@ -72,6 +72,8 @@ export const DEFAULT_TEXTS = {
   frozen: "Your reservation is in checkout and cannot be changed.",
   not_together: "These seats are not next to each other: {seats}.",
   class_left: "Only {count} left at this fare.",
+  remove_refused:
+    "Single places cannot be removed now. You can keep your reservation or release all of it.",
   reseated: "Your seats have changed. You now have: {seats}.",
   repriced: "The price has changed. Your reservation costs {total} instead of {previous}.",
   error: "The request failed. Please try again.",
@@ -87,6 +89,7 @@ export const DEFAULT_TEXTS = {
     "Your reservation has changed in the meantime. Please check it and try again.",
   error_CART_FROZEN: "Your reservation is in checkout and cannot be changed.",
   error_SALE_NOT_OPEN: "The sale has not started.",
+  error_TRIP_FROZEN: "The sale is paused. Please try again later.",
   error_SALE_CLOSED: "The sale has ended.",
   error_UNAUTHORIZED: "Your session has ended. Please reload the page.",
   error_TRIP_NOT_FOUND: "These tickets are no longer available.",
