@@ -50,7 +50,14 @@ type InvalidError struct {
 	*pb.Problem
 }
 
-func (e *InvalidError) Error() string { return "seatgrid: " + describe(e.Problem) }
+func (e *InvalidError) Error() string {
+	text := describe(e.Problem)
+	// A node's message may leave out the field.
+	if field := e.GetField(); !strings.HasPrefix(text, field) {
+		text = field + ": " + text
+	}
+	return "seatgrid: " + text
+}
 
 // A CursorExpiredError means that a shard's feed no longer has the requested changes. Move to the
 // end of the feed, and then reload the state with ListHolds.

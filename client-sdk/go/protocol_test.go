@@ -160,3 +160,15 @@ func TestTheReadmeShowsCompiledCode(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInvalidErrorNamesItsFieldOnce(t *testing.T) {
+	for want, problem := range map[string]*pb.Problem{
+		"seatgrid: group: must be short":     {Field: "group", Message: "must be short"},
+		"seatgrid: trip_id must not be long": {Field: "trip_id", Message: "trip_id must not be long"},
+		"seatgrid: unknown token":            {Message: "unknown token"},
+	} {
+		if got := (&InvalidError{problem}).Error(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
