@@ -71,8 +71,16 @@ impl OrderId {
     pub(crate) fn holds(self) -> impl Iterator<Item = HoldId> {
         let second = HoldIds::Second(self);
         let plain = (0..MAX_BOOKINGS).map(move |position| second.plain(position));
-        let amended = (1..=MAX_AMENDMENTS).flat_map(move |attempt| self.amended_holds(attempt));
-        self.bookings().chain(plain).chain([second.bundle()]).chain(amended)
+        self.bookings().chain(plain).chain([second.bundle()]).chain(self.all_amended_holds())
+    }
+
+    /// The ids that the hold of a reservation on one trip can have, one after the other.
+    pub(crate) fn successive_holds(self) -> impl Iterator<Item = HoldId> {
+        [self.0, HoldIds::Second(self).plain(0)].into_iter().chain(self.all_amended_holds())
+    }
+
+    fn all_amended_holds(self) -> impl Iterator<Item = HoldId> {
+        (1..=MAX_AMENDMENTS).flat_map(move |attempt| self.amended_holds(attempt))
     }
 
     /// The ids that an attempt to change the reservation can give its hold.

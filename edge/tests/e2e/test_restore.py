@@ -53,6 +53,37 @@ def test_every_payment_ends_in_a_booking_or_a_refund_after_a_cluster_restore(sho
     assert shop.cli("saga", "reconcile", "--after-restore")["repaired"] == []
 
 
+def test_a_restore_leaves_no_hold_from_before_or_after_a_change(shop, tmp_path):
+    show = shop.show()
+    grown, moved, paid, twice = (Order(shop, show, seat=f"{row}A") for row in range(1, 5))
+    twice.change("4B")
+    shop.inventory(show).hold("5A", buyer_id=grown.user.id)
+    shop.cluster.cli("backup", "create", tmp_path / "backup")
+    grown.change("1A", "1B")
+    moved.change("2B")
+    paid.change("3B").buy()
+    twice.change("4B", "4C")
+    await_idle(shop)
+    shop.edge.kill()
+    restore_cluster(shop.cluster, tmp_path / "backup")
+    shop.cli("saga", "reconcile", "--after-restore")
+    shop.edge.start()
+    expected = dict.fromkeys(["1A", "1B", "2B", "4B", "4C", "5A"], "held") | {"3B": "sold"}
+    shop.await_taken(show, expected)
+    grown.buy().assert_booked()
+    paid.assert_booked()
+
+    # The database loses a change.
+    [row] = shop.db.query("SELECT * FROM bookings WHERE id = ?", moved.booking["id"])
+    moved.change("2C")
+    await_idle(shop)
+    update = "UPDATE bookings SET hold_id = ?, seats = ?, amendments = ? WHERE id = ?"
+    shop.db.query(update, row["hold_id"], row["seats"], row["amendments"], row["id"])
+    shop.cli("saga", "reconcile", "--after-restore")
+    moved.await_booking("cancelled")
+    assert moved.owners() == []
+
+
 def test_journeys_survive_a_restore_whatever_is_left_of_their_bundles(shop, tmp_path):
     kept = Journey(shop).pay()
     paid_later, halved, unpaid = (Journey(shop) for _ in range(3))

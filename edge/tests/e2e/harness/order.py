@@ -16,6 +16,12 @@ class Order:
         self.path = f"bookings/{self.booking['id']}"
         self.payment = None
 
+    def change(self, *seats):
+        seen = self.booking["version"]
+        self.booking = ok(self.user.post(f"{self.path}/changes", if_version=seen, seats=seats))
+        self.seat = seats[0]
+        return self
+
     def begin(self):
         self.payment = ok(self.user.pay(self.booking), 201)
         return self

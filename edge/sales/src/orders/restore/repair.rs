@@ -26,6 +26,7 @@ use crate::app::App;
 use crate::catalog::definitions::{self, Definition};
 use crate::catalog::shows::{self, Show};
 use crate::catalog::sync::{self as catalog, FollowShow};
+use crate::ids::OrderId;
 use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::change::Effect;
 use crate::orders::locked::{self, Locked};
@@ -51,7 +52,7 @@ struct Repair<'a> {
 
 /// How a trip's holds differ from the show's bookings.
 struct Difference {
-    /// Holds of bookings that have ended.
+    /// Holds of bookings that have ended, or that have another hold in the database.
     surplus: Vec<pb::GetHoldResponse>,
     /// Live bookings that lack their places.
     lacking: Vec<Booking>,
@@ -180,11 +181,18 @@ impl Repair<'_> {
     async fn compare(&self) -> Result<Difference> {
         let mut lacking = self.bookings().await?;
         let rows: HashMap<HoldId, &Booking> = lacking.iter().map(|row| (row.hold(), row)).collect();
+        let mut by_buyer = HashMap::<&str, Vec<&Booking>>::new();
+        for row in &lacking {
+            by_buyer.entry(&row.user_id).or_default().push(row);
+        }
         let (mut surplus, mut intact) = (Vec::new(), HashSet::new());
         for hold in self.trip.app.cluster.trip_with_holds(self.trip.id).await?.1 {
             let id = HoldId::from_slice(&hold.hold_id)?;
             let row = rows.get(&id).copied();
-            if has_ended(row, &hold, self.refunded.contains(&row.map_or(id, |row| row.id))) {
+            let mut own = by_buyer.get(&*hold.buyer_id).into_iter().flatten();
+            if has_ended(row, &hold, self.refunded.contains(&row.map_or(id, |row| row.id)))
+                || row.is_none() && own.any(|row| is_other_version(row, id, &hold))
+            {
                 surplus.push(hold);
             } else if row.is_some_and(|row| has_places(row, &hold)) {
                 intact.insert(id);
@@ -387,6 +395,13 @@ impl Repair<'_> {
 fn has_places(row: &Booking, hold: &pb::GetHoldResponse) -> bool {
     let may_be_held = row.is_unpaid() && !row.is_bundled();
     row.owns(hold) && row.matches(hold) && (may_be_held || hold.state() == HoldState::Confirmed)
+}
+
+/// Whether the hold is from before or after a change of this reservation that one store has lost.
+/// A confirmed one was paid, and stays until its payment is refunded.
+fn is_other_version(row: &Booking, id: HoldId, hold: &pb::GetHoldResponse) -> bool {
+    hold.state() != HoldState::Confirmed
+        && OrderId::of_first_booking(row.id).successive_holds().any(|own| own == id)
 }
 
 /// Whether the shop is done with a hold that the cluster has. Other clients' holds have no row.
