@@ -125,6 +125,21 @@ def test_search_and_paging(shop):
     assert page.json()["meta"] == {"page": 2, "per_page": 1, "total": 2}
 
 
+def test_a_short_word_is_not_taken_for_a_part_with_an_umlaut(shop):
+    venue, names = unique("hall"), ["Joe", "John", "Summer", "Köln-Süd"]
+    events = [shop.organizer.event(name=name, venue=venue) for name in names]
+    joe, _, _, south = (shop.organizer.show(event)["id"] for event in events)
+    for word, found in {
+        "Joe": [joe],
+        "Sue": [],
+        "%": [],
+        "Sued": [south],
+        "Koeln": [south],
+        "Koeln-Sued": [south],
+    }.items():
+        assert ids(shop.public, "shows", q=f"{venue} {word}") == found, word
+
+
 def test_search_by_venue(shop):
     venue = unique("hall")
     show = shop.organizer.show(shop.organizer.event(venue=venue))

@@ -36,7 +36,8 @@ pub fn contract(folded: &str) -> String {
 }
 
 /// The SQL condition that `search_text` matches a parameter from `like_pattern`, however either
-/// writes its umlauts. The stored text has lost their dots, so both sides are contracted.
+/// writes its umlauts. The stored text has lost their dots, so both sides are contracted. Fewer
+/// than four contracted letters match only a whole word, so that "Joe" does not find "John".
 #[macro_export]
 macro_rules! search_text_matches {
     (@contract $text:literal) => {
@@ -50,11 +51,17 @@ macro_rules! search_text_matches {
         concat!(
             " (search_text LIKE ",
             $pattern,
-            " ESCAPE '!' OR ",
+            " ESCAPE '!' OR (' ' || REPLACE(",
             $crate::search_text_matches!(@contract "search_text"),
-            " LIKE ",
+            ", '-', ' ') || ' ') LIKE CASE WHEN LENGTH(",
             $crate::search_text_matches!(@contract $pattern),
-            " ESCAPE '!') "
+            ") >= 6 THEN REPLACE(",
+            $crate::search_text_matches!(@contract $pattern),
+            ", '-', ' ') ELSE '% ' || SUBSTR(",
+            $crate::search_text_matches!(@contract $pattern),
+            ", 2, LENGTH(",
+            $crate::search_text_matches!(@contract $pattern),
+            ") - 2) || ' %' END ESCAPE '!') "
         )
     };
 }
