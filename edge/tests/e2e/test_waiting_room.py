@@ -101,6 +101,16 @@ def test_concurrent_arrivals(shop):
     await_statuses(users, show, *["admitted"] * 4, *["waiting"] * 6)
 
 
+def test_places_that_are_not_for_sale_admit_no_user(shop):
+    layout = ONE_SEAT | {"zones": [{"name": "First"}, {"name": "Press", "capacity": 5}]}
+    prices = [{"amount": 4500}, {"zone": "Press", "amount": 0, "for_sale": False}]
+    event = shop.organizer.event()
+    show = shop.organizer.show(event, layout=layout, prices=prices, waiting_room=True)
+    buyer, *rest = line_up(shop, show, 2)
+    Order(shop, show, with_pass(buyer, show)).buy()
+    await_statuses(rest, show, "sold_out")
+
+
 def test_sold_out_users_keep_their_place(shop):
     show = queued_show(shop, ONE_SEAT)
     buyer, *rest = line_up(shop, show, 3)

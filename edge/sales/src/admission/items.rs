@@ -281,28 +281,15 @@ impl Item {
             return Ok(request.passengers.iter().map(one).collect());
         }
         let zones = app.shows.seat_zones(&app.cluster, show).await?;
-        let mut places = Vec::with_capacity(request.seats.len());
-        for (position, seat) in request.seats.iter().enumerate() {
+        let places = request.seats.iter().enumerate().map(|(position, seat)| {
             let index = zones.get(seat).or_else(|| zones.get(&String::from_iter(seat.nfc())));
-            let Some(&index) = index else {
-                Box::pin(self.ensure_for_sale(app, seat)).await?;
-                return Err(unknown(pb::Code::UnknownSeat, "seat", seat));
-            };
+            let index = index.ok_or_else(|| unknown(pb::Code::UnknownSeat, "seat", seat))?;
+            let zone = show.terms.zone_at(*index);
+            show.terms.ensure_for_sale(&zone.name)?;
             let passenger = request.passengers.get(position).copied().unwrap_or_default();
-            places.push(Places { zone: &show.terms.zones[index], passenger, quantity: 1 });
-        }
-        Ok(places)
-    }
-
-    async fn ensure_for_sale(&self, app: &App, seat: &str) -> Result<()> {
-        let Show { trip_id, terms, .. } = &*self.show;
-        if terms.off_sale.is_empty() {
-            return Ok(());
-        }
-        let read = app.trips.get(trip_id, ReadQuery::default(), Detail::Seats, Audience::Public);
-        let read = read.await?;
-        let found = read.trip.seats.iter().find(|it| it.name.nfc().eq(seat.nfc()));
-        found.map_or(Ok(()), |seat| terms.ensure_for_sale(&seat.zone))
+            Ok(Places { zone, passenger, quantity: 1 })
+        });
+        places.collect()
     }
 
     fn zone(&self) -> Result<&PricedZone> {

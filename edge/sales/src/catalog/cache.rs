@@ -30,7 +30,7 @@ const MAX_DESCRIPTIONS: u64 = 1000;
 const MAX_SEATS: u64 = 2_000_000;
 const MAX_LABELS: u64 = 500_000;
 
-/// Each seat's index into its show's zones, by its name in Unicode NFC. Only seats for sale.
+/// Each seat's index for `Terms::zone_at`, by its name in Unicode NFC.
 pub(crate) type SeatZones = Arc<HashMap<String, usize>>;
 
 #[derive(Clone)]
@@ -97,7 +97,7 @@ impl ShowCache {
             let read =
                 cluster.call(trip, |client| client.trip(trip, TripView::with_seats())).await?;
             let zones: HashMap<_, _> =
-                show.terms.zones.iter().map(|zone| &zone.name).zip(0..).collect();
+                show.terms.all_zones().map(|zone| &zone.name).zip(0..).collect();
             let seats = read
                 .seats
                 .into_iter()

@@ -131,11 +131,16 @@ pub fn check(prices: &[Price], names: &[&str]) -> Result<()> {
     }
     match names.iter().find(|&&name| !priced.contains(&Some(name)) && !priced.contains(&None)) {
         Some(name) => Err(invalid(format!("zone {name:?} has no price"))),
-        None if !names.is_empty() && names.iter().all(|name| is_off_sale(prices, name)) => {
-            Err(invalid("at least one zone must be for sale".into()))
-        }
-        None => Ok(()),
+        None => check_for_sale(prices, names),
     }
+}
+
+/// Checks that one of the zones is for sale.
+pub fn check_for_sale(prices: &[Price], names: &[impl AsRef<str>]) -> Result<()> {
+    if !names.is_empty() && names.iter().all(|name| is_off_sale(prices, name.as_ref())) {
+        return Err(Error::invalid("prices", "at least one zone must be for sale"));
+    }
+    Ok(())
 }
 
 /// Checks that the payment provider can charge these prices.

@@ -176,6 +176,23 @@ impl Terms {
         }
     }
 
+    /// Those that are for sale, then the others.
+    pub fn all_zones(&self) -> impl Iterator<Item = &PricedZone> {
+        self.zones.iter().chain(&self.off_sale)
+    }
+
+    /// The zone at this index of [`Self::all_zones`].
+    pub(crate) fn zone_at(&self, index: usize) -> &PricedZone {
+        self.zones.get(index).unwrap_or_else(|| &self.off_sale[index - self.zones.len()])
+    }
+
+    /// The trip's free places, without those that are not for sale.
+    pub fn free_for_sale(&self, trip: &pb::GetTripResponse) -> u32 {
+        let off_sale = trip.zones.iter().filter(|it| self.ensure_for_sale(&it.zone).is_err());
+        let unsold: u32 = off_sale.map(|zone| zone.totals.unwrap_or_default().free).sum();
+        trip.totals.unwrap_or_default().free.saturating_sub(unsold)
+    }
+
     pub(crate) fn off_sale_names(&self) -> Vec<String> {
         self.off_sale.iter().map(|zone| zone.name.clone()).collect()
     }

@@ -108,9 +108,12 @@ async fn write(
     }
     let state = if trip.cancelled {
         TripState::Cancelled
-    } else if terms.zones.len() + terms.off_sale.len() < trip.zones.len() {
+    } else if terms.all_zones().count() < trip.zones.len() {
         let trip = &show.trip_id;
         tracing::warn!(%trip, "a new zone has no price; publish the trip again to sell it");
+        TripState::Unpriced
+    } else if terms.zones.is_empty() {
+        tracing::warn!(trip = %show.trip_id, "no zone is for sale; change the trip's prices");
         TripState::Unpriced
     } else {
         TripState::Open
@@ -134,7 +137,7 @@ async fn write(
         app.hooks()?.show_replaced(&mut tx, show).await?;
     }
     definitions::save(&mut tx, &show.id, &Definition::new(history, trip.clone())).await?;
-    let names = |terms: &Terms| Vec::from_iter(terms.zones.iter().map(|zone| zone.name.clone()));
+    let names = |terms: &Terms| Vec::from_iter(terms.all_zones().map(|zone| zone.name.clone()));
     if state != show.trip_state
         || terms.stops != show.terms.stops
         || show.terms.was_swapped(&terms)

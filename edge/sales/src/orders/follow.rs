@@ -55,7 +55,7 @@ pub(super) enum Hold {
 pub(super) struct Place {
     /// `None` for general admission.
     pub(super) seat: Option<String>,
-    /// `None` if the zone is not on sale.
+    /// `None` if the zone has no price.
     pub(super) zone: Option<String>,
 }
 

@@ -50,7 +50,7 @@ async fn has_priced_zones(app: &App, show: &Show, booking: &Booking) -> Result<b
     };
     Ok(tickets::issue(booking).iter().all(|ticket| {
         let index = ticket.seat.as_ref().and_then(|seat| zones.get(seat));
-        index.is_none_or(|&index| show.terms.zones[index].name == ticket.zone)
+        index.is_none_or(|&index| show.terms.zone_at(index).name == ticket.zone)
     }))
 }
 

@@ -134,7 +134,8 @@ async fn places(app: &App, show: &Show, hold: &pb::GetHoldResponse) -> Result<Ve
     }
     let zones = app.shows.seat_zones(&app.cluster, show).await?;
     let place = |seat: &String| {
-        let zone = zones.get(&String::from_iter(seat.nfc())).map(|&at| &show.terms.zones[at].name);
+        let zone =
+            zones.get(&String::from_iter(seat.nfc())).map(|&at| &show.terms.zone_at(at).name);
         Place { seat: Some(seat.clone()), zone: zone.cloned() }
     };
     Ok(hold.seats.iter().map(place).collect())

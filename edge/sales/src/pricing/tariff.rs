@@ -132,10 +132,8 @@ impl<'a> Tariff<'a> {
 
     fn set_occupancy(&mut self, show: &Show, trip: &pb::GetTripResponse, held: &[Places<'_>]) {
         let own = held.iter().map(|places| places.quantity).sum();
-        let off_sale = trip.zones.iter().filter(|it| show.terms.ensure_for_sale(&it.zone).is_err());
-        let unsold: u32 = off_sale.map(|zone| zone.totals.unwrap_or_default().free).sum();
         let totals =
-            trip.totals.map(|it| pb::Totals { free: it.free.saturating_sub(unsold), ..it });
+            trip.totals.map(|it| pb::Totals { free: show.terms.free_for_sale(trip), ..it });
         self.shared.occupancy_percent = totals.map_or(0, |it| occupancy_percent(it, own));
         if self.rules.reads("seats_left") {
             let free = |it: &pb::ZoneTotals| (it.zone.clone(), it.totals.unwrap_or_default().free);

@@ -120,8 +120,11 @@ async fn read_availability(app: &App, id: &str) -> Result<SeasonAvailability> {
     let zones = zones.map(|it| SeasonZone { zone: it.zone, available: it.free }).collect();
     let mut free_seats = read.free_seats;
     for (_, show) in remaining.iter().filter(|(_, show)| !show.terms.off_sale.is_empty()) {
-        let for_sale = app.shows.seat_zones(&app.cluster, show).await?;
-        free_seats.retain(|seat| for_sale.contains_key(&String::from_iter(seat.nfc())));
+        let indexes = app.shows.seat_zones(&app.cluster, show).await?;
+        free_seats.retain(|seat| {
+            let index = indexes.get(&String::from_iter(seat.nfc()));
+            index.is_some_and(|&index| !show.terms.zone_at(index).is_off_sale)
+        });
     }
     Ok(SeasonAvailability { zones, free_seats })
 }

@@ -136,7 +136,7 @@ async fn dates(app: &App, org: &str, ids: &[String]) -> Result<Vec<Show>> {
 
 fn check_prices(app: &App, shows: &[Show], prices: &[SeasonPrice]) -> Result<()> {
     let terms = &shows[0].terms;
-    let names = terms.zones.iter().chain(&terms.off_sale).map(|zone| zone.name.as_str());
+    let names = terms.all_zones().map(|zone| zone.name.as_str());
     let names = Vec::from_iter(names.filter(|&zone| {
         prices.iter().any(|price| price.zone == zone)
             || shows.iter().all(|show| show.terms.ensure_for_sale(zone).is_ok())

@@ -60,6 +60,7 @@ impl Swap {
         if let Some(zone) = zones.iter().find(unpriced) {
             return Err(Error::invalid("prices", format!("zone {zone:?} has no price")));
         }
+        pricing::check_for_sale(&offer.prices, &zones)?;
         free_fares::check_show(app, staff, show, &offer, &zones, &preview.zone_mapping).await?;
         let aspects = Aspect::select([(Aspect::Vehicle, true), (Aspect::Prices, repriced)]);
         Ok(Self { change, offer, plan: preview.into(), aspects })

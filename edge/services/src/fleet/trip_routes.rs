@@ -113,13 +113,7 @@ async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
         sale_opens_at: trip.and_then(|trip| Time::from_wire(trip.rules?.sale_opens_at_ms)),
         cancel_reason: show.cancel_reason.clone(),
         prices: show.terms.offer().prices,
-        zones: show
-            .terms
-            .zones
-            .iter()
-            .chain(&show.terms.off_sale)
-            .map(|it| it.name.clone())
-            .collect(),
+        zones: show.terms.all_zones().map(|it| it.name.clone()).collect(),
         capacity: show.terms.capacity,
         tickets: tickets.unwrap_or(shop_tickets),
         shop_tickets,

@@ -131,12 +131,12 @@ async fn stock(app: &App, show: &Show) -> Result<(QueueStatus, u32)> {
     if trip.frozen || Time::from_wire(rules.sale_opens_at_ms).is_some_and(|at| !at.has_passed()) {
         return Ok((QueueStatus::Waiting, 0));
     }
-    let mut free = trip.totals.unwrap_or_default().free;
+    let mut free = show.terms.free_for_sale(&trip);
     // A trip with no seat free from end to end may still have seats on single legs.
     if free == 0 && show.terms.leg_count() > 1 {
         for stop in (0..show.terms.leg_count()).filter(|&stop| !show.has_departed(stop)) {
             let leg = read(app, show, Some(Legs::new(stop, stop + 1)?)).await?;
-            free = free.max(leg.totals.unwrap_or_default().free);
+            free = free.max(show.terms.free_for_sale(&leg));
         }
     }
     // Unpaid holds may still expire.
