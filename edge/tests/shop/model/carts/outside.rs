@@ -95,6 +95,7 @@ impl World<'_> {
         let reply = self.command(&place, "confirm", json!({})).await?;
         for sold in self.places.values_mut().filter(|it| it.hold_id == place.hold_id) {
             sold.ends = u32::MAX;
+            sold.sold_with.get_or_insert(self.surcharge);
         }
         Ok(reply.code().to_owned())
     }

@@ -132,7 +132,8 @@ impl World<'_> {
             let (trip_id, hold_id, child) =
                 (shown.trip_id, shown.hold_id, shown.ticket_type == "child");
             added.push((shown.zone.clone(), child));
-            self.places.insert(shown.id, Place { trip_id, hold_id, zone: shown.zone, child, ends });
+            let place = Place { trip_id, hold_id, zone: shown.zone, child, ends, sold_with: None };
+            self.places.insert(shown.id, place);
         }
         ensure!(sorted(added.iter()) == sorted(add.iter()), "asked for {add:?}, got {added:?}");
         self.changes += u32::from(!remove.is_empty() || !add.is_empty());

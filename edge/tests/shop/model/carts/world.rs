@@ -46,12 +46,15 @@ pub(super) struct Place {
     pub(super) child: bool,
     /// The first round in which it has expired.
     pub(super) ends: u32,
+    /// The surcharge with which it was confirmed.
+    pub(super) sold_with: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
 pub(super) struct Cart {
     pub(super) version: u32,
     pub(super) total: u64,
+    due: u64,
     pub(super) places: Vec<CartPlace>,
 }
 
@@ -158,7 +161,7 @@ impl<'a> World<'a> {
             (_, false) => 2000,
             (_, true) => 1100,
         };
-        amount + self.surcharge
+        amount + place.sold_with.unwrap_or(self.surcharge)
     }
 
     /// Lets holds expire without reading the cart, so that its version has not yet changed.
@@ -245,6 +248,9 @@ impl<'a> World<'a> {
     pub(super) async fn verified(&self, data: &Value) -> Result<Cart> {
         let cart = Cart::of(data)?;
         ensure!(self.is_current(&cart).await?, "{cart:?} is not the model's {:?}", self.places);
+        let unsold = self.places.values().filter(|place| place.sold_with.is_none());
+        let due: u64 = unsold.map(|place| self.price(place)).sum();
+        ensure!(cart.due == due, "{due} is due for {cart:?}");
         Ok(cart)
     }
 }
