@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::channel::ChannelView;
 use super::class::{CountedClass, classes_text};
+use super::clock;
 use super::definition::SeatView;
 use super::sale_state::{RulesView, Sale};
 use super::seat_drawing::draw;
@@ -84,16 +85,9 @@ impl From<Option<pb::Totals>> for Counts {
     }
 }
 
-impl From<pb::GetTripResponse> for TripDetails {
-    fn from(trip: pb::GetTripResponse) -> Self {
-        Self::new(trip, None)
-    }
-}
-
 impl TripDetails {
-    fn new(trip: pb::GetTripResponse, as_of_ms: Option<u64>) -> Self {
-        let now_ms = as_of_ms.unwrap_or_else(|| value::unix_ms(jiff::Timestamp::now()));
-        let sale = Sale::at(&trip, now_ms);
+    pub(super) fn new(trip: pb::GetTripResponse, as_of_ms: Option<u64>, now_ms: u64) -> Self {
+        let sale = Sale::at(&trip, as_of_ms.unwrap_or(now_ms));
         let drawing = (!trip.seats.is_empty()).then(|| draw(&trip.seats));
         let zones = trip.zones.into_iter().map(|zone| Zone {
             zone: zone.zone,
@@ -156,10 +150,11 @@ impl Show for TripDetails {
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let view = TripView { seats: args.seats, legs: args.legs, stale: args.stale };
-    if args.as_of.is_some_and(|time| time > jiff::Timestamp::now()) {
+    let (client, as_of_ms) = (context.client().await?, args.as_of.map(value::unix_ms));
+    let now_ms = clock::now_ms(&client).await;
+    if as_of_ms.is_some_and(|ms| ms > now_ms) {
         return Err(Failure::usage("--as-of: the time is in the future"));
     }
-    let (client, as_of_ms) = (context.client().await?, args.as_of.map(value::unix_ms));
     let trip = match as_of_ms {
         None => client.trip(&args.trip, view).await?,
         Some(ms) => client
@@ -171,7 +166,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
                 _ => error.into(),
             })?,
     };
-    context.print(&TripDetails::new(trip, as_of_ms))
+    context.print(&TripDetails::new(trip, as_of_ms, now_ms))
 }
 
 #[cfg(test)]
@@ -190,7 +185,7 @@ mod tests {
             zones: vec![zone],
             ..Default::default()
         };
-        let text = TripDetails::from(trip).text();
+        let text = TripDetails::new(trip, None, 0).text();
         assert!(text.contains("First  50        47    1     0       2     0"), "{text}");
         assert!(text.starts_with("trip        t1\nsale        open\nversion     9"), "{text}");
     }
@@ -205,7 +200,7 @@ mod tests {
             seats: vec![pb::SeatInfo { name: stored(), ..Default::default() }],
             ..Default::default()
         };
-        let text = TripDetails::from(trip).text();
+        let text = TripDetails::new(trip, None, 0).text();
         assert_eq!(text.matches(r"\u{1b}[2J\n").count(), 4, "{text}");
     }
 }

@@ -4,6 +4,7 @@ use client_sdk::ids::TripId;
 use client_sdk::{Event, SeatMapView, pb};
 use serde::Serialize;
 
+use super::clock;
 use super::show::TripDetails;
 use crate::context::Context;
 use crate::escape;
@@ -159,7 +160,8 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         match event {
             Event::Snapshot(mut trip) => {
                 let owners = trip.owners.drain(..).map(|one| OwnerView::new(one, &view)).collect();
-                context.print(&Snapshot { trip: (*trip).into(), owners })?;
+                let trip = TripDetails::new(*trip, None, clock::now_ms(&client).await);
+                context.print(&Snapshot { trip, owners })?;
             }
             Event::Change(change) => {
                 let names = seat_names(&view, &change.seats);

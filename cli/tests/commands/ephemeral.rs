@@ -10,7 +10,7 @@ use std::time::Duration;
 use client_sdk::ids::TripId;
 use client_sdk::layout::LayoutDocument;
 use client_sdk::testing::TestCluster;
-use client_sdk::{Client, Held, Hold, OpenTrip, Options, pb};
+use client_sdk::{Client, GroupOptions, Held, Hold, OpenTrip, Options, pb};
 use serde_json::{Value, json};
 use testkit::Process;
 use testkit::blocking::until;
@@ -78,6 +78,32 @@ async fn a_hold_expires_at_its_deadline_and_not_before() {
     let too_far = cluster.advance(Duration::MAX).await.unwrap_err();
     assert!(too_far.to_string().contains("100 years"), "{too_far}");
     assert_eq!(state(&client, &second).await, pb::HoldState::Held);
+}
+
+#[tokio::test]
+async fn consumers_and_commands_follow_the_clock() {
+    let (_parent, ready) = start("--nodes 1 --shards 1 --no-edge --no-samples");
+    let options = Options::default().deadline(testkit::DEADLINE);
+    let client = Client::connect(endpoints(&ready), options).await.unwrap();
+    let held = hold(&client, "t").await;
+    let opens_at = jiff::Timestamp::now() + 60 * MINUTE;
+    assert!(seatgrid(&ready, &format!("trip update t --opens-at {opens_at}")).status.success());
+    let sale = |flags: &str| {
+        let output = seatgrid(&ready, &format!("trip show t{flags}"));
+        serde_json::from_slice::<Value>(&output.stdout).ok().map(|mut trip| trip["sale"].take())
+    };
+    let as_of = format!(" --as-of {opens_at}");
+    assert_eq!([sale(""), sale(&as_of)], [Some(json!("not open")), None]);
+
+    advance(&ready, "1d");
+    assert_eq!([sale(""), sale(&as_of)], [Some(json!("open")), Some(json!("open"))]);
+    // The second consumer takes over a lease whose end is a day ahead of its own clock.
+    for _ in 0..2 {
+        let mut consumer = client.consumer(GroupOptions::new("g")).await.unwrap();
+        let delivery = tokio::time::timeout(testkit::DEADLINE, consumer.next()).await.unwrap();
+        assert_eq!(delivery.unwrap().changes[0].trip_id, held.trip.as_str());
+        consumer.close().await;
+    }
 }
 
 #[tokio::test]

@@ -144,9 +144,19 @@ impl FeedService {
             let mut info = feed::info(info, shard);
             info.groups =
                 info.groups.into_iter().filter_map(|it| unprefixed(it, &prefix)).collect();
+            for group in &mut info.groups {
+                group.lease_until_ms = self.reported_lease_end(group.lease_until_ms);
+            }
             shards.push(info);
         }
         Ok(pb::DescribeFeedResponse { shards })
+    }
+
+    /// Consumers compare the end of a lease with their own clocks, which a test does not advance.
+    /// A lease that has ended is therefore reported without the advance.
+    fn reported_lease_end(&self, until_ms: u64) -> u64 {
+        let on_wall_clock_ms = until_ms.saturating_sub(self.node.clock.advanced_ms());
+        if on_wall_clock_ms <= self.node.clock.wall_ms() { on_wall_clock_ms } else { until_ms }
     }
 }
 

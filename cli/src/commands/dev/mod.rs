@@ -28,6 +28,8 @@ use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::output::{self, Output};
 
+pub(super) const CLUSTER_ID: &str = "dev";
+
 /// Timeout for the initial leader elections.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -185,7 +187,7 @@ async fn serve(context: &Context, args: &Args, shop: Option<Shop>) -> Result<(),
 fn write_config(args: &Args) -> Result<PathBuf, Failure> {
     let path = args.dir.join("cluster.toml");
     let failed = |e: std::io::Error| Failure::new(format!("{}: {e}", path.display()));
-    let mut text = format!("[cluster]\nid = \"dev\"\nshards = {}\n", args.shards);
+    let mut text = format!("[cluster]\nid = \"{CLUSTER_ID}\"\nshards = {}\n", args.shards);
     for n in 0..args.nodes {
         let [client, peer, admin] = args.ports(n);
         // Writing to a string does not fail.
