@@ -57,7 +57,12 @@ impl Nemesis<'_> {
         let before = if gates_hold { Some(self.inventory.collisions().await?) } else { None };
         let missed = self.purchase(phase, trip).await?;
         let collided = match before {
-            Some(before) => self.inventory.collisions().await? > before,
+            Some(before) => {
+                // The counter names no trip, so retries in the background must end in this phase.
+                let is_done = |orders: &[Order]| orders.iter().all(|it| it.state != State::Pending);
+                self.wait_for_orders(trip, is_done).await?;
+                self.inventory.collisions().await? > before
+            }
             None => false,
         };
         self.program.check_exit().await?;
@@ -109,13 +114,24 @@ impl Nemesis<'_> {
     }
 
     async fn wait_for_order(&self, trip: &TripId, state: State) -> Result<Option<Order>> {
+        let is_wanted = |order: &Order| order.state == state;
+        let orders = self.wait_for_orders(trip, |orders| orders.iter().any(is_wanted)).await?;
+        Ok(orders.into_iter().find(is_wanted))
+    }
+
+    /// Returns the trip's orders once they meet the condition, or after the settle period.
+    async fn wait_for_orders(
+        &self,
+        trip: &TripId,
+        condition: impl Fn(&[Order]) -> bool,
+    ) -> Result<Vec<Order>> {
         let deadline = Instant::now() + self.config.settle;
         loop {
             let is_last = Instant::now() >= deadline;
-            let mut orders = self.program.orders().await?.into_iter();
-            let found = orders.find(|order| order.trip == trip.as_str() && order.state == state);
-            if found.is_some() || is_last {
-                return Ok(found);
+            let mut orders = self.program.orders().await?;
+            orders.retain(|order| order.trip == trip.as_str());
+            if condition(&orders) || is_last {
+                return Ok(orders);
             }
             sleep(POLL).await;
         }
