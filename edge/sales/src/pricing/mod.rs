@@ -10,6 +10,8 @@ mod rule_set;
 pub(crate) mod season;
 mod tariff;
 
+use std::collections::BTreeMap;
+
 pub use self::fares::{Fare, Fares, Passenger};
 use base::error::Result;
 use base::store::Store;
@@ -36,6 +38,16 @@ pub struct Pricing {
 impl Pricing {
     pub fn new(store: &Store) -> Self {
         Self { rules: RuleSets::new(store.clone()) }
+    }
+
+    /// Refuses new names of zones, by their old ones, that would change what the rules charge.
+    pub async fn check_renamed_zones(
+        &self,
+        tenant: &str,
+        renamed: &BTreeMap<String, String>,
+    ) -> Result<()> {
+        let rules = self.rules.read(tenant).await?.set;
+        renamed.iter().try_for_each(|(old, new)| rules.check_renamed_zone(old, new))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use base::error::{Error, Result};
+use base::error::{Code, Error, Result};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -22,8 +22,36 @@ pub(super) struct PriceRule {
     price: String,
 }
 
+impl PriceRule {
+    /// Whether an expression quotes the zone's name, or a part of it for a string method.
+    fn names_zone(&self, zone: &str) -> bool {
+        self.when.iter().chain([&self.price]).any(|source| {
+            let is_quoted = |quote: char| {
+                let escaped = zone.replace('\\', r"\\").replace(quote, &format!(r"\{quote}"));
+                source.contains(&format!("{quote}{escaped}{quote}"))
+            };
+            let mut arguments =
+                source.split("zone.").skip(1).filter_map(|call| call.split(['\'', '"']).nth(1));
+            is_quoted('\'') || is_quoted('"') || arguments.any(|part| zone.contains(part))
+        })
+    }
+}
+
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct PriceRules(pub(super) Vec<PriceRule>);
+
+impl PriceRules {
+    /// Refuses to rename a zone if a rule would then stop applying to it.
+    pub(super) fn check_renamed_zone(&self, old: &str, new: &str) -> Result<()> {
+        let is_lost = |rule: &&PriceRule| rule.names_zone(old) && !rule.names_zone(new);
+        let Some(rule) = self.0.iter().find(is_lost) else { return Ok(()) };
+        Err(Code::CONFLICT.error(format!(
+            "the price rule {:?} names the zone {old:?}, which would become {new:?}; \
+             first make the rule name both, as in: zone in [{old:?}, {new:?}]",
+            rule.name
+        )))
+    }
+}
 
 #[derive(Default)]
 pub(super) struct Compiled {

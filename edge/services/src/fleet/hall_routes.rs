@@ -53,6 +53,7 @@ impl HallChangeRequest {
         let trip = edit::live_trip(app, show).await?;
         let rules = new_rules(app, show, trip.rules.unwrap_or_default(), &source).await?;
         let mut zones = source.renamed_zones(app, &show.id, &trip, &document.layout).await?;
+        app.pricing.check_renamed_zones(&show.tenant_id, &zones).await?;
         zones.extend(self.zone_mapping.clone());
         let keep_seats = source.is_hall_of(app, &show.id).await?;
         let layout = NewLayout { layout: document.to_wire(), rules, keep_seats };

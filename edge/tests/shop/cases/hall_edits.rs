@@ -149,6 +149,28 @@ fn the_zones_of_an_uploaded_plan_are_renamed_and_keep_their_terms() -> Result<()
 }
 
 #[test]
+fn a_zone_keeps_its_name_in_a_show_until_its_price_rule_knows_the_new_one() -> Result<()> {
+    run(async |app| {
+        let theatre = Theatre::open(app, uploaded_plan(3), &[FRONT, REAR]).await?;
+        let set_rule = async |when: String| {
+            let rule = json!({"name": "Surcharge", "when": when, "price": "price + 100"});
+            theatre.org.staff.put("operator/pricing", json!({"rules": [rule]})).await?.ok()
+        };
+        theatre.edit(json!({"rename_zones": {FRONT: "Premium"}})).await?.ok()?;
+        for when in [format!("zone == '{FRONT}'"), format!("zone.startsWith('{}')", &FRONT[..4])] {
+            set_rule(when).await?;
+            let refused = theatre.apply(true).await?;
+            assert_eq!(refused.code(), "CONFLICT");
+            assert!(refused.error["message"].to_string().contains("Surcharge"), "{refused:?}");
+        }
+
+        set_rule(format!("zone in [\"{FRONT}\", \"Premium\"]")).await?;
+        theatre.apply(false).await?.ok()?;
+        theatre.assert_terms(app, &["Premium", REAR]).await
+    })
+}
+
+#[test]
 fn zones_that_are_renamed_with_other_edits_keep_their_terms_and_buyers() -> Result<()> {
     run(async |app| {
         let zones = ["Front", "Rear", "Floor"];
