@@ -6,8 +6,8 @@
 mod after_sale;
 mod bank;
 mod buyers;
-mod changes;
 mod carts;
+mod changes;
 mod check_in;
 mod counter;
 mod gateway;
