@@ -75,9 +75,15 @@ impl Credentials {
         let kid = key_id(token)?;
         let key = self.find(|known| known.signing_keys.iter().find(|key| key.kid == kid).cloned());
         let key = key.await?.ok_or_else(invalid_token)?;
-        let rules = validation(Algorithm::EdDSA, ISSUER, T::AUDIENCE);
+        // The library reads the system clock, which a test cluster's shop is ahead of.
+        let mut rules = validation(Algorithm::EdDSA, ISSUER, T::AUDIENCE);
+        rules.validate_nbf = false;
+        let is_current = |Claims { nbf, exp, .. }: &Claims<T>| {
+            *nbf <= Time::now().plus_s(CLOCK_SKEW_S).unix_s()
+                && !Time::from_unix_s(*exp).has_passed()
+        };
         match jsonwebtoken::decode::<Claims<T>>(token, &key.public, &rules) {
-            Ok(token) if !Time::from_unix_s(token.claims.exp).has_passed() => Ok(token.claims),
+            Ok(token) if is_current(&token.claims) => Ok(token.claims),
             _ => Err(invalid_token()),
         }
     }
