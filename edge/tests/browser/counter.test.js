@@ -82,7 +82,6 @@ test("staff set seats aside, sell to a latecomer and print the passenger list", 
   await staff.follow("Takings");
   await page.getByRole("row", { name: "Test Buyer 2 0 €40.00 €20.00 €20.00" }).waitFor();
   await staff.audit("takings");
-
   await shop.api(`/trips/${show.trip_id}/sale`, { action: "close" });
   await staff.follow(/^Trips$/);
   await page.getByRole("cell", { name: "Sale closed" }).waitFor();
@@ -166,9 +165,12 @@ test("a guest books a free wheelchair place, and the theatre admits it by name",
     await staff.page.locator(".facts").innerText(),
     /^Show\s+Open rehearsal\s+Venue\s+Studio\s+Starts/i,
   );
+  await undoFromTwoTabs(t, staff, session);
+});
 
-  // A second tab shows the order while the ticket is undone and admitted again.
-  const [{ order_id }] = await shop.api("/operator/orders", undefined, token);
+/** A second tab shows the order while the ticket is undone and admitted again. */
+async function undoFromTwoTabs(t, staff, session) {
+  const [{ order_id }] = await shop.api("/operator/orders", undefined, session.access_token);
   const office = await visit(t, `/console/orders/${order_id}`, { session });
   await office.press("Undo check-in: Test Guest");
   await staff.page.getByLabel("Trip", { exact: true }).selectOption({ index: 1 });
@@ -185,4 +187,4 @@ test("a guest books a free wheelchair place, and the theatre admits it by name",
   await office.press("Undo check-in: Test Guest");
   await office.press("Yes, undo");
   await office.page.getByRole("cell", { name: "Valid" }).waitFor();
-});
+}

@@ -150,8 +150,8 @@ test("a theatre prices each zone, and its buyer sees local times and a receipt",
   const layout = JSON.stringify({ name: "Hall", zones: names.map((name) => ({ name })), rows });
   await owner.page.getByLabel("Layout file").setInputFiles(file("hall.json", layout));
   await owner.page.getByLabel("Start", { exact: true }).fill(`${YEAR}-01-15T20:00`);
-  await owner.page.getByLabel("Stalls").fill("$80");
-  await owner.submit("Put on sale", { Circle: "56,50", Gallery: "20" });
+  await owner.page.getByLabel("Stalls: Fare").fill("$80");
+  await owner.submit("Put on sale", { "Circle: Fare": "56,50", "Gallery: Fare": "20" });
   await owner.page.getByRole("link", { name: "20:00" }).waitFor();
 
   const session = await shop.register();
