@@ -12,6 +12,7 @@ use crate::catalog::cache::ShowCache;
 use crate::catalog::versions::Version4Shards;
 use crate::guests::GuestCheckout;
 use crate::hooks::Hooks;
+use crate::orders::bookings::Booking;
 use crate::payments::Provider;
 use crate::pricing::Pricing;
 use crate::seasons::AvailabilityCache;
@@ -81,6 +82,11 @@ impl Services {
 
     pub fn register(&self, hooks: &Arc<impl Hooks + 'static>) {
         self.hooks.get_or_init(|| Arc::downgrade(hooks) as Weak<dyn Hooks>);
+    }
+
+    /// The saga's hook into admission, which is built on orders.
+    pub(crate) async fn complete_amendment(self: &Arc<Self>, booking: &Booking) -> Result<()> {
+        crate::admission::amend::complete(self, booking).await.map(drop)
     }
 
     pub(crate) fn hooks(&self) -> Result<Arc<dyn Hooks>> {

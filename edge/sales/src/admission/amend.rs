@@ -8,7 +8,6 @@
 use base::crash;
 use base::error::{Error, Result};
 use base::jobs::Payload as _;
-use base::store::sql;
 use base::time::Time;
 use bytes::Bytes;
 use client_sdk::ids::HoldId;
@@ -230,8 +229,7 @@ async fn record_hold(
     if priced.is_err() {
         locked.change.cancel(None, OFF_SALE);
     }
-    let update = sql!("UPDATE bookings SET followed_fence = $2 WHERE id = $1", booking.id, fence);
-    update.execute(&mut *locked.tx).await?;
+    locked.record_amended_fence(fence).await?;
     locked.commit().await
 }
 

@@ -14,7 +14,6 @@ use super::locked::{self, Locked};
 pub(super) use super::payment_sync::sync_payment;
 use super::sync::{self, Synced};
 use super::{Order, Purchase, holds};
-use crate::admission::amend;
 use crate::app::App;
 use crate::catalog::events::Status;
 use crate::ids::OrderId;
@@ -133,7 +132,7 @@ pub(super) async fn confirm_and_verify(app: &App, id: OrderId) -> Result<()> {
     confirm_order(app, id).await?;
     let bookings = super::get(&app.store, id).await?.bookings;
     if bookings[0].pending_amendment().is_some() {
-        amend::complete(app, &bookings[0]).await?;
+        app.complete_amendment(&bookings[0]).await?;
         return Box::pin(confirm_and_verify(app, id)).await;
     }
     if bookings.iter().any(|booking| booking.is_open_exchange() && booking.is_unpaid()) {
