@@ -4,6 +4,8 @@
 seatgrid=$PWD/target/debug/seatgrid
 cache=${SEATGRID_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/seatgrid}
 PATH=$PWD/target/node/bin:$PATH
+# rustc allocates with jemalloc, and compiles faster with huge pages.
+export MALLOC_CONF=${MALLOC_CONF:-thp:always,metadata_thp:always}
 
 # Tests that run only a sample of their cases take another one with each commit.
 export SEATGRID_SAMPLE=${SEATGRID_SAMPLE:-$((16#$(git rev-parse HEAD | cut -c1-7)))}
