@@ -1,7 +1,8 @@
 //! Planted bugs that verify the chaos harness can detect them.
 //!
 //! They require the `mutants` feature, which only the harness's tests enable. Without it,
-//! [`planted`] is always `false` and the bugs are compiled out.
+//! [`planted`] is always `false` and the bugs are compiled out. A [`ProcessMutant`] also exists in
+//! debug builds, as the edge's crash points do.
 
 mod fault;
 mod inventory;

@@ -30,11 +30,12 @@ impl ProcessMutant {
         }
     }
 
-    /// Whether this process has the bug. Always `false` without the `mutants` feature.
+    /// Whether this process has the bug. Always `false` in a release build without the `mutants`
+    /// feature.
     #[inline]
     #[must_use]
     pub fn is_planted(self) -> bool {
-        cfg!(feature = "mutants")
+        cfg!(any(debug_assertions, feature = "mutants"))
             && std::env::var(MUTANT_VARIABLE).is_ok_and(|name| name == self.name())
     }
 }

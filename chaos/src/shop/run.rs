@@ -28,7 +28,7 @@ const CALM: Duration = Duration::from_secs(1);
 pub struct Options {
     /// The `seatgrid` binary.
     pub binary: PathBuf,
-    /// A bug to plant in all its processes. The binary must be built with the feature `mutants`.
+    /// A bug to plant in all its processes. Needs a debug binary or the feature `mutants`.
     pub mutant: Option<ProcessMutant>,
     /// Use SQLite even if PostgreSQL is installed.
     pub sqlite: bool,

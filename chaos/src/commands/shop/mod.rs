@@ -39,7 +39,7 @@ pub(crate) struct Args {
     /// Run one edge on SQLite even if PostgreSQL is installed.
     #[arg(long)]
     sqlite: bool,
-    /// Plant a bug in the processes. The binary must be built with the feature `mutants`.
+    /// Plant a bug in the processes. Needs a debug binary or the feature `mutants`.
     #[arg(long, value_name = "NAME", value_parser = mutant)]
     mutant: Option<ProcessMutant>,
     /// Keep the data and logs of every run here. Runs that do not pass are always kept.
