@@ -7,7 +7,6 @@ mod support;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
 
 use proto::ids::TripId;
 use proto::spans::{ALL, LOG_PROPOSE, NODE_HOLD, SEAT_MAP_HOLD, SHARD_APPLY, TARGET, TRIP_ADMIT};
@@ -81,7 +80,7 @@ impl Rig {
     /// Repeats until a hold takes a single attempt. Right after an election, a hold may reach a
     /// follower first and produce extra spans.
     async fn hold(&self, seats: impl Iterator<Item = String>) -> (Hold, Result<Held, Error>) {
-        let deadline = Instant::now() + DEADLINE;
+        let poller = Poller::new(DEADLINE);
         for seat in seats {
             let hold = Hold::seats(&self.trip, [seat]);
             let answer = self.client.hold(hold.clone()).await;
@@ -89,7 +88,7 @@ impl Rig {
             if trace.iter().filter(|recorded| recorded.name == NODE_HOLD).count() == 1 {
                 return (hold, answer);
             }
-            assert!(Instant::now() < deadline, "no hold was answered at once: {trace:?}");
+            poller.pause(format!("no hold was answered at once: {trace:?}")).await;
         }
         panic!("there are enough seats");
     }
@@ -115,7 +114,7 @@ async fn a_hold_emits_every_span_in_order_and_a_refusal_skips_the_log() {
 
     // Only a leader whose lease is confirmed refuses before the log; on a slow machine that may
     // take more than one attempt.
-    let deadline = Instant::now() + DEADLINE;
+    let poller = Poller::new(DEADLINE);
     loop {
         let taken = hold.seats[0].clone();
         let (hold, answer) = rig.hold(std::iter::repeat(taken)).await;
@@ -130,7 +129,7 @@ async fn a_hold_emits_every_span_in_order_and_a_refusal_skips_the_log() {
             break;
         }
         assert_eq!(names(&trace), ALL, "the log decides: {trace:?}");
-        assert!(Instant::now() < deadline, "the lease is never confirmed");
+        poller.pause("the lease is never confirmed").await;
     }
     cluster.stop().await;
 }

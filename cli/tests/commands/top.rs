@@ -1,6 +1,6 @@
 //! `seatgrid top` reports what the cluster is doing.
 
-use std::time::{Duration, Instant};
+use testkit::blocking::retry;
 
 use crate::scratch::Scratch;
 
@@ -13,8 +13,7 @@ fn top_finds_the_hot_trip_and_prints_one_sample_without_a_terminal() {
     }
     scratch.json("hold busy 1A", 0);
 
-    let deadline = Instant::now() + Duration::from_secs(120);
-    let sample = loop {
+    let sample = retry("a sample with refusals", || {
         let sample = std::thread::scope(|scope| {
             let top = scope.spawn(|| scratch.json("top --interval 500ms", 0));
             while !top.is_finished() {
@@ -24,10 +23,10 @@ fn top_finds_the_hot_trip_and_prints_one_sample_without_a_terminal() {
             top.join().unwrap()
         });
         if sample["refused_per_s"].as_f64() > Some(0.0) && sample["hot_trips"][0].is_object() {
-            break sample;
+            return Ok(sample);
         }
-        assert!(Instant::now() < deadline, "{sample}");
-    };
+        Err(sample)
+    });
     assert_eq!(sample["hot_trips"].as_array().unwrap().len(), 1, "{sample}");
     assert_eq!(sample["hot_trips"][0]["trip"], "busy");
     assert_eq!((&sample["succeeded_per_s"], &sample["failed_per_s"]), (&0.0.into(), &0.0.into()));

@@ -1,6 +1,6 @@
 //! Short forms of unary calls.
 
-use std::time::{Instant, SystemTime};
+use std::time::SystemTime;
 
 use bytes::Bytes;
 use proto::code::{Retry, meaning};
@@ -14,7 +14,7 @@ pub(crate) use proto::pb::{
     membership_client::MembershipClient as Membership, parts_client::PartsClient as Parts,
     seasons_client::SeasonsClient as Seasons, waitlist_client::WaitlistClient as Waitlist,
 };
-use testkit::DEADLINE;
+use testkit::{DEADLINE, Poller};
 
 use crate::support::{Cluster, hold_request, trip_of};
 
@@ -99,7 +99,7 @@ impl Cluster {
     /// Sends a command through a pipeline to the leader of [`TRIP`].
     pub(crate) async fn pipelined(&self, command: Command) -> Reply {
         let commands = vec![pb::PipelineCommand { command: Some(command), ..Default::default() }];
-        let deadline = Instant::now() + DEADLINE;
+        let poller = Poller::new(DEADLINE);
         loop {
             self.wait_until_led().await;
             let mut leader = self.inventory(self.leader_of(TRIP).await.max(1)).await;
@@ -107,7 +107,7 @@ impl Cluster {
             let mut replies = leader.pipeline(message).await.unwrap().into_inner();
             match replies.message().await.unwrap().unwrap().replies.remove(0).reply.unwrap() {
                 Reply::Problem(why) if meaning(why.code()).retry == Retry::SameId => {
-                    assert!(Instant::now() < deadline, "still {why:?}");
+                    poller.pause(format!("still {why:?}")).await;
                 }
                 reply => return reply,
             }
