@@ -15,6 +15,8 @@ import tomli_w
 from harness.processes import ENVIRONMENT
 from harness.routes import Resources, operations
 from harness.rules import RULES
+from harness.sampling import SAMPLE
+from harness.seating import PickerToken
 
 CHECKS = [
     "not_a_server_error",
@@ -24,23 +26,24 @@ CHECKS = [
     "response_schema_conformance",
 ]
 # Streams never end, and logging out would leave the remaining requests unauthenticated.
-EXCLUDED = "/(changes|stream|logout)$"
+EXCLUDED = "/((shows|trips)/[^/]+/changes|stream|logout)$"
 HOLDS = "^/api/v1/(holds|trips/.+/(holds|blocks|batch))"
 OTHER_KEYED = "^/api/v1/(feed|check-ins|bundles|seasons|picker-tokens)"
 INVENTORY = [HOLDS, f"^(?!{HOLDS})/api/v1/trips", OTHER_KEYED]
 CATALOG = "^/api/v1/(events|shows|search)"
 FLEET = "^/api/v1/(catalog|operator/(buses|layouts|routes|schedules|imports))"
 STAFF = [FLEET, f"^(?!{FLEET})/api/v1/(operator|orgs)"]
-GROUPS = [*INVENTORY, CATALOG, *STAFF]
+PICKER = "^/api/v1/picker/"
+GROUPS = [*INVENTORY, CATALOG, *STAFF, PICKER]
 # Per operation. Raise it for a longer search.
 EXAMPLES = int(os.environ.get("SCHEMATHESIS_EXAMPLES", "12"))
 ENDS_ITS_OBJECT = r"^DELETE |/(cancel|leave|remove|erase|approve|reject)$"
 
 
-def ids_from_rules(shop, paths):
+def ids_from_rules(shop, paths, caller):
     """Gives each operation the real objects that its rule in the access matrix names."""
     documented, shared, settings = operations(shop), {}, []
-    owner, caller = shop.user(), shop.shared_org.owner
+    owner = shop.user()
     for rule in RULES:
         operation = documented[rule.key]
         if rule.resources is Resources or not re.search(paths, operation["path"]):
@@ -51,19 +54,21 @@ def ids_from_rules(shop, paths):
         )
         wanted |= {f"body.{name}": it for name, it in rule.fields.items() if name.endswith("_id")}
         made = {} if re.search(ENDS_ITS_OBJECT, rule.route) else shared
-        for template in wanted.values():
-            if template not in made:
-                made[template] = rule.resources(shop, owner, caller).fill(template)
+        # The objects of one request belong together, such as a trip and its bundle.
+        kind = (rule.resources, *wanted.items())
+        if kind not in made:
+            resources = rule.resources(shop, owner, caller)
+            made[kind] = {key: resources.fill(it) for key, it in wanted.items()}
         if wanted:
             only = {
                 "include-path": operation["path"],
                 "include-method": operation["method"].upper(),
             }
-            settings.append(only | {"parameters": {key: made[it] for key, it in wanted.items()}})
+            settings.append(only | {"parameters": made[kind]})
     return settings
 
 
-def existing_ids(shop, paths):
+def existing_ids(shop, paths, caller):
     """Settings with ids of real objects, so that generated requests get past the lookup."""
     real = Resources(shop, shop.admin, shop.admin)
     by_prefix = {
@@ -87,14 +92,14 @@ def existing_ids(shop, paths):
     settings.insert(0, {"include-path-regex": ending, "parameters": {"path.trip": shop.trip().id}})
     fields = {"body.show_id": real.show(), "body.booking_id": real.booking()}
     fields |= {"query.wait_ms": 0, "header.X-Organisation": shop.shared_org.id}
-    return {"operations": ids_from_rules(shop, paths) + settings, "parameters": fields}
+    return {"operations": ids_from_rules(shop, paths, caller) + settings, "parameters": fields}
 
 
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     "paths",
     [*GROUPS, f"^(?!{'|'.join(GROUPS)})"],
-    ids=["holds", "trips", "feed", "catalog", "fleet", "staff", "other"],
+    ids=["holds", "trips", "feed", "catalog", "fleet", "staff", "picker", "other"],
 )
 def test_schemathesis(new_shop, tmp_path, paths):
     # PostgreSQL is the stricter database about types and text.
@@ -103,14 +108,17 @@ def test_schemathesis(new_shop, tmp_path, paths):
     if paths in STAFF:
         # An admin has an owner's rights, and cannot lose them to a generated request.
         caller, probe = shop.shared_org.acting(caller), "orgs/current"
-    config = {"headers": caller.headers} | existing_ids(shop, paths)
+    if paths == PICKER:
+        caller, probe = PickerToken(shop.shared_trip).browser, "picker/session"
+    creator = caller if paths == PICKER else shop.shared_org.owner
+    config = {"headers": caller.headers} | existing_ids(shop, paths, creator)
     (tmp_path / "schemathesis.toml").write_text(tomli_w.dumps(config))
     options = {
         "include-path-regex": paths,
         "exclude-path-regex": EXCLUDED,
         "checks": ",".join(CHECKS),
         "phases": "fuzzing",
-        "seed": 1,
+        "seed": SAMPLE,
         "max-examples": EXAMPLES,
         "generation-database": "none",
         "generation-with-security-parameters": "false",
