@@ -118,6 +118,7 @@ fn the_seat_map_agrees_with_brute_force() {
 #[cfg(feature = "mutants")]
 fn planted_bugs_are_caught() {
     use mutants::InventoryMutant::*;
+    assert!((0..SEEDS).all(|seed| run(seed).is_some()), "a seed fails without a planted bug");
     for mutant in [
         ChecksClassOnFirstLeg,
         ReacquiresOverClassLimit,
