@@ -63,6 +63,14 @@ impl Timeline {
         self.applied_ms.insert((index, at), now_ms);
     }
 
+    /// The latest log time of any shard, continued from its last entry to `now_ms`.
+    pub(crate) fn log_time_ms(&self, now_ms: u64) -> u64 {
+        let continued = |last: &(u64, Timestamp)| {
+            last.1.as_unix_ms() + now_ms.saturating_sub(self.applied_ms[last])
+        };
+        self.latest.values().filter(|last| last.0 > 0).map(continued).max().unwrap_or(0)
+    }
+
     /// Records that no shard can answer from `from_ms` on.
     pub(crate) fn quorum_lost(&mut self, from_ms: u64) {
         self.outage_from_ms = Some(self.outage_from_ms.map_or(from_ms, |ms| ms.min(from_ms)));

@@ -401,6 +401,7 @@ impl Simulation {
         if !self.wait_until("every buyer has finished", BUYERS_WITHIN, done).await {
             return;
         }
+        self.nemesis.cluster.repair_wrong_majority();
         // Wait until all unconfirmed holds have expired.
         let quiet = Instant::now() + Duration::from_millis(HOLD_CAP_MS + 5_000);
         self.nemesis.work_until(quiet).await;

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use actors::clock::Clock as _;
+
 use super::clock::RIGHT_RATE;
 use super::cluster::Cluster;
 use super::node::World;
@@ -33,9 +35,27 @@ impl Cluster {
         self.note_wrong_clock(node);
     }
 
+    /// A leader archives a trip only when a majority of the clocks agrees that it is due. If most
+    /// are wrong, this sets those behind log time forward. A wrong minority stays wrong.
+    pub(super) fn repair_wrong_majority(&self) {
+        if !self.has_wrong_majority() {
+            return;
+        }
+        let mut log_time_ms = 0;
+        self.world.oracle.note_time(|timeline, now| log_time_ms = timeline.log_time_ms(now));
+        for machine in self.machines.values() {
+            let behind_ms = log_time_ms.saturating_sub(machine.clock.wall_ms());
+            machine.clock.jump(behind_ms.cast_signed());
+        }
+    }
+
+    fn has_wrong_majority(&self) -> bool {
+        self.wrong_clocks.len() as u64 > self.most_without_quorum()
+    }
+
     fn note_wrong_clock(&mut self, node: u64) {
         self.wrong_clocks.insert(node);
-        let is_majority = self.wrong_clocks.len() as u64 > self.most_without_quorum();
+        let is_majority = self.has_wrong_majority();
         self.world.oracle.note_time(|timeline, now| timeline.clock_is_wrong(now, is_majority));
     }
 }

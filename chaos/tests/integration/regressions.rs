@@ -80,3 +80,9 @@ fn split_after_a_move() {
 fn delayed_entries() {
     assert_shrunk_plan_passes(include_str!("../fixtures/delayed-entries.toml"));
 }
+
+/// The simulator left most clocks behind log time, and still expected trips to be archived.
+#[test]
+fn most_clocks_behind() {
+    assert_shrunk_plan_passes(include_str!("../fixtures/most-clocks-behind.toml"));
+}
