@@ -1,6 +1,7 @@
 //! Adapts the shard actor to Raft's state machine interface.
 
 use std::collections::BTreeMap;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,6 +33,10 @@ pub struct ShardMachine {
     /// The shortest pause between two snapshot steps.
     step_pause: Duration,
 }
+
+// The mutex guards a single `Instant`, which a panic cannot leave half written.
+impl UnwindSafe for ShardMachine {}
+impl RefUnwindSafe for ShardMachine {}
 
 /// Held until a batch is applied.
 pub(crate) struct ApplyPermit {
