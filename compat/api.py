@@ -85,15 +85,19 @@ def compiler_errors(output: str) -> Iterator[str]:
 
 @cache
 def library_flags() -> list[str]:
-    # Selecting one example builds only the SDK and its dependencies. --workspace resolves the same
-    # features as `cargo test --workspace`, so its artifacts are reused.
-    build = [os.environ.get("CARGO", "cargo"), "build", "--workspace", "--locked"]
-    build += ["--example=hold_confirm", "--message-format=json-render-diagnostics"]
+    cargo = os.environ.get("CARGO", "cargo")
+    # The workspace has several versions of some crates.
+    tree = [cargo, "tree", "--locked", "-pseatgrid-client-sdk", "--depth=1", "--prefix=none"]
+    lines = subprocess.check_output(tree, cwd=ROOT, text=True).splitlines()
+    wanted = {"@".join(line.replace(" v", " ", 1).split()[:2]) for line in lines}
+    # This is CI's build. With fewer targets, cargo would compile the SDK's dependencies again.
+    build = [cargo, "build", "--all-targets", "--locked"]
+    build += ["--message-format=json-render-diagnostics"]
     libraries: dict[str, Path] = {}
     for message in map(json.loads, subprocess.check_output(build, cwd=ROOT).splitlines()):
         for file in map(Path, message.get("filenames", [])):
-            if file.suffix == ".rlib":
-                libraries.setdefault(message["target"]["name"], file)
+            if file.suffix == ".rlib" and message["package_id"].rpartition("#")[2] in wanted:
+                libraries[message["target"]["name"]] = file
     externs = [f"--extern={crate}={libraries[crate]}" for crate in EXAMPLE_CRATES]
     return [f"-Ldependency={libraries['tokio'].parent}", *externs]
 
