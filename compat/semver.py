@@ -16,12 +16,14 @@ from compat.releases import ROOT, TARGET, releases
 TOOL = "cargo-semver-checks"
 TOOL_VERSION = "0.51.0"
 TOOL_HAS_FINDINGS = 100
+# The tool's own debug profile fully optimises its 400 dependencies, of which few run here.
+TOOL_PROFILE = (
+    'lto="off"',
+    'package."*".opt-level=0',
+    *(f"package.{each}.opt-level=1" for each in ("pest", "serde_json", "trustfall_core")),
+)
 WORK = TARGET / "semver"
 NEW = WORK / "json"
-RUSTDOCFLAGS = (
-    "-Z unstable-options --output-format json --cap-lints allow"
-    " --document-private-items --document-hidden-items"
-)
 
 
 def main() -> None:
@@ -32,6 +34,7 @@ def main() -> None:
     )
     if not shutil.which(TOOL):
         install = ["cargo", "install", "--locked", "--debug", f"--root={WORK}"]
+        install += [f"--config=profile.dev.{each}" for each in TOOL_PROFILE]
         subprocess.run([*install, f"{TOOL}@{TOOL_VERSION}"], check=True)
 
     report = Report("semver", "skip-crate")
@@ -71,7 +74,9 @@ def document(source: Path, crates: list[str], output: Path) -> None:
     """By itself, the tool would ignore Cargo.lock and build the dependencies once per crate."""
     command = ["cargo", "doc", "--locked", "--lib", "--no-deps", f"--target-dir={WORK / 'build'}"]
     command += [f"--manifest-path={source}/Cargo.toml", *(f"--package={each}" for each in crates)]
-    environment = os.environ | {"RUSTC_BOOTSTRAP": "1", "RUSTDOCFLAGS": RUSTDOCFLAGS}
+    # With the same profiles, the releases share the builds of their dependencies.
+    command += [f"--config={ROOT}/Cargo.toml"]
+    environment = os.environ | {"RUSTDOC": str(ROOT / "compat/rustdoc-json")}
     subprocess.run(command, env=environment, check=True)
     shutil.rmtree(output, ignore_errors=True)
     (WORK / "build/doc").rename(output)
