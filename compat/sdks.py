@@ -11,24 +11,25 @@ from compat.sdk_builds import PATHS, Tree, copy_work_tree
 from compat.sdk_exports import removed_exports
 from compat.sdk_suites import SUITES, Suite
 
+SKIPPED, SLOW = "skip-sdk-test", "slow-sdk-test"
+
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog=".ci/released-sdks", description=__doc__)
     parser.add_argument("binary", type=Path)
-    parser.add_argument("--all", action="store_true", help="also run what .ci/sdks covers")
+    parser.add_argument("--all", action="store_true", help="also run the slow tests")
     arguments = parser.parse_args()
     os.environ["SEATGRID"] = str(arguments.binary.resolve(strict=True))
     # The released tests would otherwise take the ports of the recorded clusters.
     os.environ.setdefault("SEATGRID_TEST_PORT", "27000")
 
-    report = Report("sdk-export", "sdk-test", "skip-sdk-test")
+    report = Report("sdk-export", "sdk-test", SKIPPED, *([] if arguments.all else [SLOW]))
     with tempfile.TemporaryDirectory() as directory:
         scratch = Path(directory).resolve()
         new = copy_work_tree(scratch / "new")
         coverage = Coverage()
-        if not arguments.all:
-            for suite in SUITES:
-                coverage.add(suite, new, new, suite.files(new))
+        for suite in SUITES:
+            coverage.add(suite, new, new, suite.files(new))
         for release in releases("sdks"):
             # Kept for later runs, and for benches/soak.
             old = Tree(release.extract((TARGET / f"sdks-{release}").resolve(), *PATHS))
@@ -72,7 +73,7 @@ def run_suites(
         wanted = [
             file
             for file in files
-            if not report.is_excepted("skip-sdk-test", release, f"{which} {file}")
+            if not any(report.is_excepted(it, release, f"{which} {file}") for it in (SKIPPED, SLOW))
         ]
         due = coverage.add(suite, tests, sdks, wanted)
         print(f"\n== {suite.directory} tests of {release} with the {which} SDK")

@@ -60,10 +60,10 @@ def growth(binary: Path) -> None:
             f"{len(made):,} Python and TypeScript bookings kept; the slowest took {slowest:.2f} s"
         )
 
-        def lag() -> float:
-            return sum(sum(nodes.metric("feed_group_lag", node)) for node in nodes.running)
+        def lags() -> set[float]:
+            return {lag for node in nodes.running for lag in nodes.metric("feed_group_lag", node)}
 
-        wait_for("no lag", lambda: lag() == 0)
+        wait_for("no lag", lambda: lags() == {0})
         total, delivered = check_deliveries(nodes)
         print(f"{total:,} changes in order, none missing, {delivered - total:,} redelivered")
         assert archiver.poll() is None
