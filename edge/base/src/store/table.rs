@@ -5,7 +5,7 @@ pub struct Table {
     pub name: &'static str,
     /// A unique `TEXT` column, by which sealed values are rewritten. Unused without any.
     pub key: &'static str,
-    /// The columns of the type [`Sealed`].
+    /// The columns of the type [`super::Sealed`].
     pub sealed: &'static [&'static str],
     /// Selects the user's rows. Columns named `…_at` are exported as times.
     pub export: Option<&'static str>,
