@@ -2,9 +2,9 @@
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
-use testkit::blocking::until;
 
 /// Records the id of a grandchild of the harness.
 const SLEEP: &str = "sleep 600 & echo $! >> pids; wait";
@@ -28,11 +28,19 @@ fn pids(folder: &Path) -> Vec<String> {
     text.lines().map(str::to_owned).collect()
 }
 
+fn wait_until(what: &str, condition: impl Fn() -> bool) {
+    let is_met = (0..3_000).any(|_| {
+        std::thread::sleep(Duration::from_millis(20));
+        condition()
+    });
+    assert!(is_met, "timed out: {what}");
+}
+
 fn assert_no_process_is_left(folder: &Path) {
     for pid in pids(folder) {
         // A zombie has an empty command line.
         let command_line = || std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-        until("a command outlived the harness", || command_line().is_empty());
+        wait_until("a command outlived the harness", || command_line().is_empty());
     }
 }
 
@@ -63,7 +71,7 @@ fn a_signal_leaves_no_process() {
     for (signal, code) in [(Signal::INT, Some(2)), (Signal::KILL, None)] {
         let folder = tempfile::tempdir().unwrap();
         let harness = start(folder.path(), "buy", SLEEP, 60_000);
-        until("`start` and `buy` run", || pids(folder.path()).len() == 2);
+        wait_until("`start` and `buy` run", || pids(folder.path()).len() == 2);
         kill_process(Pid::from_child(&harness), signal).unwrap();
         assert_eq!(harness.wait_with_output().unwrap().status.code(), code);
         assert_no_process_is_left(folder.path());

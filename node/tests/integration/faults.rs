@@ -163,10 +163,10 @@ async fn late_answers_and_overload_are_what_the_sdk_sees() {
     let overloaded = Effect::RefuseOverloaded(pb::RefuseOverloaded {});
     order(&cluster, &faults, scope("trip", "", ""), overloaded).await;
     // A machine stall can time out an attempt with an unknown outcome. A retry resolves it.
-    let poller = Poller::new(DEADLINE);
+    let deadline = Instant::now() + Duration::from_secs(10);
     let error = loop {
         match client.hold(Hold::seats(&trip("trip"), ["3B"])).await.unwrap_err() {
-            Error::Unknown { .. } => poller.pause("the outcome stays unknown").await,
+            Error::Unknown { .. } if Instant::now() < deadline => {}
             error => break error,
         }
     };
