@@ -157,7 +157,7 @@ const FOUND: [(&str, [u64; 3]); 8] = [
 fn one_false_answer_is_found() {
     let mut found: BTreeMap<&str, [u64; 4]> = BTreeMap::new();
     for (what, _) in FOUND {
-        for seed in sample::seeds(13, 8) {
+        for seed in sample::seeds(20, 5) {
             let mut calls = valid(seed, SHAPE);
             if !falsify(&mut calls, what, &mut SeededRng::new(seed)) {
                 continue;
