@@ -4,6 +4,7 @@ use anyhow::{Context as _, Result, ensure};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 
 use super::buyers::{self, BuyerAction, Party, Payment};
 use super::counter::CounterAction;
@@ -12,6 +13,9 @@ use super::seller::SellerAction;
 use super::world::{IN_HALL, Skipped, World};
 use crate::app::clock::at;
 use crate::app::org::{Show, layout, prices};
+
+/// The scenarios share an edge, which refuses a ninth concurrent upload.
+static UPLOAD_SLOTS: Semaphore = Semaphore::const_new(8);
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum HallAction {
@@ -116,6 +120,7 @@ impl HallAction {
 
 async fn save(world: &mut World<'_>, plan: Plan) -> Result<()> {
     let hall = json!({"name": "Studio", "layout": plan.layout()});
+    let _slot = UPLOAD_SLOTS.acquire().await?;
     let id = world.org.staff.post("catalog/halls", hall).await?.text("id")?;
     world.hall = Some(Hall { id, version: 1, plan });
     Ok(())
@@ -137,6 +142,7 @@ async fn schedule(world: &mut World<'_>) -> Result<()> {
 async fn edit(world: &mut World<'_>, plan: Plan) -> Result<()> {
     let hall = world.hall.as_mut().context(Skipped)?;
     let body = json!({"if_version": hall.version, "layout": plan.layout()});
+    let _slot = UPLOAD_SLOTS.acquire().await?;
     world.org.staff.put(&format!("catalog/halls/{}", hall.id), body).await?.ok()?;
     (hall.version, hall.plan) = (hall.version + 1, plan);
     Ok(())
