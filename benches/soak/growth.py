@@ -51,7 +51,7 @@ def growth(binary: Path) -> None:
         for buyer in buyers:
             assert buyer.poll() is None, f"{buyer.args!r} has failed"
             buyer.terminate()
-            buyer.wait()
+            buyer.wait(timeout=120)
         nodes.run("check --ledger ledger.jsonl")
         made = bookings(nodes)
         assert confirmed(made) == len(made)
@@ -68,7 +68,7 @@ def growth(binary: Path) -> None:
         print(f"{total:,} changes in order, none missing, {delivered - total:,} redelivered")
         assert archiver.poll() is None
         archiver.terminate()
-        archiver.wait()
+        archiver.wait(timeout=120)
         nodes.run("backup archive copy")
         restore(nodes, moment, made)
 
