@@ -48,6 +48,7 @@ fn span_name(command: &Command) -> &'static str {
         Command::SetSale(_) => "sdk.set_sale",
         Command::OpenTrip(_) => "sdk.open",
         Command::Batch(_) => "sdk.batch",
+        Command::GetHold(_) => "sdk.get_hold",
     }
 }
 

@@ -17,7 +17,11 @@ use crate::wire::{Routed, TripParts};
 /// The outer error is a decoding failure, the inner one a validation failure.
 pub fn incoming(command: &[u8]) -> Result<Result<(TripId, Command), Problem>, DecodeError> {
     let read = crate::wire::Incoming::read(command, |read| read)?;
-    Ok(read.routed.map(|routed| (routed.trip, routed.command)).map_err(|problem| *problem))
+    Ok(match read.routed {
+        Ok(routed) => Ok((routed.trip, routed.command)),
+        Err(crate::wire::Unrouted::Invalid(problem)) => Err(*problem),
+        Err(crate::wire::Unrouted::Read(read)) => route(pipeline_command::Command::GetHold(*read)),
+    })
 }
 
 /// Validates a client command.

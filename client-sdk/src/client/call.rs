@@ -202,11 +202,36 @@ async fn send(
     tracked.set_in_doubt(true);
     let failure = match pending.await.map(Answer::into_reply) {
         Ok(Reply::Problem(problem)) => (*problem).into(),
-        Ok(reply) => return Ok(reply),
+        Ok(reply) => {
+            node.accepts_pipeline.get_or_init(|| ());
+            return Ok(reply);
+        }
         Err(lost) => Failure::Lost(lost),
     };
     tracked.set_in_doubt(resent || failure.may_have_executed());
     Err(failure)
+}
+
+/// One attempt at a read over a pipeline. `None` if it needs a unary call instead.
+pub(crate) async fn pipelined_read(
+    node: &Node,
+    read: &Command,
+    until: Instant,
+) -> Result<Option<Reply>, Failure> {
+    if node.accepts_pipeline.get().is_none() || node.needs_unary_reads.get().is_some() {
+        return Ok(None);
+    }
+    let Ok(pending) = node.pipe(false).submit(read, false, until.into_std()) else {
+        return Ok(None);
+    };
+    match pending.await.map_err(Failure::Lost)?.into_reply() {
+        Reply::Problem(problem) if problem.field == "command" => {
+            node.needs_unary_reads.get_or_init(|| ());
+            Ok(None)
+        }
+        Reply::Problem(problem) => Err(Failure::Problem(problem)),
+        reply => Ok(Some(reply)),
+    }
 }
 
 /// Wraps a message in a request with a `grpc-timeout` header. Forwarding is disabled, because the
@@ -220,11 +245,11 @@ pub(crate) fn timed<T>(message: T, timeout: Duration) -> tonic::Request<T> {
 }
 
 /// Runs one unary attempt with a deadline and updates the node's health.
-async fn bounded(
-    call: BoxFuture<'_, Result<AnyResponse, tonic::Status>>,
+pub(crate) async fn bounded<T>(
+    call: BoxFuture<'_, Result<T, tonic::Status>>,
     node: Arc<Node>,
     until: Instant,
-) -> Result<AnyResponse, Failure> {
+) -> Result<T, Failure> {
     let failure = match tokio::time::timeout_at(until, call).await {
         Ok(Ok(answer)) => {
             if node.health.is_troubled() {

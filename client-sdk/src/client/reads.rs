@@ -4,18 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::future::{join_all, select_ok};
+use futures::future::{BoxFuture, join_all, select_ok};
 use proto::ids::{HoldId, Legs, ShardId, Timestamp, TripId};
 use proto::limits::{MAX_PAGE_SIZE, MAX_RESPONSE_BYTES};
 use proto::metadata::select_shards;
 use proto::pb;
 use proto::pb::inventory_client::InventoryClient;
+use proto::pb::pipeline_command::Command;
+use proto::pb::pipeline_reply::Reply;
 use tokio::time::Instant;
+use tracing::Instrument as _;
 
 use crate::client::Client;
-use crate::client::call::timed;
+use crate::client::call::{bounded, pipelined_read, timed};
 use crate::credentials::Channel;
 use crate::error::Error;
+use crate::retry::attempt::Failure;
+use crate::spans;
 use crate::topology::node::Node;
 
 /// Options for [`Client::trip`]. The default is a linearizable read of the whole trip's totals.
@@ -40,7 +45,18 @@ impl TripView {
 impl Client {
     /// Returns a trip, its totals and optionally its seats.
     pub async fn trip(&self, trip: &TripId, view: TripView) -> Result<pb::GetTripResponse, Error> {
-        self.get_trip(trip, view, 0, false, None).await
+        self.get_trip(trip, view, pb::GetTripRequest::default()).await
+    }
+
+    /// Like [`Client::trip`], with `seat_states` and `layout_id`. To follow a large seat map, list
+    /// its seats once, and again only when that id changes. Nodes before 0.3.0 leave both empty.
+    pub async fn trip_with_states(
+        &self,
+        trip: &TripId,
+        view: TripView,
+    ) -> Result<pb::GetTripResponse, Error> {
+        let extras = pb::GetTripRequest { seat_states: true, ..Default::default() };
+        self.get_trip(trip, view, extras).await
     }
 
     /// Like [`Client::trip`], with the geometry of the layout if it has one. Read with
@@ -50,7 +66,7 @@ impl Client {
         trip: &TripId,
         view: TripView,
     ) -> Result<pb::GetTripResponse, Error> {
-        self.get_trip(trip, view, 0, true, None).await
+        self.get_trip(trip, view, pb::GetTripRequest { geometry: true, ..Default::default() }).await
     }
 
     /// Like [`Client::trip`], with the `availability` and `classes` of what this seller can hold.
@@ -63,7 +79,8 @@ impl Client {
         view: TripView,
         seller: pb::Seller,
     ) -> Result<pb::GetTripResponse, Error> {
-        let found = self.get_trip(trip, view, 0, false, Some(seller)).await?;
+        let extras = pb::GetTripRequest { seller: Some(seller), ..Default::default() };
+        let found = self.get_trip(trip, view, extras).await?;
         if found.availability.is_none() {
             return Err(Error::invalid("seller", "the node is too old to count a seller's places"));
         }
@@ -81,19 +98,18 @@ impl Client {
         at: Timestamp,
     ) -> Result<pb::GetTripResponse, Error> {
         // On the wire, 0 selects the present.
-        self.get_trip(trip, view, at.as_unix_ms().max(1), false, None).await
+        let extras = pb::GetTripRequest { as_of_ms: at.as_unix_ms().max(1), ..Default::default() };
+        self.get_trip(trip, view, extras).await
     }
 
     async fn get_trip(
         &self,
         trip: &TripId,
         view: TripView,
-        as_of_ms: u64,
-        geometry: bool,
-        seller: Option<pb::Seller>,
+        extras: pb::GetTripRequest,
     ) -> Result<pb::GetTripResponse, Error> {
         // Going back in time reads the feed from disk, and a plan can have megabytes.
-        let timeout = match (as_of_ms, geometry) {
+        let timeout = match (extras.as_of_ms, extras.geometry) {
             (0, false) => self.options().attempt_timeout,
             (0, true) => self.long_attempt_timeout(),
             _ => self.options().deadline,
@@ -103,10 +119,7 @@ impl Client {
             mode: read_mode(view.stale).into(),
             seats: view.seats,
             legs: view.legs.map(legs),
-            as_of_ms,
-            geometry,
-            seller,
-            ..Default::default()
+            ..extras
         };
         let call = |node: Arc<Node>, left| {
             let request = request.clone();
@@ -126,11 +139,27 @@ impl Client {
             hold_id: Bytes::copy_from_slice(hold.as_bytes()),
             mode: read_mode(false).into(),
         };
-        let call = |node: Arc<Node>, left| {
-            let request = request.clone();
-            async move { Ok(inventory(&node).get_hold(timed(request, left)).await?.into_inner()) }
-        };
-        self.shared.unary(self.shard_of(trip), call).await
+        self.read_hold(self.shard_of(trip), request).await
+    }
+
+    /// Boxed, so that the retry loop is compiled once.
+    fn read_hold(
+        &self,
+        shard: ShardId,
+        request: pb::GetHoldRequest,
+    ) -> BoxFuture<'_, Result<pb::GetHoldResponse, Error>> {
+        Box::pin(async move {
+            let deadline = Instant::now() + self.options().deadline;
+            let attempt = |node, was_lost| {
+                let until = deadline.min(Instant::now() + self.options().attempt_timeout);
+                try_read_hold(node, &request, was_lost, until)
+            };
+            let span = spans::call(shard);
+            let attempts = self.shared.further_attempts(false, shard, deadline, attempt);
+            let answer = attempts.instrument(span.clone()).await;
+            spans::record_result(&span, &answer);
+            answer
+        })
     }
 
     /// Returns a seat's current owners and recent history.
@@ -244,6 +273,26 @@ impl Client {
             }
         }
     }
+}
+
+/// After a lost reply, the unary call avoids a pipeline whose connection may be broken. A
+/// sampled read uses it to get the node's span.
+async fn try_read_hold(
+    node: Arc<Node>,
+    request: &pb::GetHoldRequest,
+    was_lost: bool,
+    until: Instant,
+) -> Result<pb::GetHoldResponse, Failure> {
+    let read = Command::GetHold(request.clone());
+    if !was_lost
+        && proto::trace::current().is_none()
+        && let Some(Reply::Hold(hold)) = pipelined_read(&node, &read, until).await?
+    {
+        return Ok(*hold);
+    }
+    let request = timed(request.clone(), until.saturating_duration_since(Instant::now()));
+    let mut inventory = inventory(&node);
+    Ok(bounded(Box::pin(inventory.get_hold(request)), node, until).await?.into_inner())
 }
 
 fn read_mode(stale: bool) -> pb::ReadMode {

@@ -271,7 +271,10 @@ impl Pipe {
             let (is_hold, is_done) = match &*answer {
                 Some(Answer::Taken(_) | Answer::Reply(Reply::Held(_))) => (true, true),
                 Some(Answer::Reply(Reply::Problem(problem))) => {
-                    refused += u64::from(problem.code() == Code::Overloaded);
+                    // A node sheds reads long before holds.
+                    refused += u64::from(
+                        problem.code() == Code::Overloaded && problem.field != "get_hold",
+                    );
                     let is_done = meaning(problem.code()).retry != Retry::SameId;
                     (is_done, is_done)
                 }

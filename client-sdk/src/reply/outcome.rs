@@ -176,6 +176,7 @@ pub(crate) fn status(command: &Command, reply: &Reply) -> Outcome<()> {
         Reply::Opened(r) => plain(r.replayed),
         Reply::Problem(r) => plain(r.replayed),
         Reply::Batch(r) => batch_status(command, r),
+        Reply::Hold(_) => plain(false),
     }
 }
 
@@ -212,7 +213,7 @@ fn subject(command: &Command) -> Option<&Bytes> {
         Command::Release(request) => &request.hold_id,
         Command::Cancel(request) => &request.hold_id,
         Command::Swap(request) => &request.hold_id,
-
+        Command::GetHold(request) => &request.hold_id,
         Command::Block(request) => &request.command_id,
         Command::Unblock(request) => &request.block_id,
         Command::SetSale(_) | Command::OpenTrip(_) | Command::Batch(_) => return None,

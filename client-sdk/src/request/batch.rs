@@ -139,6 +139,7 @@ fn ids_mut(command: &mut Command) -> (&mut Bytes, Option<&mut Bytes>) {
         Command::SetSale(r) => (&mut r.command_id, None),
         Command::OpenTrip(r) => (&mut r.command_id, None),
         Command::Batch(r) => (&mut r.command_id, None),
+        Command::GetHold(r) => (&mut r.hold_id, None),
     }
 }
 

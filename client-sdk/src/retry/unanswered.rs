@@ -142,6 +142,7 @@ fn key(subject: Subject<'_>) -> u64 {
         Command::SetSale(r) => (12, &[], &r.command_id),
         Command::OpenTrip(r) => (13, r.trip_id.as_bytes(), &r.command_id),
         Command::Batch(r) => (14, &[], &r.command_id),
+        Command::GetHold(r) => (15, &r.hold_id, &[]),
     };
     xxh3_64_with_seed(id, xxh3_64_with_seed(about, kind))
 }

@@ -33,6 +33,10 @@ pub(crate) struct Node {
     pub(crate) health: Arc<Health>,
     /// Set once the node is known to read the request fields of cluster version 4.
     pub(crate) supports_version_4: OnceLock<()>,
+    /// Set once a pipeline has worked. A read-only credential cannot open one.
+    pub(crate) accepts_pipeline: OnceLock<()>,
+    /// Set once the node has turned out to be too old for reads in a pipeline.
+    pub(crate) needs_unary_reads: OnceLock<()>,
     pipes: Vec<Arc<Pipe>>,
     next: AtomicUsize,
 }
@@ -65,6 +69,8 @@ impl Node {
             channel: dialer.channel(&target),
             health,
             supports_version_4: OnceLock::new(),
+            accepts_pipeline: OnceLock::new(),
+            needs_unary_reads: OnceLock::new(),
             pipes,
             next: AtomicUsize::new(0),
         })

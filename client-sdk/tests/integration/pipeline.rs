@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use seatgrid_client_sdk::ids::{Fence, TripId};
 use seatgrid_client_sdk::pb::pipeline_command::Command;
-use seatgrid_client_sdk::pb::{Code, LeaderHint, PipelineCommand, Problem};
+use seatgrid_client_sdk::pb::{self, Code, LeaderHint, PipelineCommand, Problem};
 use seatgrid_client_sdk::{Advice, Client, Error, Hold, Options, Release, new_hold_id};
 use testkit::until;
 use tokio::net::TcpListener;
@@ -368,4 +368,29 @@ async fn a_lane_tells_what_to_send_again() {
         }
     }
     assert_eq!(tokens.len(), 100);
+}
+
+#[tokio::test]
+async fn a_hold_is_read_through_the_pipeline_unless_the_node_is_too_old() {
+    let reads = Arc::new(AtomicUsize::new(0));
+    let count = reads.clone();
+    let node = fake::single(Arc::new(move |command: &PipelineCommand| match command.command {
+        Some(Command::GetHold(_)) if count.fetch_add(1, Ordering::SeqCst) == 0 => {
+            let hold = pb::GetHoldResponse { fence: 7, ..Default::default() };
+            let reply = Some(pb::pipeline_reply::Reply::Hold(hold.into()));
+            vec![pb::PipelineReply { tag: command.tag, reply }]
+        }
+        Some(Command::GetHold(_)) => problem(command, Problem::invalid("command", "is required")),
+        _ => yes(command),
+    }))
+    .await;
+    let client = Client::connect([&node.endpoint], quick()).await.unwrap();
+    let read = async || client.get_hold(&trip(), new_hold_id()).await;
+    // The fake node refuses a unary call by its name.
+    let is_unary = async || read().await.is_err_and(|it| it.to_string().contains("get_hold"));
+    assert!(is_unary().await, "a client that has only read may not be allowed a pipeline");
+    client.hold(Hold::seats(&trip(), ["1A"])).await.unwrap();
+    assert_eq!(read().await.unwrap().fence, 7);
+    assert!(is_unary().await && is_unary().await);
+    assert_eq!(reads.load(Ordering::SeqCst), 2);
 }

@@ -79,6 +79,7 @@ fn encoded(wire: Wire) -> Vec<u8> {
         Wire::SetSale(r) => r.encode_to_vec(),
         Wire::OpenTrip(r) => r.encode_to_vec(),
         Wire::Batch(r) => r.encode_to_vec(),
+        Wire::GetHold(r) => r.encode_to_vec(),
     }
 }
 

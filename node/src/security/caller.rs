@@ -12,7 +12,7 @@ use tls::HolderId;
 use super::access::{Access, unix_ms};
 use super::directory::Tenant;
 use super::rate::Priority;
-use super::rules::{DISCOVER, MONITOR, Permissions};
+use super::rules::{DISCOVER, MONITOR, Permissions, READ};
 use crate::wire::Routed;
 
 /// The longest retry delay that a throttled tenant is given.
@@ -190,6 +190,13 @@ impl Grant<'_> {
         let is_urgent = resent || routed.command.body.is_checkout();
         let priority = if is_urgent { Priority::Checkout } else { Priority::Command };
         self.charge(priority, commands.len().max(1) as u64)
+    }
+
+    /// Like [`Self::check_command`], for a read in a pipeline.
+    pub(crate) fn check_read(&self, trip: &str) -> Result<(), Problem> {
+        self.check_trip(trip)?;
+        self.caller.require("this read", READ)?;
+        self.charge(Priority::Read, 1)
     }
 
     /// The error is retryable, so it never contradicts an earlier attempt that was executed.

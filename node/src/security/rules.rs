@@ -16,7 +16,7 @@ pub(super) struct Permissions(u16);
 /// Find the nodes and their services.
 pub(super) const DISCOVER: Permissions = Permissions(1);
 /// Read trips, holds and changes.
-const READ: Permissions = Permissions(1 << 1);
+pub(super) const READ: Permissions = Permissions(1 << 1);
 /// Change consumer groups.
 const CONSUME: Permissions = Permissions(1 << 2);
 const BOOK: Permissions = Permissions(1 << 3);

@@ -16,6 +16,7 @@ use super::spans;
 use crate::faults::{self, Injection, LOST_REPLY_TIMEOUT};
 use crate::security::scope;
 use crate::state::NodeState;
+use crate::state::table::ShardTable;
 use crate::telemetry::traces;
 use crate::wire::query::{self, Query, ReadFn};
 use crate::wire::{self, Routed};
@@ -75,11 +76,7 @@ impl NodeState {
         &self,
         query: Result<Query<impl ReadFn<T>>, Problem>,
     ) -> Result<T, Problem> {
-        let Query { trip, stale, read } = query?;
-        let shard = self.shards.shard_of(&trip);
-        let local = self.shards.readable(shard)?;
-        let seen = local.handle.read(trip, stale, move |map| read(map, shard)).await;
-        seen.map_err(|failure| self.shards.read_problem(shard, failure))?
+        run_query(&self.shards, query?).await
     }
 
     pub(super) async fn get_trip(
@@ -138,6 +135,17 @@ impl NodeState {
             ),
         }
     }
+}
+
+pub(super) async fn run_query<T: Send + 'static>(
+    shards: &ShardTable,
+    query: Query<impl ReadFn<T>>,
+) -> Result<T, Problem> {
+    let Query { trip, stale, read } = query;
+    let shard = shards.shard_of(&trip);
+    let local = shards.readable(shard)?;
+    let seen = local.handle.read(trip, stale, move |map| read(map, shard)).await;
+    seen.map_err(|failure| shards.read_problem(shard, failure))?
 }
 
 pub(super) fn respond<T>(result: Result<T, Problem>) -> Result<Response<T>, Status> {

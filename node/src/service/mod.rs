@@ -18,6 +18,7 @@ mod management;
 mod membership;
 mod parts;
 mod pipeline;
+mod pipeline_reads;
 mod reply_sinks;
 mod router;
 mod season_availability;

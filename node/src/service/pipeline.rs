@@ -24,6 +24,7 @@ use tracing::debug;
 
 use super::call_limits::decoding_problem;
 use super::forward::Forwarder;
+use super::pipeline_reads::{self, Read};
 use super::reply_sinks::{Queue, StreamSink, put, put_legacy, tagged};
 use super::spans;
 use crate::faults::{Faults, Injection, Late, overloaded};
@@ -32,7 +33,7 @@ use crate::state::table::ShardTable;
 use crate::state::{NodeState, closed};
 use crate::telemetry::traces;
 use crate::telemetry::traffic::{OpenPipeline, Timed, Traffic};
-use crate::wire::{Incoming, Routed};
+use crate::wire::{Incoming, Routed, Unrouted};
 
 /// Maximum number of replies in one message.
 const MAX_REPLIES_PER_MESSAGE: usize = 2_048;
@@ -124,7 +125,7 @@ struct Reader {
     guard: Option<(Arc<Caller>, Forwarder)>,
 }
 
-/// Replies to rejected commands, or the error that ends the stream.
+/// Replies to reads and rejected commands, or the error that ends the stream.
 type Refused = Result<Vec<pb::PipelineReply>, Status>;
 
 /// Admission state for one request message.
@@ -137,10 +138,11 @@ struct Admission {
     sample: Option<Instant>,
     /// Expected commands per shard, for preallocation.
     size_hint: usize,
-    /// Number of admitted commands, added to the window in one step.
+    /// Number of admitted commands and reads, added to the window in one step.
     count: usize,
     /// Admitted commands.
     by_shard: BTreeMap<ShardId, Vec<CommandRequest>>,
+    reads: Vec<Read>,
     /// Replies to rejected commands.
     refused: Vec<pb::PipelineReply>,
 }
@@ -197,6 +199,10 @@ impl Reader {
                 if let Some(tenant) = grant.trip_limit(routed) {
                     return opens.push((tenant, routed.trip.clone(), command));
                 }
+            } else if let Err(Unrouted::Read(read)) = &command.routed
+                && let Err(problem) = grant.check_read(&read.trip_id)
+            {
+                return admission.refuse(command.tag, pipeline_reads::refusal(problem));
             }
             self.take(command, admission);
         })?;
@@ -221,6 +227,7 @@ impl Reader {
             size_hint: commands.min(PIPELINE_WINDOW) / self.sinks.len().max(1),
             count: 0,
             by_shard: BTreeMap::new(),
+            reads: Vec::new(),
             refused: Vec::new(),
         }
     }
@@ -230,7 +237,26 @@ impl Reader {
         for (shard, asks) in admission.by_shard {
             self.shards.admit(shard, asks);
         }
+        if !admission.reads.is_empty() {
+            self.start_reads(admission.reads);
+        }
         admission.refused
+    }
+
+    /// A read keeps its window slot until the writer has room for its reply.
+    fn start_reads(&self, reads: Vec<Read>) {
+        let (shards, writer) = (self.shards.clone(), self.refusals.clone());
+        let in_flight = Arc::clone(&self.in_flight);
+        tokio::spawn(async move {
+            let replies = pipeline_reads::replies(&shards, reads);
+            let mut replies = std::pin::pin!(replies.take_until(writer.closed()));
+            while let Some(replies) = replies.next().await
+                && let Ok(room) = writer.reserve().await
+            {
+                in_flight.leave(replies.len());
+                room.send(Ok(replies));
+            }
+        });
     }
 
     /// Adds a command to its shard's batch, or rejects it.
@@ -238,7 +264,14 @@ impl Reader {
         let Incoming { tag, timeout_ms, resent, traceparent, routed } = command;
         let routed = match routed {
             Ok(routed) => routed,
-            Err(problem) => return admission.refuse(tag, problem),
+            Err(Unrouted::Invalid(problem)) => return admission.refuse(tag, problem),
+            Err(Unrouted::Read(_)) if admission.count >= self.in_flight.room() => {
+                return admission.refuse(tag, self.window_full());
+            }
+            Err(Unrouted::Read(request)) => {
+                admission.count += 1;
+                return admission.reads.push(Read { tag, timeout_ms, request });
+            }
         };
         let (shard, mut waiter) = match self.try_admit(tag, &routed, admission) {
             Ok(try_admit) => try_admit,
@@ -262,6 +295,14 @@ impl Reader {
         });
     }
 
+    #[cold]
+    fn window_full(&self) -> Box<Problem> {
+        self.traffic.window_refused();
+        let message = format!("all {PIPELINE_WINDOW} in-flight slots of this stream are in use");
+        let problem = Problem::new(Code::Overloaded, message);
+        Box::new(Problem { retry_after_ms: OVERLOAD_RETRY_MS, ..problem })
+    }
+
     /// Checks faults and the window, then returns the command's shard and reply destination.
     fn try_admit(
         &self,
@@ -275,17 +316,10 @@ impl Reader {
             return Err(overloaded().into());
         }
         if admission.count >= self.in_flight.room() {
-            self.traffic.window_refused();
             if let Some(hold) = hold {
                 spans::replied(hold, Failure::Overloaded.code());
             }
-            return Err(Box::new(Problem {
-                retry_after_ms: OVERLOAD_RETRY_MS,
-                ..Problem::new(
-                    Code::Overloaded,
-                    format!("all {PIPELINE_WINDOW} in-flight slots of this stream are in use"),
-                )
-            }));
+            return Err(self.window_full());
         }
         admission.count += 1;
         let shard = self.shards.shard_of(&routed.trip);
@@ -328,7 +362,7 @@ struct Writer {
     queue: Arc<Queue>,
     in_flight: Arc<Window>,
     refused: mpsc::Receiver<Refused>,
-    /// Whether the reader is still running.
+    /// Whether the reader or one of its reads is still running.
     open: bool,
     /// The reader's error, sent as the final status after all pending replies.
     broken: Option<Status>,

@@ -3,7 +3,8 @@
 use actors::ids::{BuyerId, HoldId, SeatNo, TripId};
 use actors::seat_map::{Command, CommandBody, Hold, Seats};
 use prost::{DecodeError, Message as _};
-use proto::pb::{Legs, PipelineCommand, Problem};
+use proto::pb::pipeline_command::Command as Wire;
+use proto::pb::{GetHoldRequest, Legs, PipelineCommand, Problem};
 use proto::pipeline::Envelope;
 use proto::pipeline::hold_end::HoldEnd;
 use proto::pipeline::seat_hold::SeatHold;
@@ -17,8 +18,14 @@ pub(crate) struct Incoming {
     pub(crate) resent: bool,
     /// Set only if the command is sampled and tracing is on.
     pub(crate) traceparent: Option<Box<str>>,
-    /// The problem is boxed because it is larger than a command and would make every move costlier.
-    pub(crate) routed: Result<Routed, Box<Problem>>,
+    /// The error is boxed because it is larger than a command and would make every move costlier.
+    pub(crate) routed: Result<Routed, Unrouted>,
+}
+
+/// An entry of the pipeline that does not go to a shard's log.
+pub(crate) enum Unrouted {
+    Invalid(Box<Problem>),
+    Read(Box<GetHoldRequest>),
 }
 
 impl Incoming {
@@ -59,7 +66,10 @@ impl Incoming {
         let command = command.ok_or_else(|| Problem::invalid("command", "a command is required"));
         let is_traced = !traceparent.is_empty() && proto::trace::is_enabled();
         let traceparent = is_traced.then(|| traceparent.into());
-        let routed = command.and_then(route).map_err(Box::new);
+        let routed = match command {
+            Ok(Wire::GetHold(read)) => Err(Unrouted::Read(read.into())),
+            command => command.and_then(route).map_err(|problem| Unrouted::Invalid(problem.into())),
+        };
         Ok(Self { tag, timeout_ms, resent, traceparent, routed })
     }
 }

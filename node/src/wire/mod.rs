@@ -21,7 +21,7 @@ mod trip_parts;
 mod view;
 pub(crate) mod waitlist;
 
-pub(crate) use incoming::Incoming;
+pub(crate) use incoming::{Incoming, Unrouted};
 pub(crate) use problem::{at_trip, decided_problem, not_leader, put_taken, refusal_problem};
 pub use problem::{failure_problem, read_problem};
 pub(crate) use reply::{Origin, reply};

@@ -8,6 +8,7 @@ use proto::ids::ShardId;
 use proto::limits::{MAX_PAGE_SIZE, MAX_SEAT_PAGE_SIZE};
 use proto::pb::{self, Problem, ReadMode};
 
+use super::view::seat_states;
 use super::{availability, explain, geometry, hold_id, holds, legs, trip_id, trip_view};
 
 const DEFAULT_PAGE_SIZE: u32 = 100;
@@ -48,6 +49,10 @@ pub(crate) fn get_trip(
     let read = move |map: &SeatMap, shard| {
         let geometry = with_geometry.then(|| geometry::of(map.layout())).flatten();
         let mut trip = trip_view(map, &id, shard, span, page, classes_at)?;
+        if request.seat_states {
+            trip.seat_states = seat_states(map, span)?;
+            trip.layout_id = map.layout().digest().to_string();
+        }
         if let Some(options) = &seller {
             availability::add_to_trip(&mut trip, map, now.max(map.clock()), span, options)?;
         }

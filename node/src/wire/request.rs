@@ -60,6 +60,7 @@ fn trip_of(wire: &Wire) -> &str {
         Wire::SetSale(r) => &r.trip_id,
         Wire::OpenTrip(r) => &r.trip_id,
         Wire::Batch(r) => &r.trip_id,
+        Wire::GetHold(r) => &r.trip_id,
     }
 }
 
@@ -89,6 +90,7 @@ fn command(wire: Wire) -> Result<Command, Problem> {
         Wire::SetSale(r) => set_sale(&r),
         Wire::OpenTrip(r) => open_trip(*r),
         Wire::Batch(r) => batch(r),
+        Wire::GetHold(_) => Err(Problem::invalid("get_hold", "a read cannot be part of a batch")),
     }
 }
 

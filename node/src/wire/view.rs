@@ -81,7 +81,13 @@ pub(crate) fn trip_view(
         geometry: None,
         availability: None,
         cluster_version: 0,
+        seat_states: Bytes::new(),
+        layout_id: String::new(),
     })
+}
+
+pub(super) fn seat_states(map: &SeatMap, span: Span) -> Result<Bytes, Problem> {
+    Ok(map.view().seats(resolve(map, span)?).map(|class| state(class) as u8).collect())
 }
 
 pub(super) fn classes(statuses: Vec<ClassStatus<'_>>) -> Vec<pb::FareClass> {

@@ -17,6 +17,7 @@ mod bundle_recovery;
 mod bundles;
 mod call_limits;
 mod catch_up;
+mod cheap_reads;
 mod clocks;
 mod cluster;
 mod control_links;

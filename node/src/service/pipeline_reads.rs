@@ -1,0 +1,57 @@
+//! Answers the reads of a pipeline.
+
+use std::time::Duration;
+
+use futures::stream::FuturesUnordered;
+use futures::{Stream, StreamExt as _};
+use proto::pb::{self, Code, Problem, pipeline_reply::Reply};
+
+use super::local::run_query;
+use super::reply_sinks::tagged;
+use crate::state::table::ShardTable;
+use crate::wire::query;
+
+/// A hold with its seats is far larger than the reply to a command.
+const MAX_REPLIES_PER_MESSAGE: usize = 64;
+
+pub(super) struct Read {
+    pub(super) tag: u32,
+    /// 0 for none.
+    pub(super) timeout_ms: u32,
+    pub(super) request: Box<pb::GetHoldRequest>,
+}
+
+/// Yields replies as they are ready, so that a slow shard delays only its own reads.
+pub(super) fn replies(
+    shards: &ShardTable,
+    reads: Vec<Read>,
+) -> impl Stream<Item = Vec<pb::PipelineReply>> {
+    let replies = FuturesUnordered::from_iter(reads.into_iter().map(|read| read.answer(shards)));
+    replies.ready_chunks(MAX_REPLIES_PER_MESSAGE)
+}
+
+/// Marks a read that was shed, so that the client does not throttle its holds for it.
+pub(super) fn refusal(mut problem: Problem) -> Box<Problem> {
+    if problem.code() == Code::Overloaded {
+        problem.field = "get_hold".into();
+    }
+    problem.into()
+}
+
+impl Read {
+    async fn answer(self, shards: &ShardTable) -> pb::PipelineReply {
+        match self.run(shards).await {
+            Ok(hold) => tagged(self.tag, Reply::Hold(hold.into())),
+            Err(problem) => tagged(self.tag, Reply::Problem(refusal(problem))),
+        }
+    }
+
+    async fn run(&self, shards: &ShardTable) -> Result<pb::GetHoldResponse, Problem> {
+        let read = run_query(shards, query::get_hold(&self.request)?);
+        if self.timeout_ms == 0 {
+            return read.await;
+        }
+        let read = tokio::time::timeout(Duration::from_millis(self.timeout_ms.into()), read).await;
+        read.map_err(|_| Problem::new(Code::DeadlineExceeded, "the read timed out"))?
+    }
+}
