@@ -42,6 +42,7 @@ const MIGRATIONS: &[Migration] = &[
     ("zone names", include_str!("../migrations/0031_zone_names.sql")),
     ("reservation changes", include_str!("../migrations/0032_reservation_changes.sql")),
     ("carts", include_str!("../migrations/0033_carts.sql")),
+    ("breaking: waiting rooms", include_str!("../migrations/0034_waiting_rooms.sql")),
 ];
 
 #[base::boxed]

@@ -21,6 +21,7 @@ pub mod spans;
 pub mod store;
 pub mod tenant;
 pub mod time;
+pub mod turns;
 pub mod validate;
 
 /// Makes an `async fn` return a boxed future. Use it on functions that other crates call: each of

@@ -47,7 +47,15 @@ pub fn insert_booking() -> Span {
 
 /// The start of a payment, in the trace of its reservation if that was sampled.
 pub fn start_payment(reservation: Option<&str>) -> Span {
-    let create = || info_span!(target: TARGET, "checkout.start_payment");
+    of_reservation(reservation, || info_span!(target: TARGET, "checkout.start_payment"))
+}
+
+/// Like [`start_payment`], for the buyer's confirmation.
+pub fn confirm(reservation: Option<&str>) -> Span {
+    of_reservation(reservation, || info_span!(target: TARGET, "checkout.confirm"))
+}
+
+fn of_reservation(reservation: Option<&str>, create: fn() -> Span) -> Span {
     let Some(parent) = reservation else { return trace::child(create) };
     let span = trace::resume(parent, create);
     span.follows_from(Span::current());

@@ -10,6 +10,7 @@ use crate::inventory::seating::plans::Plans;
 use crate::inventory::seating::streams::Streams;
 use crate::inventory::watch::Watches;
 use crate::sinks::Sink;
+use crate::waiting_room::WaitingRooms;
 
 pub type App = Arc<Services>;
 pub type Routes = base::service::Routes<App>;
@@ -22,6 +23,7 @@ pub const SERVICES: &[Service] = &[
     crate::inventory::seating::SERVICE,
     crate::picker::SERVICE,
     crate::sinks::SERVICE,
+    crate::waiting_room::SERVICE,
 ];
 
 pub struct Services {
@@ -32,6 +34,7 @@ pub struct Services {
     pub(crate) plans: Plans,
     pub(crate) streams: Streams,
     pub sinks: Vec<Arc<Sink>>,
+    pub(crate) rooms: WaitingRooms,
 }
 base::layer!(Services, identity::app::App);
 
@@ -45,6 +48,7 @@ impl Services {
             plans: Plans::new(),
             streams: Streams::default(),
             sinks: Sink::all(config, store)?,
+            rooms: WaitingRooms::new(store),
             below,
         }))
     }

@@ -7,3 +7,4 @@ pub mod history;
 pub mod inventory;
 pub mod picker;
 pub mod sinks;
+pub mod waiting_room;

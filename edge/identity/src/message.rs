@@ -6,7 +6,7 @@ use base::config::Config;
 use base::error::{Error, Result};
 use base::jobs::{Job, Payload as _};
 use base::store::columns::to_json;
-use base::store::{Sealed, Store, Transaction, row, sql, text_enum};
+use base::store::{Sealed, Step, Store, Transaction, Write, Writes, fields, row, sql, text_enum};
 use base::tenant::PLATFORM;
 use base::time::Time;
 use client_sdk::ids::HoldId;
@@ -14,12 +14,25 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
 
-use crate::accounts::users::{self, User};
+use crate::accounts::users::User;
+use crate::accounts::{guests, reads};
 use crate::app::App;
 
 // Their subject is the id of the booking, or else of the user.
+/// Account messages and waitlist offers are dated back, so that they overtake a sale's tickets.
+const URGENT_LEAD_S: u32 = 86_400;
+
 base::job!(pub SendEmail(String));
 base::job!(pub SendSms(String));
+
+/// Leaves out the jobs for which [`Message::recipient`] would find none.
+static INSERT: Write = Write::new(
+    Step::Plain,
+    "jobs",
+    "{insert} AND (if_has IS NULL OR 0 < (SELECT COUNT(*) FROM users u WHERE u.id = if_user
+        AND CASE if_has WHEN 'phone' THEN u.phone WHEN 'email' THEN u.email
+            ELSE COALESCE(u.email, u.pending_email) END IS NOT NULL))",
+);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -108,33 +121,40 @@ impl Message {
         Self { expires_at: Some(time), ..self }
     }
 
-    /// Enqueues a job for each configured channel that reaches the recipient.
-    #[base::boxed]
     pub async fn enqueue(self, app: &App, tx: &mut Transaction) -> Result<()> {
-        let user = match &self.user {
-            Some(id) => Some(users::read(&app.store, &mut **tx, id).await?),
-            None => None,
-        };
-        let subject = self.booking.as_deref().or(self.user.as_deref()).unwrap_or_default();
+        let mut writes = Writes::default();
+        self.add_to(app, &mut writes);
+        writes.run(tx).await
+    }
+
+    /// Adds a job for each configured channel that reaches the recipient.
+    pub fn add_to(self, app: &App, writes: &mut Writes) {
+        let user = self.user.as_deref().inspect(|id| reads::record(id));
+        let subject = self.booking.as_deref().or(user).unwrap_or_default();
         // Staff can add an address to the order of a guest that gave none.
-        let is_guest_order = self.booking.is_some() && user.as_ref().is_some_and(|it| it.is_guest);
+        let is_guest_order = self.booking.is_some() && user.and_then(guests::seller).is_some();
         for (channel, _) in channels(&app.config) {
-            let is_reachable = self.recipient(channel, user.as_ref()).is_some()
-                || channel == Channel::Email && is_guest_order;
             if channel == Channel::Sms && !(app.has_sms)(&app.config, &self.template)
                 || self.only.is_some_and(|only| only != channel)
-                || !is_reachable
             {
                 continue;
             }
+            let needed = match (channel, &self.address) {
+                (Channel::Sms, _) => Some("phone"),
+                _ if is_guest_order => None,
+                (Channel::Email, None) => Some("email"),
+                (Channel::Email, Some(_)) => user.and(Some("any address")),
+            };
             let tenant = self.tenant.as_deref().unwrap_or(PLATFORM);
             let job = match channel {
                 Channel::Email => SendEmail(subject.to_owned()).job(tenant),
                 Channel::Sms => SendSms(subject.to_owned()).job(tenant),
             };
-            job.message(&self.template, app.store.vault.seal(&to_json(&self))).enqueue(tx).await?;
+            let is_urgent = self.booking.is_none();
+            let job = if is_urgent { job.at(Time::now().minus_s(URGENT_LEAD_S)) } else { job };
+            let job = job.message(&self.template, app.store.vault.seal(&to_json(&self)));
+            job.add_with(writes, &INSERT, fields!(if_user = user, if_has = needed));
         }
-        Ok(())
     }
 
     /// `None` if the job's row was erased after it was leased.

@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock, Weak};
 
 use base::error::{Error, Result};
+use base::turns::Turns;
 
 use crate::admission::limits::OverLimit;
 use crate::admission::load::Load;
@@ -44,6 +45,7 @@ pub struct Services {
     below: gateway::app::App,
     pub shows: ShowCache,
     pub booking_writer: BookingWriter,
+    pub(crate) order_turns: Turns,
     pub reserve_queue: ReserveQueue,
     pub over_limit: OverLimit,
     pub load: Load,
@@ -67,6 +69,7 @@ impl Services {
         Ok(Arc::new(Self {
             shows,
             booking_writer: BookingWriter::spawn(store.clone()),
+            order_turns: Turns::default(),
             reserve_queue: ReserveQueue::spawn(config, store.clone()),
             over_limit: OverLimit::default(),
             load: Load::default(),

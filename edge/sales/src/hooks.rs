@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use base::error::Result;
-use base::store::Transaction;
+use base::store::{Transaction, Writes};
 use client_sdk::pb;
 use futures::future::BoxFuture;
 
@@ -14,18 +14,25 @@ use crate::orders::{Order, Purchase};
 
 pub type Hook<'a, T> = BoxFuture<'a, Result<T>>;
 
+/// Holds for the version of the order that was screened.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Screening {
+    Passed,
+    /// The purchase must wait for staff.
+    UnderReview,
+    /// The order has a new version, which may be denied.
+    Changed,
+}
+
 pub trait Hooks: Send + Sync {
     /// The limits that an organisation sets for each buyer. This is on the path of a reservation.
     fn buyer_limits(self: Arc<Self>, tenant: &str) -> Hook<'_, BuyerLimits>;
 
-    /// Checks a paid purchase before its seats are confirmed. Returns false if it must not go on.
-    fn screen(self: Arc<Self>, order: &Order, purchase: Purchase) -> Hook<'_, bool>;
+    /// Checks a paid purchase before its seats are confirmed.
+    fn screen(self: Arc<Self>, order: &Order, purchase: Purchase) -> Hook<'_, Screening>;
 
-    /// Whether the [purchase](Order::id_of) must wait for staff. Runs under the order's lock.
-    fn is_under_review<'a>(&self, tx: &'a mut Transaction, purchase: OrderId) -> Hook<'a, bool>;
-
-    /// A paid purchase has ended before it was confirmed. Runs under the order's lock.
-    fn withdrawn<'a>(&self, tx: &'a mut Transaction, purchase: OrderId) -> Hook<'a, ()>;
+    /// These writes end a paid [purchase](Order::id_of) before it was confirmed.
+    fn withdrawn(&self, writes: &mut Writes, purchase: OrderId);
 
     /// The show's row describes another trip with the same id from this transaction on.
     fn show_replaced<'a>(&'a self, tx: &'a mut Transaction, show: &'a Show) -> Hook<'a, ()>;

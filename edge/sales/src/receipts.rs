@@ -20,6 +20,7 @@ use crate::orders::bookings::Booking;
 use crate::orders::ledger::Kind;
 use crate::orders::{self, Order};
 use crate::payments::records::PaymentMethod;
+use crate::tickets::BookingDetails;
 
 pub(crate) const SERVICE: Service = Service {
     direct_routes: || {
@@ -179,17 +180,21 @@ fn lines(order: &Order, booking: &Booking) -> Vec<ReceiptLine> {
 
 async fn seller_of(app: &App, booking: &Booking) -> Result<Seller> {
     if booking.tenant_id == tenant::PLATFORM {
-        return Ok(Seller { legal_name: Some(app.config.shop_name.clone()), ..Seller::default() });
+        return Ok(platform(app));
     }
     seller::at(&app.store, &booking.tenant_id, booking.created_at).await
 }
 
+pub(crate) fn platform(app: &App) -> Seller {
+    Seller { legal_name: Some(app.config.shop_name.clone()), ..Seller::default() }
+}
+
 /// The tax in a booking's tickets. It is rounded together with the receipt's earlier bookings, so
 /// that those of an order add up to the receipt's.
-async fn tax_of(app: &App, booking: &Booking, seller: &Seller) -> Result<i64> {
+async fn tax_of(app: &App, details: &BookingDetails) -> Result<i64> {
+    let BookingDetails { order, booking, seller, .. } = details;
     let mut earlier = 0;
     if booking.journey_id.is_some() {
-        let order = orders::get(&app.store, booking.order_id()).await?;
         let before = order.bookings.iter().take_while(|other| other.id != booking.id);
         for other in before.filter(|other| other.tenant_id == booking.tenant_id) {
             // The dates of a season ticket are reserved together.
@@ -205,17 +210,17 @@ async fn tax_of(app: &App, booking: &Booking, seller: &Seller) -> Result<i64> {
 
 /// What tickets and e-mails say below the booking's total: the included tax, and the seller.
 #[base::boxed]
-pub async fn seller_lines(app: &App, booking: &Booking) -> Result<Vec<String>> {
-    let (seller, mut lines) = (seller_of(app, booking).await?, Vec::new());
+pub async fn seller_lines(app: &App, details: &BookingDetails) -> Result<Vec<String>> {
+    let (BookingDetails { booking, seller, .. }, mut lines) = (details, Vec::new());
     if let Some(percent) = seller.tax_percent {
-        let tax = tax_of(app, booking, &seller).await?;
+        let tax = tax_of(app, details).await?;
         let name = seller.tax_name.as_deref().unwrap_or("tax");
         lines.push(format!(
             "Includes {percent}% {name}: {}",
             money::format(tax, &booking.currency)?
         ));
     }
-    let tax_id = seller.tax_id.map(|id| format!("tax ID {id}"));
+    let tax_id = seller.tax_id.as_ref().map(|id| format!("tax ID {id}"));
     let parts = [&seller.legal_name, &seller.address, &tax_id].into_iter().flatten();
     let parts = parts.flat_map(|text| text.lines()).map(str::trim).filter(|it| !it.is_empty());
     lines.push(format!("Sold by {}", Vec::from_iter(parts).join(", ")));

@@ -8,7 +8,6 @@ use crate::fraud::Fraud;
 use crate::notifications::Notifier;
 use crate::pdfs::Pdfs;
 use crate::search::Search;
-use crate::waiting_room::Arrivals;
 
 pub type App = Arc<Services>;
 pub type Routes = base::service::Routes<App>;
@@ -34,7 +33,6 @@ pub struct Services {
     pub fraud: Fraud,
     pub notifier: Notifier,
     pub pdfs: Pdfs,
-    pub(crate) arrivals: Arrivals,
 }
 base::layer!(Services, sales::app::App);
 
@@ -47,7 +45,6 @@ impl Services {
             fraud: Fraud::new(config, store)?,
             notifier: Notifier::new(config)?,
             pdfs: Pdfs::new(config)?,
-            arrivals: Arrivals::new(store.clone()),
             below,
         });
         app.register(&app);

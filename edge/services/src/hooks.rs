@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use base::store::Transaction;
+use base::store::{Transaction, Writes};
 use client_sdk::pb;
 use sales::admission::limits::BuyerLimits;
 use sales::catalog::shows::Show;
-use sales::hooks::{Hook, Hooks};
+use sales::hooks::{Hook, Hooks, Screening};
 use sales::ids::OrderId;
 use sales::orders::{Order, Purchase};
 
@@ -19,16 +19,12 @@ impl Hooks for Services {
         Box::pin(async move { self.fraud.limits(tenant).await })
     }
 
-    fn screen(self: Arc<Self>, order: &Order, purchase: Purchase) -> Hook<'_, bool> {
+    fn screen(self: Arc<Self>, order: &Order, purchase: Purchase) -> Hook<'_, Screening> {
         Box::pin(async move { fraud::screen(&self, order, purchase).await })
     }
 
-    fn is_under_review<'a>(&self, tx: &'a mut Transaction, purchase: OrderId) -> Hook<'a, bool> {
-        Box::pin(checks::is_pending(tx, purchase))
-    }
-
-    fn withdrawn<'a>(&self, tx: &'a mut Transaction, purchase: OrderId) -> Hook<'a, ()> {
-        Box::pin(checks::withdraw(tx, purchase))
+    fn withdrawn(&self, writes: &mut Writes, purchase: OrderId) {
+        checks::withdraw(writes, purchase);
     }
 
     fn show_replaced<'a>(&'a self, tx: &'a mut Transaction, show: &'a Show) -> Hook<'a, ()> {

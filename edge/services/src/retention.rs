@@ -9,7 +9,7 @@ use sales::orders::retention::purge_abandoned;
 use tokio::time::sleep;
 
 use crate::app::{App, Service, Tasks};
-use crate::{fleet, pdfs, reports, waiting_room, waitlist};
+use crate::{fleet, pdfs, reports, waitlist};
 
 pub(crate) const SERVICE: Service = Service { tasks, ..Service::NONE };
 
@@ -44,7 +44,7 @@ async fn purge_orders_and_shows(app: App) -> Result<()> {
             let Some(show) = past.lock_if_unsold(&mut tx, &id).await? else { continue };
             reports::purge_show(&app.config, &mut tx, &show).await?;
             fleet::purge_show(&mut tx, &show).await?;
-            waiting_room::purge_show(&mut tx, &show).await?;
+            gateway::waiting_room::queue::delete(&mut tx, &show.id).await?;
             waitlist::purge_show(&mut tx, &show).await?;
             shows::delete(&mut tx, &show).await?;
         }

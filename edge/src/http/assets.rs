@@ -13,6 +13,7 @@ use base::http::{Path, Tagged};
 use base::ids;
 use parking_lot::Mutex;
 
+use super::caching::SHARED;
 use crate::layers::App;
 
 /// Embedded in release builds; debug builds read the files from the source tree.
@@ -22,7 +23,6 @@ struct Web;
 
 const REVALIDATE: &str = "public, no-cache";
 const IMMUTABLE: &str = "public, max-age=31536000, immutable";
-/// nginx stores nothing that has `no-cache`.
 const BRIEFLY: &str = "public, max-age=60";
 
 /// The latest result of [`picker_version`].
@@ -32,10 +32,9 @@ static PICKER_VERSION: Mutex<Option<String>> = Mutex::new(None);
 static BODIES: LazyLock<Mutex<HashMap<[u8; 32], Arc<Tagged>>>> = LazyLock::new(Mutex::default);
 
 pub(super) fn shop_routes() -> Router<App> {
-    let asset =
-        async |Path(name): Path<String>, headers: HeaderMap| serve(&name, &headers, REVALIDATE);
+    let asset = async |Path(name): Path<String>, headers: HeaderMap| serve(&name, &headers, SHARED);
     Router::new()
-        .route("/", get(async |headers: HeaderMap| serve("index.html", &headers, REVALIDATE)))
+        .route("/", get(async |headers: HeaderMap| serve("index.html", &headers, SHARED)))
         .route("/assets/{*name}", get(asset))
 }
 
@@ -45,9 +44,8 @@ pub(super) fn picker_routes() -> Router<App> {
         let response = Tagged::new(source.into()).respond(&headers, "text/javascript");
         ([(CACHE_CONTROL, BRIEFLY)], response)
     };
-    let module = async |Path(name): Path<String>, headers: HeaderMap| {
-        serve_module(&name, &headers, REVALIDATE)
-    };
+    let module =
+        async |Path(name): Path<String>, headers: HeaderMap| serve_module(&name, &headers, SHARED);
     let versioned = async |Path((version, name)): Path<(String, String)>, headers: HeaderMap| {
         let known = PICKER_VERSION.lock().clone();
         // During an upgrade, the entry point may have come from a process with other files.

@@ -93,6 +93,7 @@ pub(super) async fn allow_any_origin(request: Request, next: Next) -> Response {
 fn is_open_to_all(path: &str) -> bool {
     let of_show = path.strip_prefix("/api/v1/shows/").and_then(|rest| rest.split_once('/'));
     matches!(of_show, Some((_, "seating" | "seating/stream")))
+        || path.starts_with("/api/v1/waiting-rooms/")
         || PICKER_PATHS.iter().any(|prefix| path.starts_with(prefix))
 }
 

@@ -7,12 +7,12 @@ use base::http::{Data, Empty};
 use base::ids;
 use base::jobs::{self, JobState};
 use gateway::sinks;
+use gateway::waiting_room;
 use identity::auth;
 use metrics::gauge;
 use sales::admission::queue;
 use sales::orders::bookings;
 use secrecy::ExposeSecret as _;
-use services::waiting_room;
 use tokio::time::timeout;
 use utoipa_axum::routes;
 
@@ -63,7 +63,7 @@ async fn update_gauges(app: &App) -> Result<()> {
     }
     gauge!("upstream_watches").set(app.watches.len() as f64);
     gauge!("active_reservations").set(bookings::count_active(&app.store).await? as f64);
-    gauge!("waiting_room_depth").set(waiting_room::depth(&app.store).await? as f64);
+    gauge!("waiting_room_depth").set(waiting_room::queue::depth(&app.store).await? as f64);
     gauge!("reserve_queue_depth").set(queue::depth(&app.store).await? as f64);
     gauge!("payment_issues_open").set(sales::orders::issues::count_open(&app.store).await? as f64);
     gauge!("dlq_size").set(jobs::count_due(&app.store, JobState::Dead).await? as f64);

@@ -21,6 +21,7 @@ use tokio::time::timeout;
 use tracing::Instrument as _;
 
 use super::account_limits::AccountLimits;
+use super::caching::AnonymousRead;
 use super::client_address::Proxies;
 use super::detach::Detached;
 use super::headers::{REQUEST_ID, SecurityHeaders};
@@ -53,6 +54,7 @@ pub(super) async fn handle(
     let matched = request.extensions().get::<MatchedPath>().cloned();
     let route = matched.as_ref().map_or("unmatched", MatchedPath::as_str);
     let span = spans::request(&request, route, &id);
+    let anonymous_read = AnonymousRead::of(route, &request);
     let response = gateway.run(peer.ip(), route, request, next).instrument(span.clone());
     let mut response = response.await.into_response();
     let status = response.status().as_u16();
@@ -63,6 +65,9 @@ pub(super) async fn handle(
             tracing::warn!(request_id = ?id, %method, route, status, cause, "request failed");
         }
         None => tracing::debug!(request_id = ?id, %method, route, status, "request"),
+    }
+    if let Some(read) = anonymous_read {
+        read.allow_storing(&mut response);
     }
     gateway.security.apply(route, response.headers_mut());
     response.headers_mut().insert(REQUEST_ID, id);

@@ -2,6 +2,7 @@
 
 mod account_limits;
 mod assets;
+mod caching;
 pub(crate) mod client_address;
 mod detach;
 mod headers;

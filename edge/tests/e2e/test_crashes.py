@@ -3,13 +3,15 @@
 With SQLite the process restarts. With PostgreSQL a second process finishes the work.
 """
 
+from functools import partial
+
 import pytest
 
 from harness.client import ok
-from harness.crashes import crash_at, stopped_at
+from harness.crashes import crash_at, recover, stopped_at
 from harness.order import Order
 from harness.shop import SHORT_HOLDS
-from harness.waiting import until
+from harness.waiting import concurrently, until
 
 CONFIRM_POINTS = [
     "webhook_recorded",
@@ -98,6 +100,51 @@ def test_crash_while_confirming(shop, point):
     order.assert_booked()
     if point == "message_sent":
         assert len(shop.mail.to(order.user.email)) >= 2
+    assert_reconciled(shop)
+
+
+@pytest.mark.parametrize("point", ["capture_recorded", "seats_confirmed", "booking_confirmed"])
+def test_the_backstop_finishes_a_confirm_request_without_a_webhook(shop, point):
+    order = Order(shop).begin().capture()
+    with stopped_at(shop, point):
+        order.confirm()
+    assert shop.db.query("SELECT id FROM jobs WHERE kind = 'confirm_booking'")
+    recover(shop)
+    order.assert_booked()
+    assert_reconciled(shop)
+
+
+def test_a_webhook_does_not_wait_for_the_lease_of_an_earlier_one(shop):
+    order = Order(shop).begin()
+    shop.stripe.decline(order.payment)
+    with stopped_at(shop, "provider_read"):
+        event = shop.stripe.event(order.payment, "payment_intent.payment_failed")
+        shop.stripe.deliver(shop.edge, event)
+    job = f"sync_payment.{order.payment['id']}"
+    assert shop.db.query("UPDATE jobs SET run_at = ? WHERE id = ? RETURNING id", 2**42, job)
+    for edge in shop.edges:
+        edge.start()
+    order.capture().webhook().assert_booked()
+
+
+def test_concurrent_steps_of_several_orders_each_apply_once(shop):
+    show = shop.show()
+    orders = [Order(shop, show, seat=f"{row}A") for row in range(1, 5)]
+
+    def at_all_edges(step):
+        edges = [shop.edge, shop.other_edge] * 2
+        return concurrently(*[partial(step, it, it.user.at(e)) for it in orders for e in edges])
+
+    payments = at_all_edges(lambda order, user: ok(user.pay(order.booking), 201))
+    assert len({payment["transaction_id"] for payment in payments}) == len(orders)
+    for order in orders:
+        order.begin().capture()
+    at_all_edges(lambda order, user: ok(user.post(f"{order.webhook().path}/confirm")))
+    for order in orders:
+        order.assert_booked()
+        select = "SELECT kind FROM order_events WHERE order_id = ? ORDER BY arrival, seq"
+        kinds = [row["kind"] for row in shop.db.query(select, order.booking["id"])]
+        assert kinds == ["reserved", "paying", "paid", "confirmed"]
     assert_reconciled(shop)
 
 

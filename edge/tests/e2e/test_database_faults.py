@@ -13,6 +13,7 @@ import pytest
 from harness.client import ok, refused, unique
 from harness.database_proxies import SettingsDroppingProxy, SilentProxy, pgbouncer
 from harness.fleet import STOPS
+from harness.order import Order
 from harness.processes import BINARY, free_port
 from harness.shop import LAYOUT
 from harness.tickets import Purchase, standing_show
@@ -167,6 +168,31 @@ def test_an_edge_that_cannot_write_bookings_is_unready(new_shop):
         until(lambda: fault(reserve()) == "locked" and "writer" in failed_checks(shop.edge))
     await_ready(shop.edge)
     ok(retried(reserve), 201)
+
+
+def test_a_locked_order_leaves_the_edge_ready(new_shop):
+    shop = new_shop("postgres", **SHORT)
+    order = Order(shop).begin().capture()
+    with psycopg.connect(shop.db.url) as connection:
+        connection.execute("UPDATE orders SET user_id = user_id")
+        assert fault(order.confirm()) == "locked"
+        assert "writer" not in failed_checks(shop.edge)
+    ok(retried(order.confirm))
+
+
+def test_locked_waiting_rooms_leave_connections_for_checkouts(new_shop):
+    shop = new_shop("postgres", database={"max_connections": 4, "timeout_ms": 600_000})
+    show, first, second = shop.show(), shop.user(), shop.user()
+    rooms = [shop.show(waiting_room=True)["id"] for _ in range(4)]
+    for room in rooms:
+        ok(first.post("queue/join", show_id=room))
+    waiting = "SELECT pid FROM pg_stat_activity WHERE datname = ? AND wait_event_type = 'Lock'"
+    with ThreadPoolExecutor(4) as pool, psycopg.connect(shop.db.url) as connection:
+        connection.execute("UPDATE queues SET status = status")
+        joins = [pool.submit(second.post, "queue/join", show_id=room) for room in rooms]
+        until(lambda: len(shop.db.query(waiting, shop.db.name)) >= 3)
+        ok(first.reserve(show, "1A"), 201)
+    assert all(ok(join.result()) for join in joins)
 
 
 @pytest.mark.parametrize("level", ["repeatable read", "serializable"])

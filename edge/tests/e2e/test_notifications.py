@@ -95,6 +95,18 @@ def test_rate_limit_delays_messages_without_using_up_retries(new_shop):
     until(all_sent)
 
 
+def test_a_password_reset_overtakes_waiting_confirmations(new_shop):
+    shop = new_shop(email={"per_second": 1})
+    user = shop.user()
+    shop.db.script(
+        """WITH RECURSIVE backlog (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM backlog LIMIT 1000)
+        INSERT INTO jobs (id, kind, subject, tenant_id, run_at)
+        SELECT n, 'send_email', n, 'default', 1000 * (strftime('%s') - 600) FROM backlog"""
+    )
+    ok(shop.public.post("auth/forgot-password", email=user.email), 202)
+    until(lambda: shop.mail.received)
+
+
 def test_messages_use_the_shop_settings(new_shop):
     url = "https://tickets.example.com"
     shop = new_shop(shop_name="Coast Lines", time_zone="Asia/Tokyo", public_url=url)

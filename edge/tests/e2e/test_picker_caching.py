@@ -42,8 +42,11 @@ def test_the_scripts_are_public_and_versioned(shop: Shop) -> None:
     directory = entry.text.split('"')[1].removeprefix(".").removesuffix("/index.js")
     module = shop.public.get(f"{directory}/picker.js")
     assert module.headers["Cache-Control"] == "public, max-age=31536000, immutable"
-    for path in ("/assets/picker/picker.js", "/assets/picker/0123456789abcdef/picker.js"):
+    for path, caching in [
+        ("/assets/picker/picker.js", "public, max-age=0, s-maxage=1"),
+        ("/assets/picker/0123456789abcdef/picker.js", "public, no-cache"),
+    ]:
         other = shop.public.get(path)
-        assert (other.text, other.headers["Cache-Control"]) == (module.text, "public, no-cache")
+        assert (other.text, other.headers["Cache-Control"]) == (module.text, caching)
     for name in ("absent.js", "..%2Findex.html"):
         not_found(shop.public.get(f"{directory}/{name}"))

@@ -190,6 +190,9 @@ def test_allowed_callers(shop, callers, documented, schema, rule):
             assert response.status_code in rule.refusals, name
             continue
         assert response.is_success, f"{name}: {response.text}"
+        if "public" in (caching := response.headers["Cache-Control"]):
+            assert rule.allowed == PUBLIC
+            assert name == "anonymous" or "immutable" in caching
         if name in RIVAL:
             assert shop.shared_org.id not in response.text
         assert str(response.status_code) in operation["responses"]

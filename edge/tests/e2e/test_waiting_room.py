@@ -162,6 +162,27 @@ def test_users_reach_only_their_own_place(shop):
     assert place(user, show)["ticket"] == 1
 
 
+def test_a_signed_position_is_good_for_one_turn_of_one_user(shop):
+    show = queued_show(shop, ONE_SEAT)
+    first, second, third = line_up(shop, show, 3)
+    mine = join(second, show)
+
+    def poll(user, token=mine["position_token"]):
+        return user.get("queue/status", show_id=show["id"], position_token=token)
+
+    until_equal(lambda: ok(shop.public.get(mine["serving_url"]))["now_serving"], 1)
+    until_equal(lambda: ok(poll(second)), place(second, show))
+    invalid(poll(third))
+    invalid(poll(second, "1" + mine["position_token"][1:]))
+    queue_required(second.header("Queue-Token", mine["position_token"]).reserve(show, "1A"))
+    ok(first.post("queue/leave", show_id=show["id"]))
+    until(lambda: ok(poll(second))["queue_token"])
+    ok(second.post("queue/leave", show_id=show["id"]))
+    not_found(poll(second))
+    join(second, show)
+    assert [ok(poll(second))[name] for name in ("ticket", "queue_token")] == [4, None]
+
+
 def test_bypass(shop):
     show, guest = queued_show(shop, ONE_SEAT), shop.user()
     line_up(shop, show, 2)

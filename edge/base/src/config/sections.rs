@@ -112,6 +112,7 @@ section!(Checkout {
 
 section!(Payments {
     provider: Option<ProviderName> = None,
+    sandbox_latency_ms: u32 = 0,
 });
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, utoipa::ToSchema)]

@@ -36,6 +36,7 @@ impl Lease {
         store: &Store,
         kind: JobKind,
         tenant: &str,
+        due_at: Time,
         limit: usize,
         lease_ms: u64,
     ) -> Result<Vec<Self>> {
@@ -52,7 +53,8 @@ impl Lease {
             WHERE {is_due} RETURNING *"
         );
         let (now, token) = (Time::now(), ids::new());
-        let update = sql!(AssertSqlSafe(update), kind, tenant, now, now.plus_ms(lease_ms), token);
+        let update =
+            sql!(AssertSqlSafe(update), kind, tenant, due_at, now.plus_ms(lease_ms), token);
         update.bind(&(limit as i64)).all(&store.batched).await
     }
 
@@ -110,7 +112,7 @@ pub(super) fn due_kinds_query(kinds: impl Iterator<Item = JobKind>) -> String {
 }
 
 /// Skips through the index from tenant to tenant, so that a backlog does not make it slower.
-pub(super) async fn due_tenants(store: &Store, kind: JobKind) -> Result<Vec<(String,)>> {
+pub(super) async fn due_tenants(store: &Store, kind: JobKind, at: Time) -> Result<Vec<(String,)>> {
     let select = "WITH RECURSIVE tenants (name) AS (
             SELECT MIN(tenant_id) FROM jobs WHERE kind = $1 AND state = 'pending'
             UNION ALL
@@ -119,5 +121,5 @@ pub(super) async fn due_tenants(store: &Store, kind: JobKind) -> Result<Vec<(Str
             FROM tenants WHERE name IS NOT NULL)
         SELECT name FROM tenants WHERE EXISTS (SELECT 1 FROM jobs
             WHERE kind = $1 AND state = 'pending' AND tenant_id = name AND run_at <= $2)";
-    sql!(select, kind, Time::now()).all(&store.reader).await
+    sql!(select, kind, at).all(&store.reader).await
 }

@@ -6,8 +6,8 @@ mod tasks;
 pub mod timers;
 pub mod worker;
 
-pub use self::payload::{NewJob, Payload};
-pub use self::tasks::{Policy, Runner, Tasks};
+pub use self::payload::{NewJob, Payload, Scheduled};
+pub use self::tasks::{Policy, Runner, Tasks, UnderLoad};
 
 use serde::{Deserialize, Serialize};
 

@@ -7,7 +7,8 @@ use serde_json::json;
 use super::JobKind;
 use crate::error::Result;
 use crate::ids;
-use crate::store::{Sealed, Store, Transaction, sql};
+use crate::store::writes::Field;
+use crate::store::{Sealed, Step, Store, Transaction, Write, Writes, fields, row};
 use crate::time::Time;
 
 /// What the handler of one kind of job receives.
@@ -28,6 +29,7 @@ pub trait Payload: Serialize + DeserializeOwned + Send + 'static {
             subject,
             message: None,
             run_at: Time::now(),
+            write: &UPSERT,
         }
     }
 }
@@ -50,6 +52,45 @@ macro_rules! job {
     };
 }
 
+static UPSERT: Write = Write::new(
+    Step::Plain,
+    "jobs",
+    "{insert} ON CONFLICT (id) DO UPDATE
+    SET payload = excluded.payload, state = 'pending', attempts = 0,
+        run_at = CASE WHEN jobs.lease IS NULL AND excluded.run_at < jobs.run_at
+            THEN excluded.run_at ELSE jobs.run_at END,
+        rerun_at = CASE WHEN jobs.rerun_at < excluded.run_at
+            THEN jobs.rerun_at ELSE excluded.run_at END",
+);
+static RESTART: Write = Write::new(
+    Step::Plain,
+    "jobs",
+    "{insert} ON CONFLICT (id) DO UPDATE
+    SET state = 'pending', attempts = 0, lease = NULL, rerun_at = excluded.run_at,
+        run_at = CASE WHEN excluded.run_at < jobs.run_at THEN excluded.run_at ELSE jobs.run_at END",
+);
+static WITHDRAW: Write = Write::new(
+    Step::Plain,
+    "jobs",
+    "DELETE FROM jobs WHERE (id, run_at) IN (SELECT id, run_at FROM {rows})
+        AND attempts = 0 AND rerun_at IS NULL",
+);
+
+/// A job as it was written or read.
+#[derive(Clone)]
+pub struct Scheduled {
+    pub id: String,
+    pub run_at: Time,
+}
+row!(Scheduled: id, run_at);
+
+impl Scheduled {
+    /// Deletes the job, unless it has been started or enqueued again.
+    pub fn withdraw(&self, writes: &mut Writes) {
+        writes.add(&WITHDRAW, fields!(self: id, run_at));
+    }
+}
+
 #[must_use]
 pub struct NewJob {
     id: String,
@@ -59,6 +100,7 @@ pub struct NewJob {
     payload: Option<String>,
     message: Option<(String, Sealed)>,
     run_at: Time,
+    write: &'static Write,
 }
 
 impl NewJob {
@@ -72,31 +114,57 @@ impl NewJob {
         Self { id: format!("{}.{}", self.kind, self.subject), ..self }
     }
 
+    /// Like [`Self::unique`], but does not wait for a running attempt, which may hang or have died.
+    pub fn restarting(self) -> Self {
+        Self { write: &RESTART, ..self.unique() }
+    }
+
     /// Attaches a notification, which is encrypted because it has personal data.
     pub fn message(self, template: &str, message: Sealed) -> Self {
         Self { message: Some((template.to_owned(), message)), ..self }
     }
 
-    #[crate::boxed]
+    /// Like [`Self::unique`], among the jobs with this purpose.
+    pub fn unique_for(self, purpose: &str) -> Self {
+        Self { id: format!("{}.{}.{purpose}", self.kind, self.subject), ..self }
+    }
+
+    pub fn scheduled(&self) -> Scheduled {
+        Scheduled { id: self.id.clone(), run_at: self.run_at }
+    }
+
+    pub fn add_to(self, writes: &mut Writes) {
+        let write = self.write;
+        self.add_with(writes, write, &[]);
+    }
+
+    /// For an `insert` into `jobs` that tests further fields.
+    pub fn add_with(self, writes: &mut Writes, insert: &'static Write, tests: &[Field<'_>]) {
+        let (template, message) = self.message.unzip();
+        let own: &[Field<'_>] = fields!(self: id, kind, subject, payload, run_at;
+            tenant_id = self.tenant, template = template, message = message);
+        writes.add(insert, &[own, tests].concat());
+    }
+
+    /// Of several jobs with one id, keeps the earliest.
+    pub fn add_all(mut jobs: Vec<Self>, writes: &mut Writes) {
+        jobs.sort_by(|a, b| (&a.id, a.run_at).cmp(&(&b.id, b.run_at)));
+        jobs.dedup_by(|a, b| a.id == b.id);
+        jobs.into_iter().for_each(|job| job.add_to(writes));
+    }
+
     pub async fn enqueue(self, tx: &mut Transaction) -> Result<()> {
-        let upsert = "INSERT INTO jobs
-                (id, tenant_id, kind, subject, payload, template, message, run_at)
-            VALUES ($1, $2, $3, $4, $5, $6, $7, $8)
-            ON CONFLICT (id) DO UPDATE SET payload = $5, state = 'pending', attempts = 0,
-                run_at = CASE WHEN jobs.lease IS NULL AND $8 < jobs.run_at
-                    THEN $8 ELSE jobs.run_at END,
-                rerun_at = CASE WHEN jobs.rerun_at < $8 THEN jobs.rerun_at ELSE $8 END";
-        let Self { id, tenant, kind, subject, payload, message, run_at } = self;
-        let (template, message) = message.unzip();
-        let upsert = sql!(upsert, id, tenant, kind, subject, payload, template, message, run_at);
-        upsert.execute(&mut **tx).await.map(drop)
+        self.into_writes().run(tx).await
     }
 
     /// Enqueues a job that accompanies no other change.
-    #[crate::boxed]
     pub async fn submit(self, store: &Store) -> Result<()> {
-        let mut tx = store.begin().await?;
-        self.enqueue(&mut tx).await?;
-        store.commit_jobs(tx).await
+        store.commits.write(self.into_writes()).await.map(drop)
+    }
+
+    fn into_writes(self) -> Writes {
+        let mut writes = Writes::default();
+        self.add_to(&mut writes);
+        writes
     }
 }

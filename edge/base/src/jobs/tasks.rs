@@ -24,6 +24,17 @@ pub struct Policy {
     pub in_flight_per_tenant: usize,
     /// Renews the lease instead of applying the step timeout. A shutdown interrupts such a job.
     pub long: bool,
+    pub under_load: UnderLoad,
+}
+
+/// What a worker does while checkouts queue for the database.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum UnderLoad {
+    Run,
+    /// Starts each job a little late, because a request is likely to do its work.
+    Wait,
+    /// Starts only a few jobs per second.
+    Yield,
 }
 
 impl Policy {
@@ -32,7 +43,14 @@ impl Policy {
         Self { long: true, in_flight: 4, in_flight_per_tenant: 2, ..Self::UNTIL_DONE };
 
     pub const fn retries(max_retries: u32) -> Self {
-        Self { max_retries, per_second: None, in_flight: 24, in_flight_per_tenant: 16, long: false }
+        Self {
+            max_retries,
+            per_second: None,
+            in_flight: 24,
+            in_flight_per_tenant: 16,
+            long: false,
+            under_load: UnderLoad::Run,
+        }
     }
 }
 

@@ -15,7 +15,7 @@ use tracing::{Instrument as _, Span};
 
 use super::lease::{self, Lease};
 use super::tasks::FindTrace;
-use super::{JobKind, JobState, Policy, Progress};
+use super::{JobKind, JobState, Policy, Progress, UnderLoad};
 use crate::app::App;
 use crate::error::{Error, Result};
 use crate::spans;
@@ -31,6 +31,10 @@ const LEASE_MARGIN_MS: u64 = 1000;
 /// How soon another process takes over a long job after a crash.
 const MAX_RENEWED_LEASE_MS: u64 = 15_000;
 const MAX_RETRY_DELAY_MS: u64 = 600_000;
+/// For [`UnderLoad::Wait`].
+const WAIT_S: u32 = 2;
+/// The pause before each job with [`UnderLoad::Yield`].
+const YIELD_PAUSE: Duration = Duration::from_millis(200);
 
 pub(super) type Handler = dyn Fn(&Lease) -> BoxFuture<'static, Result<Progress>> + Send + Sync;
 
@@ -78,9 +82,12 @@ pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
     let limiter = quota.map(RateLimiter::direct);
     let failed = |error: &Error| tracing::warn!(%kind, %error, "cannot lease jobs");
     while app.shutdown.run_until_cancelled(worker.due.notified()).await.is_some() {
-        let tenants = lease::due_tenants(&app.store, kind).await.inspect_err(failed);
+        let mode = if app.store.commits.is_busy() { policy.under_load } else { UnderLoad::Run };
+        let due_at = Time::now().minus_s(if mode == UnderLoad::Wait { WAIT_S } else { 0 });
+        let tenants = lease::due_tenants(&app.store, kind, due_at).await.inspect_err(failed);
         let tenants = tenants.unwrap_or_default();
-        let spare = if limiter.is_some() { 0 } else { slots.available_permits() };
+        let is_paced = limiter.is_some() || mode == UnderLoad::Yield;
+        let spare = if is_paced { 0 } else { slots.available_permits() };
         let per_tenant = (spare / tenants.len().max(1)).max(1);
         for (tenant,) in tenants {
             let share = shares.entry(tenant.clone());
@@ -90,6 +97,9 @@ pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
             if let Some(limiter) = &limiter {
                 limiter.until_ready().await;
             }
+            if mode == UnderLoad::Yield {
+                sleep(YIELD_PAUSE).await;
+            }
             if app.shutdown.is_cancelled() {
                 break;
             }
@@ -97,7 +107,8 @@ pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
             let more = iter::from_fn(|| free(&slots).zip(free(share)));
             let permits = Vec::from_iter(iter::once((slot, own)).chain(more).take(per_tenant));
             let lease_ms = lease_ms(&app, policy.long);
-            let taken = Lease::take(&app.store, kind, &tenant, permits.len(), lease_ms).await;
+            let taken =
+                Lease::take(&app.store, kind, &tenant, due_at, permits.len(), lease_ms).await;
             for (lease, permit) in iter::zip(taken.inspect_err(failed).unwrap_or_default(), permits)
             {
                 worker.due.notify_one();

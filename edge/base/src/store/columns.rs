@@ -17,7 +17,7 @@ pub trait Parameter {
 
 /// A value that can be read from a row.
 pub trait Column: Sized {
-    type Sql: for<'r> Decode<'r, Any> + Type<Any>;
+    type Sql: for<'r> Decode<'r, Any> + Type<Any> + DeserializeOwned;
     fn from_sql(value: Self::Sql) -> Result<Self, BoxDynError>;
 }
 
@@ -139,6 +139,14 @@ macro_rules! row {
         impl $crate::store::Row for $type {
             fn columns() -> Vec<&'static str> {
                 vec![$(stringify!($field)),*]
+            }
+        }
+
+        impl $crate::store::lists::Listed for $type {
+            // Compiled only for the few types that use it.
+            #[inline]
+            fn from_values(values: &mut $crate::store::lists::Values) -> $crate::error::Result<Self> {
+                Ok(Self { $($field: values.take(stringify!($field))?,)* })
             }
         }
     };

@@ -66,11 +66,10 @@ impl<W: BatchWrite> Slot<'_, W> {
     pub async fn write(self, item: W::Item) -> Result<W::Outcome> {
         let (reply, written) = oneshot::channel();
         self.permit.send((item, reply));
-        let result = match written.await.map_err(Error::internal)? {
+        match written.await.map_err(Error::internal)? {
             Ok(outcome) => Ok(outcome),
             Err((item, error)) => Box::pin(self.group.writer.recover(item, error)).await,
-        };
-        self.group.progress.record(result)
+        }
     }
 }
 

@@ -1,13 +1,14 @@
 //! The SQL database: connection pools, migrations and transactions.
 
 mod batched;
-pub mod bulk_insert;
 pub mod columns;
+mod commits;
 pub mod counters;
 pub mod created;
 mod fault;
 pub mod group_commit;
 pub mod keys;
+pub mod lists;
 mod migrations;
 mod pool;
 mod session;
@@ -16,6 +17,7 @@ mod table;
 mod transaction;
 mod vault;
 mod wildcards;
+pub mod writes;
 
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
@@ -37,6 +39,7 @@ use crate::progress::Progress;
 
 pub use self::batched::Batched;
 pub use self::columns::{row, text_enum};
+pub use self::commits::{CommitSlot, Commits};
 pub use self::fault::Fault;
 pub use self::migrations::Migration;
 pub use self::pool::{Connection, Pool};
@@ -44,6 +47,7 @@ pub use self::statement::{Executor, Row, Statement, sql};
 pub use self::table::Table;
 pub use self::transaction::Transaction;
 pub use self::vault::{Sealed, Vault};
+pub use self::writes::{Step, Write, Writes, fields};
 
 const SQLITE_READERS: u32 = 4;
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -54,9 +58,10 @@ pub struct Store {
     /// One connection on SQLite, so that writers queue here instead of polling the file lock. On
     /// PostgreSQL three quarters of them, so that writers that wait for a lock leave some free.
     pub writer: Pool,
-    /// Writes the single statements that every order needs.
+    pub commits: Arc<Commits>,
+    /// For frequent single statements.
     pub batched: Batched,
-    /// May use every connection that can write.
+    /// May use every connection that can write, ahead of those that queue for `writer`.
     priority_writer: Pool,
     pub is_sqlite: bool,
     /// Encrypts the columns with personal data.
@@ -80,8 +85,8 @@ impl Store {
             None => None,
         };
         let (writer, priority_writer, reader) = if is_sqlite {
-            let writer = Pool::new(settings.clone(), 1);
-            (writer.clone(), writer, Pool::new(settings, SQLITE_READERS))
+            let pool = Pool::new(settings.clone(), 1);
+            (pool.writer(1), pool, Pool::new(settings, SQLITE_READERS))
         } else {
             let size = config.database.max_connections;
             let pool = Pool::new(settings, size);
@@ -95,7 +100,20 @@ impl Store {
         let vault = Arc::new(Vault::load(config, &writer).await?);
         let (job_polls, new_jobs) = (Arc::default(), watch::Sender::new(()));
         let batched = Batched::new(writer.clone());
-        Ok(Self { reader, writer, batched, priority_writer, is_sqlite, vault, job_polls, new_jobs })
+        // On SQLite, priority would leave all other writers one turn per batch.
+        let first = if is_sqlite { &writer } else { &priority_writer };
+        let commits = Arc::new(Commits::spawn(first.clone(), writer.clone(), new_jobs.clone()));
+        Ok(Self {
+            reader,
+            writer,
+            commits,
+            batched,
+            priority_writer,
+            is_sqlite,
+            vault,
+            job_polls,
+            new_jobs,
+        })
     }
 
     pub fn timeouts(&self) -> &Timeouts {
@@ -108,10 +126,18 @@ impl Store {
         Box::pin(Transaction::begin(&self.writer, self.timeouts().lock)).await
     }
 
-    /// Begins a transaction that many requests wait for. On PostgreSQL it does not queue behind
-    /// other writers, and soon fails with [`Fault::Locked`] instead of waiting for a lock.
+    /// Begins a transaction that many requests wait for. It does not queue behind other writers,
+    /// and on PostgreSQL soon fails with [`Fault::Locked`] instead of waiting for a lock.
     pub async fn begin_priority(&self) -> Result<Transaction> {
         Box::pin(Transaction::begin(&self.priority_writer, self.timeouts().priority_lock)).await
+    }
+
+    /// Like [`Self::begin`], but does not queue behind other writers for SQLite's one connection.
+    /// On PostgreSQL it can wait for a lock, so it must not use the reserved connections.
+    #[crate::boxed]
+    pub async fn begin_first(&self) -> Result<Transaction> {
+        let pool = if self.is_sqlite { &self.priority_writer } else { &self.writer };
+        Transaction::begin(pool, self.timeouts().lock).await
     }
 
     /// Checks that the database commits writes, and that this release can use its schema.

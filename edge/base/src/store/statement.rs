@@ -32,7 +32,8 @@ pub struct Statement {
 #[derive(Default)]
 pub struct Output {
     rows: Vec<AnyRow>,
-    changed: u64,
+    /// For each statement.
+    pub(super) changed: Vec<u64>,
 }
 
 /// A type that a statement can return. `row!` implements it for a struct.
@@ -118,7 +119,7 @@ impl Statement {
         let mut output = Output::default();
         while let Some(result) = results.try_next().await? {
             match result {
-                Either::Left(done) => output.changed += done.rows_affected(),
+                Either::Left(done) => output.changed.push(done.rows_affected()),
                 Either::Right(row) => output.rows.push(row),
             }
         }
@@ -127,7 +128,7 @@ impl Statement {
 
     /// Returns the number of rows changed.
     pub async fn execute(self, mut db: impl Executor) -> Result<u64> {
-        Ok(db.submit(self).await?.changed)
+        Ok(db.submit(self).await?.changed.iter().sum())
     }
 
     pub async fn all<T: Row>(self, mut db: impl Executor) -> Result<Vec<T>> {

@@ -14,6 +14,7 @@ use base::store::columns::to_json;
 use client_sdk::ids::{Legs, TripId};
 use client_sdk::{TripView, pb};
 use serde::Deserialize;
+use tokio::sync::Mutex;
 use tokio::time::Instant;
 use unicode_normalization::UnicodeNormalization as _;
 use utoipa::IntoParams;
@@ -21,6 +22,7 @@ use utoipa::IntoParams;
 use super::general_sale::{self, Access};
 use super::seat_map::{self, SeatAvailability};
 use super::seating::{Directory, Snapshot};
+use super::seats::{SeatReader, Seats};
 use super::{holds, views};
 
 const TTL: Duration = Duration::from_millis(250);
@@ -31,6 +33,8 @@ const MAX_SEATS: u64 = 1_000_000;
 const ENTRY_WEIGHT: u32 = 16;
 const MAX_LAYOUT_BYTES: u64 = 64 << 20;
 const LAYOUT_TTL: Duration = Duration::from_secs(600);
+const MAX_LAST_READS: u64 = 1000;
+const LAST_READ_TTL: Duration = Duration::from_secs(5);
 const WRITE_COUNTERS: usize = 1024;
 
 #[derive(Clone, Copy, Default, Deserialize, IntoParams)]
@@ -124,23 +128,26 @@ impl Audience {
 }
 
 pub struct CachedTrip {
+    /// Without its seats.
     pub trip: pb::GetTripResponse,
+    /// Empty with [`Detail::Totals`].
+    pub seats: Seats,
     started: Instant,
     json: OnceLock<Tagged>,
     labelled: OnceLock<Tagged>,
     availability: OnceLock<Tagged>,
-    layout_id: OnceLock<String>,
     pub(crate) seating: OnceLock<Arc<Snapshot>>,
 }
 
 impl CachedTrip {
     pub fn respond(&self, request: &HeaderMap) -> Response {
-        let encode = || Tagged::new(to_json(&Data::from(views::Trip::from(&self.trip))).into());
+        let encode =
+            || Tagged::new(to_json(&Data::from(views::Trip::from(&self.to_wire()))).into());
         self.json.get_or_init(encode).respond(request, "application/json")
     }
 
     pub(crate) fn respond_with_labels(&self, request: &HeaderMap, seats: &Directory) -> Response {
-        let view = || Data::from(views::Trip::from(&self.trip).with_labels(seats));
+        let view = || Data::from(views::Trip::from(&self.to_wire()).with_labels(seats));
         let body = self.labelled.get_or_init(|| Tagged::new(to_json(&view()).into()));
         body.respond(request, "application/json")
     }
@@ -150,13 +157,13 @@ impl CachedTrip {
         request: &HeaderMap,
         plan_url: String,
     ) -> Response {
-        let view = || Data::from(SeatAvailability::new(&self.trip, self.layout_id(), plan_url));
+        let view = || Data::from(SeatAvailability::new(&self.trip, &self.seats, plan_url));
         let body = self.availability.get_or_init(|| Tagged::new(to_json(&view()).into()));
         body.respond(request, "application/json")
     }
 
-    pub(crate) fn layout_id(&self) -> &str {
-        self.layout_id.get_or_init(|| seat_map::layout_id(&self.trip))
+    pub(super) fn to_wire(&self) -> pb::GetTripResponse {
+        pb::GetTripResponse { seats: self.seats.to_wire(), ..self.trip.clone() }
     }
 }
 
@@ -173,8 +180,13 @@ struct Key {
     newer_than: Option<Instant>,
 }
 
+/// A read and when it started, or else when it failed.
+type LastRead = Option<(Instant, Option<Arc<pb::GetTripResponse>>)>;
+
 pub struct TripCache {
-    cluster: Cluster,
+    pub(super) reader: SeatReader,
+    /// By trip, for [`Self::current`].
+    last_reads: Cache<Arc<Mutex<LastRead>>>,
     reads: Cache<Arc<CachedTrip>>,
     /// Gateway writes by trip hash. The count is part of the key, so a write bypasses older reads.
     writes: Box<[AtomicU64]>,
@@ -186,9 +198,10 @@ pub struct TripCache {
 
 impl TripCache {
     pub fn new(cluster: Cluster) -> Self {
-        let weight = |read: &Arc<CachedTrip>| ENTRY_WEIGHT + read.trip.seats.len() as u32;
+        let weight = |read: &Arc<CachedTrip>| ENTRY_WEIGHT + read.seats.layout().len() as u32;
         Self {
-            cluster,
+            reader: SeatReader::new(cluster),
+            last_reads: Cache::new(MAX_LAST_READS, Some(LAST_READ_TTL)),
             reads: Cache::weighted(MAX_SEATS, Some(TTL), weight),
             writes: (0..WRITE_COUNTERS).map(|_| AtomicU64::new(0)).collect(),
             layouts: Cache::weighted(MAX_LAYOUT_BYTES, Some(LAYOUT_TTL), |it: &Arc<Tagged>| {
@@ -237,14 +250,33 @@ impl TripCache {
         let started = Instant::now();
         let view = TripView { seats: key.detail == Detail::Seats, legs: key.legs, stale: false };
         let id = &key.trip;
-        let trip = match &key.viewer {
-            Viewer::Seller => self.cluster.call(id, |client| client.trip(id, view)).await?,
-            Viewer::Buyer(access) => {
-                general_sale::read_for(&self.cluster, id, view, access).await?
-            }
+        let (trip, seats) = match &key.viewer {
+            Viewer::Seller => self.reader.read(id, view).await?,
+            Viewer::Buyer(access) => general_sale::read_for(&self.reader, id, view, access).await?,
         };
-        let (json, labelled, availability, layout_id, seating) = Default::default();
-        Ok(Arc::new(CachedTrip { trip, started, json, labelled, availability, layout_id, seating }))
+        let (json, labelled, availability, seating) = Default::default();
+        Ok(Arc::new(CachedTrip { trip, seats, started, json, labelled, availability, seating }))
+    }
+
+    /// The totals from a read that starts after this call. Concurrent callers share one.
+    #[base::boxed]
+    pub async fn current(&self, id: &TripId) -> Result<Arc<pb::GetTripResponse>> {
+        let called = Instant::now();
+        let last = self.last_reads.get_or_load(id.as_str(), async { Ok(Arc::default()) }).await?;
+        let mut last = Some(last.lock().await);
+        match last.as_deref().and_then(Option::as_ref).filter(|(at, _)| *at > called) {
+            Some((_, Some(trip))) => return Ok(trip.clone()),
+            // The error may not apply to this caller, and timeouts must not add up.
+            Some((_, None)) => last = None,
+            None => {}
+        }
+        let started = Instant::now();
+        let read = self.reader.read(id, TripView::default()).await.map(|it| Arc::new(it.0));
+        if let Some(last) = &mut last {
+            let at = if read.is_ok() { started } else { Instant::now() };
+            **last = Some((at, read.as_ref().ok().cloned()));
+        }
+        read
     }
 
     /// The trip's layout with this id, as a response body.
@@ -254,17 +286,20 @@ impl TripCache {
             // The id may come from another process's newer read.
             let current = ReadQuery::at_least(Some(u64::MAX));
             let read = self.get(trip, current, Detail::Seats, Audience::Public).await?;
-            if read.layout_id() != id {
+            if read.seats.layout_id() != id {
                 return Err(Error::not_found("layout"));
             }
-            Ok(Arc::new(Tagged::new(to_json(&Data::from(seat_map::layout(&read.trip))).into())))
+            Ok(Arc::new(Tagged::new(
+                to_json(&Data::from(seat_map::layout(read.seats.layout()))).into(),
+            )))
         };
         self.layouts.get_or_load(&format!("{id:?} {trip}"), load).await
     }
 
     pub(super) async fn is_general_admission(&self, trip: &TripId, zone: &str) -> Result<bool> {
         let load = async {
-            let read = self.cluster.call(trip, |client| client.trip(trip, TripView::default()));
+            let read =
+                self.reader.cluster.call(trip, |client| client.trip(trip, TripView::default()));
             let standing = read.await?.zones.into_iter().filter(|zone| zone.general_admission);
             Result::<_>::Ok(standing.map(|zone| zone.zone).collect())
         };

@@ -3,11 +3,13 @@
 
 use std::collections::{HashMap, HashSet};
 
-use base::cluster::Cluster;
 use base::error::Result;
 use base::time::Time;
 use client_sdk::ids::TripId;
 use client_sdk::{TripView, pb};
+
+use super::cache::TripCache;
+use super::seats::{SeatReader, Seats};
 
 /// What a buyer may hold. The default is general sale.
 #[derive(Clone, Debug, Default)]
@@ -20,33 +22,34 @@ pub struct Access {
     pub(crate) not_for_sale: Vec<String>,
 }
 
-pub async fn read(cluster: &Cluster, id: &TripId, view: TripView) -> Result<pb::GetTripResponse> {
-    read_for(cluster, id, view, &Access::default()).await
+/// The totals, never from the cache.
+pub async fn read(trips: &TripCache, id: &TripId, view: TripView) -> Result<pb::GetTripResponse> {
+    Ok(read_for(&trips.reader, id, view, &Access::default()).await?.0)
 }
 
 #[base::boxed]
 pub(super) async fn read_for(
-    cluster: &Cluster,
+    reader: &SeatReader,
     id: &TripId,
     view: TripView,
     access: &Access,
-) -> Result<pb::GetTripResponse> {
-    let mut trip = cluster.call(id, |client| client.trip(id, view)).await?;
+) -> Result<(pb::GetTripResponse, Seats)> {
+    let (cluster, (mut trip, mut seats)) = (&reader.cluster, reader.read(id, view).await?);
     let restricts_seats = trip.rules.is_some_and(|rules| rules.entitlements != 0)
         || trip.channels.iter().any(|channel| !channel.seats.is_empty());
     if restricts_seats && !view.seats {
-        trip = cluster.call(id, |client| client.trip(id, TripView { seats: true, ..view })).await?;
+        (trip, seats) = reader.read(id, TripView { seats: true, ..view }).await?;
     }
     if let Some(seller) = seller_of_classes(&trip, access) {
         let view = TripView { seats: false, ..view };
         trip.classes = cluster.call(id, |client| client.trip_for(id, view, seller)).await?.classes;
     }
-    block_restricted(&mut trip, access);
+    block_restricted(&mut trip, &mut seats, access);
     trip.source_key.clear();
     if !view.seats {
-        trip.seats = Vec::new();
+        seats = Seats::default();
     }
-    Ok(trip)
+    Ok((trip, seats))
 }
 
 /// `None` if the classes have the same counts as on general sale, or the node cannot tell them apart.
@@ -61,7 +64,7 @@ fn seller_of_classes(trip: &pb::GetTripResponse, access: &Access) -> Option<pb::
     (differs && trip.cluster_version != 0).then_some(seller)
 }
 
-fn block_restricted(trip: &mut pb::GetTripResponse, access: &Access) {
+fn block_restricted(trip: &mut pb::GetTripResponse, seats: &mut Seats, access: &Access) {
     let mut channels = std::mem::take(&mut trip.channels);
     channels
         .retain(|channel| !Time::from_wire(channel.release_at_ms).is_some_and(Time::has_passed));
@@ -75,11 +78,11 @@ fn block_restricted(trip: &mut pb::GetTripResponse, access: &Access) {
     for channel in channels.iter().filter(|_| own.is_none()) {
         *by_zone.entry(&channel.zone).or_default() += channel.quota.saturating_sub(channel.used);
     }
-    for seat in trip.seats.iter_mut().filter(|seat| seat.state() == pb::SeatState::Free) {
+    for (seat, state) in seats.iter_mut().filter(|(_, state)| **state == pb::SeatState::Free) {
         let is_outside = !own_seats.is_empty() && !own_seats.contains(&seat.name)
             || access.not_for_sale.contains(&seat.zone);
         if seat.attributes & entitlements != 0 || reserved.contains(&seat.name) || is_outside {
-            seat.set_state(pb::SeatState::Blocked);
+            *state = pb::SeatState::Blocked;
             *by_zone.entry(&seat.zone).or_default() += 1;
         }
     }

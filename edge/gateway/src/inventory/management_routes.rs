@@ -90,7 +90,7 @@ impl Management {
 }
 
 /// Writes to the audit log of the organisation that `subject`, a trip or season, belongs to.
-pub(super) async fn record(
+pub(crate) async fn record(
     app: &App,
     key: &ApiKey,
     action: &str,

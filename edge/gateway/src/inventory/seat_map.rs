@@ -5,6 +5,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use xxhash_rust::xxh3::Xxh3;
 
+use super::seats::Seats;
 use super::views::Trip;
 
 #[derive(Serialize, ToSchema)]
@@ -21,18 +22,18 @@ pub struct SeatAvailability {
 }
 
 impl SeatAvailability {
-    pub(super) fn new(trip: &pb::GetTripResponse, layout_id: &str, plan_url: String) -> Self {
+    pub(super) fn new(trip: &pb::GetTripResponse, seats: &Seats, plan_url: String) -> Self {
         Self {
             trip: Trip::without_seats(trip),
-            layout_id: layout_id.into(),
+            layout_id: seats.layout_id().into(),
             plan_url,
-            states: state_letters(trip),
+            states: state_letters(seats),
         }
     }
 }
 
-pub(crate) fn state_letters(trip: &pb::GetTripResponse) -> String {
-    String::from_iter(trip.seats.iter().map(|seat| match seat.state() {
+pub(crate) fn state_letters(seats: &Seats) -> String {
+    String::from_iter(seats.states().iter().map(|state| match state {
         pb::SeatState::Free => 'f',
         pb::SeatState::Held => 'h',
         pb::SeatState::Paying => 'p',
@@ -57,8 +58,8 @@ pub struct LayoutSeat {
     attributes: Vec<&'static str>,
 }
 
-pub(super) fn layout(trip: &pb::GetTripResponse) -> Vec<LayoutSeat> {
-    Vec::from_iter(trip.seats.iter().map(|seat| LayoutSeat {
+pub(super) fn layout(seats: &[pb::SeatInfo]) -> Vec<LayoutSeat> {
+    Vec::from_iter(seats.iter().map(|seat| LayoutSeat {
         name: seat.name.clone(),
         zone: seat.zone.clone(),
         deck: seat.deck,
@@ -71,9 +72,9 @@ pub(super) fn layout(trip: &pb::GetTripResponse) -> Vec<LayoutSeat> {
 }
 
 /// A hash of everything in [`layout`], which all processes compute alike.
-pub(super) fn layout_id(trip: &pb::GetTripResponse) -> String {
+pub(super) fn layout_id(seats: &[pb::SeatInfo]) -> String {
     let mut hasher = Xxh3::new();
-    for seat in &trip.seats {
+    for seat in seats {
         let (name, zone) = (seat.name.len() as u32, seat.zone.len() as u32);
         let row = seat.row.unwrap_or(u32::MAX);
         let numbers = [name, zone, seat.deck, row, seat.place, seat.rank, seat.attributes];

@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use utoipa::IntoParams;
 
-use super::cache::{Audience, Detail, ReadQuery};
+use super::cache::{Audience, CachedTrip, Detail, ReadQuery};
 use super::changes::Change;
 use crate::app::App;
 
@@ -70,7 +70,7 @@ pub async fn stream(
         Some(after) if after <= read.trip.version => (after, Bytes::from_static(b": resumed\n\n")),
         _ => (read.trip.version, reset(read.trip.version)),
     };
-    let backlog = app.watches.subscribe(gate.history, trip, cursor, &read.trip);
+    let backlog = app.watches.subscribe(gate.history, trip, cursor, &read);
     let events = stream::unfold(Watcher { backlog, cursor, audience }, Watcher::next);
     Ok(respond(app, stream::iter([first]).chain(events), key))
 }
@@ -191,13 +191,8 @@ impl Watches {
         self.open.lock().len()
     }
 
-    pub(crate) fn versions(
-        &self,
-        history: u64,
-        trip: &TripId,
-        read: &pb::GetTripResponse,
-    ) -> Versions {
-        Versions(self.subscribe(history, trip, read.version, read))
+    pub(crate) fn versions(&self, history: u64, trip: &TripId, read: &CachedTrip) -> Versions {
+        Versions(self.subscribe(history, trip, read.trip.version, read))
     }
 
     fn subscribe(
@@ -205,12 +200,13 @@ impl Watches {
         history: u64,
         trip: &TripId,
         version: u64,
-        read: &pb::GetTripResponse,
+        read: &CachedTrip,
     ) -> watch::Receiver<Backlog> {
-        let key = (history, trip.clone(), read.incarnation);
+        let key = (history, trip.clone(), read.trip.incarnation);
         let start = || {
             let backlog = watch::Sender::new(Backlog { version, changes: VecDeque::new() });
-            tokio::spawn(self.clone().follow(key.clone(), backlog.clone(), seat_names(read)));
+            let names = seat_names(read.seats.layout());
+            tokio::spawn(self.clone().follow(key.clone(), backlog.clone(), names));
             backlog
         };
         self.open.lock().entry(key.clone()).or_insert_with(start).subscribe()
@@ -235,7 +231,7 @@ impl Watches {
                 Some(Ok(Event::Snapshot(read))) if read.incarnation != *incarnation => break,
                 Some(Ok(event)) => {
                     if let Event::Snapshot(read) = &event {
-                        names = seat_names(read);
+                        names = seat_names(&read.seats);
                     }
                     backlog.send_modify(|backlog| backlog.apply(event, &names));
                 }
@@ -258,8 +254,8 @@ impl Watches {
     }
 }
 
-fn seat_names(trip: &pb::GetTripResponse) -> Vec<String> {
-    trip.seats.iter().map(|seat| seat.name.clone()).collect()
+fn seat_names(seats: &[pb::SeatInfo]) -> Vec<String> {
+    seats.iter().map(|seat| seat.name.clone()).collect()
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::cart::{Cart, CartHold};
+use super::positions::QueueTokens;
 use super::terms::Terms;
 use super::tokens::Token;
 use super::views::PickerCart;
@@ -39,6 +40,7 @@ pub(super) async fn renew(
     key: &ApiKey,
     terms: Option<&Terms>,
     reopen: bool,
+    queue: &QueueTokens,
 ) -> Result<Token> {
     let started = Instant::now();
     loop {
@@ -53,7 +55,7 @@ pub(super) async fn renew(
             token.row.places = places;
         }
         let checkout_version = token.row.checkout_version.filter(|_| !reopen);
-        if token.renew(app, key, terms.unwrap_or(&token.terms), checkout_version).await? {
+        if token.renew(app, key, terms.unwrap_or(&token.terms), checkout_version, queue).await? {
             return token.reload(app).await;
         }
         token = token.wait(app, started).await?;

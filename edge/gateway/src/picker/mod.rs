@@ -10,6 +10,7 @@ mod change;
 mod checkout;
 mod credential;
 mod edit;
+mod positions;
 mod prices;
 mod routes;
 mod terms;
@@ -22,6 +23,7 @@ use base::store::Table;
 use crate::app::Service;
 
 pub use self::credential::token_id;
+pub(crate) use self::terms::validate_buyer;
 
 pub const SERVICE: Service = Service {
     direct_routes: || routes::routes().merge(token_routes::routes()),

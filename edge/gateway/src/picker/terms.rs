@@ -63,7 +63,7 @@ fn default_ttl_ms() -> u32 {
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct PickerTrip {
-    trip_id: String,
+    pub(super) trip_id: String,
     /// With `to_stop`: the only legs that the token may use.
     from_stop: Option<u16>,
     to_stop: Option<u16>,
@@ -79,7 +79,7 @@ impl Terms {
     pub(super) fn validate(&self, key: &ApiKey) -> Result<()> {
         validate::number("max_places", self.max_places, 1..=MAX_SELECTED_PLACES)?;
         validate::number("ttl_ms", self.ttl_ms, 1000..=3_600_000)?;
-        text("buyer_id", Some(&self.buyer_id), 64)?;
+        validate_buyer(&self.buyer_id)?;
         text("reference", self.reference.as_ref(), 128)?;
         text("fare_class", self.fare_class.as_ref(), 32)?;
         if self.fare_class.is_some() && self.cheapest_class {
@@ -203,7 +203,7 @@ impl Terms {
         self.currency.as_ref().map(|code| code.to_ascii_uppercase())
     }
 
-    fn trip(&self, trip_id: &str) -> Option<&PickerTrip> {
+    pub(super) fn trip(&self, trip_id: &str) -> Option<&PickerTrip> {
         self.trips.iter().find(|trip| trip.trip_id == trip_id)
     }
 
@@ -281,6 +281,10 @@ fn about(trip: &TripId, error: Error) -> Error {
 fn prefixed(prefix: &str, mut error: Error) -> Error {
     error.message = format!("{prefix}: {}", error.message);
     error
+}
+
+pub(crate) fn validate_buyer(id: &String) -> Result<()> {
+    text("buyer_id", Some(id), 64)
 }
 
 /// The cluster limits these by their bytes.

@@ -14,6 +14,7 @@ use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use super::cart::{Cart, Layouts};
+use super::positions::{QueueTokens, SkipQueue};
 use super::terms::Terms;
 use super::tokens::Token;
 use super::views::PickerToken;
@@ -49,18 +50,21 @@ impl NewPickerToken {
 
 /// Create a token with which one buyer's browser holds places
 #[utoipa::path(post, path = "/api/v1/picker-tokens", security(("api_key" = ["book"])),
+    params(SkipQueue,
+        ("Queue-Token" = Option<String>, Header, description = "The buyer's `position_token`")),
     responses((status = 201, body = Data<NewPickerToken>)))]
 async fn create_picker_token(
     State(app): State<App>,
     Booker(key): Booker,
     request: IdempotencyKey,
+    queue: QueueTokens,
     Json(terms): Json<Terms>,
 ) -> Result<Response> {
     terms.validate(&key)?;
     terms.check_trips(&app).await?;
     let id = request.command_id(&format!("picker token {}", key.id));
     let id = id.unwrap_or_else(new_command_id).to_string();
-    let is_new = Token::insert(&app, &id, &key, &terms).await?;
+    let is_new = Token::insert(&app, &id, &key, &terms, &queue).await?;
     let token = find(&app, &key, &id).await?;
     if to_json(&token.terms) != to_json(&terms) {
         return Err(Error::key_reused().detail("id", id));
@@ -137,37 +141,44 @@ impl PickerRenewal {
         key: &ApiKey,
         id: &str,
         reopen: bool,
+        queue: &QueueTokens,
     ) -> Result<Data<NewPickerToken>> {
         let token = find(app, key, id).await?;
         if let Some(terms) = &self.terms {
             terms.validate(key)?;
             terms.check_trips(app).await?;
         }
-        let token = checkout::renew(app, token, key, self.terms.as_ref(), reopen).await?;
+        let token = checkout::renew(app, token, key, self.terms.as_ref(), reopen, queue).await?;
         Ok(NewPickerToken::new(app, token).into())
     }
 }
 
 /// Give a picker token a new secret and lifetime, with the same cart
 #[utoipa::path(post, path = "/api/v1/picker-tokens/{id}/renew",
+    params(SkipQueue,
+        ("Queue-Token" = Option<String>, Header, description = "The buyer's `position_token`")),
     security(("api_key" = ["book"])), responses((status = 200, body = Data<NewPickerToken>)))]
 async fn renew_picker_token(
     State(app): State<App>,
     Booker(key): Booker,
     Path(id): Path<String>,
+    queue: QueueTokens,
     Json(body): Json<PickerRenewal>,
 ) -> Result<Data<NewPickerToken>> {
-    body.apply(&app, &key, &id, false).await
+    body.apply(&app, &key, &id, false, &queue).await
 }
 
 /// Let the buyer change a frozen cart again, and renew its picker token
 #[utoipa::path(post, path = "/api/v1/picker-tokens/{id}/reopen",
+    params(SkipQueue,
+        ("Queue-Token" = Option<String>, Header, description = "The buyer's `position_token`")),
     security(("api_key" = ["book"])), responses((status = 200, body = Data<NewPickerToken>)))]
 async fn reopen_picker_cart(
     State(app): State<App>,
     Booker(key): Booker,
     Path(id): Path<String>,
+    queue: QueueTokens,
     Json(body): Json<PickerRenewal>,
 ) -> Result<Data<NewPickerToken>> {
-    body.apply(&app, &key, &id, true).await
+    body.apply(&app, &key, &id, true, &queue).await
 }

@@ -16,6 +16,7 @@ use identity::auth::api_keys::ApiKey;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
+use super::positions::QueueTokens;
 use super::terms::Terms;
 use crate::app::App;
 
@@ -75,13 +76,28 @@ pub(super) struct Quote {
 
 impl Token {
     /// Returns false if the id exists.
-    pub(super) async fn insert(app: &App, id: &str, key: &ApiKey, terms: &Terms) -> Result<bool> {
+    pub(super) async fn insert(
+        app: &App,
+        id: &str,
+        key: &ApiKey,
+        terms: &Terms,
+        queue: &QueueTokens,
+    ) -> Result<bool> {
         let insert = "INSERT INTO picker_tokens (id, tenant_id, api_key_id, terms, expires_at)
             VALUES ($1, (SELECT tenant_id FROM api_keys WHERE id = $2), $2, $3, $4)
             ON CONFLICT DO NOTHING";
         let sealed = app.store.vault.seal(&to_json(terms));
         let expires_at = Time::now().plus_ms(terms.ttl_ms.into());
-        Ok(sql!(insert, id, key.id, sealed, expires_at).execute(&app.store.writer).await? == 1)
+        match queue
+            .write(app, id, (None, terms), sql!(insert, id, key.id, sealed, expires_at))
+            .await
+        {
+            // The room may have opened between a request and its retry.
+            Err(error) if error.code == Code::QUEUE_REQUIRED => {
+                Self::find(app, id).await?.map(|_| false).ok_or(error)
+            }
+            written => written,
+        }
     }
 
     pub(super) async fn find(app: &App, id: &str) -> Result<Option<Self>> {
@@ -220,6 +236,7 @@ impl Token {
         key: &ApiKey,
         terms: &Terms,
         checkout_version: Option<u32>,
+        queue: &QueueTokens,
     ) -> Result<bool> {
         let update = "UPDATE picker_tokens
             SET revision = revision + 1, generation = generation + ended, ended = 0,
@@ -231,7 +248,7 @@ impl Token {
         let TokenRow { id, revision, places, .. } = &self.row;
         let update =
             sql!(update, id, revision, key.id, sealed, expires_at, checkout_version, places);
-        Ok(update.execute(&app.store.writer).await? == 1)
+        queue.write(app, id, (Some(&self.terms), terms), update).await
     }
 
     /// Refuses further changes, and waits for a running one.

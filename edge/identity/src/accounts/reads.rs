@@ -13,6 +13,6 @@ pub async fn track<T>(handler: impl Future<Output = T>) -> (T, BTreeSet<String>)
 }
 
 /// Does nothing outside [`track`].
-pub(super) fn record(user: &str) {
+pub(crate) fn record(user: &str) {
     let _ = READ.try_with(|read| read.borrow_mut().insert(user.to_owned()));
 }

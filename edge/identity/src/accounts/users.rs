@@ -2,8 +2,9 @@
 
 use base::error::{Code, Error, Result};
 use base::http::{Page, Paging};
-use base::store::bulk_insert::BulkInsert;
-use base::store::{Executor, Sealed, Store, Transaction, row, sql, text_enum};
+use base::store::{
+    Executor, Sealed, Step, Store, Transaction, Write, Writes, fields, row, sql, text_enum,
+};
 use base::time::Time;
 use base::{ids, validate};
 use serde::{Deserialize, Serialize};
@@ -168,14 +169,16 @@ pub(crate) async fn insert_for_rehearsal(
     tx: &mut Transaction,
     count: usize,
 ) -> Result<Vec<String>> {
-    let rows =
-        Vec::from_iter((0..count).map(|_| (ids::new(), store.vault.seal("Rehearsal buyer"))));
-    BulkInsert::new("users", "id, login, full_name, role, created_at", "")
-        .run(tx, &rows, |row, (id, name)| {
-            row.bind(id).bind(id).bind(name).bind(&Role::User).bind(&Time::now())
-        })
-        .await?;
-    Ok(rows.into_iter().map(|(id, _)| id).collect())
+    static INSERT: Write = Write::new(Step::Plain, "users", "{insert}");
+    let (users, mut writes) = (Vec::from_iter((0..count).map(|_| ids::new())), Writes::default());
+    for id in &users {
+        let (name, now) = (store.vault.seal("Rehearsal buyer"), Time::now());
+        writes.add(
+            &INSERT,
+            fields!(id = id, login = id, full_name = name, role = Role::User, created_at = now),
+        );
+    }
+    writes.run(tx).await.map(|()| users)
 }
 
 fn email_taken() -> Error {

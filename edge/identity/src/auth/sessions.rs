@@ -2,8 +2,7 @@
 
 use base::error::{Code, Error, Result};
 use base::ids;
-use base::store::bulk_insert::BulkInsert;
-use base::store::{Statement, Transaction, sql};
+use base::store::{Statement, Step, Transaction, Write, Writes, fields, sql};
 use base::time::Time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -133,17 +132,20 @@ pub async fn create_rehearsal_buyers(
     count: usize,
     until: Time,
 ) -> Result<Vec<(String, String)>> {
+    static INSERT: Write = Write::new(Step::Plain, "sessions", "{insert}");
     let mut tx = app.store.begin().await?;
     let users = users::insert_for_rehearsal(&app.store, &mut tx, count).await?;
-    let rows = Vec::from_iter(users.into_iter().map(|user| (ids::new(), user, until)));
-    let insert = BulkInsert::new("sessions", "id, user_id, access_expires_at, expires_at", "");
-    insert
-        .run(&mut tx, &rows, |row, (id, user, until)| {
-            row.bind(id).bind(user).bind(until).bind(until)
-        })
-        .await?;
+    let rows = Vec::from_iter(users.into_iter().map(|user| (ids::new(), user)));
+    let mut writes = Writes::default();
+    for (id, user) in &rows {
+        writes.add(
+            &INSERT,
+            fields!(id = id, user_id = user, access_expires_at = until, expires_at = until),
+        );
+    }
+    writes.run(&mut tx).await?;
     tx.commit().await?;
-    let signed = rows.into_iter().map(|(sid, user, _)| {
+    let signed = rows.into_iter().map(|(sid, user)| {
         let claims = Access { sid, role: Role::User, order: None };
         app.auth.credentials.sign(&user, Time::now()..until, claims).map(|token| (user, token))
     });

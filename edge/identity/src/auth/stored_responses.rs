@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use base::error::{Code, Error, Result};
-use base::store::{Sealed, Store, row, sql};
+use base::store::{Sealed, Step, Store, Write, Writes, fields, row, sql};
 use base::time::Time;
 use serde_json::Value;
 
@@ -18,6 +18,16 @@ pub(super) const ERASE: &[&str] = &[
         SELECT key_id FROM idempotency_subjects WHERE subject IN ($1, 'unknown',
             (SELECT email_index FROM users WHERE id = $1 AND email_verified_at IS NOT NULL)))",
 ];
+
+static CLAIM: Write =
+    Write::new(Step::Condition, "idempotency_keys", "{insert} ON CONFLICT DO NOTHING");
+static SAVE: Write = Write::new(Step::Condition, "idempotency_keys", "{update}");
+static ADD_SUBJECT: Write = Write::new(
+    Step::Plain,
+    "idempotency_subjects",
+    "{insert}
+    AND 0 < (SELECT COUNT(*) FROM idempotency_keys WHERE id = key_id) ON CONFLICT DO NOTHING",
+);
 
 /// One user's key, with the request that it was sent with.
 pub struct Key<'a> {
@@ -40,6 +50,14 @@ row!(Stored: fingerprint, status, body, rights);
 impl Key<'_> {
     /// Returns false if a request with this key is running or has succeeded.
     pub async fn claim(&self) -> Result<bool> {
+        let first = Writes::of(
+            &CLAIM,
+            fields!(self: id, fingerprint; expires_at = self.lease_end(), user_id = self.user),
+        );
+        if self.store.commits.write(first).await? {
+            return Ok(true);
+        }
+        // Takes over a key that has expired.
         let upsert = "INSERT INTO idempotency_keys (id, fingerprint, expires_at, user_id)
             VALUES ($1, $2, $3, $4) ON CONFLICT (id) DO UPDATE
             SET fingerprint = $2, expires_at = $3, user_id = $4, status = NULL, body = NULL
@@ -69,22 +87,15 @@ impl Key<'_> {
     ) -> Result<()> {
         self.add_subjects(&serde_json::from_str(body).unwrap_or_default(), &mut subjects);
         subjects.remove(self.user);
-        let update = "UPDATE idempotency_keys
-            SET status = $2, body = $3, rights = $4, expires_at = $5 WHERE id = $1";
         let (body, until) = (self.store.vault.seal(body), Time::now().plus_s(RETENTION_S));
-        let update = sql!(update, self.id, status, body, rights, until);
-        if subjects.is_empty() {
-            return update.execute(&self.store.batched).await.map(drop);
+        let mut writes = Writes::of(
+            &SAVE,
+            fields!(self: id; status = status, body = body, rights = rights, expires_at = until),
+        );
+        for subject in subjects {
+            writes.add(&ADD_SUBJECT, fields!(key_id = self.id, subject = subject));
         }
-        let mut tx = self.store.begin().await?;
-        if update.execute(&mut *tx).await? == 1 {
-            let insert = "INSERT INTO idempotency_subjects (key_id, subject) VALUES ($1, $2)
-                ON CONFLICT DO NOTHING";
-            for subject in subjects {
-                sql!(insert, self.id, subject).execute(&mut *tx).await?;
-            }
-        }
-        tx.commit().await
+        self.store.commits.write(writes).await.map(drop)
     }
 
     /// The stored status and body, for a user that now has `rights`.

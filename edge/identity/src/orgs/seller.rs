@@ -1,8 +1,11 @@
 //! What receipts say about an organisation. An order keeps the details of its time.
 
+use std::sync::LazyLock;
+
 use base::error::{Error, Result};
 use base::store::columns::{from_json, stored_as, to_json};
-use base::store::{Store, Transaction, sql};
+use base::store::lists::{List, Lists, Query};
+use base::store::{Store, Transaction, row, sql};
 use base::time::Time;
 use base::validate;
 use serde::{Deserialize, Serialize};
@@ -68,15 +71,32 @@ impl Seller {
     }
 }
 
-/// The details that were in force at this time. They always have a `legal_name`.
+struct Former {
+    seller: Seller,
+}
+row!(Former: seller);
+
+/// The lists for [`take`], of the organisation `tenant_key` at the time `time_key`.
+pub fn lists() -> [List; 2] {
+    let former = "former_sellers WHERE tenant_id = tenant_key AND valid_until = (
+        SELECT MIN(valid_until) FROM former_sellers
+        WHERE tenant_id = tenant_key AND valid_until > time_key)";
+    [List::of::<Org>("organisations WHERE id = tenant_key"), List::of::<Former>(former)]
+}
+
+/// The organisation, with the details that were in force. They always have a `legal_name`.
+pub fn take(lists: &mut Lists) -> Result<Option<(Seller, Org)>> {
+    let (org, former) = (lists.take::<Org>()?.pop(), lists.take::<Former>()?.pop());
+    Ok(org.map(|org| (former.map_or_else(|| Seller::of(&org), |it| it.seller), org)))
+}
+
 #[base::boxed]
 pub async fn at(store: &Store, org: &str, time: Time) -> Result<Seller> {
-    // Read first, so that a concurrent change is found among the former details.
-    let present = Seller::of(&super::get(store, org).await?);
-    let select = "SELECT seller FROM former_sellers WHERE tenant_id = $1 AND valid_until > $2
-        ORDER BY valid_until LIMIT 1";
-    let former: Option<(String,)> = sql!(select, org, time).optional(&store.reader).await?;
-    former.map_or(Ok(present), |(text,)| from_json(text).map_err(Error::internal))
+    static SELECT: LazyLock<Query> =
+        LazyLock::new(|| Query::new("SELECT $1 AS tenant_key, $2 AS time_key", lists()));
+    let select = SELECT.statement(store.is_sqlite).bind(&org).bind(&time);
+    let found = take(&mut select.one(&store.reader).await?)?;
+    Ok(found.ok_or_else(|| Error::not_found("organisation"))?.0)
 }
 
 /// Stores the `old` details if they differ from the `new` ones.

@@ -1,7 +1,7 @@
 //! Metered usage, counted by calendar month in UTC.
 
 use base::error::Result;
-use base::store::{Store, Transaction, counters, row, sql, text_enum};
+use base::store::{Step, Store, Transaction, Write, Writes, counters, fields, row, sql, text_enum};
 use base::tenant::PLATFORM;
 use base::time::Time;
 use serde::{Deserialize, Serialize};
@@ -16,20 +16,34 @@ pub enum Meter {
 }
 text_enum!(Meter);
 
+static ADD: Write = Write::new(
+    Step::Counter,
+    "usage_counters",
+    "INSERT INTO usage_counters (tenant_id, month, meter, process, amount)
+    SELECT tenant_id, month, meter, process, SUM(amount) FROM {rows}
+    GROUP BY 1, 2, 3, 4 ORDER BY 1, 2, 3 ON CONFLICT (tenant_id, month, meter, process)
+    DO UPDATE SET amount = usage_counters.amount + excluded.amount",
+);
+
 /// Counts in the transaction of the metered change, so that a retry cannot count twice.
-#[base::boxed]
 pub async fn add(tx: &mut Transaction, tenant: &str, meter: Meter, amount: u32) -> Result<()> {
-    if tenant == PLATFORM || amount == 0 {
-        return Ok(());
+    let mut writes = Writes::default();
+    add_to(&mut writes, tenant, meter, amount);
+    writes.run(tx).await
+}
+
+pub fn add_to(writes: &mut Writes, tenant: &str, meter: Meter, amount: u32) {
+    if tenant != PLATFORM && amount > 0 {
+        let month = Time::now().timestamp().strftime("%Y-%m").to_string();
+        let row = fields!(
+            tenant_id = tenant,
+            month = month,
+            meter = meter,
+            amount = amount,
+            process = *counters::PROCESS
+        );
+        writes.add(&ADD, row);
     }
-    let upsert = "INSERT INTO usage_counters (tenant_id, month, meter, amount, process)
-        VALUES ($1, $2, $3, $4, $5) ON CONFLICT (tenant_id, month, meter, process)
-        DO UPDATE SET amount = usage_counters.amount + $4";
-    let month = Time::now().timestamp().strftime("%Y-%m").to_string();
-    sql!(upsert, tenant, month, meter, amount, *counters::PROCESS)
-        .execute(&mut **tx)
-        .await
-        .map(drop)
 }
 
 #[derive(Serialize, ToSchema)]

@@ -50,7 +50,8 @@ pub async fn reservation(
         let mut booking = grant.into_booking(&app.config, user_id, &items[0], quote);
         label_seats(app, &items[0], &mut booking).await;
         let order = Order::new(vec![booking]);
-        let written = admitted.record(app, app.booking_writer.slot()?, order.into()).await?;
+        let slot = admitted.slot(app)?;
+        let written = admitted.record(app, slot, order.into()).await?;
         if let Written::OverLimit(refusal) = written {
             return Err(refusal);
         }

@@ -229,7 +229,7 @@ async fn record_hold(
     if priced.is_err() {
         locked.change.cancel(None, OFF_SALE);
     }
-    locked.record_amended_fence(fence).await?;
+    locked.record_amended_fence(fence);
     locked.commit().await
 }
 

@@ -4,13 +4,12 @@ use std::sync::Arc;
 
 use base::error::{Error, Result};
 use base::store::Transaction;
-use base::store::group_commit::Slot;
 use identity::accounts::guests::{self, BuyerLock};
 
 use super::items::Item;
 use super::limits::{self, Demand};
 use super::pass::QueueHeaders;
-use super::writer::{NewOrder, Orders, Written};
+use super::writer::{NewOrder, Slot, Written};
 use crate::app::App;
 use crate::orders::Order;
 
@@ -86,14 +85,19 @@ impl Admitted<'_> {
         !self.demands.is_empty() && app.over_limit.0.contains_key(self.user)
     }
 
+    pub(super) fn slot<'a>(&self, app: &'a App) -> Result<Slot<'a>> {
+        app.booking_writer.slot(&self.demands)
+    }
+
     /// Writes the order of the granted holds, unless it exceeds a limit.
     pub(super) async fn record(
         self,
         app: &App,
-        slot: Slot<'_, Orders>,
+        slot: Slot<'_>,
         order: Arc<Order>,
     ) -> Result<Written> {
-        let written = slot.write(NewOrder { order, demands: self.demands }).await?;
+        let written =
+            app.booking_writer.write(slot, NewOrder { order, demands: self.demands }).await?;
         if matches!(written, Written::OverLimit(_)) {
             app.over_limit.0.insert(self.user.to_owned(), ()).await;
         }

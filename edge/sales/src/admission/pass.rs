@@ -34,12 +34,6 @@ impl TokenKind for Pass {
     const AUDIENCE: &'static str = "seatgrid-queue";
 }
 
-/// The lifetime of a pass issued now. It ends on a whole second, as a JWT does.
-pub fn validity(app: &App) -> Range<Time> {
-    let now = Time::now();
-    now..Time::from_unix_s(now.unix_s() + 1).plus_s(app.config.waiting_room.pass_ttl_s.get())
-}
-
 pub fn issue(app: &App, user: &str, show: &Show, valid: Range<Time>) -> Result<String> {
     let pass = Pass { show_id: show.id.clone(), incarnation: incarnation::of(show) };
     app.auth.credentials.sign(user, valid, pass)

@@ -68,7 +68,7 @@ pub(crate) async fn place(
     {
         return Err(refusal);
     }
-    let slot = app.booking_writer.slot()?;
+    let slot = admitted.slot(app)?;
     let (order, is_keyed) = (OrderId::of_first_booking(id), key.is_some());
     let asked = quotes.iter().any(Quote::asks_for_cheapest_class).then(|| quotes.clone());
     let mut granted = hold_all(app, user, HoldIds::First(order), items, quotes, is_keyed).await?;

@@ -1,31 +1,38 @@
 //! Writes new orders in batches. An order's bookings and events share one transaction.
 
-use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use base::error::{Error, Result};
-use base::store::group_commit::{BatchWrite, GroupCommit, Slot};
-use base::store::{Fault, Store, Transaction, sql};
+use base::store::group_commit::{self, BatchWrite, GroupCommit};
+use base::store::{CommitSlot, Fault, Store, Transaction, Writes, sql};
 use identity::accounts::guests::BuyerLock;
 
 use crate::admission::limits::Demand;
-use crate::orders::Order;
-use crate::orders::bookings::{self, Booking};
-use crate::orders::events;
+use crate::orders::events::{self, EventKind, OrderEvent};
+use crate::orders::{Order, bookings};
 
-pub struct BookingWriter(GroupCommit<Orders>);
+pub struct BookingWriter {
+    store: Store,
+    /// For the orders whose limits are checked in SQL, under a lock on the buyer.
+    limited: GroupCommit<Orders>,
+}
 
-pub struct Orders(Store);
+pub(super) struct Orders(Store);
 
-pub struct NewOrder {
+pub(super) enum Slot<'a> {
+    Plain(CommitSlot<'a>),
+    Limited(group_commit::Slot<'a, Orders>),
+}
+
+pub(super) struct NewOrder {
     pub order: Arc<Order>,
     /// Empty unless a limit is enforced in SQL.
     pub demands: Vec<Demand>,
 }
 
 #[derive(Clone)]
-pub enum Written {
+pub(super) enum Written {
     New,
     /// An order with this id was there already.
     Existed,
@@ -34,17 +41,30 @@ pub enum Written {
 
 impl BookingWriter {
     pub fn spawn(store: Store) -> Self {
-        Self(GroupCommit::spawn(Orders(store)))
+        Self { limited: GroupCommit::spawn(Orders(store.clone())), store }
     }
 
     /// Taken before the holds, so that overload holds no seats.
-    pub fn slot(&self) -> Result<Slot<'_, Orders>> {
-        self.0.slot()
+    pub(super) fn slot(&self, demands: &[Demand]) -> Result<Slot<'_>> {
+        match demands {
+            [] => self.store.commits.slot().map(Slot::Plain),
+            _ => self.limited.slot().map(Slot::Limited),
+        }
+    }
+
+    pub(super) async fn write(&self, slot: Slot<'_>, new: NewOrder) -> Result<Written> {
+        match slot {
+            Slot::Limited(slot) => self.limited.progress.record(slot.write(new).await),
+            Slot::Plain(slot) => {
+                let is_new = slot.write(insert(&new.order, self.store.is_sqlite)).await?;
+                Ok(if is_new { Written::New } else { Written::Existed })
+            }
+        }
     }
 
     /// Fails if a batch has been running for `limit`, or the last write failed within that time.
     pub fn check(&self, limit: Duration) -> Result<()> {
-        self.0.progress.check(limit)
+        self.store.commits.check(limit).and(self.limited.progress.check(limit))
     }
 }
 
@@ -73,25 +93,17 @@ impl BatchWrite for Orders {
 }
 
 async fn commit(mut tx: Transaction, batch: &[NewOrder]) -> Result<Vec<Written>> {
-    let (mut plain, limited): (Vec<usize>, Vec<usize>) =
-        (0..batch.len()).partition(|&index| batch[index].demands.is_empty());
-    let mut locks = Vec::with_capacity(limited.len());
-    for index in limited {
-        locks.push((BuyerLock::of(&mut tx, batch[index].order.user_id()).await?, index));
+    let mut locks = Vec::with_capacity(batch.len());
+    for (index, new) in batch.iter().enumerate() {
+        locks.push((BuyerLock::of(&mut tx, new.order.user_id()).await?, index));
     }
     // A common order of locks keeps two processes from deadlocking.
-    plain.sort_by_key(|&index| batch[index].order.id());
     locks.sort();
     let mut outcomes = vec![Written::Existed; batch.len()];
     for (lock, index) in locks {
         lock.acquire(&mut tx).await?;
         outcomes[index] = insert_limited(&mut tx, &batch[index]).await?;
     }
-    let orders = Vec::from_iter(plain.iter().map(|&index| &*batch[index].order));
-    for (index, outcome) in plain.into_iter().zip(insert(&mut tx, &orders).await?) {
-        outcomes[index] = outcome;
-    }
-    events::append_reserved(&mut tx, &new_bookings(batch, &outcomes)).await?;
     tx.commit().await?;
     Ok(outcomes)
 }
@@ -107,27 +119,16 @@ async fn insert_limited(tx: &mut Transaction, new: &NewOrder) -> Result<Written>
             return Ok(Written::OverLimit(refusal));
         }
     }
-    Ok(insert(tx, &[&new.order]).await?.remove(0))
+    insert(&new.order, tx.is_sqlite()).run(tx).await.map(|()| Written::New)
 }
 
-/// An order's other bookings follow only if its first is new, so a reused key cannot extend it.
-async fn insert(tx: &mut Transaction, orders: &[&Order]) -> Result<Vec<Written>> {
-    let firsts = Vec::from_iter(orders.iter().map(|order| order.first()));
-    let mut inserted = HashSet::<_>::from_iter(bookings::insert(tx, &firsts).await?);
-    let (mut outcomes, mut others) = (Vec::with_capacity(orders.len()), Vec::<&Booking>::new());
-    for order in orders {
-        if inserted.remove(&order.first().id) {
-            others.extend(&order.bookings[1..]);
-            outcomes.push(Written::New);
-        } else {
-            outcomes.push(Written::Existed);
-        }
+/// Its condition is that all bookings are new, so a reused key cannot extend an order.
+fn insert(order: &Order, is_sqlite: bool) -> Writes {
+    let mut writes = Writes::default();
+    for booking in &order.bookings {
+        bookings::insert(&mut writes, booking);
+        let reserved = OrderEvent::new(EventKind::Reserved, booking, booking.created_at);
+        events::append(&mut writes, is_sqlite, &[reserved]);
     }
-    bookings::insert(tx, &others).await?;
-    Ok(outcomes)
-}
-
-fn new_bookings<'a>(batch: &'a [NewOrder], outcomes: &[Written]) -> Vec<&'a Booking> {
-    let written = batch.iter().zip(outcomes).filter(|(_, outcome)| matches!(outcome, Written::New));
-    written.flat_map(|(new, _)| &new.order.bookings).collect()
+    writes
 }

@@ -130,9 +130,7 @@ impl Locked<'_> {
     }
 
     /// Records the fence of the reservation's new hold, which its places already reflect.
-    pub(crate) async fn record_amended_fence(&mut self, fence: i64) -> Result<()> {
-        let id = self.change.order.first().id;
-        let update = sql!("UPDATE bookings SET followed_fence = $2 WHERE id = $1", id, fence);
-        update.execute(&mut *self.tx).await.map(drop)
+    pub(crate) fn record_amended_fence(&mut self, fence: i64) {
+        self.change.followed = Some((self.change.order.first().id, fence));
     }
 }

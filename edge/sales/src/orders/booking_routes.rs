@@ -4,14 +4,17 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use base::error::{Code, Error, Result};
 use base::http::{Data, Empty, Json, Page, Paging, Path, Query};
+use base::spans;
 use base::store::Statement;
 use base::time::Time;
 use identity::auth::{Principal, SignedIn};
+use tracing::Instrument as _;
 use utoipa_axum::routes;
 
 use super::bookings::{self, Booking, BookingStatus};
 use super::cancellation::cancel_as;
-use super::{BookingView, Order, deadlines, locked, saga, sync};
+use super::driver::Driver;
+use super::{BookingView, Order, deadlines, saga};
 use crate::app::{App, Routes};
 use crate::orders;
 use crate::payments::records::PaymentStatus;
@@ -78,10 +81,9 @@ async fn get_booking(
     SignedIn(user): SignedIn,
     Path(id): Path<String>,
 ) -> Result<Data<BookingView>> {
-    let booking = bookings::get_if(&app.store, &id, |owner| user.is_admin_or(owner)).await?;
-    let id = booking.id;
-    let show = app.shows.get(&booking.show_id).await?;
-    let order = deadlines::current_order(&app, booking).await?;
+    let (mut driver, id) = Driver::of_booking_if(&app, &id, |it| user.is_admin_or(it)).await?;
+    deadlines::refresh(&mut driver, id).await?;
+    let (show, order) = (driver.show(driver.order.booking(id)?)?, driver.into_order());
     Ok(order.view(order.booking(id)?, &show).into())
 }
 
@@ -96,28 +98,15 @@ async fn confirm_booking(
     SignedIn(user): SignedIn,
     Path(id): Path<String>,
 ) -> Result<(StatusCode, Data<BookingView>)> {
-    let booking = bookings::get_if(&app.store, &id, |owner| user.id == owner).await?;
-    for payment in orders::get(&app.store, booking.order_id()).await?.payments {
-        if !payment.status.is_captured() {
-            saga::sync_payment(&app, payment.id).await?;
-        }
-    }
-    if booking.is_open_exchange() {
-        deadlines::current_order(&app, booking.clone()).await?;
-        locked::update(&app, booking.order_id(), |it| it.accept_if_covered(booking.id)).await?;
-    }
-    saga::confirm_order(&app, booking.order_id()).await?;
-    let booking = bookings::get(&app.store, booking.id).await?;
-    if booking.is_unpaid() {
-        deadlines::current_order(&app, booking.clone()).await?;
-    }
-    let booking = sync::ensure_places(&app, booking.id).await?;
+    let (mut driver, id) = Driver::of_booking_if(&app, &id, |owner| user.id == owner).await?;
+    let span = spans::confirm(driver.order.first().traceparent.as_deref());
+    let booking = Box::pin(saga::complete(&mut driver, id)).instrument(span).await?;
     let status = match booking.status {
         BookingStatus::Confirmed => StatusCode::OK,
         BookingStatus::Review | BookingStatus::Confirming => StatusCode::ACCEPTED,
-        _ => return Err(unpaid(&orders::get(&app.store, booking.order_id()).await?, &booking)),
+        _ => return Err(unpaid(&driver.order, &booking)),
     };
-    Ok((status, booking.view(&app).await?.into()))
+    Ok((status, driver.order.view(&booking, &*driver.show(&booking)?).into()))
 }
 
 /// Released clients expect one code for all causes.

@@ -1,11 +1,9 @@
 //! Bookings: the places of an order on one trip.
 
 use std::collections::BTreeSet;
-use std::sync::LazyLock;
 
 use base::error::{Code, Error, Result};
-use base::store::bulk_insert::BulkInsert;
-use base::store::{Statement, Store, Transaction, row, sql, text_enum};
+use base::store::{Step, Store, Write, Writes, fields, row, sql, text_enum};
 use base::time::Time;
 use client_sdk::ids::HoldId;
 use client_sdk::pb;
@@ -121,6 +119,11 @@ impl Booking {
         matches!(self.status, BookingStatus::Reserved | BookingStatus::Paying)
     }
 
+    /// Whether its order consists of nothing else.
+    pub(super) fn is_lone_reservation(&self) -> bool {
+        self.journey_id.is_none() && self.status == BookingStatus::Reserved
+    }
+
     pub fn has_ended(&self) -> bool {
         matches!(self.status, BookingStatus::Cancelled | BookingStatus::Expired)
     }
@@ -211,70 +214,38 @@ pub async fn exists(store: &Store, id: HoldId) -> Result<bool> {
     Ok(sql!("SELECT COUNT(*) FROM bookings WHERE id = $1", id).count(&store.reader).await? > 0)
 }
 
-const INSERTED_COLUMNS: &str = "id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, \
-    seats, zone, quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at, \
-    hold_id, traceparent, ride, fare_class, seat_changes, refund_policy, season_title, wheelchair";
-static INSERT: LazyLock<BulkInsert> =
-    LazyLock::new(|| BulkInsert::new("bookings", INSERTED_COLUMNS, "ON CONFLICT DO NOTHING"));
-static INSERT_RETURNING: LazyLock<BulkInsert> = LazyLock::new(|| {
-    BulkInsert::new("bookings", INSERTED_COLUMNS, "ON CONFLICT DO NOTHING RETURNING id")
-});
+static INSERT: Write = Write::new(Step::Condition, "bookings", "{insert} ON CONFLICT DO NOTHING");
+/// A reservation has no version, and can be purged or join another order.
+static UPDATE: Write = Write::new(
+    Step::Condition,
+    "bookings",
+    "UPDATE bookings SET {set}, followed_fence = COALESCE(if_followed, followed_fence) FROM {rows}
+    WHERE bookings.id = given.id AND COALESCE(bookings.journey_id, bookings.id) = if_order",
+);
 
-/// Returns the ids of those that are new.
-pub async fn insert(tx: &mut Transaction, bookings: &[&Booking]) -> Result<Vec<HoldId>> {
-    if !tx.is_sqlite() {
-        let ids = INSERT_RETURNING.returning(tx, bookings, bind).await?;
-        return ids.iter().map(|id| Ok(id.parse()?)).collect();
-    }
-    // SQLite passes each returned row between threads. It has one writer, so the new rows are last.
-    let count = INSERT.run(tx, bookings, bind).await?;
-    if count == bookings.len() {
-        return Ok(bookings.iter().map(|booking| booking.id).collect());
-    }
-    let select = sql!("SELECT id FROM bookings ORDER BY rowid DESC LIMIT $1", count as i64);
-    select.all::<(String,)>(&mut **tx).await?.iter().map(|(id,)| Ok(id.parse()?)).collect()
+/// Its condition is that the id is new.
+pub(crate) fn insert(writes: &mut Writes, booking: &Booking) {
+    writes.add(
+        &INSERT,
+        fields!(booking: id, tenant_id, journey_id, user_id, show_id, fingerprint, fence, seats,
+            zone, quantity, from_stop, to_stop, fares, amount, currency, expires_at, created_at,
+            hold_id, traceparent, ride, fare_class, seat_changes, refund_policy, season_title,
+            wheelchair),
+    );
 }
 
-fn bind(insert: Statement, row: &&Booking) -> Statement {
-    insert
-        .bind(&row.id)
-        .bind(&row.tenant_id)
-        .bind(&row.journey_id)
-        .bind(&row.user_id)
-        .bind(&row.show_id)
-        .bind(&row.fingerprint)
-        .bind(&row.fence)
-        .bind(&row.seats)
-        .bind(&row.zone)
-        .bind(&row.quantity)
-        .bind(&row.from_stop)
-        .bind(&row.to_stop)
-        .bind(&row.fares)
-        .bind(&row.amount)
-        .bind(&row.currency)
-        .bind(&row.expires_at)
-        .bind(&row.created_at)
-        .bind(&row.hold_id)
-        .bind(&row.traceparent)
-        .bind(&row.ride)
-        .bind(&row.fare_class)
-        .bind(&row.seat_changes)
-        .bind(&row.refund_policy)
-        .bind(&row.season_title)
-        .bind(&row.wheelchair)
-}
-
-pub(super) async fn update(tx: &mut Transaction, booking: &Booking) -> Result<()> {
-    let update = "UPDATE bookings SET status = $2, payment_id = $3, expires_at = $4,
-            refund_status = $5, end_reason = $6, seats = $7, zone = $8, quantity = $9,
-            from_stop = $10, to_stop = $11, ride = $12, fares = $13, amount = $14, starts_at = $15,
-            journey_id = $16, refund_policy = $17, exchange = $18, seat_changes = $19
-        WHERE id = $1";
-    let Booking { id, status, payment_id, expires_at, refund_status, end_reason, .. } = booking;
-    let Booking { seats, zone, quantity, from_stop, to_stop, ride, fares, amount, .. } = booking;
-    let update = sql!(update, id, status, payment_id, expires_at, refund_status, end_reason, seats);
-    let update = update.bind(zone).bind(quantity).bind(from_stop).bind(to_stop).bind(ride);
-    let update = update.bind(fares).bind(amount).bind(&ride.starts_at).bind(&booking.journey_id);
-    let update = update.bind(&booking.refund_policy).bind(&booking.exchange);
-    update.bind(&booking.seat_changes).execute(&mut **tx).await.map(drop)
+/// Its condition is that the stored row belongs to `order`.
+pub(super) fn update(
+    writes: &mut Writes,
+    booking: &Booking,
+    order: OrderId,
+    followed_fence: Option<i64>,
+) {
+    writes.add(
+        &UPDATE,
+        fields!(booking: id, status, payment_id, expires_at, refund_status, end_reason, seats, zone,
+            quantity, from_stop, to_stop, ride, fares, amount, journey_id, refund_policy, exchange,
+            seat_changes; starts_at = booking.ride.starts_at, if_order = order,
+            if_followed = followed_fence),
+    );
 }

@@ -10,9 +10,9 @@ use serde_json::json;
 
 use super::bookings::{self, BookingStatus};
 use super::change::CANCELLED;
-use super::locked::{self, Locked};
+use super::locked::Locked;
 use super::terms::Conditions;
-use super::{Order, kept_seats, places, sync};
+use super::{Order, driver, kept_seats, places, sync};
 use crate::app::App;
 
 /// Ends a booking in any status and refunds it, once however often this is called. The rest of a
@@ -23,7 +23,7 @@ pub async fn end_booking(app: &App, booking: HoldId, reason: &str) -> Result<()>
     if booking.has_ended() {
         return Ok(());
     }
-    locked::update(app, booking.order_id(), |it| it.cancel(Some(booking.id), reason)).await
+    driver::update(app, booking.order_id(), |it| it.cancel(Some(booking.id), reason)).await
 }
 
 /// Cancels the order, or `only` one of its bookings, for its buyer or an admin. The refund policy

@@ -1,8 +1,9 @@
-//! The state changes of an order. They are pure: `locked.rs` stores the result and its effects.
+//! The state changes of an order. They are pure: `effects.rs` turns the result into writes.
 
 use std::collections::BTreeMap;
 
 use base::config::ProviderName;
+use base::jobs::Scheduled;
 use base::time::Time;
 use client_sdk::ids::HoldId;
 
@@ -19,6 +20,7 @@ use super::tickets::{self, TicketState};
 use super::{Order, Purchase};
 use crate::ids::PaymentId;
 use crate::payments::records::{Payment, PaymentMethod, PaymentStatus};
+use crate::payments::statement::Intent;
 
 pub(super) const CANCELLED: &str = "the booking was cancelled";
 const SEATS_LOST: &str = "the seats were no longer available when the payment arrived";
@@ -34,6 +36,8 @@ pub struct Change {
     pub(super) events: Vec<OrderEvent>,
     /// The [other returns](Order::other_returns) that events have reported so far.
     pub(super) other_returns: BTreeMap<HoldId, i64>,
+    /// A booking, and the fence of the hold whose places it now reflects.
+    pub(super) followed: Option<(HoldId, i64)>,
 }
 
 pub(super) enum Effect {
@@ -45,6 +49,8 @@ pub(super) enum Effect {
     SyncPayment(PaymentId, Time),
     WatchPayment(PaymentId, Time),
     Refund(PaymentId),
+    /// This change has done the job's work.
+    WithdrawJob(Scheduled),
     Announce(HoldId, Notice),
     MeterSale,
     WithdrawReviews(Purchase),
@@ -55,7 +61,7 @@ pub(super) enum Effect {
 impl Change {
     pub(super) fn new(order: Order, now: Time) -> Self {
         let other_returns = order.other_returns();
-        Self { order, now, effects: Vec::new(), events: Vec::new(), other_returns }
+        Self { order, now, effects: Vec::new(), events: Vec::new(), other_returns, followed: None }
     }
 
     /// The cluster has extended the holds until `expires_at`.
@@ -114,6 +120,20 @@ impl Change {
         self.attach(purchase, id);
         // Covers a lost webhook.
         self.effects.push(Effect::SyncPayment(id, expires_at));
+    }
+
+    /// Keeps the intent of a concurrent request that was first.
+    pub(super) fn intent_created(&mut self, id: PaymentId, intent: &Intent) {
+        if let Some(payment) = self.order.payment_mut(id).filter(|it| it.transaction_id.is_none()) {
+            payment.transaction_id = Some(intent.id.clone());
+            payment.client_secret.clone_from(&intent.client_secret);
+            payment.redirect_url.clone_from(&intent.redirect_url);
+            (payment.status, payment.failed_reason) = (PaymentStatus::Pending, None);
+        }
+        // A cancellation or another payment during the call found no intent to cancel.
+        if !self.order.lead(self.order.purchase_of(id)).is_unpaid() {
+            self.effects.push(Effect::WatchPayment(id, self.now));
+        }
     }
 
     pub(super) fn payment_failed(&mut self, id: PaymentId, reason: &str) {

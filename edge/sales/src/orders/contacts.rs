@@ -2,7 +2,8 @@
 //! only and never to the account, which they could otherwise take over with a password reset.
 
 use base::error::Result;
-use base::store::{Sealed, Store, Table, Transaction, sql};
+use base::store::lists::{List, Lists};
+use base::store::{Sealed, Store, Table, Transaction, row, sql};
 use base::validate;
 
 use super::bookings::Booking;
@@ -29,6 +30,21 @@ pub async fn of(store: &Store, booking: &Booking) -> Result<Option<String>> {
     let select = sql!("SELECT email FROM order_contacts WHERE id = $1", key(booking));
     let found: Option<(String,)> = select.optional(&store.reader).await?;
     store.vault.open_optional(found.map(|(email,)| Sealed(email)))
+}
+
+struct Contact {
+    email: Sealed,
+}
+row!(Contact: email);
+
+/// The list for [`take`].
+pub(crate) fn list() -> List {
+    List::of::<Contact>("order_contacts WHERE id = order_key || '.' || tenant_key")
+}
+
+/// Like [`of`].
+pub(crate) fn take(store: &Store, lists: &mut Lists) -> Result<Option<String>> {
+    store.vault.open_optional(lists.take::<Contact>()?.pop().map(|it| it.email))
 }
 
 pub async fn set(

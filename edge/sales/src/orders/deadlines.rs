@@ -5,35 +5,46 @@ use std::time::Duration;
 use base::error::Result;
 use base::store::sql;
 use base::time::Time;
+use client_sdk::ids::HoldId;
 use client_sdk::pb::HoldState;
 use futures::future::join_all;
 
 use super::bookings::Booking;
+use super::driver::Driver;
 use super::{Order, Purchase};
 use crate::app::App;
-use crate::orders;
 
 /// The highest `retention.max_outage_credit_s` of a node.
 const MAX_OVERDUE_S: u32 = 86_400;
 /// A list shows the stored deadlines rather than wait for a shard that is down.
 const LIST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The booking's order. Its deadline is read from the cluster if the stored one has passed.
+/// The booking's order, after a [`refresh`].
+#[base::boxed]
 pub(crate) async fn current_order(app: &App, booking: Booking) -> Result<Order> {
-    let booking = super::sync::with_show(app, booking).await?;
-    let purchase = booking.purchase();
-    let mut order = orders::of(&app.store, booking).await?;
+    let mut driver = Driver::of_booking(app, booking.id).await?;
+    refresh(&mut driver, booking.id).await?;
+    Ok(driver.into_order())
+}
+
+/// Follows the booking's show, and reads its deadline from the cluster if the stored one has passed.
+pub(super) async fn refresh(driver: &mut Driver<'_>, id: HoldId) -> Result<()> {
+    super::sync::with_show(driver, id).await?;
+    let purchase = driver.order.booking(id)?.purchase();
     let overdue = Time::now().minus_s(MAX_OVERDUE_S)..=Time::now();
-    let lead = order.lead(purchase);
+    let lead = driver.order.lead(purchase);
     if !lead.is_unpaid() || !overdue.contains(&lead.expires_at) {
-        return Ok(order);
+        return Ok(());
     }
-    let Some(deadline) = earliest_deadline(app, &order, purchase).await? else { return Ok(order) };
-    let update = "UPDATE bookings SET expires_at = $2 WHERE (id = $1 OR journey_id = $1)
-        AND expires_at < $2 AND status IN ('reserved', 'paying')";
-    sql!(update, lead.id, deadline).execute(&app.store.writer).await?;
-    order.bookings_of_mut(purchase).into_iter().for_each(|booking| booking.expires_at = deadline);
-    Ok(order)
+    let found = Box::pin(earliest_deadline(driver.app, &driver.order, purchase)).await?;
+    let Some(deadline) = found else { return Ok(()) };
+    driver
+        .apply(|change| {
+            let bookings = change.order.bookings_of_mut(purchase).into_iter();
+            let unpaid = bookings.filter(|booking| booking.is_unpaid());
+            unpaid.for_each(|booking| booking.expires_at = booking.expires_at.max(deadline));
+        })
+        .await
 }
 
 /// `None` if a hold has ended or changed.

@@ -3,11 +3,8 @@
 //! Events are numbered without gaps, and the numbers become visible in order. That takes a lock,
 //! so on PostgreSQL [`number`] does it after the commit. SQLite has only one writer anyway.
 
-use std::sync::LazyLock;
-
 use base::error::Result;
-use base::store::bulk_insert::BulkInsert;
-use base::store::{Statement, Store, Transaction, counters, sql, text_enum};
+use base::store::{Step, Store, Transaction, Write, Writes, counters, fields, sql, text_enum};
 use base::time::Time;
 use mutants::ProcessMutant;
 use serde::{Deserialize, Serialize};
@@ -16,11 +13,19 @@ use super::bookings::{Booking, BookingStatus};
 
 const COUNTER: &str = "order_event_numbers";
 
-static INSERT: LazyLock<BulkInsert> = LazyLock::new(|| {
-    let columns = "seq, tenant_id, kind, previous, order_id, booking_id, show_id, from_stop, \
-        to_stop, zone, quantity, amount, currency, reserved_at, at";
-    BulkInsert::new("order_events", columns, "")
-});
+static INSERT: Write = Write::new(Step::Plain, "order_events", "{insert} ORDER BY place");
+static INSERT_NUMBERED: Write = Write::new(
+    Step::Plain,
+    "order_events",
+    "INSERT INTO order_events ({columns}, seq) SELECT {columns},
+        place + (SELECT last_number FROM counters WHERE name = 'order_event_numbers') FROM {rows}",
+);
+static COUNT: Write = Write::new(
+    Step::Counter,
+    "counters",
+    "UPDATE counters SET last_number = last_number + (SELECT SUM(events) FROM {rows})
+    WHERE name = 'order_event_numbers'",
+);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -52,7 +57,6 @@ text_enum!(EventKind);
 
 /// What happened to one booking.
 pub struct OrderEvent {
-    seq: Option<i64>,
     pub tenant_id: String,
     pub kind: EventKind,
     /// The booking's status before the event.
@@ -75,7 +79,6 @@ impl OrderEvent {
     pub fn new(kind: EventKind, booking: &Booking, at: Time) -> Self {
         let is_first = kind == EventKind::Reserved;
         Self {
-            seq: None,
             tenant_id: booking.tenant_id.clone(),
             kind,
             previous: (!is_first).then_some(booking.status),
@@ -94,32 +97,17 @@ impl OrderEvent {
     }
 }
 
-#[base::boxed]
-pub async fn append(tx: &mut Transaction, mut events: Vec<OrderEvent>) -> Result<()> {
-    if !events.is_empty() && (tx.is_sqlite() || ProcessMutant::SharesAnOrderLock.is_planted()) {
-        let first = counters::draw(tx, COUNTER, events.len()).await?;
-        for (event, seq) in events.iter_mut().zip(first..) {
-            event.seq = Some(seq);
-        }
+pub(crate) fn append(writes: &mut Writes, is_sqlite: bool, events: &[OrderEvent]) {
+    for event in events {
+        writes.add(
+            if is_sqlite { &INSERT_NUMBERED } else { &INSERT },
+            fields!(event: tenant_id, kind, previous, order_id, booking_id, show_id, from_stop,
+                to_stop, zone, quantity, amount, currency, reserved_at, at),
+        );
     }
-    INSERT.run(tx, &events, bind).await.map(drop)
-}
-
-/// Appends the first event of each booking. They must be all that this transaction has inserted.
-pub(crate) async fn append_reserved(tx: &mut Transaction, bookings: &[&Booking]) -> Result<()> {
-    if !tx.is_sqlite() || bookings.is_empty() {
-        let event = |it: &&Booking| OrderEvent::new(EventKind::Reserved, it, it.created_at);
-        return append(tx, bookings.iter().map(event).collect()).await;
+    if !events.is_empty() && (is_sqlite || ProcessMutant::SharesAnOrderLock.is_planted()) {
+        writes.add(&COUNT, fields!(events = if is_sqlite { events.len() as i64 } else { 0 }));
     }
-    // They are the last rows, and copying those is cheaper than binding their values again.
-    let copy = "INSERT INTO order_events (seq, tenant_id, kind, order_id, booking_id, show_id,
-            from_stop, to_stop, zone, quantity, amount, currency, reserved_at, at)
-        SELECT $1 + $2 - 1 + rowid - (SELECT MAX(rowid) FROM bookings), tenant_id, 'reserved',
-            COALESCE(journey_id, id), id, show_id, from_stop, to_stop, zone, quantity, amount,
-            currency, created_at, created_at
-        FROM bookings WHERE rowid > (SELECT MAX(rowid) FROM bookings) - $2";
-    let first = counters::draw(tx, COUNTER, bookings.len()).await?;
-    sql!(copy, first, bookings.len() as i64).execute(&mut **tx).await.map(drop)
 }
 
 /// Numbers up to `limit` committed events. Those of one order keep their sequence, because they
@@ -144,23 +132,4 @@ pub async fn number(store: &Store, limit: u32) -> Result<()> {
 
 pub async fn delete_through(tx: &mut Transaction, seq: i64) -> Result<()> {
     sql!("DELETE FROM order_events WHERE seq <= $1", seq).execute(&mut **tx).await.map(drop)
-}
-
-fn bind(insert: Statement, event: &OrderEvent) -> Statement {
-    insert
-        .bind(&event.seq)
-        .bind(&event.tenant_id)
-        .bind(&event.kind)
-        .bind(&event.previous)
-        .bind(&event.order_id)
-        .bind(&event.booking_id)
-        .bind(&event.show_id)
-        .bind(&event.from_stop)
-        .bind(&event.to_stop)
-        .bind(&event.zone)
-        .bind(&event.quantity)
-        .bind(&event.amount)
-        .bind(&event.currency)
-        .bind(&event.reserved_at)
-        .bind(&event.at)
 }

@@ -1,5 +1,7 @@
 //! Holds the places of a late payment again.
 
+use std::sync::Arc;
+
 use base::error::Result;
 use gateway::inventory::holds::HoldRequest;
 use gateway::inventory::views::Entitlement;
@@ -14,11 +16,11 @@ use crate::catalog::shows::Show;
 
 /// A bank debit takes days, and the cluster remembers an expired hold for less. The seats of a
 /// split booking cannot be asked for by name, so its payment is refunded.
-pub(super) async fn retake(app: &App, booking: &mut Booking) -> Result<()> {
+pub(super) async fn retake(app: &App, show: Arc<Show>, booking: &mut Booking) -> Result<()> {
     if booking.is_split() {
         return Ok(());
     }
-    let read = Read::new(app, booking).await?;
+    let read = Read::new(app, show, booking).await?;
     let ride = Ride::new(&read.show, booking.from_stop, booking.to_stop, &app.config);
     let is_as_sold = booking.ride.has_stops_of(&ride) && !read.is_replaced(booking);
     if read.hold.is_some() || !is_as_sold || !has_priced_zones(app, &read.show, booking).await? {

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use base::error::Result;
-use base::store::{Sealed, Statement, Store, Table, Transaction, row, sql};
+use base::store::lists::{List, Lists};
+use base::store::{
+    Sealed, Statement, Step, Store, Table, Transaction, Write, Writes, fields, row, sql,
+};
 use base::validate;
 use client_sdk::ids::HoldId;
 
@@ -87,9 +90,22 @@ struct Stored {
 }
 row!(Stored: id, passenger, buyer);
 
+/// The list for [`take`].
+pub(crate) fn list() -> List {
+    List::of::<Stored>(concat!("(", select!("order_id = order_key"), ") AS holders"))
+}
+
+pub(crate) fn take(store: &Store, lists: &mut Lists) -> Result<Holders> {
+    open(store, lists.take()?)
+}
+
 async fn read(store: &Store, select: Statement) -> Result<Holders> {
+    open(store, select.all(&store.reader).await?)
+}
+
+fn open(store: &Store, rows: Vec<Stored>) -> Result<Holders> {
     let (vault, mut names) = (&store.vault, BTreeMap::new());
-    for Stored { id, passenger, buyer } in select.all(&store.reader).await? {
+    for Stored { id, passenger, buyer } in rows {
         let (passenger, buyer) = (vault.open_optional(passenger)?, vault.open(&buyer)?);
         names.insert(id, Names { passenger, buyer });
     }
@@ -120,15 +136,16 @@ pub async fn set(
 }
 
 /// Gives the ticket `number` of the booking `to` the name of the ticket that it replaces.
-pub(super) async fn copy(
-    tx: &mut Transaction,
-    from: TicketId,
-    to: &Booking,
-    number: u32,
-) -> Result<()> {
-    let upsert = "INSERT INTO ticket_names (id, tenant_id, booking_id, name)
-        SELECT $2, $3, $4, name FROM ticket_names WHERE id = $1
-        ON CONFLICT (id) DO UPDATE SET name = excluded.name";
+pub(super) fn copy(writes: &mut Writes, from: TicketId, to: &Booking, number: u32) {
+    static COPY: Write = Write::new(
+        Step::Plain,
+        "ticket_names",
+        "INSERT INTO ticket_names (id, tenant_id, booking_id, name)
+        SELECT given.id, given.tenant_id, given.booking_id, name
+        FROM {rows} CROSS JOIN ticket_names n WHERE n.id = former
+        ON CONFLICT (id) DO UPDATE SET name = excluded.name",
+    );
     let id = TicketId { booking: to.id, number };
-    sql!(upsert, from, id, to.tenant_id, to.id).execute(&mut **tx).await.map(drop)
+    writes
+        .add(&COPY, fields!(id = id, tenant_id = to.tenant_id, booking_id = to.id, former = from));
 }

@@ -14,27 +14,29 @@ use client_sdk::pb::{self, LatePolicy};
 use client_sdk::{BeginBundlePayment, BeginPayment, Confirm, ConfirmBundle};
 
 use super::bookings::{self, Booking};
-use super::forgotten_hold;
+use super::driver::Driver;
+use super::{Purchase, forgotten_hold, locked};
 use crate::app::App;
-use crate::catalog::shows;
 
 /// The shortest payment window that the cluster accepts.
 const MIN_WINDOW_MS: u64 = 1000;
 
 /// Extends the holds for the payment window, and returns their first deadline.
-pub(super) async fn begin_payment(app: &App, purchase: &[&Booking]) -> Result<Time> {
+pub(super) async fn begin_payment(driver: &Driver<'_>, purchase: Purchase) -> Result<Time> {
+    let purchase = driver.order.bookings_of(purchase);
     let mut expires_at = Time(i64::MAX);
     for together in purchase.chunk_by(|a, b| a.is_bundled() && b.is_bundled()) {
-        expires_at = expires_at.min(begin_together(app, together).await?);
+        expires_at = expires_at.min(begin_together(driver, together).await?);
         crash::point("payment_begun");
     }
     Ok(expires_at)
 }
 
-async fn begin_together(app: &App, together: &[&Booking]) -> Result<Time> {
+async fn begin_together(driver: &Driver<'_>, together: &[&Booking]) -> Result<Time> {
+    let app = driver.app;
     let (mut trips, mut window_ms) = (Vec::new(), app.config.checkout.payment_window_ms);
     for booking in together {
-        let show = app.shows.get(&booking.show_id).await?;
+        let show = driver.show(booking)?;
         if !show.sells_from(booking.from_stop) {
             return Err(bookings::departed());
         }
@@ -70,19 +72,17 @@ struct Paid {
 }
 
 /// Confirms the holds. A reply may repeat an earlier one, so the caller reads their present state.
-#[base::boxed]
-pub(super) async fn confirm(app: &App, purchase: &[&Booking]) -> Result<()> {
-    let mut all = Vec::new();
-    for &booking in purchase {
-        // Not cached: another process may just have taken the show off sale.
-        let show = shows::get(&app.store, &booking.show_id).await?;
+pub(super) async fn confirm(driver: &Driver<'_>, purchase: Purchase) -> Result<()> {
+    let (app, mut all) = (driver.app, Vec::new());
+    for booking in driver.order.bookings_of(purchase) {
+        let show = driver.show(booking)?;
         // An exchange that has expired must not outlast the deadline of the refund policy.
         let may_retake = show.sells_from(booking.from_stop) && booking.exchange.is_none();
         let mut booking = booking.clone();
         if may_retake && booking.expires_at.has_passed() {
-            Box::pin(forgotten_hold::retake(app, &mut booking)).await?;
+            Box::pin(forgotten_hold::retake(app, show.clone(), &mut booking)).await?;
         }
-        all.push(Paid { booking, trip: show.trip_id, may_retake });
+        all.push(Paid { booking, trip: show.trip_id.clone(), may_retake });
     }
     for together in all.chunk_by(|a, b| a.booking.is_bundled() && b.booking.is_bundled()) {
         match confirm_together(app, together).await {
@@ -113,7 +113,7 @@ pub(super) async fn unbundle(app: &App, booking: &mut Booking) -> Result<()> {
     if booking.is_bundled() {
         let hold = HoldId::from(ids::derive(&["unbundled", &booking.id.to_string()]));
         let update = sql!("UPDATE bookings SET hold_id = $2 WHERE id = $1", booking.id, hold);
-        update.execute(&app.store.writer).await?;
+        locked::update_row(app, booking, update).await?;
         booking.hold_id = Some(hold);
         crash::point("booking_unbundled");
     }

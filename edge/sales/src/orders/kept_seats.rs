@@ -42,7 +42,7 @@ pub(crate) async fn check(app: &App, booking: &Booking, given: &[String]) -> Res
     let read = read(Detail::Seats).await?;
     let find = |names: &HashSet<String>| {
         let is_named = |seat: &&pb::SeatInfo| names.contains(&String::from_iter(seat.name.nfc()));
-        Vec::from_iter(read.trip.seats.iter().filter(is_named))
+        Vec::from_iter(read.seats.layout().iter().filter(is_named))
     };
     let (given, mut kept) = (find(&given), find(&kept));
     let units = HashSet::<u32>::from_iter(given.iter().map(|seat| seat.unit));

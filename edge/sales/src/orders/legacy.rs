@@ -91,8 +91,9 @@ async fn open_ledger(tx: &mut Transaction, id: OrderId) -> Result<()> {
     let mut change = Change::new(stored.clone(), Time::now());
     change.open_ledger();
     change.balance();
-    rows::save(tx, &stored, &change.order).await?;
-    events::append(tx, change.events).await
+    let mut writes = rows::save(&stored, &mut change.order, None)?;
+    events::append(&mut writes, tx.is_sqlite(), &change.events);
+    writes.run(tx).await
 }
 
 async fn migrate_order(tx: &mut Transaction, config: &Config, id: OrderId) -> Result<()> {
@@ -119,7 +120,7 @@ async fn migrate_order(tx: &mut Transaction, config: &Config, id: OrderId) -> Re
         add_tickets(tx, &mut order, &booking).await?;
         add_refunds(&mut order, &booking);
     }
-    rows::save(tx, &stored, &order).await?;
+    rows::save(&stored, &mut order, None)?.run(tx).await?;
     sql!("UPDATE orders SET version = 0 WHERE id = $1", id).execute(&mut **tx).await.map(drop)
 }
 

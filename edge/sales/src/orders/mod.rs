@@ -1,8 +1,9 @@
 //! Orders, from the payment to the ticket or the refund.
 //!
 //! `change.rs` and `follow.rs` decide, without I/O, and post each movement of money to `ledger`.
-//! `locked.rs` stores their result under the order's lock. Calls to the cluster and the provider
-//! happen outside transactions and are safe to repeat (`saga.rs`, `sync.rs`).
+//! `driver.rs` stores their result if the order's version is unchanged, and `locked.rs` under its
+//! lock. Calls to the cluster and the provider happen outside transactions and are safe to repeat
+//! (`saga.rs`, `sync.rs`).
 
 pub(crate) mod amendments;
 mod booking_routes;
@@ -12,6 +13,8 @@ mod change;
 pub mod contacts;
 pub(crate) mod deadlines;
 pub(crate) mod direct;
+mod driver;
+mod effects;
 pub mod events;
 mod exchange;
 mod follow;
@@ -43,7 +46,7 @@ pub mod restore;
 pub mod retention;
 mod returns;
 pub mod ride;
-mod rows;
+pub(crate) mod rows;
 pub(crate) mod saga;
 mod settlement;
 pub mod split;

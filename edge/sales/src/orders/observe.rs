@@ -1,5 +1,7 @@
 //! Reads what the cluster has of a booking.
 
+use std::sync::Arc;
+
 use base::error::Result;
 use base::time::Time;
 use client_sdk::TripView;
@@ -18,25 +20,30 @@ use crate::catalog::sync;
 
 /// A hold with its trip, and a show that has the same stops.
 pub(super) struct Read {
-    pub(super) show: Show,
-    pub(super) trip: Option<pb::GetTripResponse>,
+    pub(super) show: Arc<Show>,
+    pub(super) trip: Option<Arc<pb::GetTripResponse>>,
     pub(super) hold: Option<pb::GetHoldResponse>,
 }
 
 impl Read {
-    pub(super) async fn new(app: &App, booking: &Booking) -> Result<Self> {
+    /// `show` must not be older than the booking, as a cached one can be.
+    pub(super) async fn new(app: &App, mut show: Arc<Show>, booking: &Booking) -> Result<Self> {
         let mut synced = false;
         loop {
-            // Not cached: another process may just have changed the trip.
-            let show = shows::get(&app.store, &booking.show_id).await?;
             let id = &show.trip_id;
             let hold = app.cluster.find_hold(id, booking.hold()).await?;
-            let trip = match app.cluster.call(id, |it| it.trip(id, TripView::default())).await {
+            let trip = match app.trips.current(id).await {
                 Err(error) if error.is(pb::Code::TripNotFound) => None,
                 trip => Some(trip?),
             };
             let Some(own) = trip.as_ref().filter(|trip| show.terms.describe(trip)) else {
-                return Ok(Self { show, trip, hold: None });
+                // A restore may have opened the trip again since the show was read.
+                let latest = Arc::new(shows::get(&app.store, &booking.show_id).await?);
+                if latest.terms.incarnation == show.terms.incarnation {
+                    return Ok(Self { show: latest, trip, hold: None });
+                }
+                show = latest;
+                continue;
             };
             // Other seats can mean a vehicle swap that the catalog has not seen yet.
             let is_unexplained = booking.ride.vehicle == show.vehicle()
@@ -45,7 +52,7 @@ impl Read {
                 return Ok(Self { show, trip, hold });
             }
             sync::run(app, id, None).await?;
-            synced = true;
+            (show, synced) = (shows::get(&app.store, &booking.show_id).await?.into(), true);
         }
     }
 
@@ -110,7 +117,8 @@ impl Read {
                 }
             }
             (None, Some(trip)) if trip.cancelled => {
-                Hold::TripCancelled { explanation: show.cancel_reason.clone() }
+                let explanation = shows::get(&app.store, &show.id).await?.cancel_reason;
+                Hold::TripCancelled { explanation }
             }
             (None, Some(_)) if is_cancelled || ended_at.is_some() => Hold::Cancelled,
             (None, None) if ended_at.is_some() => Hold::TripDeleted,

@@ -10,11 +10,10 @@ use tracing::Instrument as _;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::bookings::{self, Booking};
 use super::cancellation::cancel_as;
-use super::{amendments, deadlines, saga};
+use super::driver::Driver;
+use super::{Order, amendments, deadlines, saga};
 use crate::app::{App, Routes};
-use crate::orders;
 use crate::payments::records::Payment;
 use crate::payments::sandbox::SandboxOutcome;
 use crate::payments::{Provider, records as payments};
@@ -28,15 +27,12 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(pay_in_sandbox))
 }
 
-/// A payment whose owner passes `allowed`, with its booking.
-async fn get_if(app: &App, id: &str, allowed: impl Fn(&str) -> bool) -> Result<(Payment, Booking)> {
-    let payment = payments::get(&app.store.reader, id.parse()?).await?;
-    let booking = bookings::get(&app.store, payment.booking_id.booking(0)).await?;
-    if allowed(&booking.user_id) {
-        Ok((payment, booking))
-    } else {
-        Err(Error::not_found("payment"))
-    }
+/// A payment whose owner passes `allowed`, with its order.
+async fn get_if(app: &App, id: &str, allowed: impl Fn(&str) -> bool) -> Result<(Payment, Order)> {
+    let id = id.parse()?;
+    let order = Driver::of_payment(app, id).await?.order;
+    let payment = order.payment(id).filter(|_| allowed(order.user_id())).cloned();
+    Ok((payment.ok_or_else(|| Error::not_found("payment"))?, order))
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -56,18 +52,19 @@ async fn create_payment(
     SignedIn(user): SignedIn,
     Json(body): Json<PaymentRequest>,
 ) -> Result<Created<Payment>> {
-    let booking = bookings::get_if(&app.store, &body.booking_id, |owner| user.id == owner).await?;
-    let (id, purchase) = (booking.id, booking.purchase());
-    let order = deadlines::current_order(&app, booking).await?;
-    let booking = order.booking(id)?;
+    let (mut driver, id) =
+        Driver::of_booking_if(&app, &body.booking_id, |it| user.id == it).await?;
+    deadlines::refresh(&mut driver, id).await?;
+    let (order, booking) = (&driver.order, driver.order.booking(id)?);
+    let purchase = booking.purchase();
     if booking.is_unpaid() && body.if_version.is_some_and(|seen| seen != booking.version()) {
         return Err(amendments::changed());
     }
     if order.first().is_unpaid() && order.amount() == 0 {
-        return super::direct::pay_nothing(&app, &order).await.map(Created);
+        return super::direct::pay_nothing(&app, order).await.map(Created);
     }
     let span = spans::start_payment(order.first().traceparent.as_deref());
-    saga::start_payment(&app, order, purchase).instrument(span).await.map(Created)
+    Box::pin(saga::start_payment(&mut driver, purchase)).instrument(span).await.map(Created)
 }
 
 /// Start paying for a reservation (alias of /api/v1/payments)
@@ -101,11 +98,10 @@ async fn refund_payment(
     Path(id): Path<String>,
     Json(_body): Json<Empty>,
 ) -> Result<Data<Payment>> {
-    let (payment, booking) = get_if(&app, &id, |owner| user.is_admin_or(owner)).await?;
+    let (payment, order) = get_if(&app, &id, |owner| user.is_admin_or(owner)).await?;
     if !payment.status.is_captured() {
         return Err(Code::CONFLICT.error("the payment has not been captured"));
     }
-    let order = orders::of(&app.store, booking).await?;
     if order.is_paid_by(payment.id) {
         cancel_as(&app, &user, &order, order.purchase_of(payment.id).booking()).await?;
     }

@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use base::crash;
 use base::error::{Error, Result};
-use base::jobs::{Job, JobKind, Policy, Progress};
+use base::jobs::{Job, JobKind, Policy, Progress, UnderLoad};
 use base::time::Time;
 
-use super::Order;
+use super::change::Effect;
+use super::driver::Driver;
 use super::issues::IssueKind;
 use super::jobs::RefundPayment;
-use super::locked::{self, Locked};
 use crate::app::{App, Tasks};
 use crate::ids::PaymentId;
 use crate::payments::failure::Failure;
-use crate::payments::records::{self as payments, Payment};
+use crate::payments::records::Payment;
 use crate::payments::statement::Statement;
 use crate::payments::{Provider, SyncPayment, WatchPayment};
 
@@ -25,6 +25,7 @@ pub(super) fn tasks(tasks: &mut Tasks<'_>) {
     let urgent = Policy::retries(tasks.app.config.saga.max_retries);
     let per_second = tasks.app.provider.as_ref().and_then(Provider::jobs_per_second);
     let paced = Policy { per_second, ..urgent };
+    let urgent = Policy { under_load: UnderLoad::Wait, ..urgent };
     tasks.jobs_with_row(urgent, |app, SyncPayment(id), job| run(app, id, job));
     tasks.jobs_with_row(paced, |app, WatchPayment(id), job| run(app, id, job));
     tasks.jobs_with_row(paced, |app, RefundPayment(id), job| run(app, id, job));
@@ -59,46 +60,63 @@ async fn run(app: App, id: PaymentId, job: Job) -> Result<Progress> {
         }
         _ => return Err(error),
     };
-    let order = payments::get(&app.store.reader, id).await?.booking_id;
-    locked::update(&app, order, |it| it.step_failed(id, kind, &error.to_string())).await?;
+    let mut driver = Driver::of_payment(&app, id).await?;
+    driver.apply(|it| it.step_failed(id, kind, &error.to_string())).await?;
     result
 }
 
-/// Brings a payment up to date with its provider, and cancels an intent that is no longer needed.
+/// Does nothing if the payment has been purged.
+#[base::boxed]
 pub(super) async fn sync_payment(app: &App, id: PaymentId) -> Result<()> {
-    let Some(synced) = Box::pin(read(app, id)).await? else { return Ok(()) };
-    let Synced { order, payment, statement: Statement { intent, .. } } = synced;
-    if intent.is_payable() && !order.lead(order.purchase_of(id)).is_unpaid() {
-        Provider::of(app, &payment)?.cancel(&intent.id).await?;
-        Box::pin(read(app, id)).await?;
+    let mut driver = match Driver::of_payment(app, id).await {
+        Err(error) if error.status() == 404 => return Ok(()),
+        driver => driver?,
+    };
+    if driver.order.payment(id).is_some_and(|payment| !payment.status.is_captured()) {
+        driver.take_turn().await?;
+    }
+    sync(&mut driver, id).await
+}
+
+/// Brings a payment up to date with its provider, and cancels an intent that is no longer needed.
+pub(super) async fn sync(driver: &mut Driver<'_>, id: PaymentId) -> Result<()> {
+    let Some((payment, Statement { intent, .. })) = Box::pin(read(driver, id)).await? else {
+        return Ok(());
+    };
+    if intent.is_payable() && !driver.order.lead(driver.order.purchase_of(id)).is_unpaid() {
+        Provider::of(driver.app, &payment)?.cancel(&intent.id).await?;
+        Box::pin(read(driver, id)).await?;
     }
     Ok(())
 }
 
 /// Reads the refunds before each attempt, because the provider forgets idempotency keys.
 async fn refund(app: &App, id: PaymentId) -> Result<()> {
-    if !payments::get(&app.store.reader, id).await?.awaits_refund() {
+    let driver = &mut Driver::of_payment(app, id).await?;
+    if !driver.order.payment(id).is_some_and(Payment::awaits_refund) {
         return Ok(());
     }
-    let Some(Synced { order, payment, mut statement }) = read(app, id).await? else {
-        return Ok(());
+    let (payment, mut statement) = loop {
+        let Some((payment, statement)) = read(driver, id).await? else { return Ok(()) };
+        // Staff may have settled the debt during a read that changed nothing.
+        driver.reload().await?;
+        if driver.order.payment(id) == Some(&payment) {
+            break (payment, statement);
+        }
     };
-    let amount = order.amount_to_send(&payment);
+    let amount = driver.order.amount_to_send(&payment);
     if amount == 0 {
         return Ok(());
     }
     let generation = payment.refund_key_errors / ERRORS_PER_KEY;
     let sent = Provider::of(app, &payment)?.refund(&statement, amount, generation).await;
     match sent.as_ref().err().and_then(Failure::of) {
-        Some(Failure::ServerError) => {
-            locked::update(app, order.id(), |it| it.count_refund_errors(id, 1)).await?;
-        }
+        Some(Failure::ServerError) => driver.apply(|it| it.count_refund_errors(id, 1)).await?,
         // A dispute or an outside refund may have come between the read and the request.
         Some(Failure::Refused) => {
-            locked::update(app, order.id(), |it| it.count_refund_errors(id, ERRORS_PER_KEY))
-                .await?;
-            let now = read(app, id).await?;
-            if now.is_some_and(|now| now.order.amount_to_send(&now.payment) < amount) {
+            driver.apply(|it| it.count_refund_errors(id, ERRORS_PER_KEY)).await?;
+            let now = read(driver, id).await?;
+            if now.is_some_and(|(payment, _)| driver.order.amount_to_send(&payment) < amount) {
                 return Err(Error::unavailable("the refund", "the payment has just changed"));
             }
         }
@@ -106,46 +124,41 @@ async fn refund(app: &App, id: PaymentId) -> Result<()> {
     }
     statement.refunds.push(sent?);
     crash::point("refund_sent");
-    if record(app, &payment, statement).await?.is_none() {
-        read(app, id).await?;
+    if !record(driver, &payment, &statement).await? {
+        read(driver, id).await?;
     }
     crash::point("refund_recorded");
     Ok(())
 }
 
-struct Synced {
-    order: Order,
-    payment: Payment,
-    statement: Statement,
-}
-
-/// `None` if the payment has no intent, or has been purged.
-async fn read(app: &App, id: PaymentId) -> Result<Option<Synced>> {
+/// Returns the payment with the statement that it reflects, or `None` if it has no intent.
+async fn read(driver: &mut Driver<'_>, id: PaymentId) -> Result<Option<(Payment, Statement)>> {
     loop {
-        let payment = match payments::get(&app.store.reader, id).await {
-            Err(error) if error.status() == 404 => return Ok(None),
-            payment => payment?,
-        };
+        let Some(payment) = driver.order.payment(id).cloned() else { return Ok(None) };
         let Some(intent) = &payment.transaction_id else { return Ok(None) };
-        let statement = Provider::of(app, &payment)?.statement(intent).await?;
+        let statement = Provider::of(driver.app, &payment)?.statement(intent).await?;
         crash::point("provider_read");
-        if let Some(synced) = Box::pin(record(app, &payment, statement)).await? {
-            if synced.statement.intent.is_captured() {
+        if Box::pin(record(driver, &payment, &statement)).await? {
+            if statement.intent.is_captured() {
                 crash::point("capture_recorded");
             }
-            return Ok(Some(synced));
+            return Ok(driver.order.payment(id).cloned().map(|payment| (payment, statement)));
         }
     }
 }
 
-/// `None` if the payment is no longer as it was `before` the read: a newer one may have been stored.
-async fn record(app: &App, before: &Payment, statement: Statement) -> Result<Option<Synced>> {
-    let mut locked = Locked::begin(app, before.booking_id).await?;
-    if locked.change.order.payment(before.id) != Some(before) {
-        return Ok(None);
+/// Returns false if the payment is no longer as it was `before` the read: a newer statement may
+/// have been stored.
+async fn record(driver: &mut Driver<'_>, before: &Payment, statement: &Statement) -> Result<bool> {
+    let is_capture = statement.intent.is_captured() && !before.status.is_captured();
+    let replaced = if is_capture { driver.jobs_of(before.id) } else { Vec::new() };
+    while driver.order.payment(before.id) == Some(before) {
+        let mut change = driver.change();
+        change.payment_read(before.id, statement);
+        change.effects.extend(replaced.iter().cloned().map(Effect::WithdrawJob));
+        if driver.save(change).await? {
+            return Ok(true);
+        }
     }
-    locked.change.payment_read(before.id, &statement);
-    let order = locked.change.order.clone();
-    locked.commit().await?;
-    Ok(order.payment(before.id).cloned().map(|payment| Synced { order, payment, statement }))
+    Ok(false)
 }

@@ -14,9 +14,8 @@ use serde::Serialize;
 use super::bookings::BookingStatus;
 use super::change::{Change, Effect};
 use super::issues::{self, IssueKind};
-use super::locked::{self, Locked};
 use super::sync::{self, Synced};
-use super::{Order, saga, unknown};
+use super::{Order, driver, saga, unknown};
 use crate::app::App;
 use crate::catalog::shows::TripState;
 use crate::ids::PaymentId;
@@ -222,9 +221,9 @@ async fn against_ledger(
     if listed.zip(held(order)).is_none_or(|(listed, held)| listed == held) && order.is_funded() {
         return Ok(Finding::Consistent);
     }
-    // The listing is older than the order, so the payment is read again, and then the locked order.
+    // The listing is older than the order, so the payment is read again, and then the order.
     saga::sync_payment(app, id).await?;
-    let order = Locked::begin(app, order.id()).await?.change.order;
+    let order = super::get(&app.store, order.id()).await?;
     let payment = order.payment(id).filter(|it| it.captured_amount == Some(it.amount));
     Ok(match payment.map(Payment::settled) {
         Some(read) if order.held(id) != read.captured - read.returned() => {
@@ -256,7 +255,7 @@ async fn against_cluster(app: &App, id: HoldId) -> Result<Finding> {
         Some(hold) if booking.matches(hold) => Finding::Consistent,
         Some(hold) if booking.surplus(hold) > 0 => {
             let release = |it: &mut Change| it.effects.push(Effect::ReleaseSurplus(id));
-            locked::update(app, booking.order_id(), release).await?;
+            driver::update(app, booking.order_id(), release).await?;
             Finding::Repaired("returned places still sold in the cluster; release started")
         }
         _ if !is_sold || ride.is_over(now) || is_removed && ride.has_started(now) => {

@@ -1,7 +1,6 @@
 //! Refunds: money of one payment that goes back for places of one booking.
 
-use base::error::Result;
-use base::store::{Transaction, row, sql, text_enum};
+use base::store::{Step, Write, Writes, fields, row, text_enum};
 use base::time::Time;
 use client_sdk::ids::HoldId;
 use serde::{Deserialize, Serialize};
@@ -99,20 +98,19 @@ impl Refund {
     }
 }
 
-pub(super) async fn save(tx: &mut Transaction, refund: &Refund) -> Result<()> {
-    let upsert = "INSERT INTO refunds (tenant_id, order_id, id, payment_id, booking_id, quantity,
-            amount, reason, state, created_at, returned_earlier, transaction_id, delayed_since,
-            kind, fee, credit, goodwill_offset)
-        SELECT tenant_id, COALESCE(journey_id, id), $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11,
-            $12, $13, $14, $15
-        FROM bookings WHERE id = $3
-        ON CONFLICT (id) DO UPDATE
-            SET amount = $5, state = $7, returned_earlier = $9, transaction_id = $10,
-                delayed_since = $11";
-    let Refund { id, payment_id, booking_id, quantity, amount, reason, state, created_at, .. } =
-        refund;
-    let row = sql!(upsert, id, payment_id, booking_id, quantity, amount, reason, state, created_at);
-    let row = row.bind(&refund.returned_earlier).bind(&refund.transaction_id);
-    let row = row.bind(&refund.delayed_since).bind(&refund.kind).bind(&refund.fee);
-    row.bind(&refund.credit).bind(&refund.goodwill_offset).execute(&mut **tx).await.map(drop)
+static UPSERT: Write = Write::new(
+    Step::Plain,
+    "refunds",
+    "{insert} ON CONFLICT (id) DO UPDATE SET amount = excluded.amount, state = excluded.state,
+        returned_earlier = excluded.returned_earlier, transaction_id = excluded.transaction_id,
+        delayed_since = excluded.delayed_since",
+);
+
+pub(super) fn save(writes: &mut Writes, booking: &Booking, refund: &Refund) {
+    writes.add(
+        &UPSERT,
+        fields!(refund: id, payment_id, booking_id, quantity, amount, reason, state, created_at,
+            returned_earlier, transaction_id, delayed_since, kind, fee, credit, goodwill_offset;
+            tenant_id = booking.tenant_id, order_id = booking.order_id()),
+    );
 }

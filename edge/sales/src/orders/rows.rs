@@ -1,12 +1,19 @@
 //! Reads, locks and writes an order's rows.
 
+use std::sync::LazyLock;
+
 use base::error::{Code, Error, Result};
-use base::store::{Connection, Store, Transaction, row, sql};
+use base::store::lists::{List, Lists, Query};
+use base::store::{Connection, Step, Store, Transaction, Write, Writes, fields, row, sql};
+use client_sdk::ids::HoldId;
 
 use super::bookings::{self, Booking, BookingStatus};
+use super::issues::PaymentIssue;
+use super::refunds::Refund;
+use super::tickets::Ticket;
 use super::{Order, issues, ledger, reference, refunds, tickets};
 use crate::ids::OrderId;
-use crate::payments::records as payments;
+use crate::payments::records::{self as payments, Payment};
 
 /// A reference has 40 bits, so even one collision is rare.
 const REFERENCE_ATTEMPTS: u32 = 8;
@@ -18,7 +25,7 @@ pub async fn get(store: &Store, id: OrderId) -> Result<Order> {
 
 /// The order that contains this booking.
 pub async fn of(store: &Store, booking: Booking) -> Result<Order> {
-    if booking.journey_id.is_none() && booking.status == BookingStatus::Reserved {
+    if booking.is_lone_reservation() {
         return Ok(Order::new(vec![booking]));
     }
     get(store, booking.order_id()).await
@@ -34,52 +41,57 @@ struct Head {
     reference: String,
     status: BookingStatus,
     version: i64,
-    tickets: i64,
-    payments: i64,
-    others: i64,
 }
-row!(Head: reference, status, version, tickets, payments, others);
+row!(Head: reference, status, version);
 
-async fn read(db: &mut Connection, id: OrderId) -> Result<Order> {
-    let select = sql!("SELECT * FROM bookings WHERE id = $1 OR journey_id = $1", id);
-    let mut bookings: Vec<Booking> = select.all(&mut *db).await?;
-    if bookings.first().is_none_or(|booking| booking.order_id() != id) {
-        return Err(Error::not_found("order"));
-    }
+/// Selects the keys of the booking `$1`, for [`lists`] and those of related rows.
+pub(crate) const BOOKING_KEYS: &str = "SELECT COALESCE(journey_id, id) AS order_key,
+    tenant_id AS tenant_key, user_id AS user_key, show_id AS show_key, created_at AS time_key
+    FROM bookings WHERE id = $1";
+
+/// The lists for [`take`], of the order `order_key`.
+pub(crate) fn lists() -> [List; 7] {
+    [
+        List::of::<Booking>("bookings WHERE id = order_key OR journey_id = order_key"),
+        List::of::<Head>("orders WHERE id = order_key"),
+        List::of::<Ticket>("tickets WHERE order_id = order_key"),
+        List::of::<Payment>("payments WHERE booking_id = order_key"),
+        ledger::rows::list(),
+        List::of::<Refund>("refunds WHERE order_id = order_key"),
+        List::of::<PaymentIssue>("payment_issues WHERE order_id = order_key"),
+    ]
+}
+
+pub(crate) fn take(lists: &mut Lists) -> Result<Order> {
+    let mut bookings: Vec<Booking> = lists.take()?;
+    let id = bookings.first().ok_or_else(|| Error::not_found("order"))?.order_id();
     bookings.sort_by_cached_key(|booking| {
         let exchange = booking.exchange.as_ref().map(|exchange| exchange.number);
         (exchange, id.bookings().position(|id| id == booking.id))
     });
     let mut order = Order::new(bookings);
-    // Most of an order's lists are empty, and counting them here saves a round trip for each.
-    let select = "SELECT reference, status, version,
-            (SELECT COUNT(*) FROM tickets WHERE order_id = $1) AS tickets,
-            (SELECT COUNT(*) FROM payments WHERE booking_id = $1) AS payments,
-            (SELECT COUNT(*) FROM refunds WHERE order_id = $1)
-                + (SELECT COUNT(*) FROM payment_issues WHERE order_id = $1) AS others
-        FROM orders WHERE id = $1";
-    let Some(head) = sql!(select, id).optional(&mut *db).await? else { return Ok(order) };
-    let Head { reference, status, version, tickets, payments, others } = head;
-    (order.reference, order.status, order.version) = (Some(reference), status, version);
-    if tickets > 0 {
-        order.tickets = sql!("SELECT * FROM tickets WHERE order_id = $1", id).all(&mut *db).await?;
-        order.tickets.sort_by_key(|ticket| ticket.id);
+    if let Some(Head { reference, status, version }) = lists.take()?.pop() {
+        (order.reference, order.status, order.version) = (Some(reference), status, version);
     }
-    if payments > 0 {
-        let select = sql!("SELECT * FROM payments WHERE booking_id = $1 ORDER BY attempt", id);
-        order.payments = select.all(&mut *db).await?;
-    }
-    if order.payments.iter().any(|payment| payment.status.is_captured()) {
-        order.ledger = ledger::rows::read(db, id).await?;
-    }
-    // Without the lock, a refund may have become due since they were counted.
-    if others > 0 || order.payments.iter().any(|payment| payment.refund_due > 0) {
-        let select = sql!("SELECT * FROM refunds WHERE order_id = $1 ORDER BY created_at, id", id);
-        order.refunds = select.all(&mut *db).await?;
-        let select = sql!("SELECT * FROM payment_issues WHERE order_id = $1 ORDER BY id", id);
-        order.issues = select.all(db).await?;
-    }
+    (order.tickets, order.payments) = (lists.take()?, lists.take()?);
+    order.ledger = ledger::rows::take(lists)?;
+    (order.refunds, order.issues) = (lists.take()?, lists.take()?);
+    sort(&mut order);
     Ok(order)
+}
+
+pub(super) fn sort(order: &mut Order) {
+    order.tickets.sort_by_key(|ticket| ticket.id);
+    order.payments.sort_by_key(|payment| payment.attempt);
+    order.refunds.sort_by_key(|refund| (refund.created_at, refund.id));
+    order.issues.sort_by(|a, b| a.id.cmp(&b.id));
+}
+
+async fn read(db: &mut Connection, id: OrderId) -> Result<Order> {
+    static SELECT: LazyLock<Query> =
+        LazyLock::new(|| Query::new("SELECT $1 AS order_key", lists()));
+    let order = take(&mut SELECT.statement(db.is_sqlite()).bind(&id).one(db).await?)?;
+    if order.id() == id { Ok(order) } else { Err(Error::not_found("order")) }
 }
 
 /// Creates the order's own row if necessary. Reserving leaves that out, to stay fast.
@@ -112,34 +124,52 @@ pub(super) async fn take_reservation(tx: &mut Transaction, id: OrderId) -> Resul
     Ok(order.bookings.swap_remove(0))
 }
 
-/// Writes the rows that differ from `stored`, which must still be the present version.
-#[base::boxed]
-pub(super) async fn save(tx: &mut Transaction, stored: &Order, order: &Order) -> Result<()> {
-    if order == stored && stored.version > 0 {
-        return Ok(());
-    }
-    let update = "UPDATE orders SET status = $2, version = $3 + 1 WHERE id = $1 AND version = $3";
-    if sql!(update, order.id(), order.status, stored.version).execute(&mut **tx).await? == 0 {
-        return Err(Error::unavailable("the order", "it was changed concurrently"));
-    }
-    ledger::rows::append(tx, &stored.ledger, order).await?;
-    for booking in changed(&stored.bookings, &order.bookings) {
-        bookings::update(tx, booking).await?;
+static INSERT: Write = Write::new(Step::Lock, "orders", "{insert} ON CONFLICT DO NOTHING");
+static UPDATE: Write =
+    Write::new(Step::Lock, "orders", "{update} AND orders.version = given.version - 1");
+
+/// Gives `order` the next version, and returns the writes of the rows that differ from `stored`.
+/// Their condition is that this is still the present version.
+pub(super) fn save(
+    stored: &Order,
+    order: &mut Order,
+    followed: Option<(HoldId, i64)>,
+) -> Result<Writes> {
+    let (id, is_first) = (order.id(), stored.reference.is_none());
+    order.version = stored.version + 1;
+    order.reference.get_or_insert_with(reference::random);
+    let (first, Order { status, version, reference, .. }) = (order.first(), &*order);
+    let mut writes = match is_first {
+        true => Writes::of(
+            &INSERT,
+            fields!(first: id, tenant_id, user_id, created_at;
+                reference = reference, status = status, version = version),
+        ),
+        false => Writes::of(&UPDATE, fields!(id = id, status = status, version = version)),
+    };
+    ledger::rows::append(&mut writes, &stored.ledger, order)?;
+    for (index, booking) in order.bookings.iter().enumerate() {
+        let old = stored.bookings.get(index);
+        let fence = followed.filter(|it| it.0 == booking.id).map(|it| it.1);
+        // Before the order has a row, only its bookings can show that it still exists.
+        if is_first || fence.is_some() || old != Some(booking) {
+            let owner = if old.is_some() { id } else { OrderId::of_first_booking(booking.id) };
+            bookings::update(&mut writes, booking, owner, fence);
+        }
     }
     for payment in changed(&stored.payments, &order.payments) {
-        payments::save(tx, payment).await?;
+        payments::save(&mut writes, payment, stored.payment(payment.id).is_none());
     }
     for refund in changed(&stored.refunds, &order.refunds) {
-        refunds::save(tx, refund).await?;
+        refunds::save(&mut writes, order.booking(refund.booking_id)?, refund);
     }
     for issue in changed(&stored.issues, &order.issues) {
-        issues::save(tx, issue).await?;
+        issues::save(&mut writes, issue);
     }
-    let mut rows = Vec::new();
     for ticket in changed(&stored.tickets, &order.tickets) {
-        rows.push((order.booking(ticket.id.booking)?, ticket));
+        tickets::save(&mut writes, order.booking(ticket.id.booking)?, ticket);
     }
-    tickets::save(tx, &rows).await
+    Ok(writes)
 }
 
 /// A change only appends to an order's lists, or edits their items in place.

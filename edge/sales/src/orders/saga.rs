@@ -1,32 +1,29 @@
 //! The saga's steps. Each calls the cluster or the provider and then records the result. A step can
 //! crash at any point and run again, also concurrently with itself.
 
-use base::error::{Code, Result};
-use base::jobs::Payload as _;
+use base::error::{Code, Error, Result};
 use base::{crash, ids};
 use client_sdk::ids::{Fence, HoldId, TripId};
 use client_sdk::pb::{self, HoldState};
 use client_sdk::{Cancel, Release, new_command_id};
 
-use super::bookings;
+use super::bookings::{self, Booking, BookingStatus};
 use super::change::Change;
-use super::locked::{self, Locked};
+use super::driver::Driver;
 pub(super) use super::payment_sync::sync_payment;
 use super::sync::{self, Synced};
-use super::{Order, Purchase, holds};
+use super::{Purchase, deadlines, holds, payment_sync};
 use crate::app::App;
 use crate::catalog::events::Status;
-use crate::ids::OrderId;
+use crate::hooks::Screening;
+use crate::ids::{OrderId, PaymentId};
 use crate::payments::failure::Failure;
 use crate::payments::records::{Payment, PaymentStatus};
-use crate::payments::{Provider, WatchPayment, amounts, records as payments};
+use crate::payments::{Provider, amounts};
 
 /// Returns the purchase's open payment, starting a new attempt if there is none.
-pub(super) async fn start_payment(
-    app: &App,
-    mut order: Order,
-    purchase: Purchase,
-) -> Result<Payment> {
+pub(super) async fn start_payment(driver: &mut Driver<'_>, purchase: Purchase) -> Result<Payment> {
+    let (app, order) = (driver.app, &driver.order);
     order.ensure_payable(purchase)?;
     if order.amount_due(purchase) == 0 {
         return Err(Code::CONFLICT.error("nothing is due; confirm the booking"));
@@ -36,20 +33,19 @@ pub(super) async fn start_payment(
     let has = |it: &Payment, status| it.status == status && it.provider == provider.name();
     // The buyer may have tried again on a declined intent, and its event may not have arrived.
     let last = order.payments.iter().rfind(|payment| order.purchase_of(payment.id) == purchase);
-    if let Some(declined) = last.filter(|it| has(it, PaymentStatus::Failed)) {
-        sync_payment(app, declined.id).await?;
-        order = super::get(&app.store, order.id()).await?;
-        order.ensure_payable(purchase)?;
+    if let Some(declined) = last.filter(|it| has(it, PaymentStatus::Failed)).map(|it| it.id) {
+        payment_sync::sync(driver, declined).await?;
+        driver.order.ensure_payable(purchase)?;
     }
-    let current = order.lead(purchase).payment_id.and_then(|id| order.payment(id));
-    let pending = current.filter(|it| has(it, PaymentStatus::Pending)).cloned();
-    let payment = match pending {
-        Some(payment) => payment,
-        None => {
-            let number = order.payments.last().map_or(1, |it| it.attempt + 1);
-            new_attempt(app, &order, purchase, number).await?
-        }
+    let current = driver.order.lead(purchase).payment_id.and_then(|id| driver.order.payment(id));
+    let id = match current.filter(|it| has(it, PaymentStatus::Pending)) {
+        Some(pending) => pending.id,
+        None => new_attempt(driver, purchase).await?,
     };
+    let stored = |driver: &Driver<'_>| {
+        driver.order.payment(id).cloned().ok_or_else(|| Error::not_found("payment"))
+    };
+    let payment = stored(driver)?;
     if payment.transaction_id.is_some() {
         return Ok(payment);
     }
@@ -59,102 +55,163 @@ pub(super) async fn start_payment(
         && !matches!(Failure::of(error), Some(Failure::RateLimited | Failure::Credentials))
     {
         // Stripe replays an error for the same idempotency key, so a retry needs a new attempt.
-        locked::update(app, order.id(), |it| it.payment_failed(payment.id, &error.message)).await?;
+        driver.apply(|it| it.payment_failed(id, &error.message)).await?;
     }
     let intent = intent?;
     crash::point("intent_created");
-    let payment = payments::attach(&app.store, payment.id, &intent).await?;
-    // A cancellation during the call found no intent to cancel.
-    if bookings::get(&app.store, order.lead(purchase).id).await?.has_ended() {
-        WatchPayment(payment.id).job(&payment.tenant_id).unique().submit(&app.store).await?;
+    driver.apply(|it| it.intent_created(id, &intent)).await?;
+    if driver.order.lead(purchase).has_ended() {
         return Err(bookings::cancelled());
     }
-    Ok(payment)
+    stored(driver)
 }
 
-async fn new_attempt(app: &App, order: &Order, purchase: Purchase, number: u32) -> Result<Payment> {
-    let read = order.lead(purchase);
-    let begun = holds::begin_payment(app, &order.bookings_of(purchase)).await;
+async fn new_attempt(driver: &mut Driver<'_>, purchase: Purchase) -> Result<PaymentId> {
+    let (app, order) = (driver.app, &driver.order);
+    let number = order.payments.last().map_or(1, |it| it.attempt + 1);
+    let (id, read) = (order.id().payment(number), order.lead(purchase).clone());
+    let begun = holds::begin_payment(driver, purchase).await;
     if begun.is_err() {
         // A change ends the hold that it replaces.
-        bookings::get(&app.store, read.id).await?.ensure_not_amended_since(read)?;
+        bookings::get(&app.store, read.id).await?.ensure_not_amended_since(&read)?;
     }
-    let expires_at = begun?;
-    let mut locked = Locked::begin(app, order.id()).await?;
-    locked.change.order.lead(purchase).ensure_not_amended_since(read)?;
-    locked.change.start_payment(purchase, number, Provider::current(app)?.name(), expires_at);
-    locked.change.order.ensure_payable(purchase)?;
-    if locked.change.order.purchase_of(order.id().payment(number)) != purchase {
-        return Err(Code::CONFLICT.error("another payment of this order has just begun; try again"));
+    let (expires_at, provider) = (begun?, Provider::current(app)?.name());
+    if read.pending_amendment().is_some() {
+        // It may have been refused by now.
+        driver.reload().await?;
     }
-    locked.commit().await?;
+    let start = |change: &mut Change| {
+        change.order.lead(purchase).ensure_not_amended_since(&read)?;
+        change.start_payment(purchase, number, provider, expires_at);
+        change.order.ensure_payable(purchase)?;
+        if change.order.purchase_of(id) == purchase {
+            return Ok(());
+        }
+        Err(Code::CONFLICT.error("another payment of this order has just begun; try again"))
+    };
+    driver.try_apply(start).await?;
     crash::point("payment_recorded");
-    payments::get(&app.store.reader, order.id().payment(number)).await
+    Ok(id)
+}
+
+/// Runs all steps from the capture to the tickets for a buyer that waits. Fails if the booking has
+/// ended, also outside the shop.
+pub(super) async fn complete(driver: &mut Driver<'_>, id: HoldId) -> Result<Booking> {
+    driver.take_turn().await?;
+    driver.take_over_confirmation();
+    let open = driver.order.payments.iter().filter(|payment| !payment.status.is_captured());
+    for payment in Vec::from_iter(open.map(|payment| payment.id)) {
+        payment_sync::sync(driver, payment).await?;
+    }
+    if driver.order.booking(id)?.is_open_exchange() {
+        deadlines::refresh(driver, id).await?;
+        driver.apply(|it| it.accept_if_covered(id)).await?;
+    }
+    confirm_paid(driver).await?;
+    if driver.order.booking(id)?.is_unpaid() {
+        driver.reload().await?;
+        deadlines::refresh(driver, id).await?;
+    }
+    let synced = sync::follow(driver, id, None).await?;
+    if driver.has_backstops()
+        && let Err(error) = Box::pin(finish(driver, id)).await
+    {
+        tracing::warn!(booking = %id, %error, "a job will verify the order");
+    }
+    synced.ensure_places()
+}
+
+/// Does the rest of the backstop's work, and withdraws it. `followed` has just been compared.
+async fn finish(driver: &mut Driver<'_>, followed: HoldId) -> Result<()> {
+    verify(driver, Some(followed)).await?;
+    driver.withdraw_backstops().await
 }
 
 /// Confirms what is paid of the order.
+#[base::boxed]
 pub(crate) async fn confirm_order(app: &App, id: OrderId) -> Result<()> {
-    let order = super::get(&app.store, id).await?;
-    for purchase in order.confirming() {
-        Box::pin(confirm_purchase(app, &order, purchase)).await?;
-    }
-    Ok(())
+    let mut driver = Driver::of_order(app, id).await?;
+    driver.take_turn().await?;
+    confirm_paid(&mut driver).await
 }
 
-/// Screens a purchase and confirms its holds. If the cluster then lacks any of its places, the
-/// purchase ends and is refunded.
-async fn confirm_purchase(app: &App, order: &Order, purchase: Purchase) -> Result<()> {
-    if order.is_screened(purchase) && !app.hooks()?.screen(order, purchase).await? {
-        return Ok(());
-    }
-    crash::point("order_screened");
-    holds::confirm(app, &order.bookings_of(purchase)).await?;
-    let mut sold = true;
-    for booking in order.bookings_of(purchase) {
-        sold = sold && is_sold(app, booking.id).await?;
-    }
-    if let Some(exchange) = &order.lead(purchase).exchange {
-        // The old places may have been cancelled or transferred outside the shop.
-        sync::try_now(app, order.booking(exchange.from)?).await?;
-    }
-    let mut locked = Locked::begin(app, order.id()).await?;
-    let under_review = app.hooks()?.is_under_review(&mut locked.tx, order.id_of(purchase)).await?;
-    locked.change.seats_decided(purchase, sold, under_review);
-    locked.commit().await?;
-    crash::point("booking_confirmed");
-    Ok(())
-}
-
-/// The job for [`confirm_order`]. An attempt that was in flight may have sold seats after they were
-/// released, or issued a ticket for a seat that had just been cancelled. It also completes a
-/// pending change of a reservation.
-pub(super) async fn confirm_and_verify(app: &App, id: OrderId) -> Result<()> {
-    confirm_order(app, id).await?;
-    let bookings = super::get(&app.store, id).await?.bookings;
-    if bookings[0].pending_amendment().is_some() {
-        app.complete_amendment(&bookings[0]).await?;
-        return Box::pin(confirm_and_verify(app, id)).await;
-    }
-    if bookings.iter().any(|booking| booking.is_open_exchange() && booking.is_unpaid()) {
-        locked::update(app, id, Change::end_stale_exchanges).await?;
-    }
-    for booking in bookings {
-        if booking.has_ended() {
-            release_seats(app, booking.id).await?;
-        } else {
-            sync::run(app, booking.id, None).await?;
+async fn confirm_paid(driver: &mut Driver<'_>) -> Result<()> {
+    for purchase in driver.order.confirming() {
+        // A show can be withdrawn while it has only expired reservations.
+        if driver.order.lead(purchase).expires_at.has_passed() {
+            driver.reload().await?;
+        }
+        while driver.order.lead(purchase).status == BookingStatus::Confirming {
+            Box::pin(try_confirm(driver, purchase)).await?;
         }
     }
     Ok(())
 }
 
-/// Returns whether the cluster has sold exactly the booking's places.
-async fn is_sold(app: &App, id: HoldId) -> Result<bool> {
-    let Synced { booking, read, .. } = sync::run(app, id, None).await?;
-    let sold = read
-        .live_hold(&booking)
-        .is_some_and(|it| it.state() == HoldState::Confirmed && booking.matches(it));
-    Ok(sold && read.show.status != Status::Cancelled)
+/// Screens a purchase and confirms its holds. If the cluster then lacks any of its places, the
+/// purchase ends and is refunded. Decides nothing if the order changes elsewhere meanwhile.
+async fn try_confirm(driver: &mut Driver<'_>, purchase: Purchase) -> Result<()> {
+    let reloads = driver.reloads;
+    let screening = match driver.order.is_screened(purchase) {
+        true => driver.app.hooks()?.screen(&driver.order, purchase).await?,
+        false => Screening::Passed,
+    };
+    if screening == Screening::Changed {
+        return driver.reload().await;
+    }
+    crash::point("order_screened");
+    holds::confirm(driver, purchase).await?;
+    let mut sold = true;
+    for id in Vec::from_iter(driver.order.bookings_of(purchase).iter().map(|it| it.id)) {
+        sold = sold && is_sold(&sync::follow(driver, id, None).await?);
+    }
+    if let Some(old) = driver.order.lead(purchase).exchange.as_ref().map(|it| it.from) {
+        // The old places may have been cancelled or transferred outside the shop.
+        sync::try_follow(driver, old).await?;
+    }
+    // If the purchase has ended meanwhile, the change frees the seats that were just sold.
+    while driver.reloads == reloads || driver.order.lead(purchase).has_ended() {
+        let mut change = driver.change();
+        change.seats_decided(purchase, sold, screening == Screening::UnderReview);
+        if driver.save(change).await? {
+            crash::point("booking_confirmed");
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// The job for [`confirm_order`]. It also completes a pending change of a reservation.
+pub(super) async fn confirm_and_verify(app: &App, id: OrderId) -> Result<()> {
+    let mut driver = Driver::of_order(app, id).await?;
+    driver.take_turn().await?;
+    confirm_paid(&mut driver).await?;
+    while driver.order.first().pending_amendment().is_some() {
+        app.complete_amendment(driver.order.first()).await?;
+        driver.reload().await?;
+    }
+    driver.apply(Change::end_stale_exchanges).await?;
+    verify(&mut driver, None).await
+}
+
+/// An attempt that was in flight may have sold seats after they were released, or issued a ticket
+/// for a seat that had just been cancelled.
+async fn verify(driver: &mut Driver<'_>, followed: Option<HoldId>) -> Result<()> {
+    for id in Vec::from_iter(driver.order.bookings.iter().map(|booking| booking.id)) {
+        if driver.order.booking(id)?.has_ended() {
+            release_seats(driver.app, id).await?;
+        } else if Some(id) != followed {
+            sync::follow(driver, id, None).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Whether the cluster has sold exactly the booking's places.
+fn is_sold(Synced { booking, read, .. }: &Synced) -> bool {
+    let hold = read.live_hold(booking);
+    hold.is_some_and(|it| it.state() == HoldState::Confirmed && booking.matches(it))
+        && read.show.status != Status::Cancelled
 }
 
 pub(super) async fn release_seats(app: &App, id: HoldId) -> Result<()> {

@@ -13,8 +13,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use super::Order;
 use super::bookings::{self, Booking, BookingStatus};
-use super::change::Change;
-use super::locked::Locked;
+use super::driver::Driver;
 use super::observe::Read;
 use super::ride::Ride;
 use crate::app::App;
@@ -31,36 +30,45 @@ pub(super) struct Synced {
     pub(super) changed: bool,
 }
 
-/// `ended_at` is the feed's report that the booking lost places.
-pub(super) fn run(app: &App, id: HoldId, ended_at: Option<Time>) -> BoxFuture<'_, Result<Synced>> {
-    Box::pin(until_unchanged(app, id, ended_at))
+/// Like [`follow`], for an order that has not been loaded.
+#[base::boxed]
+pub(super) async fn run(app: &App, id: HoldId, ended_at: Option<Time>) -> Result<Synced> {
+    follow(&mut Driver::of_booking(app, id).await?, id, ended_at).await
 }
 
-/// The cluster is read outside the lock, so every write is followed by another comparison.
-async fn until_unchanged(app: &App, id: HoldId, ended_at: Option<Time>) -> Result<Synced> {
+/// `ended_at` is the feed's report that the booking lost places.
+pub(super) fn follow<'a>(
+    driver: &'a mut Driver<'_>,
+    id: HoldId,
+    ended_at: Option<Time>,
+) -> BoxFuture<'a, Result<Synced>> {
+    Box::pin(until_unchanged(driver, id, ended_at))
+}
+
+/// The cluster and the show can change before a write commits, so each is followed by another
+/// comparison.
+async fn until_unchanged(
+    driver: &mut Driver<'_>,
+    id: HoldId,
+    ended_at: Option<Time>,
+) -> Result<Synced> {
     let mut changed = false;
     loop {
-        let order = super::of(&app.store, bookings::get(&app.store, id).await?).await?;
-        let booking = order.booking(id)?.clone();
-        let read = Read::new(app, &booking).await?;
-        let seen = read.observe(app, &order, &booking, ended_at).await?;
-        let mut trial = Change::new(order.clone(), Time::now());
-        trial.follow(id, &seen);
-        if trial.order == order {
+        let booking = driver.order.booking(id)?.clone();
+        let read = Read::new(driver.app, driver.show(&booking)?, &booking).await?;
+        let seen = read.observe(driver.app, &driver.order, &booking, ended_at).await?;
+        let mut change = driver.change();
+        change.follow(id, &seen);
+        if change.order == driver.order {
             return Ok(Synced { booking, read, changed });
         }
-        let mut locked = Locked::begin(app, order.id()).await?;
-        if *locked.change.order.booking(id)? == booking {
-            locked.change.follow(id, &seen);
-            if let Some(hold) = &read.hold {
-                let update = "UPDATE bookings SET followed_fence = $2 WHERE id = $1";
-                sql!(update, id, hold.fence.cast_signed()).execute(&mut *locked.tx).await?;
-            }
-            locked.commit().await?;
+        change.followed = read.hold.as_ref().map(|hold| (id, hold.fence.cast_signed()));
+        if driver.save(change).await? {
             crash::point("cancellation_announced");
-            let new = trial.order.booking(id)?;
+            let new = driver.order.booking(id)?;
             changed |= (new.status, &new.seats, new.quantity)
                 != (booking.status, &booking.seats, booking.quantity);
+            driver.reload().await?;
         }
     }
 }
@@ -77,8 +85,15 @@ pub(super) async fn show(app: App, FollowShow(show): FollowShow) -> Result<()> {
 
 /// Follows the cluster if it answers in time. Returns whether the trip's id is then known to stand
 /// for another trip than the booking's.
+#[base::boxed]
 pub async fn try_now(app: &App, booking: &Booking) -> Result<bool> {
-    let show = app.shows.get(&booking.show_id).await?;
+    try_follow(&mut Driver::of_booking(app, booking.id).await?, booking.id).await
+}
+
+/// See [`try_now`].
+pub(super) async fn try_follow(driver: &mut Driver<'_>, id: HoldId) -> Result<bool> {
+    let (app, booking) = (driver.app, driver.order.booking(id)?);
+    let show = driver.show(booking)?;
     // Only the cluster is timed: a busy database is no reason to trust an outdated ticket.
     let probe =
         tokio::time::timeout(REQUEST_TIMEOUT, app.cluster.find_hold(&show.trip_id, booking.hold()));
@@ -86,39 +101,41 @@ pub async fn try_now(app: &App, booking: &Booking) -> Result<bool> {
         tracing::warn!(booking = %booking.id, %error, "using the stored booking");
         return Ok(false);
     }
-    let Synced { booking, read, .. } = run(app, booking.id, None).await?;
+    let Synced { booking, read, .. } = follow(driver, id, None).await?;
     Ok(read.is_replaced(&booking))
 }
 
 /// Follows a change of the show ahead of its job, so that a reader sees both change together.
-pub async fn with_show(app: &App, booking: Booking) -> Result<Booking> {
-    let show = app.shows.get(&booking.show_id).await?;
+pub(super) async fn with_show(driver: &mut Driver<'_>, id: HoldId) -> Result<()> {
+    let (app, booking) = (driver.app, driver.order.booking(id)?);
+    let show = driver.show(booking)?;
     let mut ride = Ride::new(&show, booking.from_stop, booking.to_stop, &app.config);
     ride.seat_labels.clone_from(&booking.ride.seat_labels);
     if ride == booking.ride
         || booking.ensure_live().is_err()
         || !booking.ride.is_on(ride.incarnation)
     {
-        return Ok(booking);
+        return Ok(());
     }
-    try_now(app, &booking).await?;
-    bookings::get(&app.store, booking.id).await
+    Box::pin(try_follow(driver, id)).await.map(drop)
 }
 
-/// Fails if the booking has ended, also outside the shop.
-pub(super) async fn ensure_places(app: &App, id: HoldId) -> Result<Booking> {
-    let Synced { booking, read, .. } = run(app, id, None).await?;
-    booking.ensure_live()?;
-    if booking.status == BookingStatus::Confirmed && booking.ride.has_started(Time::now()) {
-        return Ok(booking);
-    }
-    let hold = read.hold.ok_or_else(bookings::cancelled)?;
-    match hold.state() {
-        HoldState::Cancelled | HoldState::Released => Err(bookings::cancelled()),
-        // A payment that is being confirmed can still take the seats back.
-        HoldState::Expired if booking.is_unpaid() => Err(bookings::expired()),
-        _ if booking.matches(&hold) || booking.surplus(&hold) > 0 => Ok(booking),
-        _ => Err(Code::SUPERSEDED.error("the booking was changed outside the shop")),
+impl Synced {
+    /// Fails if the booking has ended, also outside the shop.
+    pub(super) fn ensure_places(self) -> Result<Booking> {
+        let Self { booking, read, .. } = self;
+        booking.ensure_live()?;
+        if booking.status == BookingStatus::Confirmed && booking.ride.has_started(Time::now()) {
+            return Ok(booking);
+        }
+        let hold = read.hold.ok_or_else(bookings::cancelled)?;
+        match hold.state() {
+            HoldState::Cancelled | HoldState::Released => Err(bookings::cancelled()),
+            // A payment that is being confirmed can still take the seats back.
+            HoldState::Expired if booking.is_unpaid() => Err(bookings::expired()),
+            _ if booking.matches(&hold) || booking.surplus(&hold) > 0 => Ok(booking),
+            _ => Err(Code::SUPERSEDED.error("the booking was changed outside the shop")),
+        }
     }
 }
 
@@ -128,7 +145,7 @@ impl Order {
         self.representative().ensure_live()?;
         for booking in &mut self.bookings {
             if !booking.has_ended() && !booking.is_open_exchange() {
-                *booking = ensure_places(app, booking.id).await?;
+                *booking = run(app, booking.id, None).await?.ensure_places()?;
             }
         }
         Ok(())

@@ -1,11 +1,8 @@
 //! Tickets: one place of one booking each.
 
-use std::sync::LazyLock;
-
-use base::error::{Code, Result};
-use base::store::bulk_insert::BulkInsert;
+use base::error::Code;
 use base::store::columns::{from_json, stored_as, to_json};
-use base::store::{Statement, Transaction, row, text_enum};
+use base::store::{Step, Write, Writes, fields, row, text_enum};
 use base::time::Time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -126,24 +123,19 @@ pub(super) fn summarize(booking: &mut Booking, tickets: &[Ticket]) {
     (booking.quantity, booking.amount) = (booking.fares.quantity(), booking.fares.total());
 }
 
-static UPSERT: LazyLock<BulkInsert> = LazyLock::new(|| {
-    let columns = "tenant_id, order_id, booking_id, show_id, id, holder_id, seat, zone, \
-        passenger, price, state, checked_in_at, scan, single_price, extra_fee";
-    let update = "ON CONFLICT (id) DO UPDATE SET seat = excluded.seat, zone = excluded.zone,
+static UPSERT: Write = Write::new(
+    Step::Plain,
+    "tickets",
+    "{insert} ON CONFLICT (id) DO UPDATE SET seat = excluded.seat, zone = excluded.zone,
         price = excluded.price, state = excluded.state, checked_in_at = excluded.checked_in_at,
-        scan = excluded.scan";
-    BulkInsert::new("tickets", columns, update)
-});
+        scan = excluded.scan",
+);
 
-pub(super) async fn save(tx: &mut Transaction, tickets: &[(&Booking, &Ticket)]) -> Result<()> {
-    UPSERT.run(tx, tickets, bind).await.map(drop)
-}
-
-fn bind(row: Statement, (booking, ticket): &(&Booking, &Ticket)) -> Statement {
-    let Ticket { id, holder_id, seat, zone, passenger, price, state, checked_in_at, scan, .. } =
-        ticket;
-    let row = row.bind(&booking.tenant_id).bind(&booking.order_id()).bind(&booking.id);
-    let row = row.bind(&booking.show_id).bind(id).bind(holder_id).bind(seat).bind(zone);
-    let row = row.bind(passenger).bind(price).bind(state).bind(checked_in_at).bind(scan);
-    row.bind(&ticket.single_price).bind(&ticket.extra_fee)
+pub(super) fn save(writes: &mut Writes, booking: &Booking, ticket: &Ticket) {
+    writes.add(
+        &UPSERT,
+        fields!(ticket: id, holder_id, seat, zone, passenger, price, state, checked_in_at, scan,
+            single_price, extra_fee; tenant_id = booking.tenant_id, order_id = booking.order_id(),
+            booking_id = booking.id, show_id = booking.show_id),
+    );
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 
 use base::error::{Code, Result};
-use base::store::sql;
+use base::store::{Writes, sql};
 use base::time::Time;
 use base::{ids, money, tenant};
 use client_sdk::ids::HoldId;
@@ -86,9 +86,9 @@ pub(super) async fn update_issues(app: &App, activity: &Activity) -> Result<()> 
         note: None,
     }));
     for issue in &changed {
-        let mut tx = app.store.begin().await?;
-        issues::save(&mut tx, issue).await?;
-        tx.commit().await?;
+        let mut writes = Writes::default();
+        issues::save(&mut writes, issue);
+        app.store.commits.write(writes).await?;
     }
     Ok(())
 }

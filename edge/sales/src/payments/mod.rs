@@ -32,12 +32,12 @@ use crate::ids::PaymentId;
 base::job!(pub SyncPayment(PaymentId));
 base::job!(pub WatchPayment(PaymentId));
 
-/// Before the capture a buyer is waiting. Later events are merged and paced.
+/// Before the capture a buyer is waiting. Later events are paced.
 fn job_for_event(payment: &Payment) -> NewJob {
     if payment.status.is_captured() {
         WatchPayment(payment.id).job(&payment.tenant_id).unique()
     } else {
-        SyncPayment(payment.id).job(&payment.tenant_id)
+        SyncPayment(payment.id).job(&payment.tenant_id).restarting()
     }
 }
 
@@ -60,7 +60,9 @@ impl Provider {
     pub fn new(config: &Config, store: &Store) -> Result<Option<Self>> {
         match (config.payments.provider, &config.stripe) {
             (None, _) => Ok(None),
-            (Some(ProviderName::Sandbox), _) => Ok(Some(Self::Sandbox(Sandbox(store.clone())))),
+            (Some(ProviderName::Sandbox), _) => {
+                Ok(Some(Self::Sandbox(Sandbox::new(config, store))))
+            }
             (Some(ProviderName::Stripe), Some(keys)) => {
                 Ok(Some(Self::Stripe(Box::new(Stripe::new(keys, store)?))))
             }

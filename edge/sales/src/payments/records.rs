@@ -2,12 +2,13 @@
 
 use base::config::ProviderName;
 use base::error::{Error, Result};
-use base::store::{Executor, Store, Transaction, row, sql, text_enum};
+use base::store::writes::Field;
+use base::store::{Executor, Step, Store, Transaction, Write, Writes, fields, row, sql, text_enum};
 use base::time::Time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::statement::{Dispute, Intent, ProviderRefund};
+use super::statement::{Dispute, ProviderRefund};
 use crate::ids::{OrderId, PaymentId};
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -139,43 +140,21 @@ pub(crate) async fn by_intent(store: &Store, intent: &str) -> Result<Option<Paym
     sql!("SELECT * FROM payments WHERE transaction_id = $1", intent).optional(&store.reader).await
 }
 
-/// The caller holds the lock of the payment's order.
-pub(crate) async fn save(tx: &mut Transaction, payment: &Payment) -> Result<()> {
-    let upsert = "INSERT INTO payments (id, tenant_id, booking_id, attempt, amount, currency,
-            provider, created_at, status, failed_reason, refund_due, refunded_amount,
-            captured_amount, method)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $18, $21)
-        ON CONFLICT (id) DO UPDATE
-            SET status = $9, failed_reason = $10, refund_due = $11, refunded_amount = $12,
-                other_returns = $13, paid_manually = $14, provider_refunds = $15, disputes = $16,
-                delayed_since = $17, captured_amount = $18, outside_credit = $19,
-                refund_key_errors = $20, goodwill_due = $22, amount = $5, currency = $6";
-    let Payment { id, tenant_id, booking_id, attempt, amount, currency, provider, .. } = payment;
-    let Payment { created_at, status, failed_reason, refund_due, refunded_amount, .. } = payment;
-    let row = sql!(upsert, id, tenant_id, booking_id, attempt, amount, currency, provider);
-    let row = row.bind(created_at).bind(status).bind(failed_reason).bind(refund_due);
-    let row = row.bind(refunded_amount).bind(&payment.other_returns).bind(&payment.paid_manually);
-    let row = row.bind(&payment.provider_refunds).bind(&payment.disputes);
-    let row = row.bind(&payment.delayed_since).bind(&payment.captured_amount);
-    row.bind(&payment.outside_credit)
-        .bind(&payment.refund_key_errors)
-        .bind(&payment.method)
-        .bind(&payment.goodwill_due)
-        .execute(&mut **tx)
-        .await
-        .map(drop)
-}
+static INSERT: Write = Write::new(Step::Required, "payments", "{insert} ON CONFLICT DO NOTHING");
+static UPDATE: Write = Write::new(Step::Required, "payments", "{update}");
 
-/// Records the payment's intent, unless a concurrent request has recorded one.
-pub(crate) async fn attach(store: &Store, id: PaymentId, intent: &Intent) -> Result<Payment> {
-    let update = "UPDATE payments
-        SET transaction_id = $2, client_secret = $3, redirect_url = $4, status = 'pending',
-            failed_reason = NULL
-        WHERE id = $1 AND transaction_id IS NULL";
-    sql!(update, id, intent.id, intent.client_secret, intent.redirect_url)
-        .execute(&store.batched)
-        .await?;
-    get(&store.reader, id).await
+/// Must accompany a new version of the payment's order.
+pub(crate) fn save(writes: &mut Writes, payment: &Payment, is_new: bool) {
+    let changing: &[Field<'_>] = fields!(payment: id, status, amount, currency, failed_reason,
+        refund_due, refunded_amount, other_returns, paid_manually, provider_refunds, disputes,
+        delayed_since, captured_amount, outside_credit, refund_key_errors, goodwill_due,
+        transaction_id, client_secret, redirect_url);
+    if is_new {
+        let fixed = fields!(payment: tenant_id, booking_id, attempt, provider, method, created_at);
+        writes.add(&INSERT, &[changing, fixed].concat());
+    } else {
+        writes.add(&UPDATE, changing);
+    }
 }
 
 /// The caller holds the order's lock, and has cancelled the intents.

@@ -1,7 +1,10 @@
 //! A provider that takes no money, for development. Its ledger is a table of its own.
 
+use std::time::Duration;
+
+use base::config::Config;
 use base::error::{Code, Result};
-use base::store::{Store, Transaction, row, sql, text_enum};
+use base::store::{Step, Store, Transaction, Write, Writes, fields, row, sql, text_enum};
 use base::time::Time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -13,7 +16,18 @@ use super::statement::{
     ProviderRefundState, Statement,
 };
 
-pub struct Sandbox(pub(super) Store);
+static CREATE: Write =
+    Write::new(Step::Condition, "sandbox_intents", "{insert} ON CONFLICT DO NOTHING");
+static PAY: Write = Write::new(
+    Step::Plain,
+    "sandbox_intents",
+    "{update} AND sandbox_intents.status NOT IN ('captured', 'cancelled')",
+);
+
+pub struct Sandbox {
+    store: Store,
+    latency: Duration,
+}
 
 #[derive(Clone, Copy, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -30,6 +44,18 @@ pub enum SandboxOutcome {
     FailRefund,
     /// Refunds a third of what is left, as if from the provider's dashboard.
     Goodwill,
+}
+
+impl SandboxOutcome {
+    /// What the buyer's attempt makes of an intent that is not finished.
+    fn status(self) -> Option<Status> {
+        match self {
+            Self::Succeed => Some(Status::Captured),
+            Self::Decline => Some(Status::Declined),
+            Self::Delay => Some(Status::Processing),
+            _ => None,
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,42 +81,72 @@ struct Entry {
 row!(Entry: id, amount, currency, status, refunds, disputes);
 
 impl Sandbox {
+    pub(super) fn new(config: &Config, store: &Store) -> Self {
+        let latency = Duration::from_millis(config.payments.sandbox_latency_ms.into());
+        Self { store: store.clone(), latency }
+    }
+
+    /// Each call waits once, and outside its transaction.
+    async fn round_trip(&self) {
+        if !self.latency.is_zero() {
+            tokio::time::sleep(self.latency).await;
+        }
+    }
+
     /// Changes an intent, and enqueues the job that a real provider's webhook would.
     pub async fn simulate(&self, payment: &Payment, outcome: SandboxOutcome) -> Result<()> {
         let impossible = || Code::CONFLICT.error("the payment's state rules this outcome out");
-        let mut tx = self.0.begin().await?;
         let id = payment.transaction_id.as_deref().ok_or_else(impossible)?;
+        if let Some(status) = outcome.status() {
+            let mut writes = Writes::of(&PAY, fields!(id = id, status = status));
+            super::job_for_event(payment).add_to(&mut writes);
+            return self.store.commits.write(writes).await.map(drop);
+        }
+        let mut tx = self.store.begin().await?;
         let mut entry = Entry::lock(&mut tx, id).await?;
         entry.simulate(outcome).ok_or_else(impossible)?;
         entry.save(&mut tx).await?;
         super::job_for_event(payment).enqueue(&mut tx).await?;
-        self.0.commit_jobs(tx).await
+        self.store.commit_jobs(tx).await
     }
 
     pub(super) async fn create(&self, payment: &Payment) -> Result<Intent> {
-        let id = format!("sandbox_{}", payment.id);
-        let insert = "INSERT INTO sandbox_intents
-            (id, payment_id, amount, currency, status, created_at)
-            VALUES ($1, $2, $3, $4, 'open', $5) ON CONFLICT DO NOTHING";
-        let insert = sql!(insert, id, payment.id, payment.amount, payment.currency, Time::now());
-        insert.execute(&self.0.batched).await?;
-        Ok(self.statement(&id).await?.intent)
+        let entry = Entry {
+            id: format!("sandbox_{}", payment.id),
+            amount: payment.amount,
+            currency: payment.currency.clone(),
+            status: Status::Open,
+            refunds: Vec::new(),
+            disputes: Vec::new(),
+        };
+        let create = Writes::of(
+            &CREATE,
+            fields!(entry: id, amount, currency, status;
+                payment_id = payment.id, created_at = Time::now()),
+        );
+        if !self.store.commits.write(create).await? {
+            return Ok(self.statement(&entry.id).await?.intent);
+        }
+        self.round_trip().await;
+        Ok(entry.into_statement().intent)
     }
 
     pub(super) async fn statement(&self, id: &str) -> Result<Statement> {
+        self.round_trip().await;
         let select = sql!("SELECT * FROM sandbox_intents WHERE id = $1", id);
-        select.one(&self.0.reader).await.map(Entry::into_statement)
+        select.one(&self.store.reader).await.map(Entry::into_statement)
     }
 
     pub(super) async fn cancel(&self, id: &str) -> Result<Intent> {
         let update = "UPDATE sandbox_intents SET status = 'cancelled'
             WHERE id = $1 AND status IN ('open', 'declined')";
-        sql!(update, id).execute(&self.0.writer).await?;
+        sql!(update, id).execute(&self.store.writer).await?;
         Ok(self.statement(id).await?.intent)
     }
 
     pub(super) async fn refund(&self, read: &Statement, amount: i64) -> Result<ProviderRefund> {
-        let mut tx = self.0.begin().await?;
+        self.round_trip().await;
+        let mut tx = self.store.begin().await?;
         let mut entry = Entry::lock(&mut tx, &read.intent.id).await?;
         if entry.refunds != read.refunds || entry.disputes != read.disputes {
             return Err(Failure::Unavailable.error("the payment has changed since it was read"));
@@ -102,9 +158,10 @@ impl Sandbox {
     }
 
     pub(super) async fn activity(&self, since: Time) -> Result<Activity> {
+        self.round_trip().await;
         let select = sql!("SELECT * FROM sandbox_intents WHERE created_at >= $1", since);
         let mut all = Activity::default();
-        for entry in select.all::<Entry>(&self.0.reader).await? {
+        for entry in select.all::<Entry>(&self.store.reader).await? {
             let Statement { intent, refunds, disputes } = entry.into_statement();
             all.refunds.extend(refunds.into_iter().map(|it| (intent.id.clone(), it)));
             all.disputes.extend(disputes.into_iter().map(|it| (intent.id.clone(), it)));
@@ -132,17 +189,13 @@ impl Entry {
         self.clone().into_statement().kept()
     }
 
-    /// `None` if the outcome is impossible. Paying a finished intent has no effect.
+    /// Applies an outcome that follows the capture. `None` if it is impossible.
     fn simulate(&mut self, outcome: SandboxOutcome) -> Option<()> {
         use SandboxOutcome as Outcome;
-        let is_finished = matches!(self.status, Status::Captured | Status::Cancelled);
         let kept = if self.status == Status::Captured { self.kept() } else { 0 };
         let dispute = self.disputes.iter_mut().find(|it| it.is_undecided());
         match outcome {
-            Outcome::Succeed | Outcome::Decline | Outcome::Delay if is_finished => {}
-            Outcome::Succeed => self.status = Status::Captured,
-            Outcome::Decline => self.status = Status::Declined,
-            Outcome::Delay => self.status = Status::Processing,
+            Outcome::Succeed | Outcome::Decline | Outcome::Delay => return None,
             Outcome::WinDispute => dispute?.state = DisputeState::Won,
             Outcome::LoseDispute => dispute?.state = DisputeState::Lost,
             Outcome::FailRefund => self.refunds.last_mut()?.state = ProviderRefundState::Failed,

@@ -88,7 +88,7 @@ impl<'a> Tariff<'a> {
         } else {
             // A cached read could be older than the hold.
             let view = TripView { legs: Some(legs), ..TripView::default() };
-            let read = Box::pin(general_sale::read(&app.cluster, trip, view)).await?;
+            let read = Box::pin(general_sale::read(&app.trips, trip, view)).await?;
             tariff.set_occupancy(show, &read, held);
         }
         Ok(tariff)

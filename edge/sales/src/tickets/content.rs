@@ -2,19 +2,18 @@
 
 use base::config::{Config, ProviderName};
 use base::error::{Code, Result};
+use base::money;
 use base::time::Time;
-use base::{money, tenant};
-use identity::orgs;
 use serde::Serialize;
 
+use super::BookingDetails;
 use super::code::{Claims, TICKET_CANCELLED};
-use super::keys;
 use crate::app::App;
 use crate::catalog::shows::Show;
 use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::split::TicketSeatChange;
 use crate::orders::tickets::Ticket;
-use crate::orders::{self, Order, holders, ride, sync};
+use crate::orders::{Order, ride, sync};
 use crate::payments::records::PaymentMethod;
 
 /// Everything that is printed.
@@ -59,11 +58,12 @@ pub struct Page {
 }
 
 impl Content {
-    /// Like [`Self::load`], after a comparison with the cluster. Fails if there are no tickets.
+    /// Like [`Self::new`], after a comparison with the cluster. Fails if there are no tickets.
     pub async fn current(app: &App, booking: Booking) -> Result<Self> {
         use BookingStatus::{Cancelled, Confirmed, Expired};
         sync::try_now(app, &booking).await?;
-        Self::load(app, &booking).await?.ok_or_else(|| match booking.status {
+        let details = BookingDetails::load(app, booking.id).await?;
+        Self::new(app, &details).await?.ok_or_else(|| match booking.status {
             Cancelled | Confirmed | Expired => TICKET_CANCELLED.error("the booking has ended"),
             _ => Code::CONFLICT.error("the booking is not confirmed yet"),
         })
@@ -71,16 +71,12 @@ impl Content {
 
     /// `None` unless the booking is confirmed.
     #[base::boxed]
-    pub async fn load(app: &App, booking: &Booking) -> Result<Option<Self>> {
-        let (store, config) = (&app.store, &app.config);
-        let show = app.shows.get(&booking.show_id).await?;
-        let order = orders::get(store, booking.order_id()).await?;
-        let booking = order.booking(booking.id)?;
+    pub async fn new(app: &App, details: &BookingDetails) -> Result<Option<Self>> {
+        let BookingDetails { order, booking, show, org, holders: names, key, .. } = details;
+        let config = &app.config;
         if booking.status != BookingStatus::Confirmed {
             return Ok(None);
         }
-        let key = keys::newest(store).await?;
-        let names = holders::of_order(store, order.id()).await?;
         let sign = |(claims, ticket): (Claims, &Ticket)| {
             let (holder, checked_in_at) = (names.get(ticket.id).to_owned(), ticket.checked_in_at);
             let seat_changes = booking.changes_of(claims.seat.as_ref());
@@ -88,11 +84,8 @@ impl Content {
             code.map(|code| Page { claims, code, holder, seat_changes, checked_in_at })
         };
         let pages =
-            claims(config, &order, booking, &show).into_iter().map(sign).collect::<Result<_>>()?;
-        let issuer = match booking.tenant_id.as_str() {
-            tenant::PLATFORM => config.shop_name.clone(),
-            org => orgs::get(store, org).await?.name,
-        };
+            claims(config, order, booking, show).into_iter().map(sign).collect::<Result<_>>()?;
+        let issuer = org.as_ref().map_or(&config.shop_name, |org| &org.name).clone();
         let call = |stop: &ride::Call| {
             let at = stop.time.map(|at| at.timestamp().to_zoned(stop.zone()));
             let text = |format: &str| at.as_ref().map(|at| at.strftime(format).to_string());
@@ -111,7 +104,7 @@ impl Content {
             origin,
             destination,
             total: money::format(booking.amount, &booking.currency)?,
-            seller_lines: crate::receipts::seller_lines(app, booking).await?,
+            seller_lines: crate::receipts::seller_lines(app, details).await?,
             sandbox: config.payments.provider == Some(ProviderName::Sandbox)
                 && order.payments.iter().any(|it| it.method == PaymentMethod::Online),
             pages,

@@ -3,6 +3,7 @@
 use aws_lc_rs::signature::Ed25519KeyPair;
 use base::error::{Error, Result};
 use base::ids;
+use base::store::lists::{List, Lists};
 use base::store::{Sealed, Statement, Store, Table, row, sql};
 use identity::audit::{self, Actor};
 use jsonwebtoken::jwk::{Jwk, JwkSet, PublicKeyUse};
@@ -46,21 +47,27 @@ impl Key {
     }
 }
 
-pub(crate) async fn newest(store: &Store) -> Result<Key> {
-    load(store).await?.pop().ok_or_else(|| Error::internal("no ticket key"))
+impl KeyRow {
+    fn open(self, store: &Store) -> Result<Key> {
+        let pkcs8 = hex::decode(store.vault.open(&self.pkcs8_hex)?).map_err(Error::internal)?;
+        Ok(Key { kid: self.kid, private: EncodingKey::from_ed_der(&pkcs8) })
+    }
+}
+
+/// The list for [`take_newest`].
+pub(super) fn list() -> List {
+    List::of::<KeyRow>("ticket_keys WHERE generation = (SELECT MAX(generation) FROM ticket_keys)")
+}
+
+pub(super) fn take_newest(store: &Store, lists: &mut Lists) -> Result<Key> {
+    lists.take::<KeyRow>()?.pop().ok_or_else(|| Error::internal("no ticket key"))?.open(store)
 }
 
 pub(crate) async fn public(store: &Store) -> Result<JwkSet> {
-    Ok(JwkSet { keys: load(store).await?.iter().map(Key::public).collect::<Result<_>>()? })
-}
-
-async fn load(store: &Store) -> Result<Vec<Key>> {
-    let open = |row: KeyRow| {
-        let pkcs8 = hex::decode(store.vault.open(&row.pkcs8_hex)?).map_err(Error::internal)?;
-        Ok(Key { kid: row.kid, private: EncodingKey::from_ed_der(&pkcs8) })
-    };
     let select = sql!("SELECT * FROM ticket_keys ORDER BY generation");
-    select.all(&store.reader).await?.into_iter().map(open).collect()
+    let rows: Vec<KeyRow> = select.all(&store.reader).await?;
+    let keys = rows.into_iter().map(|row| row.open(store)?.public());
+    Ok(JwkSet { keys: keys.collect::<Result<_>>()? })
 }
 
 pub(crate) async fn ensure(store: &Store) -> Result<()> {

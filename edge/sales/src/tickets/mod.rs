@@ -5,6 +5,7 @@ pub mod check_in;
 mod check_in_routes;
 mod code;
 pub mod content;
+mod details;
 mod door;
 pub(crate) mod keys;
 pub mod link;
@@ -16,6 +17,7 @@ use base::jobs::Policy;
 
 use crate::app::Service;
 
+pub use self::details::BookingDetails;
 pub use self::link::Link;
 
 pub const SERVICE: Service = Service {

@@ -1,11 +1,12 @@
-//! The stored result of screening. All changes happen under the order's lock.
+//! The stored result of screening. Every change makes a new version of the order.
 
 use base::config::fraud::Decision;
 use base::config::retention;
 use base::error::{Error, Result};
 use base::jobs::{Payload as _, timers};
-use base::store::{Store, Transaction, row, sql, text_enum};
+use base::store::{Step, Store, Transaction, Write, Writes, fields, row, sql, text_enum};
 use base::time::Time;
+use sales::hooks::Screening;
 use sales::ids::OrderId;
 use sales::orders::bookings::{self, Booking};
 use serde::{Deserialize, Serialize};
@@ -74,9 +75,14 @@ pub(super) async fn get(store: &Store, id: &str) -> Result<Check> {
     check.ok_or_else(|| Error::not_found("review"))
 }
 
-pub(super) async fn exist(store: &Store, order: OrderId) -> Result<bool> {
-    let select = sql!("SELECT COUNT(*) FROM risk_checks WHERE order_id = $1", order);
-    Ok(select.count(&store.reader).await? > 0)
+/// `None` if the order has no checks.
+pub(super) async fn result(store: &Store, order: OrderId) -> Result<Option<Screening>> {
+    let select = sql!("SELECT status FROM risk_checks WHERE order_id = $1", order);
+    let all: Vec<(String,)> = select.all(&store.reader).await?;
+    if all.contains(&(Status::Pending.to_string(),)) {
+        return Ok(Some(Screening::UnderReview));
+    }
+    Ok((!all.is_empty()).then_some(Screening::Passed))
 }
 
 /// The first result for an order stays. Returns whether a new one denies the order.
@@ -123,8 +129,12 @@ pub(super) async fn purge(app: App) -> Result<()> {
 }
 
 /// Takes an order that has ended out of the review queues.
-pub(crate) async fn withdraw(tx: &mut Transaction, order: OrderId) -> Result<()> {
-    let update = "UPDATE risk_checks SET status = $2, decided_at = $3
-        WHERE order_id = $1 AND status = 'pending'";
-    sql!(update, order, Status::Withdrawn, Time::now()).execute(&mut **tx).await.map(drop)
+pub(crate) fn withdraw(writes: &mut Writes, order: OrderId) {
+    static WITHDRAW: Write = Write::new(
+        Step::Plain,
+        "risk_checks",
+        "UPDATE risk_checks SET status = 'withdrawn', decided_at = given.at FROM {rows}
+        WHERE order_id = purchase AND status = 'pending'",
+    );
+    writes.add(&WITHDRAW, fields!(purchase = order, at = Time::now()));
 }

@@ -7,6 +7,7 @@ use base::time::Time;
 use futures::future::try_join_all;
 use identity::accounts::users;
 use sales::admission::late_payment;
+use sales::hooks::Screening;
 use sales::orders::bookings::BookingStatus;
 use sales::orders::locked::Locked;
 use sales::orders::{Order, Purchase};
@@ -15,27 +16,26 @@ use super::checks::{self, Check};
 use super::facts::Facts;
 use crate::app::App;
 
-/// Records the checks, unless a concurrent step has. Returns whether to go on confirming.
-pub(crate) async fn screen(app: &App, order: &Order, purchase: Purchase) -> Result<bool> {
-    if checks::exist(&app.store, order.id_of(purchase)).await? {
-        return Ok(true);
+/// Records the checks, unless a concurrent step has.
+pub(crate) async fn screen(app: &App, order: &Order, purchase: Purchase) -> Result<Screening> {
+    if let Some(known) = checks::result(&app.store, order.id_of(purchase)).await? {
+        return Ok(known);
     }
     if purchase == Purchase::Original && !late_payment::admit(app, order).await? {
-        return Ok(false);
+        return Ok(Screening::Changed);
     }
     let results = run_checks(app, order, purchase).await?;
     if results.is_empty() {
-        return Ok(true);
+        return Ok(Screening::Passed);
     }
     let mut locked = Locked::begin(app, order.id()).await?;
     if locked.change.order.lead(purchase).status != BookingStatus::Confirming {
-        return Ok(false);
+        return Ok(Screening::Changed);
     }
-    let denied = checks::insert(&mut locked.tx, &results).await?;
-    if denied {
+    if checks::insert(&mut locked.tx, &results).await? {
         locked.change.deny(purchase);
     }
-    locked.commit().await.map(|()| !denied)
+    locked.commit().await.map(|()| Screening::Changed)
 }
 
 /// One check per organisation of the purchase that has rules, or for each if there is a hook.

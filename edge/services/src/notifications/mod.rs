@@ -11,14 +11,14 @@ mod variables;
 use base::config::Config;
 use base::crash;
 use base::error::{Error, Result};
-use base::jobs::{self, Job, Policy};
+use base::jobs::{self, Job, Policy, UnderLoad};
 use base::outside::Class;
 use base::store::{Table, sql};
 use base::time::Time;
 use identity::accounts::users;
 use identity::message::{Channel, Message, SendEmail, SendSms, channels};
-use sales::orders::bookings::{self, Booking};
-use sales::orders::{contacts, reminders};
+use sales::orders::reminders;
+use sales::tickets::BookingDetails;
 use serde_json::Value;
 
 use self::email::Mailer;
@@ -48,6 +48,7 @@ fn tasks(tasks: &mut Tasks<'_>) {
         let policy = Policy { per_second: Some(per_second), ..Policy::retries(retries) };
         match channel {
             Channel::Email => {
+                let policy = Policy { under_load: UnderLoad::Yield, ..policy };
                 tasks.jobs_with_row(policy, move |app, _: SendEmail, job| run(app, channel, job))
             }
             Channel::Sms => {
@@ -102,7 +103,7 @@ async fn deliver(
     job: &Job,
     to: &str,
     template: &str,
-    booking: Option<&Booking>,
+    booking: Option<&BookingDetails>,
     variables: &Value,
 ) -> Result<Outcome> {
     let Notifier { templates, mailer, sms } = &app.notifier;
@@ -128,20 +129,23 @@ async fn send(app: &App, channel: Channel, job: &Job, message: &Message) -> Resu
     if message.expires_at.is_some_and(Time::has_passed) {
         return Ok(());
     }
-    let user = match &message.user {
-        Some(id) => Some(users::get(&app.store, id).await?),
-        None => None,
-    };
     let booking = match &message.booking {
-        Some(id) => Some(bookings::get(&app.store, id.parse()?).await?),
+        Some(id) => Some(BookingDetails::load(app, id.parse()?).await?),
         None => None,
     };
-    let (user, booking) = (user.as_ref(), booking.as_ref());
-    let corrected = match booking.filter(|_| channel == Channel::Email) {
-        Some(booking) => contacts::of(&app.store, booking).await?,
-        None => None,
+    let booking = booking.as_ref();
+    let account;
+    let user = match (&message.user, booking) {
+        (Some(id), Some(booking)) if *id == booking.buyer.id => Some(&booking.buyer),
+        (Some(id), _) => {
+            account = users::get(&app.store, id).await?;
+            Some(&account)
+        }
+        (None, _) => None,
     };
-    let Some(to) = corrected.as_deref().or(message.recipient(channel, user)) else { return Ok(()) };
+    let corrected =
+        booking.and_then(|it| it.contact.as_deref()).filter(|_| channel == Channel::Email);
+    let Some(to) = corrected.or(message.recipient(channel, user)) else { return Ok(()) };
     let Some(variables) = variables::of(app, message, user, booking, to).await? else {
         return Ok(());
     };

@@ -6,9 +6,9 @@ use base::money;
 use identity::accounts::users::User;
 use identity::auth::{reset, verification};
 use identity::message::Message;
-use sales::orders::bookings::{Booking, BookingStatus};
+use sales::orders::bookings::BookingStatus;
 use sales::payments::records::PaymentMethod;
-use sales::tickets::Link;
+use sales::tickets::{BookingDetails, Link};
 use serde_json::{Value, json};
 
 use super::ONLY_IF_CONFIRMED;
@@ -20,7 +20,7 @@ pub(super) async fn of(
     app: &App,
     message: &Message,
     user: Option<&User>,
-    booking: Option<&Booking>,
+    booking: Option<&BookingDetails>,
     to: &str,
 ) -> Result<Option<Value>> {
     let config = &app.config;
@@ -32,12 +32,12 @@ pub(super) async fn of(
         "ticket_link": null,
         "link": format!("{}/#/{}", config.public_url(), page(app, message, to).await?),
     });
-    if let Some(booking) = booking {
+    if let Some(details @ BookingDetails { order, booking, show, .. }) = booking {
         let is_confirmed = booking.status == BookingStatus::Confirmed;
         if !is_confirmed && ONLY_IF_CONFIRMED.contains(&message.template.as_str()) {
             return Ok(None);
         }
-        let view = booking.view(app).await?;
+        let view = order.view(booking, show);
         let zone = booking.ride.origin.zone();
         if is_confirmed {
             let link = Link::for_message(app, booking);
@@ -57,7 +57,7 @@ pub(super) async fn of(
         variables["currency"] = json!(view.currency);
         variables["seats"] = json!(booking.ride.seat_labels.texts(&booking.seats));
         variables["booking"] = json!(view);
-        variables["seller_lines"] = json!(sales::receipts::seller_lines(app, booking).await?);
+        variables["seller_lines"] = json!(sales::receipts::seller_lines(app, details).await?);
     }
     for (name, value) in &message.values {
         variables[name] = value.clone();

@@ -14,12 +14,12 @@ use base::config::Config;
 use base::config::retention::cutoff;
 use base::crash;
 use base::error::{Error, Result};
-use base::jobs::Policy;
+use base::jobs::{Policy, UnderLoad};
 use bytes::Bytes;
 use client_sdk::ids::HoldId;
-use sales::orders::bookings;
 use sales::orders::jobs::RenderTicket;
 use sales::orders::retention::Sweep;
+use sales::tickets::BookingDetails;
 use sales::tickets::content::Content;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
@@ -75,17 +75,19 @@ fn tasks(tasks: &mut Tasks<'_>) {
         tracing::warn!("edge.tickets.storage is not set; every download renders its ticket");
     }
     let retries = tasks.app.config.tickets.max_retries;
-    tasks.jobs(Policy::retries(retries), async |app: App, RenderTicket(id)| store(&app, id).await);
+    let policy = Policy { under_load: UnderLoad::Yield, ..Policy::retries(retries) };
+    tasks.jobs(policy, async |app: App, RenderTicket(id)| store(&app, id).await);
 }
 
 /// Repeats until the booking is unchanged, because a concurrent job may be storing another version.
 async fn store(app: &App, id: HoldId) -> Result<()> {
     let Some(storage) = &app.pdfs.storage else { return Ok(()) };
     loop {
-        let booking = bookings::get(&app.store, id).await?;
+        let details = BookingDetails::load(app, id).await?;
+        let booking = &details.booking;
         // The purge visits each booking once, so an older booking must not get a file again.
         let is_kept = booking.expires_at >= cutoff(app.config.retention.pdfs_days);
-        let content = if is_kept { Content::load(app, &booking).await? } else { None };
+        let content = if is_kept { Content::new(app, &details).await? } else { None };
         let wanted = content.as_ref().map(|content| app.pdfs.file_of(content));
         let stored = storage.list(&[&booking.user_id, &id.to_string()]).await?;
         if stored.as_slice() == wanted.as_slice() {

@@ -10,7 +10,7 @@ use base::cluster::RECONCILING;
 use base::config::Config;
 use base::crash;
 use base::error::Result;
-use base::store::{Statement, Transaction, row, sql, text_enum};
+use base::store::{Statement, Step, Transaction, Write, Writes, fields, row, sql, text_enum};
 use base::time::Time;
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::{self, ChangeKind as Kind};
@@ -88,8 +88,12 @@ pub(super) async fn apply(
             (SELECT state FROM report_trips WHERE trip_id = $1) AS state,
             (SELECT version FROM report_trips WHERE trip_id = $1) AS version";
         let before: Tracking = sql!(select, trip).one(&mut **tx).await?;
-        let mut tracking = before;
+        let (mut tracking, mut sold) = (before, Sold::new());
         for change in changes {
+            // Any other change may read or write those rows.
+            if change.kind() != Kind::Confirmed {
+                put(tx, &trip, &mut sold).await?;
+            }
             if let Some(show) = started(trip.as_str())
                 && tracking.state != Some(State::Withdrawn)
                 && keep_finished(config, tx, show, change).await?
@@ -98,8 +102,12 @@ pub(super) async fn apply(
             }
             tracking.state = match tracking.shows {
                 0 => without_show(tracking.state, change),
-                _ => with_show(tx, &trip, tracking, change).await?,
+                _ => with_show(tx, &trip, tracking, change, &mut sold).await?,
             };
+        }
+        if !sold.is_empty() {
+            put(tx, &trip, &mut sold).await?;
+            crash::point("occupancy_projected");
         }
         if tracking != before {
             set_state(shard, &trip, tracking.state, 0).execute(&mut **tx).await?;
@@ -152,6 +160,7 @@ async fn with_show(
     trip: &TripId,
     Tracking { state, version, .. }: Tracking,
     change: &pb::Change,
+    sold: &mut Sold,
 ) -> Result<Option<State>> {
     let hold = hex::encode(&change.hold_id);
     let places = i64::from(change.quantity.max(change.seats.len() as u32));
@@ -181,7 +190,10 @@ async fn with_show(
             sql!(delete, trip, hold)
         }
         // Archiving repeats every booking as it ended, which also settles a stale trip.
-        _ => put(trip, &hold, change.legs, places),
+        _ => {
+            sold.insert(hold, (change.legs.unwrap_or_default(), places));
+            return Ok(state);
+        }
     };
     write.execute(&mut **tx).await?;
     crash::point("occupancy_projected");
@@ -230,10 +242,12 @@ async fn replace(
         return set_state(shard, trip, None, 0).execute(&mut **tx).await.map(drop);
     };
     clear(trip).execute(&mut **tx).await?;
-    for hold in holds {
+    let sold = holds.into_iter().map(|hold| {
         let places = hold.quantity.max(hold.seats.len() as u32).into();
-        put(trip, &hex::encode(&hold.hold_id), hold.legs, places).execute(&mut **tx).await?;
-    }
+        (hex::encode(&hold.hold_id), (hold.legs.unwrap_or_default(), places))
+    });
+    let mut sold = Sold::from_iter(sold);
+    put(tx, trip, &mut sold).await?;
     set_state(shard, trip, Some(State::Listed), version).execute(&mut **tx).await.map(drop)
 }
 
@@ -261,13 +275,32 @@ async fn list(app: &App, trip: &TripId) -> Result<Option<pb::ListHoldsResponse>>
     Ok(Some(all))
 }
 
-fn put(trip: &TripId, hold: &str, legs: Option<pb::Legs>, places: i64) -> Statement {
-    let upsert = "INSERT INTO report_bookings
-            (trip_id, hold_id, tenant_id, from_stop, to_stop, places)
-        SELECT trip_id, $2, tenant_id, $3, $4, $5 FROM shows WHERE trip_id = $1
-        ON CONFLICT (trip_id, hold_id) DO UPDATE SET from_stop = $3, to_stop = $4, places = $5";
-    let legs = legs.unwrap_or_default();
-    sql!(upsert, trip, hold, legs.from, legs.to, places)
+/// Bookings of one trip that have yet to be written: their legs and places, by hold.
+type Sold = BTreeMap<String, (pb::Legs, i64)>;
+
+async fn put(tx: &mut Transaction, trip: &TripId, sold: &mut Sold) -> Result<()> {
+    static UPSERT: Write = Write::new(
+        Step::Plain,
+        "report_bookings",
+        "INSERT INTO report_bookings (trip_id, tenant_id, {columns})
+        SELECT trip_id, tenant_id, {columns} FROM {rows} CROSS JOIN shows WHERE trip_id = if_trip
+        ON CONFLICT (trip_id, hold_id) DO UPDATE
+        SET from_stop = excluded.from_stop, to_stop = excluded.to_stop, places = excluded.places",
+    );
+    let mut writes = Writes::default();
+    for (hold, (legs, places)) in std::mem::take(sold) {
+        writes.add(
+            &UPSERT,
+            fields!(
+                hold_id = hold,
+                from_stop = legs.from,
+                to_stop = legs.to,
+                places = places,
+                if_trip = trip
+            ),
+        );
+    }
+    writes.run(tx).await
 }
 
 fn clear(trip: &TripId) -> Statement {

@@ -1,24 +1,25 @@
-//! A first-come, first-served queue per show. All of its state is in SQL.
+//! The waiting room of a show. Its queue is the gateway's, and admitted users get a pass.
 
-pub(crate) mod admission;
-mod arrivals;
 mod auto;
-mod pace;
-mod queue;
 mod routes;
 
-pub(crate) use self::arrivals::Arrivals;
-pub use self::queue::depth;
 use base::error::Result;
-use base::store::{Table, Transaction, sql};
+use base::store::Table;
+use client_sdk::pb;
+use futures::future::BoxFuture;
+use gateway::waiting_room::Room;
+use gateway::waiting_room::admission::{self, Queue, Sale, Stock};
+use gateway::waiting_room::queue::QueueStatus;
+use sales::admission::incarnation;
 use sales::catalog::shows::Show;
+use sales::catalog::waiting_room;
 
-use crate::app::Service;
+use crate::app::{App, Service};
 
 pub const SERVICE: Service = Service {
     routes: routes::routes,
     tasks: |tasks| {
-        tasks.every("admission", 500, admission::run);
+        tasks.every("admission", admission::INTERVAL_MS, admit);
         tasks.every("measuring the load of shows", 500, auto::run);
     },
     personal: &[Table {
@@ -29,7 +30,7 @@ pub const SERVICE: Service = Service {
     }],
     expired: &[
         "DELETE FROM queue_loads WHERE started_at < $1",
-        "DELETE FROM queue_entries WHERE expires_at < $1 OR EXISTS (SELECT 1 FROM shows
+        "DELETE FROM queue_entries WHERE EXISTS (SELECT 1 FROM shows
             WHERE id = show_id AND (listed_until < $1 OR trip_state IN ('cancelled', 'removed')))",
         "DELETE FROM queues WHERE EXISTS (SELECT 1 FROM shows
             WHERE id = show_id AND (listed_until < $1 OR trip_state IN ('cancelled', 'removed')))
@@ -38,9 +39,53 @@ pub const SERVICE: Service = Service {
     ..Service::NONE
 };
 
-/// Deletes the rows of a show that is being purged.
-pub(crate) async fn purge_show(tx: &mut Transaction, show: &Show) -> Result<()> {
-    sql!("DELETE FROM queue_entries WHERE show_id = $1", show.id).execute(&mut **tx).await?;
-    sql!("DELETE FROM queues WHERE show_id = $1", show.id).execute(&mut **tx).await?;
-    Ok(())
+fn room(show: &Show) -> Room {
+    Room {
+        id: show.id.clone(),
+        tenant_id: show.tenant_id.clone(),
+        incarnation: incarnation::of(show),
+        admit_per_minute: show.admit_per_minute,
+        opens_on_arrival: true,
+    }
+}
+
+async fn admit(app: App) -> Result<()> {
+    admission::run(&app, &Shop(app.clone())).await
+}
+
+struct Shop(App);
+
+impl Sale for Shop {
+    fn is_of_trips(&self) -> bool {
+        false
+    }
+
+    /// `|| ''` keeps a planner from scanning all of the show's bookings.
+    fn reservations(&self) -> &'static str {
+        "(SELECT COUNT(*) FROM bookings b WHERE b.user_id = queue_entries.user_id
+            AND b.created_at >= admitted_at AND b.show_id || '' = $1)"
+    }
+
+    fn stock<'a>(&'a self, queue: &'a Queue) -> BoxFuture<'a, Result<Stock>> {
+        Box::pin(stock(&self.0, queue))
+    }
+}
+
+async fn stock(app: &App, queue: &Queue) -> Result<Stock> {
+    let show = app.shows.get(&queue.show_id).await?;
+    let is_current = incarnation::is_current(queue.incarnation, &show);
+    if !is_current || !show.sells_from(show.terms.leg_count() - 1) {
+        return Ok(Stock::CLOSED);
+    }
+    let free = |trip: &pb::GetTripResponse| show.terms.free_for_sale(trip);
+    let departed = |_: &pb::GetTripResponse, stop| show.has_departed(stop);
+    let stock = Stock::of_trip(app, (&show.trip_id, queue.incarnation), free, departed).await?;
+    // If the room switched itself off now, new buyers would overtake those that wait.
+    if stock.status != QueueStatus::Closed
+        && show.needs_pass()
+        && show.auto_threshold(&app.config).is_some()
+    {
+        waiting_room::keep_on(app, &show).await?;
+    }
+    Ok(Stock { admit_per_minute: show.admit_per_minute, ..stock })
 }

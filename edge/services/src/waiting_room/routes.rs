@@ -5,6 +5,8 @@ use base::error::{Code, Result};
 use base::http::{Data, Empty, Json, Path, Query};
 use base::time::Time;
 use base::validate;
+use gateway::waiting_room::admission;
+use gateway::waiting_room::queue::{self, QueuePlace};
 use identity::accounts::users::{self, Role};
 use identity::audit::{self, Actor};
 use identity::auth::{Principal, SignedIn};
@@ -17,7 +19,7 @@ use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
-use super::queue::{self, QueuePlace};
+use super::room;
 use crate::app::{App, Routes};
 
 pub(super) fn routes() -> Routes {
@@ -57,24 +59,52 @@ async fn join_queue(
         app.shows.invalidate_show(&show.id).await;
     }
     app.load.count(&app.config, &show);
-    Ok(queue::join(&app, &show, &user.id, quantity).await?.into())
+    let current = async { Ok(room(&shows::get(&app.store, &show.id).await?)) };
+    let place = queue::join(&app, room(&show), current, &user.id, quantity).await?;
+    with_pass(&app, &show, &user, place)
 }
 
-#[derive(Deserialize, ToSchema, IntoParams)]
+fn with_pass(
+    app: &App,
+    show: &Show,
+    user: &Principal,
+    mut place: QueuePlace,
+) -> Result<Data<QueuePlace>> {
+    if let Some(turn) = place.turn.take() {
+        place.queue_token = Some(pass::issue(app, &user.id, show, turn)?);
+    }
+    Ok(place.into())
+}
+
+#[derive(Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+struct StatusQuery {
+    show_id: String,
+    /// From an earlier answer. Until its turn, the poll then does not read the database.
+    position_token: Option<String>,
+}
+
+#[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct QueueRequest {
     show_id: String,
 }
 
 /// Read the user's place, and the pass once admitted
-#[utoipa::path(get, path = "/api/v1/queue/status", security(("token" = [])), params(QueueRequest),
+#[utoipa::path(get, path = "/api/v1/queue/status", security(("token" = [])), params(StatusQuery),
     responses((status = 200, body = Data<QueuePlace>)))]
 async fn get_queue_status(
     State(app): State<App>,
     SignedIn(user): SignedIn,
-    Query(query): Query<QueueRequest>,
+    Query(query): Query<StatusQuery>,
 ) -> Result<Data<QueuePlace>> {
-    Ok(queue::place(&app, &query.show_id, &user.id).await?.into())
+    if let Some(token) = &query.position_token
+        && let Some(place) = queue::poll(&app, &query.show_id, &user.id, token).await?
+    {
+        return Ok(place.into());
+    }
+    let show = app.shows.get(&query.show_id).await?;
+    with_pass(&app, &show, &user, queue::place(&app, &room(&show), &user.id).await?)
 }
 
 /// Give up the user's place
@@ -112,7 +142,7 @@ async fn bypass_queue(
 ) -> Result<Data<QueuePass>> {
     let show = app.shows.published(&body.show_id).await?;
     require_manager(&app, &caller, &show).await?;
-    let (user, valid) = (users::get(&app.store, &body.user_id).await?, pass::validity(&app));
+    let (user, valid) = (users::get(&app.store, &body.user_id).await?, admission::validity(&app));
     let expires_at = valid.end;
     let (actor, details) = (Actor::user(&show.tenant_id, &caller.id), json!({"user_id": user.id}));
     audit::submit(&app.store, actor, "queue.bypass", &show.id, details).await?;

@@ -171,7 +171,7 @@ async fn admit(
 
 async fn free_places(app: &App, show: &Show, legs: Legs, party: &Party) -> Result<u32> {
     let view = TripView { legs: Some(legs), ..TripView::default() };
-    let trip = general_sale::read(&app.cluster, &show.trip_id, view).await?;
+    let trip = general_sale::read(&app.trips, &show.trip_id, view).await?;
     let zones = trip.zones.iter().filter(|zone| match &party.zone {
         Some(name) => zone.zone == *name,
         None => !zone.general_admission,

@@ -115,6 +115,16 @@ class Resources:
         self.caller.post("queue/join", show_id=show)
         return show
 
+    @cached_property
+    def trip_room(self):
+        return ok(self.shop.gateway.put(f"{self.inventory.path}/waiting-room"))
+
+    def queued_trip(self):
+        return self.trip_room and self.trip()
+
+    def room(self):
+        return self.trip_room["serving_url"].rpartition("/")[2]
+
     def booking(self):
         return self.order.booking["id"]
 
@@ -291,6 +301,12 @@ RULES = [
     Rule("GET queue/status", USERS, {"show_id": "{joined_queue}"}),
     Rule("POST queue/leave", USERS, {"show_id": "{joined_queue}"}),
     Rule("POST queue/bypass", HOST, {"show_id": "{queue}", "user_id": "{user}"}),
+    Rule("GET waiting-rooms/{room}", PUBLIC),
+    Rule("GET trips/{queued_trip}/waiting-room", READ),
+    Rule("PUT trips/{trip}/waiting-room", MANAGE, {"admit_per_minute": 60}),
+    Rule("DELETE trips/{queued_trip}/waiting-room", MANAGE),
+    Rule("POST trips/{queued_trip}/waiting-room/join", BOOK, {"buyer_id": "buyer-1"}),
+    Rule("POST trips/{queued_trip}/waiting-room/leave", BOOK, {"buyer_id": "buyer-1"}),
     Rule("GET admin/users", ADMIN),
     Rule("PUT admin/users/{user}/role", ADMIN, {"role": "organizer"}),
     Rule("DELETE admin/users/{user}/sessions", ADMIN),

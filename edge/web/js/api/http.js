@@ -71,9 +71,12 @@ export async function request(method, path, options = {}) {
  */
 async function send(method, path, { body, headers, key, file }) {
   const upload = body instanceof Blob;
+  const isImmutable = path.startsWith("/plans/");
   try {
     const response = await fetch(API_ROOT + path, {
       method,
+      // After the Back button, a browser would use a stored reply of any age.
+      cache: isImmutable ? "default" : "no-cache",
       headers: {
         ...headers,
         ...(body !== undefined && {
@@ -84,7 +87,8 @@ async function send(method, path, { body, headers, key, file }) {
       body: upload ? body : JSON.stringify(body),
       signal: AbortSignal.timeout(upload ? UPLOAD_TIMEOUT_MS : TIMEOUT_MS),
     });
-    synchronize(response);
+    // A stored reply keeps its old Date header.
+    if (!isImmutable) synchronize(response);
     const envelope = file && response.ok ? { data: await response.blob() } : await response.json();
     return response.ok ? envelope : new ApiError(envelope.error, response);
   } catch {

@@ -1,7 +1,7 @@
 // The waiting room.
 
 import { request } from "../api/http.js";
-import { queuePlace } from "../api/queue.js";
+import { advancedPlace, queuePlace } from "../api/queue.js";
 import { isLinkSession, userCommand, userRequest } from "../api/session.js";
 import { signInLink } from "../router.js";
 import { countdown } from "../ui/countdown.js";
@@ -26,17 +26,27 @@ export async function queuePage({ id, query, signal }) {
   const number = h("strong");
   const position = h("p", { class: "queue-position", role: "status" }, "Your position ", number);
   const room = { show_id: id, position, quantity: Number(query.get("quantity")) || 1, next };
+  /** @type {QueuePlace | null} */
+  let last = null;
   const view = await polledView(
     {
       load: async () => {
-        const place = await queuePlace(id);
+        const before = last;
+        const place = (await advancedPlace(before)) ?? (await queuePlace(id));
+        if (last === before) last = place;
         setText(number, place?.position.toLocaleString() ?? "");
         return place;
       },
       key: (place) => place?.status ?? "",
       isSettled: (place) => !place || ["expired", "closed"].includes(place.status),
       pauseMs: (place) => place?.poll_after_ms ?? 0,
-      render: (place, context) => placeCard(place, room, context),
+      render: (place, context) => {
+        const reload = () => {
+          last = null;
+          return context.reload();
+        };
+        return placeCard(place, room, { ...context, reload });
+      },
     },
     signal,
   );

@@ -20,7 +20,7 @@ use crate::inventory::cache::{CachedTrip, Detail, ReadQuery, Viewer};
 pub(crate) use self::directory::Directory;
 pub use self::document::PlanDocument;
 pub use self::snapshot::Seating;
-pub(crate) use self::snapshot::{MAX_SELECTED_PLACES, Snapshot};
+pub(crate) use self::snapshot::{MAX_SELECTED_PLACES, Snapshot, has_departed};
 
 pub const SERVICE: Service =
     Service { direct_routes: plans::routes, browse: &["/plans/"], ..Service::NONE };

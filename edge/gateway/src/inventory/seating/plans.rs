@@ -90,7 +90,7 @@ pub(super) async fn directory(
 fn layout_key(id: &TripId, read: &CachedTrip) -> String {
     let zones = read.trip.zones.iter().map(|zone| (&zone.zone, zone.totals.map(|it| it.capacity)));
     let zones = ids::hash(to_json(&Vec::from_iter(zones)));
-    format!("{id} {} {} {zones}", read.layout_id(), read.trip.geometry_id)
+    format!("{id} {} {} {zones}", read.seats.layout_id(), read.trip.geometry_id)
 }
 
 fn unless_outdated<T>(loaded: Result<T>) -> Result<Option<T>> {
@@ -124,7 +124,7 @@ async fn with_geometry<T: Send + 'static>(
         geometry = now.geometry;
     }
     let read = read.clone();
-    let build = move || build(&pb::GetTripResponse { geometry, ..read.trip.clone() });
+    let build = move || build(&pb::GetTripResponse { geometry, ..read.to_wire() });
     spawn_blocking(build).await.map_err(Error::internal)
 }
 

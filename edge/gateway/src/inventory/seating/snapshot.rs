@@ -16,6 +16,7 @@ use utoipa::ToSchema;
 use super::SeatMap;
 use crate::inventory::cache::Viewer;
 use crate::inventory::seat_map::state_letters;
+use crate::inventory::seats::Seats;
 use crate::inventory::views::{Stop, non_empty};
 
 /// The most places of a class that are shown, and the most that a picker token can hold.
@@ -129,10 +130,10 @@ impl Snapshot {
         let seating = Seating {
             sale: SeatingSale::new(map),
             version: trip.version,
-            free: free_seats(trip, &zones),
+            free: free_seats(&map.read.seats, &zones),
             zones,
             classes,
-            states: matches!(map.viewer, Viewer::Seller).then(|| state_letters(trip)),
+            states: matches!(map.viewer, Viewer::Seller).then(|| state_letters(&map.read.seats)),
         };
         Self { seating, body: OnceLock::new(), event: OnceLock::new() }
     }
@@ -221,18 +222,24 @@ impl SeatingSale {
 /// Only for display. The cluster decides whether it grants a hold.
 fn is_on_sale(trip: &pb::GetTripResponse, from: usize) -> bool {
     let rules = trip.rules.unwrap_or_default();
-    let times = trip.stops.iter().skip(from).flat_map(|stop| {
-        [stop.expected_departure_ms, stop.departure_ms, stop.expected_arrival_ms, stop.arrival_ms]
-    });
-    let departure = times.filter(|_| rules.close_at_departure).find(|&time| time > 0);
-    let departure = departure.map_or(0, |time| time.saturating_add_signed(rules.close_offset_ms));
     let has_passed = |time| Time::from_wire(time).is_some_and(Time::has_passed);
     let is_open = Time::from_wire(rules.sale_opens_at_ms).is_none_or(Time::has_passed);
     is_open
         && !(trip.frozen
             || trip.closed
             || has_passed(rules.sale_closes_at_ms)
-            || has_passed(departure))
+            || has_departed(trip, from))
+}
+
+/// Whether the rule `close_at_departure` has ended the sale from this stop.
+pub(crate) fn has_departed(trip: &pb::GetTripResponse, from: usize) -> bool {
+    let rules = trip.rules.unwrap_or_default();
+    let times = trip.stops.iter().skip(from).flat_map(|stop| {
+        [stop.expected_departure_ms, stop.departure_ms, stop.expected_arrival_ms, stop.arrival_ms]
+    });
+    let departure = times.filter(|_| rules.close_at_departure).find(|&time| time > 0);
+    let departure = departure.map_or(0, |time| time.saturating_add_signed(rules.close_offset_ms));
+    Time::from_wire(departure).is_some_and(Time::has_passed)
 }
 
 /// In the order in which the cluster tries them. The cap hides the seller's limits, and keeps the
@@ -255,12 +262,12 @@ fn cheapest_class(classes: &[SeatingClass], zone: &str) -> Option<String> {
 }
 
 /// A zone can have free seats and nothing to sell, if a channel's quota needs them all.
-fn free_seats(trip: &pb::GetTripResponse, zones: &[SeatingZone]) -> Vec<u8> {
+fn free_seats(seats: &Seats, zones: &[SeatingZone]) -> Vec<u8> {
     let sold_out = zones.iter().filter(|zone| zone.free == 0);
     let sold_out: HashSet<_> = sold_out.map(|zone| &zone.name).collect();
-    let mut bits = vec![0; trip.seats.len().div_ceil(8)];
-    for (index, seat) in trip.seats.iter().enumerate() {
-        let is_free = seat.state() == pb::SeatState::Free && !sold_out.contains(&seat.zone);
+    let mut bits = vec![0; seats.states().len().div_ceil(8)];
+    for (index, (seat, &state)) in seats.layout().iter().zip(seats.states()).enumerate() {
+        let is_free = state == pb::SeatState::Free && !sold_out.contains(&seat.zone);
         bits[index / 8] |= u8::from(is_free) << (index % 8);
     }
     bits

@@ -60,7 +60,7 @@ impl SeatMap {
         let mut open = app.streams.0.lock();
         let start = || {
             let updates = watch::Sender::new(Update { current, step: None });
-            let versions = app.watches.versions(history, &self.id, self.trip());
+            let versions = app.watches.versions(history, &self.id, &self.read);
             tokio::spawn(follow(app.clone(), key.clone(), self, versions, updates.clone()));
             updates
         };

@@ -5,7 +5,7 @@ pub mod resolve;
 pub(super) mod routes;
 
 use base::error::{Error, Result};
-use base::store::{Store, Transaction, row, sql, text_enum};
+use base::store::{Step, Store, Transaction, Write, Writes, fields, row, sql, text_enum};
 use base::time::Time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -133,17 +133,27 @@ pub async fn count_open(store: &Store) -> Result<i64> {
     sql!("SELECT COUNT(*) FROM payment_issues WHERE closed_at IS NULL").count(&store.reader).await
 }
 
-/// Returns false, and changes nothing, if the stored issue is closed.
-pub(super) async fn save(tx: &mut Transaction, issue: &PaymentIssue) -> Result<bool> {
-    let upsert = "INSERT INTO payment_issues (id, tenant_id, kind, order_id, payment_id,
-            transaction_id, currency, created_at, amount, detail, closed_at, resolution, note)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)
-        ON CONFLICT (id) DO UPDATE
-            SET amount = $9, detail = $10, closed_at = $11, resolution = $12, note = $13
-            WHERE payment_issues.closed_at IS NULL";
-    let PaymentIssue { id, tenant_id, kind, order_id, payment_id, transaction_id, .. } = issue;
-    let PaymentIssue { currency, created_at, amount, detail, closed_at, .. } = issue;
-    let row = sql!(upsert, id, tenant_id, kind, order_id, payment_id, transaction_id, currency);
-    let row = row.bind(created_at).bind(amount).bind(detail).bind(closed_at);
-    Ok(row.bind(&issue.resolution).bind(&issue.note).execute(&mut **tx).await? == 1)
+static UPSERT: Write = Write::new(
+    Step::Plain,
+    "payment_issues",
+    "{insert} ON CONFLICT (id) DO UPDATE SET amount = excluded.amount, detail = excluded.detail,
+        closed_at = excluded.closed_at, resolution = excluded.resolution, note = excluded.note
+    WHERE payment_issues.closed_at IS NULL",
+);
+
+/// Changes nothing if the stored issue is closed.
+pub(super) fn save(writes: &mut Writes, issue: &PaymentIssue) {
+    writes.add(
+        &UPSERT,
+        fields!(issue: id, tenant_id, kind, order_id, payment_id, transaction_id, currency,
+            created_at, amount, detail, closed_at, resolution, note),
+    );
+}
+
+/// For an issue without an order. Returns false if it was closed already.
+async fn close(tx: &mut Transaction, issue: &PaymentIssue) -> Result<bool> {
+    let update = "UPDATE payment_issues SET closed_at = $2, resolution = $3, note = $4
+        WHERE id = $1 AND closed_at IS NULL";
+    let update = sql!(update, issue.id, issue.closed_at, issue.resolution, issue.note);
+    Ok(update.execute(&mut **tx).await? == 1)
 }

@@ -15,10 +15,10 @@ use crate::app::App;
 use crate::ids::PaymentId;
 use crate::orders::change::{Change, Effect};
 use crate::orders::ledger::Kind;
-use crate::orders::locked::{self, Locked};
+use crate::orders::locked::Locked;
 use crate::orders::payment_sync::sync_payment;
 use crate::orders::refunds::{Refund, RefundKind, RefundState};
-use crate::orders::{self, unknown};
+use crate::orders::{self, driver, unknown};
 use crate::payments::failure::Failure;
 use crate::payments::{Provider, records as payments};
 
@@ -57,7 +57,7 @@ async fn issue_of_job(app: &App, id: &str) -> Result<PaymentIssue> {
     let payment = payments::get(&app.store.reader, job.subject.parse()?).await?;
     refresh(app, payment.id).await?;
     let (order, error) = (payment.booking_id, job.last_error.unwrap_or_default());
-    locked::update(app, order, |it| it.step_failed(payment.id, IssueKind::RefundNotSent, &error))
+    driver::update(app, order, |it| it.step_failed(payment.id, IssueKind::RefundNotSent, &error))
         .await?;
     let order = orders::get(&app.store, order).await?;
     let issue = order.open_issues(payment.id).find(|issue| issue.kind.is_debt()).cloned();
@@ -107,7 +107,7 @@ async fn apply(
             unknown::send_back(app, &issue.transaction_id).await?;
         }
         let mut tx = app.store.begin().await?;
-        if super::save(&mut tx, &closed).await? {
+        if super::close(&mut tx, &closed).await? {
             record(&mut tx, actor, &closed).await?;
         }
         return tx.commit().await;

@@ -1,47 +1,37 @@
 //! The table `ledger_entries`. Its rows are never changed or deleted.
 
-use std::sync::LazyLock;
-
 use base::error::Result;
-use base::store::bulk_insert::BulkInsert;
-use base::store::{Connection, Statement, Transaction, row, sql};
+use base::store::lists::{List, Lists};
+use base::store::{Step, Write, Writes, fields, row};
 
 use super::{Entry, Ledger};
-use crate::ids::OrderId;
 use crate::orders::Order;
 
 row!(Entry: payment_id, source, target, amount, created_at);
 
-static INSERT: LazyLock<BulkInsert> = LazyLock::new(|| {
-    let columns = "order_id, number, tenant_id, payment_id, source, target, amount, created_at";
-    BulkInsert::new("ledger_entries", columns, "")
-});
+/// The entries of an outdated version collide, which must count as its conflict.
+static INSERT: Write =
+    Write::new(Step::Required, "ledger_entries", "{insert} ON CONFLICT DO NOTHING");
 
-pub(in crate::orders) async fn read(db: &mut Connection, order: OrderId) -> Result<Ledger> {
-    let select = sql!("SELECT * FROM ledger_entries WHERE order_id = $1 ORDER BY number", order);
+pub(in crate::orders) fn list() -> List {
+    List::of::<Entry>("ledger_entries WHERE order_id = order_key").by("number")
+}
+
+pub(in crate::orders) fn take(lists: &mut Lists) -> Result<Ledger> {
     let mut ledger = Ledger::default();
-    select.all(db).await?.into_iter().for_each(|entry| ledger.push(entry));
+    lists.take()?.into_iter().for_each(|entry| ledger.push(entry));
     Ok(ledger)
 }
 
 /// Appends the entries that `order` has beyond the `stored` ones.
-pub(in crate::orders) async fn append(
-    tx: &mut Transaction,
-    stored: &Ledger,
-    order: &Order,
-) -> Result<()> {
-    let mut rows = Vec::new();
+pub(in crate::orders) fn append(writes: &mut Writes, stored: &Ledger, order: &Order) -> Result<()> {
     for (entry, number) in order.ledger.entries.iter().zip(1_u32..).skip(stored.entries.len()) {
-        rows.push((order.id(), number, &order.booking(entry.target.booking)?.tenant_id, entry));
+        let seller = &order.booking(entry.target.booking)?.tenant_id;
+        writes.add(
+            &INSERT,
+            fields!(entry: payment_id, source, target, amount, created_at;
+                order_id = order.id(), number = number, tenant_id = seller),
+        );
     }
-    INSERT.run(tx, &rows, bind).await.map(drop)
-}
-
-fn bind(
-    row: Statement,
-    (order, number, seller, entry): &(OrderId, u32, &String, &Entry),
-) -> Statement {
-    let Entry { payment_id, source, target, amount, created_at } = entry;
-    let row = row.bind(order).bind(number).bind(seller).bind(payment_id);
-    row.bind(source).bind(target).bind(amount).bind(created_at)
+    Ok(())
 }

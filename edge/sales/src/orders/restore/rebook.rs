@@ -21,6 +21,7 @@ use super::target::Target;
 use super::trip::{Trip, refusal, unless_closed};
 use crate::catalog::shows::Show;
 use crate::orders::bookings::{Booking, BookingStatus};
+use crate::orders::locked;
 use crate::orders::tickets;
 
 pub(super) struct Rebooking<'a> {
@@ -315,7 +316,7 @@ pub(super) async fn record_fence(trip: Trip<'_>, booking: &Booking) -> Result<()
             }
         };
         let update = sql!(update, booking.id, hold.fence.cast_signed());
-        update.execute(&trip.app.store.writer).await?;
+        locked::update_row(trip.app, booking, update).await?;
     }
     Ok(())
 }

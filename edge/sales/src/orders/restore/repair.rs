@@ -29,12 +29,12 @@ use crate::catalog::sync::{self as catalog, FollowShow};
 use crate::ids::OrderId;
 use crate::orders::bookings::{Booking, BookingStatus};
 use crate::orders::change::Effect;
-use crate::orders::locked::{self, Locked};
+use crate::orders::locked::Locked;
 use crate::orders::notices::Notice;
 use crate::orders::ride::Ride;
 use crate::orders::sync::{self, Synced};
 use crate::orders::tickets::TicketState;
-use crate::orders::{holds, saga};
+use crate::orders::{driver, holds, saga};
 
 const LOST: &str = "the places were lost in a system failure";
 /// A sale does not wait longer for the payment provider.
@@ -167,7 +167,7 @@ impl Repair<'_> {
         for booking in self.bookings().await? {
             let own = booking.ride.incarnation;
             if own >= target.incarnation && own != Some(new) && !booking.has_ended() {
-                locked::update(app, booking.order_id(), |change| {
+                driver::update(app, booking.order_id(), |change| {
                     let rows = change.order.bookings.iter_mut().filter(|it| it.id == booking.id);
                     rows.for_each(|row| row.ride.incarnation = Some(new));
                 })

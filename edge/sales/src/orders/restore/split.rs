@@ -17,6 +17,7 @@ use super::rebook::{
 use super::trip::{Trip, refusal, unless_closed};
 use crate::catalog::shows::Show;
 use crate::orders::bookings::Booking;
+use crate::orders::locked;
 
 /// The refusals that follow if another client stops the sale just before a hold.
 const NOT_ON_SALE: [pb::Code; 3] =
@@ -104,7 +105,7 @@ impl LostRide {
             let next = HoldId::from(ids::derive(&["split again", &id.to_string()]));
             let update =
                 sql!("UPDATE bookings SET hold_id = $2 WHERE id = $1", self.booking.id, next);
-            update.execute(&trip.app.store.writer).await?;
+            locked::update_row(trip.app, &self.booking, update).await?;
         }
         if unless_closed(refusal(held)?)?.is_none() {
             crash::point("split_held");

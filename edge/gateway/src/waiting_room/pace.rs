@@ -2,6 +2,8 @@
 
 use base::config::WaitingRoom;
 use base::time::Time;
+use serde::Serialize;
+use utoipa::ToSchema;
 
 const MINUTE_US: u64 = 60_000_000;
 /// The unused rate that carries over, so that a late round of admission loses nothing.
@@ -32,22 +34,35 @@ impl Allowance {
     }
 }
 
-/// The time until this position's turn if the queue moved twice as fast as it recently did. A user
-/// who waits that long loses at most a fifth of the pass.
-///
-/// `turnover_ms` is how long the last `max_active` admissions took, or 0 if that is unknown.
-pub(super) fn poll_after_ms(
-    settings: &WaitingRoom,
-    per_minute: Option<u32>,
-    position: i64,
-    turnover_ms: u64,
-) -> u64 {
-    let ahead = (position - 1).max(0).cast_unsigned();
-    let turnover_ms = (turnover_ms.min(MAX_POLL_MS) / 2).max(MIN_POLL_MS);
-    let by_passes = ahead * turnover_ms / u64::from(settings.max_active.get());
-    let by_rate = per_minute.and_then(|rate| (ahead * 60_000).checked_div(rate.into()));
-    let longest = u64::from(settings.pass_ttl_s.get()) * 1000 / 5;
-    by_passes.max(by_rate.unwrap_or(0)).min(longest).clamp(MIN_POLL_MS, MAX_POLL_MS)
+/// When to ask again: after `ms_per_thousand` for each 1,000 buyers ahead, within both bounds.
+#[derive(Clone, Copy, Serialize, ToSchema)]
+pub(super) struct PollPace {
+    ms_per_thousand: u64,
+    min_ms: u64,
+    max_ms: u64,
+}
+
+impl PollPace {
+    /// Gives the time until a position's turn if the queue moved twice as fast as it recently did.
+    /// A buyer that waits that long loses at most a fifth of the pass.
+    ///
+    /// `turnover_ms` is how long the last `max_active` admissions took, or 0 if that is unknown.
+    pub(super) fn new(settings: &WaitingRoom, per_minute: Option<u32>, turnover_ms: u64) -> Self {
+        let turnover_ms = (turnover_ms.min(MAX_POLL_MS) / 2).max(MIN_POLL_MS);
+        let by_passes = 1000 * turnover_ms / u64::from(settings.max_active.get());
+        let by_rate = per_minute.and_then(|rate| MINUTE_US.checked_div(rate.into()));
+        let longest = u64::from(settings.pass_ttl_s.get()) * 1000 / 5;
+        Self {
+            ms_per_thousand: by_passes.max(by_rate.unwrap_or(0)),
+            min_ms: MIN_POLL_MS,
+            max_ms: longest.clamp(MIN_POLL_MS, MAX_POLL_MS),
+        }
+    }
+
+    pub(super) fn after_ms(self, position: i64) -> u64 {
+        let ahead = (position - 1).max(0).cast_unsigned();
+        (ahead * self.ms_per_thousand / 1000).clamp(self.min_ms, self.max_ms)
+    }
 }
 
 #[cfg(test)]
@@ -74,14 +89,16 @@ mod tests {
 
     #[test]
     fn users_further_back_ask_less_often() {
-        let after = |rate, position| poll_after_ms(&WaitingRoom::default(), rate, position, 0);
+        let after =
+            |rate, position| PollPace::new(&WaitingRoom::default(), rate, 0).after_ms(position);
         assert_eq!([0, 5001, 100_000].map(|at| after(None, at)), [2000, 10_000, 60_000]);
         assert_eq!(after(Some(60), 31), 30_000);
     }
 
     #[test]
     fn a_slow_queue_is_asked_less_often_except_at_its_front() {
-        let after = |position, ms| poll_after_ms(&WaitingRoom::default(), None, position, ms);
+        let after =
+            |position, ms| PollPace::new(&WaitingRoom::default(), None, ms).after_ms(position);
         assert_eq!([1000, 20_000, 3_600_000].map(|ms| after(1001, ms)), [2000, 10_000, 30_000]);
         assert_eq!(after(50, 3_600_000), 2000);
     }

@@ -1,4 +1,8 @@
-//! Trips and holds as JSON.
+//! Trips as JSON.
+
+mod hold;
+
+pub(crate) use self::hold::{Hold, HoldLinks, SeatSegment, state_word};
 
 use base::error::{Result, enum_word};
 use base::time::Time;
@@ -387,123 +391,4 @@ impl From<&pb::Channel> for Channel {
             used: channel.used,
         }
     }
-}
-
-#[derive(Serialize, ToSchema)]
-pub(crate) struct Hold {
-    trip_id: String,
-    pub(super) hold_id: String,
-    pub(super) reference: Option<String>,
-    pub(super) buyer_id: Option<String>,
-    pub(super) channel: Option<String>,
-    entitlements: Vec<Entitlement>,
-    /// `held`, `paying`, `confirmed`, `released`, `expired` or `cancelled`; `blocked` for a block.
-    state: String,
-    pub(super) seats: Vec<String>,
-    /// The `seats` as buyers see them. Absent if they have no labels.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    seat_labels: Option<Vec<String>>,
-    pub(super) zone: Option<String>,
-    pub(super) quantity: u32,
-    #[serde(flatten)]
-    stops: Stops,
-    fence: u64,
-    granted_at: Option<Time>,
-    expires_at: Option<Time>,
-    #[serde(flatten)]
-    links: HoldLinks,
-    /// All segments of a split booking. `seats` and the stops are those of the first.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    segments: Option<Vec<SeatSegment>>,
-}
-
-impl From<pb::GetHoldResponse> for Hold {
-    fn from(hold: pb::GetHoldResponse) -> Self {
-        use pb::HoldState::{Expired, Held, Paying};
-        let expires = matches!(hold.state(), Held | Paying | Expired);
-        let bundle_id = (!hold.bundle_trip_id.is_empty()).then_some(&hold.hold_id[..]);
-        Self {
-            state: state_word(hold.state()).unwrap_or_else(|| "blocked".into()),
-            links: HoldLinks::new(&hold.fare_class, &hold.split_of, bundle_id),
-            segments: SeatSegment::all(&hold.segments),
-            trip_id: hold.trip_id,
-            hold_id: id_text(&hold.hold_id).unwrap_or_default(),
-            buyer_id: non_empty(&hold.buyer_id),
-            reference: non_empty(&hold.reference),
-            channel: non_empty(&hold.channel),
-            entitlements: Entitlement::from_wire(hold.entitlements),
-            zone: non_empty(&hold.zone),
-            quantity: hold.quantity.max(hold.seats.len() as u32),
-            seats: hold.seats,
-            seat_labels: None,
-            stops: hold.legs.into(),
-            fence: hold.fence,
-            granted_at: Time::from_wire(hold.granted_at_ms),
-            expires_at: Time::from_wire(hold.expires_at_ms).filter(|_| expires),
-        }
-    }
-}
-
-impl Hold {
-    pub(crate) fn with_labels(mut self, labels: impl Fn(&[String]) -> Option<Vec<String>>) -> Self {
-        self.seat_labels = labels(&self.seats);
-        for segment in self.segments.iter_mut().flatten() {
-            segment.seat_labels = labels(&segment.seats);
-        }
-        self
-    }
-}
-
-/// The class, split booking and bundle that a hold belongs to.
-#[derive(Serialize, ToSchema)]
-pub(super) struct HoldLinks {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    fare_class: Option<String>,
-    /// For a later segment of a split booking: the id of the booking.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    split_of: Option<String>,
-    /// For a part of a bundle. Equal to `hold_id`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    bundle_id: Option<String>,
-}
-
-impl HoldLinks {
-    /// The bundle's lead trip is left out, because it can be another organisation's.
-    pub(super) fn new(fare_class: &str, split_of: &[u8], bundle_id: Option<&[u8]>) -> Self {
-        Self {
-            fare_class: non_empty(fare_class),
-            split_of: id_text(split_of),
-            bundle_id: bundle_id.and_then(id_text),
-        }
-    }
-}
-
-/// The seats of a split booking between two changes.
-#[derive(Serialize, ToSchema)]
-pub(super) struct SeatSegment {
-    /// The segment's id in lists and in the feed.
-    hold_id: String,
-    seats: Vec<String>,
-    /// The `seats` as buyers see them. Absent if they have no labels.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    seat_labels: Option<Vec<String>>,
-    #[serde(flatten)]
-    stops: Stops,
-}
-
-impl SeatSegment {
-    /// `None` unless the booking is split.
-    pub(super) fn all(segments: &[pb::SeatSegment]) -> Option<Vec<Self>> {
-        let view = |segment: &pb::SeatSegment| Self {
-            hold_id: id_text(&segment.hold_id).unwrap_or_default(),
-            seats: segment.seats.clone(),
-            seat_labels: None,
-            stops: segment.legs.into(),
-        };
-        (!segments.is_empty()).then(|| segments.iter().map(view).collect())
-    }
-}
-
-pub(crate) fn state_word(state: pb::HoldState) -> Option<String> {
-    (state != pb::HoldState::Unspecified).then(|| enum_word(state.as_str_name()))
 }
