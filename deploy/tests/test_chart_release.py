@@ -11,13 +11,12 @@ from pathlib import Path
 import pytest
 
 from chart import Release, render
-from harness import DEPLOY, LAYOUT, ROOT, SEATGRID, Buyer, Json, run, until
+from harness import LAYOUT, ROOT, SEATGRID, Buyer, Json, run, until
 from hosts import Hosts
-from testkit.processes import background
+from proxy import NGINX, nginx
 from testkit.web import http
 
 NODES = {n: f"sg-node-{n}.sg-node.shop.svc.cluster.local" for n in (1, 2, 3, 4)}
-NGINX = DEPLOY / "nginx/seatgrid.conf"
 EDGE = "http://edge:8080"
 EDGE_CONFIG = """
 email.from = "shop@example.com"
@@ -57,14 +56,7 @@ def release(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Release]:
 @pytest.fixture
 def curl(release: Release, tmp_path: Path) -> Iterator[list[str]]:
     """Starts nginx with the shipped file, and yields a command that prints a request's status."""
-    site = NGINX.read_text().replace("127.0.0.1:8080", "edge:8080")
-    site = site.replace("/etc/seatgrid/certs/shop", f"{release.certs}/node-1")
-    modules = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
-    paths = "".join(f"{module}_temp_path {module};" for module in modules)
-    main = "daemon off; user root; pid pid; error_log stderr; events {}"
-    (tmp_path / "nginx.conf").write_text(f"{main} http {{ access_log off; {paths}\n{site} }}")
-    with background(tmp_path / "nginx.log", "nginx", "-p", tmp_path, "-c", "nginx.conf"):
-        until(lambda: http("https://127.0.0.1/healthz", tls=release.tls))
+    with nginx(tmp_path, EDGE, release.certs):
         trust = "--cacert", f"{release.certs}/ca.crt"
         yield ["curl", "-sS", "--noproxy", "*", *trust, f"-o{tmp_path}/reply", "-w%{http_code}"]
 
