@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::sleep;
 
+use super::crowd::Checkout;
 use super::http::Problem;
 use super::sale::{Availability, Sale};
 use super::stats::Step;
@@ -17,6 +18,7 @@ use super::stats::Step;
 const OWN_CHOICES: usize = 2;
 /// Long enough for the shop's cached seat map to show the lost seats.
 const CHOICE_PAUSE: Duration = Duration::from_millis(300);
+const EXPIRY_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const CONFIRM_PAUSE: Duration = Duration::from_secs(2);
 
 pub(super) struct Buyer {
@@ -34,11 +36,22 @@ pub(super) struct Purchase {
     pub(super) seats: Vec<String>,
 }
 
+pub(super) enum Visit {
+    Bought {
+        purchase: Purchase,
+        was_declined: bool,
+    },
+    Abandoned,
+    /// There were no seats left.
+    TurnedAway,
+}
+
 #[derive(Deserialize)]
 struct Place {
     status: String,
     queue_token: Option<String>,
     poll_after_ms: u64,
+    position_token: String,
 }
 
 #[derive(Deserialize)]
@@ -54,13 +67,12 @@ struct Payment {
 }
 
 impl Buyer {
-    /// Returns `None` if there were no seats left. The steps are boxed, so that a waiting buyer
-    /// takes little memory.
+    /// The steps are boxed, so that a waiting buyer takes little memory.
     pub(super) async fn visit(
         &self,
         sale: &Sale,
         arrival: OwnedSemaphorePermit,
-    ) -> Result<Option<Purchase>, Problem> {
+    ) -> Result<Visit, Problem> {
         let mut place = Box::pin(self.join(sale)).await?;
         drop(arrival);
         loop {
@@ -76,11 +88,13 @@ impl Buyer {
                 }
                 ("waiting", _) => {
                     let pause = Duration::from_millis(place.poll_after_ms);
-                    let Some(_slot) = sale.next_poll(pause).await else { return Ok(None) };
-                    Box::pin(self.poll(sale)).await?
+                    let Some(_slot) = sale.next_poll(pause).await else {
+                        return Ok(Visit::TurnedAway);
+                    };
+                    Box::pin(self.poll(sale, &place.position_token)).await?
                 }
                 ("expired", _) => Box::pin(self.join(sale)).await?,
-                ("sold_out", _) => return Ok(None),
+                ("sold_out", _) => return Ok(Visit::TurnedAway),
                 (status, _) => return Err(Problem::new("QUEUE_STATUS", status)),
             };
         }
@@ -91,34 +105,54 @@ impl Buyer {
         sale.shop.call(Step::Join, self.post(sale, "queue/join", &body)).await
     }
 
-    async fn poll(&self, sale: &Sale) -> Result<Place, Problem> {
-        let path = format!("queue/status?show_id={}", sale.show);
+    async fn poll(&self, sale: &Sale, position: &str) -> Result<Place, Problem> {
+        let path = format!("queue/status?show_id={}&position_token={position}", sale.show);
         sale.shop.call(Step::Poll, self.get(sale, &path)).await
     }
 
-    async fn check_out(&self, sale: &Sale, pass: &str) -> Result<Option<Purchase>, Problem> {
+    async fn check_out(&self, sale: &Sale, pass: &str) -> Result<Visit, Problem> {
         if let Some(path) = &sale.uncached_layout {
             sale.shop.download(Step::Layout, self.get(sale, path)).await?;
         }
-        match self.reserve(sale, pass).await? {
-            Some(booking) => self.pay(sale, &booking.id).await.map(Some),
-            None => {
-                let leave = self.post(sale, "queue/leave", &json!({"show_id": sale.show}));
-                sale.shop.download(Step::Leave, leave).await.map(|()| None)
+        let Some(Booking { id, .. }) = self.reserve(sale, pass).await? else {
+            let leave = self.post(sale, "queue/leave", &json!({"show_id": sale.show}));
+            return sale.shop.download(Step::Leave, leave).await.map(|()| Visit::TurnedAway);
+        };
+        let checkout = sale.crowd.checkout(self.number);
+        match checkout {
+            Checkout::AbandonReservation => return Ok(Visit::Abandoned),
+            Checkout::AbandonPayment => {
+                return self.start_payment(sale, &id).await.map(|_| Visit::Abandoned);
+            }
+            Checkout::PayAfterDecline => self.try_declined_card(sale, &id).await?,
+            Checkout::Pay => {}
+        }
+        self.pay(sale, &id, "succeed").await?;
+        let purchase = self.confirm(sale, Step::Confirm, &id).await?;
+        Ok(Visit::Bought { purchase, was_declined: checkout == Checkout::PayAfterDecline })
+    }
+
+    /// If no seat is free, waits for the holds that may have been abandoned.
+    async fn choose_seats(&self, sale: &Sale) -> Result<Option<Range<usize>>, Problem> {
+        let path = format!("shows/{}/availability", sale.show);
+        loop {
+            let map: Availability = sale.shop.call(Step::SeatMap, self.get(sale, &path)).await?;
+            if map.layout_id != sale.layout_id {
+                return Err(Problem::new("LAYOUT_CHANGED", "the show has other seats now"));
+            }
+            match choose(&map.states, rand::random_range(0..sale.seats.len()), self.party) {
+                None if sale.crowd.abandons() && map.states.contains(['h', 'p']) => {
+                    sleep(EXPIRY_POLL_INTERVAL).await;
+                }
+                chosen => return Ok(chosen),
             }
         }
     }
 
     /// Tries until the seat map has no free seat. Near the end, a party settles for fewer seats.
     async fn reserve(&self, sale: &Sale, pass: &str) -> Result<Option<Booking>, Problem> {
-        let path = format!("shows/{}/availability", sale.show);
         for lost in 0_usize.. {
-            let map: Availability = sale.shop.call(Step::SeatMap, self.get(sale, &path)).await?;
-            if map.layout_id != sale.layout_id {
-                return Err(Problem::new("LAYOUT_CHANGED", "the show has other seats now"));
-            }
-            let from = rand::random_range(0..sale.seats.len());
-            let Some(chosen) = choose(&map.states, from, self.party) else { break };
+            let Some(chosen) = self.choose_seats(sale).await? else { break };
             let seats = &sale.seats[chosen];
             let body = if lost < OWN_CHOICES && seats.len() == self.party {
                 let names = Vec::from_iter(seats.iter().map(|seat| &seat.name));
@@ -138,16 +172,31 @@ impl Buyer {
         Ok(None)
     }
 
-    async fn pay(&self, sale: &Sale, booking: &str) -> Result<Purchase, Problem> {
+    async fn start_payment(&self, sale: &Sale, booking: &str) -> Result<Payment, Problem> {
         let start = with_key(self.post(sale, "payments", &json!({"booking_id": booking})));
-        let Payment { id } = sale.shop.call(Step::StartPayment, start).await?;
+        sale.shop.call(Step::StartPayment, start).await
+    }
+
+    async fn pay(&self, sale: &Sale, booking: &str, outcome: &str) -> Result<(), Problem> {
+        let Payment { id } = self.start_payment(sale, booking).await?;
         // This stands for the provider and its webhook.
-        let pay =
-            self.post(sale, &format!("payments/{id}/sandbox"), &json!({"outcome": "succeed"}));
-        sale.shop.download(Step::Pay, pay).await?;
+        let pay = self.post(sale, &format!("payments/{id}/sandbox"), &json!({"outcome": outcome}));
+        sale.shop.download(Step::Pay, pay).await
+    }
+
+    async fn try_declined_card(&self, sale: &Sale, booking: &str) -> Result<(), Problem> {
+        self.pay(sale, booking, "decline").await?;
+        match self.confirm(sale, Step::ConfirmDeclined, booking).await {
+            Err(problem) if problem.code == "PAYMENT_FAILED" => Ok(()),
+            Err(problem) => Err(problem),
+            Ok(_) => Err(Problem::new("BOOKING_STATUS", "confirmed after a declined card")),
+        }
+    }
+
+    async fn confirm(&self, sale: &Sale, step: Step, booking: &str) -> Result<Purchase, Problem> {
         loop {
             let confirm = self.post(sale, &format!("bookings/{booking}/confirm"), &json!({}));
-            let Booking { id, status, seats } = sale.shop.call(Step::Confirm, confirm).await?;
+            let Booking { id, status, seats } = sale.shop.call(step, confirm).await?;
             match status.as_str() {
                 "confirmed" => return Ok(Purchase { buyer: self.id.clone(), booking: id, seats }),
                 "confirming" => sleep(CONFIRM_PAUSE).await,

@@ -2,6 +2,7 @@
 
 mod audit;
 mod buyer;
+mod crowd;
 mod http;
 mod report;
 mod sale;
@@ -20,6 +21,7 @@ use reqwest::Url;
 use tokio::time::{Instant, sleep};
 
 use self::buyer::Buyer;
+use self::crowd::Crowd;
 use self::http::Shop;
 use self::report::Report;
 use self::sale::Sale;
@@ -50,6 +52,8 @@ pub(crate) struct Args {
     /// Buyers that join at the same time. As many can poll, and as many can check out.
     #[arg(long, default_value_t = 64, value_parser = value_parser!(u32).range(1..=10_000))]
     concurrency: u32,
+    #[command(flatten)]
+    crowd: Crowd,
     /// The most buyers that the waiting room admits per minute. Default: no limit.
     #[arg(long, value_name = "BUYERS", value_parser = value_parser!(u32).range(1..))]
     admit_per_minute: Option<u32>,
@@ -77,6 +81,7 @@ struct Target {
 }
 
 pub(super) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
+    args.crowd.validate(args.buyers, args.time_limit)?;
     raise_open_file_limit();
     let mut scratch = Scratch::default();
     let result = tokio::select! {
@@ -105,7 +110,7 @@ async fn rehearse(
     };
     let rehearsal = Rehearsal::connect(config, client.clone()).await?;
     let dead_before = rehearsal.dead_jobs().await?;
-    let trip = venue::open(&client, args.seats).await?;
+    let trip = venue::open(&client, args.seats, args.crowd.hold_ttl()).await?;
     let show = rehearsal.publish(&trip, &venue::offer()?, args.admit_per_minute).await?;
     if !args.url.is_empty() {
         context.output.status(&format!("the shop now lists the trip {trip}"));

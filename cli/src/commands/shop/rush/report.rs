@@ -47,21 +47,34 @@ impl Report {
         let Outcome {
             seats, seats_bought, buyers, bought, turned_away, failed, unfinished, ..
         } = self.outcome;
-        let Outcome { sold_out_s, all_arrived_s, elapsed_s, .. } = self.outcome;
+        let Outcome { sold_out_s, all_arrived_s, elapsed_s, declined, abandoned, .. } =
+            self.outcome;
+        let Outcome { orders_per_s, first_half_orders_per_s, .. } = self.outcome;
         let sold_out = match sold_out_s {
             Some(s) => {
                 format!("{seats} seats in {s:.1} s ({:.0} orders/min)", bought as f64 * 60.0 / s)
             }
             None => format!("no: {seats_bought} of {seats} seats in {elapsed_s:.1} s"),
         };
-        let arrivals = |s: f64| format!("{buyers} in {s:.1} s");
-        let served = format!("{bought} bought, {turned_away} turned away");
+        let lag = self.outcome.max_arrival_lag_s.map(|s| format!(", at most {s:.1} s late"));
+        let arrivals = |s: f64| format!("{buyers} in {s:.1} s{}", lag.unwrap_or_default());
+        let orders =
+            format!("{orders_per_s:.1} per second, {first_half_orders_per_s:.1} in the first half");
+        let mut served = format!("{bought} bought");
+        if declined > 0 {
+            served = format!("{served} ({declined} with a second card)");
+        }
+        if abandoned > 0 {
+            served = format!("{served}, {abandoned} abandoned");
+        }
+        let served = format!("{served}, {turned_away} turned away");
         let cpu = |Cpu { edges, nodes, buyers }| {
             format!("edges {edges:.1} s, nodes {nodes:.1} s, buyers {buyers:.1} s")
         };
         pairs(&[
             ("trip", self.trip.clone()),
             ("sold out", sold_out),
+            ("orders", orders),
             ("arrivals", optional(all_arrived_s.map(arrivals))),
             ("buyers", format!("{served}, {failed} failed, {unfinished} unfinished")),
             ("jobs", self.jobs_s.map_or("not done".into(), |s| format!("done {s:.1} s later"))),

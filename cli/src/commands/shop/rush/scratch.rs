@@ -21,8 +21,8 @@ use tokio::time::timeout;
 
 use super::Target;
 use super::http::Shop;
-use crate::escape;
 use crate::failure::Failure;
+use crate::{escape, value};
 
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 const STOP_TIMEOUT: Duration = Duration::from_secs(15);
@@ -41,6 +41,9 @@ pub(super) struct Args {
     /// Number of nodes.
     #[arg(long, default_value_t = 3, value_parser = value_parser!(u16).range(1..=9))]
     nodes: u16,
+    /// Time that the payment provider takes to answer each call of the shop.
+    #[arg(long, value_name = "DURATION", default_value = "0ms", value_parser = latency)]
+    provider_latency: Duration,
     /// Render and store a PDF for each order.
     #[arg(long)]
     pdfs: bool,
@@ -50,6 +53,11 @@ pub(super) struct Args {
     /// Keep the data and logs. They are always kept if the verdict is not `clean`.
     #[arg(long)]
     pub(super) keep: bool,
+}
+
+fn latency(text: &str) -> Result<Duration, String> {
+    let latency = Some(value::duration(text)?).filter(|it| *it <= Duration::from_secs(5));
+    latency.ok_or_else(|| "must be at most 5s, such as 300ms".to_owned())
 }
 
 /// What has been created so far.
@@ -99,7 +107,7 @@ impl Scratch {
             Vec::from_iter((0..args.nodes).map(|n| format!("http://127.0.0.1:{}", port + n)));
         let storage =
             if args.pdfs { dir.join("tickets").display().to_string() } else { "none".into() };
-        let text = config_text(endpoints.clone(), database_url, storage);
+        let text = config_text(endpoints.clone(), database_url, storage, args.provider_latency);
         let config = Config::parse(&text, environment())?;
         fs::write(dir.join("edge.toml"), text)?;
 
@@ -192,12 +200,19 @@ fn create_dir(parent: &Path) -> Result<PathBuf, Failure> {
     })
 }
 
-fn config_text(endpoints: Vec<String>, database_url: String, storage: String) -> String {
+fn config_text(
+    endpoints: Vec<String>,
+    database_url: String,
+    storage: String,
+    provider_latency: Duration,
+) -> String {
+    let latency_ms = provider_latency.as_millis() as u32;
     let table = toml::toml! {
         [edge]
         endpoints = endpoints
         database_url = database_url
         payments.provider = "sandbox"
+        payments.sandbox_latency_ms = latency_ms
         tickets.storage = storage
     };
     table.to_string()

@@ -19,6 +19,7 @@ pub(super) enum Step {
     Reserve,
     StartPayment,
     Pay,
+    ConfirmDeclined,
     Confirm,
     Leave,
 }
@@ -33,15 +34,17 @@ impl Step {
             Self::Reserve => "reserve",
             Self::StartPayment => "start_payment",
             Self::Pay => "pay",
+            Self::ConfirmDeclined => "confirm_declined",
             Self::Confirm => "confirm",
             Self::Leave => "leave",
         }
     }
-}
 
-/// Whether a correct shop gives this answer to buyers that compete for seats.
-pub(super) fn is_refusal(code: &str) -> bool {
-    matches!(code, "SEAT_TAKEN" | "INSUFFICIENT_STOCK" | "QUEUE_REQUIRED" | "RATE_LIMITED")
+    /// Whether a correct shop can give this answer.
+    fn is_refusal(self, code: &str) -> bool {
+        matches!(code, "SEAT_TAKEN" | "INSUFFICIENT_STOCK" | "QUEUE_REQUIRED" | "RATE_LIMITED")
+            || (self, code) == (Self::ConfirmDeclined, "PAYMENT_FAILED")
+    }
 }
 
 struct Samples {
@@ -82,7 +85,8 @@ impl Stats {
         Vec::from_iter(steps.iter().map(|(step, Samples { latencies_us, codes })| {
             let [p50_ms, p99_ms, max_ms] =
                 [0.5, 0.99, 1.0].map(|it| latencies_us.value_at_quantile(it) as f64 / 1000.0);
-            let (refusals, errors) = codes.clone().into_iter().partition(|it| is_refusal(&it.0));
+            let (refusals, errors) =
+                codes.clone().into_iter().partition(|it| step.is_refusal(&it.0));
             let (step, requests) = (step.name(), latencies_us.len());
             StepReport { step, requests, p50_ms, p99_ms, max_ms, refusals, errors }
         }))

@@ -1,5 +1,7 @@
 //! The show that is sold: rows of numbered seats in up to four price zones.
 
+use std::time::Duration;
+
 use client_sdk::ids::TripId;
 use client_sdk::layout::Layout;
 use client_sdk::{Client, OpenTrip, pb};
@@ -14,14 +16,24 @@ const ROW_SEATS: u32 = 50;
 const ZONES: [&str; 4] = ["Front", "Stalls", "Circle", "Gallery"];
 const HOUR_MS: u64 = 3_600_000;
 
-pub(super) async fn open(client: &Client, seats: u32) -> Result<TripId, Failure> {
+pub(super) async fn open(
+    client: &Client,
+    seats: u32,
+    hold_ttl: Option<Duration>,
+) -> Result<TripId, Failure> {
     let id = format!("rush-{:08x}", rand::random::<u32>());
     let trip = TripId::new(&id).map_err(client_sdk::Error::from)?;
     let stops = [("doors", 48), ("end", 51)].map(|(name, hours)| {
         let at_ms = value::unix_ms(Timestamp::now()) + hours * HOUR_MS;
         pb::Stop { name: name.into(), arrival_ms: at_ms, departure_ms: at_ms, ..Default::default() }
     });
-    let request = OpenTrip::new(&trip, &layout(seats)?).title("Rush rehearsal");
+    let mut request = OpenTrip::new(&trip, &layout(seats)?).title("Rush rehearsal");
+    if let Some(ttl_ms) = hold_ttl.map(|it| it.as_millis() as u64) {
+        // The shop's own settings are clamped to these.
+        request.rules.min_hold_ttl_ms = ttl_ms;
+        request.rules.max_hold_ttl_ms = ttl_ms;
+        request.rules.max_payment_window_ms = ttl_ms;
+    }
     client.open_trip(request.stops(stops.into())).await?;
     Ok(trip)
 }
