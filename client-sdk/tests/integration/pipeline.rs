@@ -389,7 +389,7 @@ async fn a_hold_is_read_through_the_pipeline_unless_the_node_is_too_old() {
     // The fake node refuses a unary call by its name.
     let is_unary = async || read().await.is_err_and(|it| it.to_string().contains("get_hold"));
     assert!(is_unary().await, "a client that has only read may not be allowed a pipeline");
-    client.hold(Hold::seats(&trip(), ["1A"])).await.unwrap();
+    let _held = client.hold(Hold::seats(&trip(), ["1A"])).await.unwrap();
     assert_eq!(read().await.unwrap().fence, 7);
     assert!(is_unary().await && is_unary().await);
     assert_eq!(reads.load(Ordering::SeqCst), 2);

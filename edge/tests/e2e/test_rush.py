@@ -29,6 +29,13 @@ def test_a_rush_sells_out_and_leaves_nothing_behind(request, backend, tmp_path):
         assert server.query("SELECT datname FROM pg_database WHERE datname ~ 'rush'") == []
 
 
+def test_checkouts_that_share_commits_get_no_errors(tmp_path):
+    crowd = "--buyers=64", "--seats=64", "--max-party=1", "--concurrency=64"
+    report = json.loads(seatgrid("rush", *crowd, "--nodes=1", "--dir", tmp_path, "-ojson").stdout)
+    assert (report["verdict"], report["bought"]) == ("clean", 64)
+    assert [step for step in report["steps"] if step["errors"]] == []
+
+
 def test_abandoned_seats_are_sold_again_and_declined_cards_pay_once(tmp_path):
     # The first buyer's card is declined, and the third and the fifth buyer abandon.
     crowd = "--buyers=9", "--seats=5", "--max-party=1", "--abandon=25", "--decline=80%"

@@ -19,15 +19,16 @@ const SHORT_LOCK_TIMEOUT: Duration = Duration::from_millis(5);
 
 pub struct Commits {
     group: GroupCommit<Writer>,
-    busy_until: Arc<Mutex<Instant>>,
 }
 
 struct Writer {
     priority_pool: Pool,
     pool: Pool,
     new_jobs: watch::Sender<()>,
-    busy_until: Arc<Mutex<Instant>>,
+    busy_until: Mutex<Instant>,
     short_locks_until: Mutex<Instant>,
+    /// Under load, a batch has the statements of all earlier ones, so its text is prepared once.
+    statements: Mutex<Writes>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -43,15 +44,15 @@ pub struct CommitSlot<'a>(Slot<'a, Writer>, &'a Commits);
 
 impl Commits {
     pub(super) fn spawn(priority_pool: Pool, pool: Pool, new_jobs: watch::Sender<()>) -> Self {
-        let busy_until = Arc::new(Mutex::new(Instant::now()));
         let writer = Writer {
             priority_pool,
             pool,
             new_jobs,
-            busy_until: busy_until.clone(),
+            busy_until: Mutex::new(Instant::now()),
             short_locks_until: Mutex::new(Instant::now()),
+            statements: Mutex::default(),
         };
-        Self { group: GroupCommit::spawn(writer), busy_until }
+        Self { group: GroupCommit::spawn(writer) }
     }
 
     pub fn slot(&self) -> Result<CommitSlot<'_>> {
@@ -69,7 +70,7 @@ impl Commits {
     }
 
     pub fn is_busy(&self) -> bool {
-        Instant::now() < *self.busy_until.lock()
+        self.group.writer.is_busy()
     }
 
     /// Fails if a batch has been running for `limit`, or the last write failed within that time.
@@ -132,6 +133,21 @@ impl BatchWrite for Writer {
 }
 
 impl Writer {
+    fn is_busy(&self) -> bool {
+        Instant::now() < *self.busy_until.lock()
+    }
+
+    fn merge<'a>(&self, batch: impl Iterator<Item = &'a Writes>) -> Writes {
+        let mut all = Writes::default();
+        batch.for_each(|writes| all.merge(writes));
+        if self.is_busy() {
+            let mut statements = self.statements.lock();
+            statements.add_statements(&all);
+            all.add_statements(&statements);
+        }
+        all
+    }
+
     /// Expects all conditions to hold. If one does not, starts again without its requests.
     async fn commit(
         &self,
@@ -142,8 +158,7 @@ impl Writer {
         let (mut outcomes, mut left) = (vec![Outcome::Deferred; batch.len()], disjoint(batch));
         left.iter().for_each(|&at| outcomes[at] = Outcome::Unmet);
         while !left.is_empty() {
-            let mut all = Writes::default();
-            left.iter().for_each(|&at| all.merge(&batch[at]));
+            let all = self.merge(left.iter().map(|&at| &*batch[at]));
             let mut tx = Transaction::begin(pool, lock_timeout).await?;
             let Some(unmet) = all.try_run(&mut tx).await? else {
                 tx.commit().await?;

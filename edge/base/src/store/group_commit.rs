@@ -37,7 +37,7 @@ type Queued<W> = (<W as BatchWrite>::Item, oneshot::Sender<Reply<W>>);
 
 pub struct GroupCommit<W: BatchWrite> {
     queue: mpsc::Sender<Queued<W>>,
-    writer: Arc<W>,
+    pub(super) writer: Arc<W>,
     pub progress: Arc<Progress>,
 }
 

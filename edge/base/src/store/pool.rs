@@ -150,7 +150,10 @@ impl Connection {
     /// statement in another session, and leave the raised timeout to other clients.
     async fn run_slow(&mut self, statement: Statement) -> Result<Output> {
         let timeouts = self.pool.settings().timeouts;
-        let raise = format!("SET LOCAL statement_timeout = {}", timeouts.maintenance.as_millis());
+        let raise = format!(
+            "SET LOCAL enable_seqscan = on; SET LOCAL statement_timeout = {}",
+            timeouts.maintenance.as_millis()
+        );
         if self.in_transaction {
             self.send(Statement::script(raise)).await?;
             return self.send(statement).await;

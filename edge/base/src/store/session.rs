@@ -95,10 +95,13 @@ pub(super) fn postgres_begin(timeouts: &Timeouts, lock_timeout: Duration) -> Str
 
 /// These are statements because PgBouncer refuses them as startup parameters. The TCP settings let
 /// the server close the sessions of a host that has disappeared.
+///
+/// A table scan that is planned before a sale stays cached while the table grows. The cost that
+/// discourages it would start the JIT compiler.
 fn postgres_setup(Settings { timeouts, migrations, .. }: &Settings) -> String {
     format!(
         "SET default_transaction_isolation = 'read committed';
-        SET statement_timeout = {}; SET lock_timeout = {};
+        SET statement_timeout = {}; SET lock_timeout = {}; SET enable_seqscan = off; SET jit = off;
         SET tcp_user_timeout = {}; SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5;
         SELECT set_config('application_name',
             '{APPLICATION}{migrations} ' || current_setting('application_name'), false);

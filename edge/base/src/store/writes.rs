@@ -169,12 +169,19 @@ impl Writes {
         }
     }
 
+    /// Adds the statements of `other` without their rows.
+    pub(super) fn add_statements(&mut self, other: &Self) {
+        for part in other.parts.values() {
+            self.part(part.write);
+        }
+    }
+
     pub(super) fn keys(&self) -> impl Iterator<Item = (&'static str, &str)> {
         self.keys.iter().map(|(write, id)| (write.table, id.as_str()))
     }
 
     pub(super) fn has_table(&self, table: &str) -> bool {
-        self.parts.values().any(|part| part.write.table == table)
+        self.parts.values().any(|part| part.write.table == table && part.count > 0)
     }
 
     /// For a transaction that has the locks under which every condition holds.

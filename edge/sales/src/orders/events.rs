@@ -23,7 +23,7 @@ static INSERT_NUMBERED: Write = Write::new(
 static COUNT: Write = Write::new(
     Step::Counter,
     "counters",
-    "UPDATE counters SET last_number = last_number + (SELECT SUM(events) FROM {rows})
+    "UPDATE counters SET last_number = last_number + (SELECT IFNULL(SUM(events), 0) FROM {rows})
     WHERE name = 'order_event_numbers'",
 );
 
