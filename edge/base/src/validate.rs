@@ -49,6 +49,18 @@ pub fn phone(text: &str) -> Result<Option<String>> {
     Ok(valid.then_some(number))
 }
 
+/// The cluster limits its texts by their bytes.
+pub fn cluster_text(field: &str, text: &str, max_bytes: usize) -> Result<()> {
+    if (1..=max_bytes).contains(&text.len()) && !text.contains(char::is_control) {
+        return Ok(());
+    }
+    Err(Error::invalid(field, format!("must be 1 to {max_bytes} bytes without control characters")))
+}
+
+pub fn buyer_id(id: &str) -> Result<()> {
+    cluster_text("buyer_id", id, 64)
+}
+
 pub fn number(field: &str, value: u32, range: RangeInclusive<u32>) -> Result<u32> {
     if range.contains(&value) {
         return Ok(value);

@@ -4,9 +4,9 @@ use std::num::NonZeroU32;
 
 use base::config::Config;
 use base::error::{Error, Result};
-use base::jobs::{Job, Payload as _};
+use base::jobs::{Job, NewJob, Payload as _};
 use base::store::columns::to_json;
-use base::store::{Sealed, Step, Store, Transaction, Write, Writes, fields, row, sql, text_enum};
+use base::store::{Sealed, Store, Transaction, Write, Writes, fields, row, sql, text_enum};
 use base::tenant::PLATFORM;
 use base::time::Time;
 use client_sdk::ids::HoldId;
@@ -18,17 +18,15 @@ use crate::accounts::users::User;
 use crate::accounts::{guests, reads};
 use crate::app::App;
 
-// Their subject is the id of the booking, or else of the user.
 /// Account messages and waitlist offers are dated back, so that they overtake a sale's tickets.
 const URGENT_LEAD_S: u32 = 86_400;
 
+// Their subject is the id of the booking, or else of the user.
 base::job!(pub SendEmail(String));
 base::job!(pub SendSms(String));
 
 /// Leaves out the jobs for which [`Message::recipient`] would find none.
-static INSERT: Write = Write::new(
-    Step::Plain,
-    "jobs",
+static INSERT: Write = NewJob::conditional_insert(
     "{insert} AND (if_has IS NULL OR 0 < (SELECT COUNT(*) FROM users u WHERE u.id = if_user
         AND CASE if_has WHEN 'phone' THEN u.phone WHEN 'email' THEN u.email
             ELSE COALESCE(u.email, u.pending_email) END IS NOT NULL))",

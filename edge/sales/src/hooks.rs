@@ -10,19 +10,10 @@ use futures::future::BoxFuture;
 use crate::admission::limits::BuyerLimits;
 use crate::catalog::shows::Show;
 use crate::ids::OrderId;
+pub use crate::orders::Screening;
 use crate::orders::{Order, Purchase};
 
 pub type Hook<'a, T> = BoxFuture<'a, Result<T>>;
-
-/// Holds for the version of the order that was screened.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Screening {
-    Passed,
-    /// The purchase must wait for staff.
-    UnderReview,
-    /// The order has a new version, which may be denied.
-    Changed,
-}
 
 pub trait Hooks: Send + Sync {
     /// The limits that an organisation sets for each buyer. This is on the path of a reservation.

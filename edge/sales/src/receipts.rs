@@ -20,7 +20,6 @@ use crate::orders::bookings::Booking;
 use crate::orders::ledger::Kind;
 use crate::orders::{self, Order};
 use crate::payments::records::PaymentMethod;
-use crate::tickets::BookingDetails;
 
 pub(crate) const SERVICE: Service = Service {
     direct_routes: || {
@@ -191,8 +190,7 @@ pub(crate) fn platform(app: &App) -> Seller {
 
 /// The tax in a booking's tickets. It is rounded together with the receipt's earlier bookings, so
 /// that those of an order add up to the receipt's.
-async fn tax_of(app: &App, details: &BookingDetails) -> Result<i64> {
-    let BookingDetails { order, booking, seller, .. } = details;
+async fn tax_of(app: &App, order: &Order, booking: &Booking, seller: &Seller) -> Result<i64> {
     let mut earlier = 0;
     if booking.journey_id.is_some() {
         let before = order.bookings.iter().take_while(|other| other.id != booking.id);
@@ -210,10 +208,15 @@ async fn tax_of(app: &App, details: &BookingDetails) -> Result<i64> {
 
 /// What tickets and e-mails say below the booking's total: the included tax, and the seller.
 #[base::boxed]
-pub async fn seller_lines(app: &App, details: &BookingDetails) -> Result<Vec<String>> {
-    let (BookingDetails { booking, seller, .. }, mut lines) = (details, Vec::new());
+pub(crate) async fn seller_lines(
+    app: &App,
+    order: &Order,
+    booking: &Booking,
+    seller: &Seller,
+) -> Result<Vec<String>> {
+    let mut lines = Vec::new();
     if let Some(percent) = seller.tax_percent {
-        let tax = tax_of(app, details).await?;
+        let tax = tax_of(app, order, booking, seller).await?;
         let name = seller.tax_name.as_deref().unwrap_or("tax");
         lines.push(format!(
             "Includes {percent}% {name}: {}",

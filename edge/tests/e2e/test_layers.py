@@ -31,7 +31,7 @@ def test_services_form_no_import_cycle():
 
 
 def test_each_table_is_written_by_one_module():
-    writes = r'(?:INSERT INTO |UPDATE |DELETE FROM |BulkInsert::new\(\s*")([a-z_]+)'
+    writes = r'(?:INSERT INTO |UPDATE |DELETE FROM |Write::new\(\s*Step::\w+,\s*")([a-z_]+)'
     writers = defaultdict(set)
     for crate, module, text in sources():
         for table in re.findall(writes, text):

@@ -1,6 +1,7 @@
 """Checks on every route of /openapi.json: the access matrix and malformed bodies."""
 
 import json
+import time
 from collections import Counter
 from contextlib import closing, contextmanager
 
@@ -25,7 +26,7 @@ from harness.routes import (
 )
 from harness.rules import RULES
 from harness.seating import PickerToken
-from harness.waiting import until_equal
+from harness.waiting import until, until_equal
 
 # Background tasks write to these tables at any time.
 VOLATILE = {
@@ -88,6 +89,10 @@ def markers(shop):
     return show_per_shard(shop)
 
 
+def is_due(job):
+    return job["state"] == "pending" and job["run_at"] < (time.time() + 30) * 1000
+
+
 @contextmanager
 def unchanged(resources, markers):
     def state():
@@ -95,7 +100,8 @@ def unchanged(resources, markers):
         running = "SELECT id FROM imports WHERE state IN ('previewing', 'applying')"
         until_equal(lambda: resources.shop.db.query(running), [])
         seat_map = ok(resources.inventory.get("seats"))
-        tables = resources.shop.db.dump()
+        # A periodic task may have added a job since.
+        tables = until(resources.shop.db.dump, lambda it: not any(map(is_due, it["jobs"])))
         for show in tables["shows"]:
             del show["revision"]
         for entry in tables["waitlist_entries"]:

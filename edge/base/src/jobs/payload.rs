@@ -138,7 +138,12 @@ impl NewJob {
         self.add_with(writes, write, &[]);
     }
 
-    /// For an `insert` into `jobs` that tests further fields.
+    /// The template is `{insert}` with a condition.
+    pub const fn conditional_insert(template: &'static str) -> Write {
+        Write::new(Step::Plain, "jobs", template)
+    }
+
+    /// For a [`Self::conditional_insert`] that tests further fields.
     pub fn add_with(self, writes: &mut Writes, insert: &'static Write, tests: &[Field<'_>]) {
         let (template, message) = self.message.unzip();
         let own: &[Field<'_>] = fields!(self: id, kind, subject, payload, run_at;

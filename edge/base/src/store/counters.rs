@@ -4,10 +4,18 @@ use std::sync::LazyLock;
 
 use crate::error::Result;
 use crate::ids;
-use crate::store::{Transaction, sql};
+use crate::store::{Step, Transaction, Write, sql};
 
 /// Part of the key of a sum that many requests add to, so that processes lock different rows.
 pub static PROCESS: LazyLock<u16> = LazyLock::new(rand::random);
+
+/// Counts the `events` that were numbered when they were inserted.
+pub static ORDER_EVENTS: Write = Write::new(
+    Step::Counter,
+    "counters",
+    "UPDATE counters SET last_number = last_number + (SELECT COALESCE(SUM(events), 0) FROM {rows})
+    WHERE name = 'order_event_numbers'",
+);
 
 /// Makes a write that shares no row with another process and leaves nothing behind.
 pub(super) async fn touch(tx: &mut Transaction) -> Result<()> {

@@ -16,7 +16,7 @@ use crate::error::{Error, Result};
 /// Starts the name of a field that a statement tests and does not store.
 const TEST_PREFIX: &str = "if_";
 
-/// A statement over any number of rows, which must all have the same fields.
+/// A statement over any number of rows, also none. They must all have the same fields.
 ///
 /// In its template, `{rows}` is the table `given` with those fields and each row's `place` from 1.
 /// `{insert}` and `{update}` store them, the latter by `id`; both end in an open `WHERE` clause.

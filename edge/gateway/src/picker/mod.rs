@@ -23,7 +23,6 @@ use base::store::Table;
 use crate::app::Service;
 
 pub use self::credential::token_id;
-pub(crate) use self::terms::validate_buyer;
 
 pub const SERVICE: Service = Service {
     direct_routes: || routes::routes().merge(token_routes::routes()),

@@ -79,7 +79,7 @@ impl Terms {
     pub(super) fn validate(&self, key: &ApiKey) -> Result<()> {
         validate::number("max_places", self.max_places, 1..=MAX_SELECTED_PLACES)?;
         validate::number("ttl_ms", self.ttl_ms, 1000..=3_600_000)?;
-        validate_buyer(&self.buyer_id)?;
+        validate::buyer_id(&self.buyer_id)?;
         text("reference", self.reference.as_ref(), 128)?;
         text("fare_class", self.fare_class.as_ref(), 32)?;
         if self.fare_class.is_some() && self.cheapest_class {
@@ -283,17 +283,6 @@ fn prefixed(prefix: &str, mut error: Error) -> Error {
     error
 }
 
-pub(crate) fn validate_buyer(id: &String) -> Result<()> {
-    text("buyer_id", Some(id), 64)
-}
-
-/// The cluster limits these by their bytes.
 fn text(field: &str, text: Option<&String>, max_bytes: usize) -> Result<()> {
-    match text {
-        Some(text) if !(1..=max_bytes).contains(&text.len()) || text.contains(char::is_control) => {
-            let reason = format!("must be 1 to {max_bytes} bytes without control characters");
-            Err(Error::invalid(field, reason))
-        }
-        _ => Ok(()),
-    }
+    text.map_or(Ok(()), |text| validate::cluster_text(field, text, max_bytes))
 }

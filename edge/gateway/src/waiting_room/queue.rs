@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use base::error::{Error, Result};
 use base::store::lists::{List, Lists, Query};
-use base::store::{Store, Transaction, row, sql, text_enum};
+use base::store::{Store, Table, Transaction, row, sql, text_enum};
 use base::time::Time;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -145,6 +145,20 @@ pub(super) async fn restart(app: &App, room: &Room) -> Result<()> {
     app.rooms.serving.forget(&room.id).await;
     Ok(())
 }
+
+pub const TABLE: Table = Table {
+    name: "queue_entries",
+    export: Some("SELECT show_id, quantity, admitted_at FROM queue_entries WHERE user_id = $1"),
+    erase: &["DELETE FROM queue_entries WHERE user_id = $1"],
+    ..Table::NONE
+};
+
+pub const ENTRIES_OF_PAST_SHOWS: &str =
+    "DELETE FROM queue_entries WHERE EXISTS (SELECT 1 FROM shows
+    WHERE id = show_id AND (listed_until < $1 OR trip_state IN ('cancelled', 'removed')))";
+pub const QUEUES_OF_PAST_SHOWS: &str = "DELETE FROM queues WHERE EXISTS (SELECT 1 FROM shows
+    WHERE id = show_id AND (listed_until < $1 OR trip_state IN ('cancelled', 'removed')))
+    AND NOT EXISTS (SELECT 1 FROM queue_entries e WHERE e.show_id = queues.show_id)";
 
 pub async fn leave(store: &Store, room: &str, buyer: &str) -> Result<()> {
     let delete = "DELETE FROM queue_entries WHERE show_id || '' = $1 AND user_id = $2";

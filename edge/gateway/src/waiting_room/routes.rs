@@ -19,7 +19,6 @@ use crate::app::{App, Routes};
 use crate::inventory::access::{Booker, Manager};
 use crate::inventory::management_routes::record;
 use crate::inventory::seating::MAX_SELECTED_PLACES;
-use crate::picker;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -135,7 +134,7 @@ async fn join_trip_queue(
     Path(trip): Path<String>,
     Json(body): Json<TripQueueArrival>,
 ) -> Result<Data<QueuePlace>> {
-    picker::validate_buyer(&body.buyer_id)?;
+    validate::buyer_id(&body.buyer_id)?;
     let quantity = body.quantity.unwrap_or(1);
     validate::number("quantity", quantity, 1..=MAX_SELECTED_PLACES)?;
     let (trip, buyer) = (trip.parse()?, trips::buyer_key(&app, &body.buyer_id));

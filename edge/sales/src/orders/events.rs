@@ -20,12 +20,6 @@ static INSERT_NUMBERED: Write = Write::new(
     "INSERT INTO order_events ({columns}, seq) SELECT {columns},
         place + (SELECT last_number FROM counters WHERE name = 'order_event_numbers') FROM {rows}",
 );
-static COUNT: Write = Write::new(
-    Step::Counter,
-    "counters",
-    "UPDATE counters SET last_number = last_number + (SELECT IFNULL(SUM(events), 0) FROM {rows})
-    WHERE name = 'order_event_numbers'",
-);
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -106,7 +100,10 @@ pub(crate) fn append(writes: &mut Writes, is_sqlite: bool, events: &[OrderEvent]
         );
     }
     if !events.is_empty() && (is_sqlite || ProcessMutant::SharesAnOrderLock.is_planted()) {
-        writes.add(&COUNT, fields!(events = if is_sqlite { events.len() as i64 } else { 0 }));
+        writes.add(
+            &counters::ORDER_EVENTS,
+            fields!(events = if is_sqlite { events.len() as i64 } else { 0 }),
+        );
     }
 }
 

@@ -68,6 +68,7 @@ use crate::payments::webhook;
 pub use self::order::Order;
 pub use self::purchase::Purchase;
 pub use self::rows::{by_reference, get, of};
+pub use self::saga::Screening;
 pub use self::views::{BookingView, TicketView};
 
 pub const SERVICE: Service = Service {

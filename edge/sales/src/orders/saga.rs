@@ -15,11 +15,20 @@ use super::sync::{self, Synced};
 use super::{Purchase, deadlines, holds, payment_sync};
 use crate::app::App;
 use crate::catalog::events::Status;
-use crate::hooks::Screening;
 use crate::ids::{OrderId, PaymentId};
 use crate::payments::failure::Failure;
 use crate::payments::records::{Payment, PaymentStatus};
 use crate::payments::{Provider, amounts};
+
+/// Holds for the version of the order that was screened.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Screening {
+    Passed,
+    /// The purchase must wait for staff.
+    UnderReview,
+    /// The order has a new version, which may be denied.
+    Changed,
+}
 
 /// Returns the purchase's open payment, starting a new attempt if there is none.
 pub(super) async fn start_payment(driver: &mut Driver<'_>, purchase: Purchase) -> Result<Payment> {

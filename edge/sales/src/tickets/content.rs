@@ -104,7 +104,7 @@ impl Content {
             origin,
             destination,
             total: money::format(booking.amount, &booking.currency)?,
-            seller_lines: crate::receipts::seller_lines(app, details).await?,
+            seller_lines: details.seller_lines(app).await?,
             sandbox: config.payments.provider == Some(ProviderName::Sandbox)
                 && order.payments.iter().any(|it| it.method == PaymentMethod::Online),
             pages,

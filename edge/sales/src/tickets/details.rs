@@ -33,7 +33,7 @@ pub struct BookingDetails {
     pub booking: Booking,
     /// `None` if the platform sells.
     pub org: Option<Org>,
-    pub(crate) seller: Seller,
+    seller: Seller,
     pub show: Show,
     pub buyer: User,
     /// The address that staff have corrected.
@@ -61,5 +61,9 @@ impl BookingDetails {
             holders: holders::take(store, lists)?,
             key: keys::take_newest(store, lists)?,
         })
+    }
+
+    pub async fn seller_lines(&self, app: &App) -> Result<Vec<String>> {
+        receipts::seller_lines(app, &self.order, &self.booking, &self.seller).await
     }
 }

@@ -57,7 +57,7 @@ pub(super) async fn of(
         variables["currency"] = json!(view.currency);
         variables["seats"] = json!(booking.ride.seat_labels.texts(&booking.seats));
         variables["booking"] = json!(view);
-        variables["seller_lines"] = json!(sales::receipts::seller_lines(app, details).await?);
+        variables["seller_lines"] = json!(details.seller_lines(app).await?);
     }
     for (name, value) in &message.values {
         variables[name] = value.clone();

@@ -4,12 +4,11 @@ mod auto;
 mod routes;
 
 use base::error::Result;
-use base::store::Table;
 use client_sdk::pb;
 use futures::future::BoxFuture;
 use gateway::waiting_room::Room;
 use gateway::waiting_room::admission::{self, Queue, Sale, Stock};
-use gateway::waiting_room::queue::QueueStatus;
+use gateway::waiting_room::queue::{self, QueueStatus};
 use sales::admission::incarnation;
 use sales::catalog::shows::Show;
 use sales::catalog::waiting_room;
@@ -22,19 +21,11 @@ pub const SERVICE: Service = Service {
         tasks.every("admission", admission::INTERVAL_MS, admit);
         tasks.every("measuring the load of shows", 500, auto::run);
     },
-    personal: &[Table {
-        name: "queue_entries",
-        export: Some("SELECT show_id, quantity, admitted_at FROM queue_entries WHERE user_id = $1"),
-        erase: &["DELETE FROM queue_entries WHERE user_id = $1"],
-        ..Table::NONE
-    }],
+    personal: &[queue::TABLE],
     expired: &[
         "DELETE FROM queue_loads WHERE started_at < $1",
-        "DELETE FROM queue_entries WHERE EXISTS (SELECT 1 FROM shows
-            WHERE id = show_id AND (listed_until < $1 OR trip_state IN ('cancelled', 'removed')))",
-        "DELETE FROM queues WHERE EXISTS (SELECT 1 FROM shows
-            WHERE id = show_id AND (listed_until < $1 OR trip_state IN ('cancelled', 'removed')))
-            AND NOT EXISTS (SELECT 1 FROM queue_entries e WHERE e.show_id = queues.show_id)",
+        queue::ENTRIES_OF_PAST_SHOWS,
+        queue::QUEUES_OF_PAST_SHOWS,
     ],
     ..Service::NONE
 };
