@@ -11,7 +11,7 @@ use proto::pb::{self, Code, GroupAction, Problem};
 use proto::ring::shard_of;
 use seatgrid_client_sdk::{Client, Hold, Options};
 use seatgrid_node::StartOptions;
-use testkit::{DEADLINE, until};
+use testkit::{DEADLINE, retry, until};
 use tonic::Streaming;
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
@@ -194,7 +194,16 @@ async fn clients_follow_a_shard_away_from_their_only_endpoint() {
     let options = Options { topology_refresh: std::time::Duration::ZERO, ..Options::default() };
     let client = Client::connect([cluster.endpoint(leaving)], options.deadline(DEADLINE));
     let (client, trip) = (client.await.unwrap(), TripId::new(TRIP).unwrap());
-    let (mut events, mut resuming) = (watch(&cluster, leaving).await, client.watch(&trip, 0));
+    // Until the node has applied the opening, it relays a watch, which then outlives its replica.
+    let changes = ChangesClient::new(cluster.channel(leaving).await);
+    let mut events = retry("the node's own replica has the trip", async || {
+        let mut request = tonic::Request::new(request!(WatchRequest {}));
+        proto::metadata::disable_forwarding(request.metadata_mut());
+        changes.clone().watch(request).await.map(tonic::Response::into_inner)
+    })
+    .await;
+    assert!(matches!(events.message().await.unwrap().unwrap().event, Some(Event::Snapshot(_))));
+    let mut resuming = client.watch(&trip, 0);
     resuming.next().await.unwrap();
     let sell = async || {
         let held = client.hold(Hold::seats(&trip, ["1A"])).await.unwrap();
