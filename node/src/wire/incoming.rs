@@ -1,6 +1,7 @@
 //! Decodes pipeline commands.
 
 use actors::ids::{BuyerId, HoldId, SeatNo, TripId};
+use actors::seat_map::limits::{MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND};
 use actors::seat_map::{Command, CommandBody, Hold, Seats};
 use prost::{DecodeError, Message as _};
 use proto::pb::pipeline_command::Command as Wire;
@@ -8,6 +9,7 @@ use proto::pb::{GetHoldRequest, Legs, PipelineCommand, Problem};
 use proto::pipeline::Envelope;
 use proto::pipeline::hold_end::HoldEnd;
 use proto::pipeline::seat_hold::SeatHold;
+use smallvec::SmallVec;
 
 use super::request::{Routed, hold_end, legs, route};
 
@@ -31,8 +33,10 @@ pub(crate) enum Unrouted {
 impl Incoming {
     /// Decodes a `PipelineCommand` and passes it to `take`, which avoids copying a return value.
     pub(crate) fn read<T>(command: &[u8], take: impl FnOnce(Self) -> T) -> Result<T, DecodeError> {
-        if let Some(hold) = SeatHold::read(command)
-            && let Some(routed) = seat_hold(&hold)
+        let mut names = SmallVec::<[&str; 8]>::new();
+        let keep = |name| is_within_limits(names.len(), name).then(|| names.push(name));
+        if let Some(hold) = SeatHold::read_with_names(command, keep)
+            && let Some(routed) = seat_hold(&hold, &names)
         {
             let SeatHold { tag, timeout_ms, resent, .. } = hold;
             return Ok(take(Self {
@@ -74,16 +78,68 @@ impl Incoming {
     }
 }
 
+/// The general path normalises a name that is too long, and reports the limits.
+fn is_within_limits(index: usize, name: &str) -> bool {
+    index < MAX_SEATS_PER_COMMAND && name.len() <= MAX_SEAT_NAME_BYTES
+}
+
 /// Fast path of [`route`]. Returns `None` for an invalid hold, which the general path reports.
-fn seat_hold(hold: &SeatHold<'_>) -> Option<Routed> {
+fn seat_hold(hold: &SeatHold<'_>, names: &[&str]) -> Option<Routed> {
     let trip = TripId::new(hold.trip_id).ok()?;
     let id = HoldId::new(hold.hold_id).ok()?;
-    let seats = hold.seats().map(SeatNo::new).collect();
+    let seats = match (names.is_empty(), hold.packed_seats.is_empty()) {
+        (true, false) => Seats::Numbers(hold.seats().map(SeatNo::new).collect()),
+        (false, true) => Seats::Names(names.iter().map(|&name| name.into()).collect()),
+        _ => return None,
+    };
     let body = Hold {
         buyer: BuyerId::new(hold.buyer_id).ok()?,
-        seats: (!hold.packed_seats.is_empty()).then_some(Seats::Numbers(seats))?,
+        seats,
         legs: legs(hold.legs.map(|(from, to)| Legs { from, to })).ok()?,
         ttl_ms: hold.ttl_ms,
     };
     Some(Routed { trip, command: Command { id: id.into(), body: CommandBody::Hold(body) } })
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::pb::HoldRequest;
+
+    use super::*;
+
+    fn hold(seats: &[&str], seat_numbers: &[u32]) -> Vec<u8> {
+        let command = Some(Wire::Hold(HoldRequest {
+            trip_id: "coach".into(),
+            hold_id: vec![9; 16].into(),
+            seats: seats.iter().map(|&name| name.to_owned()).collect(),
+            seat_numbers: seat_numbers.to_vec(),
+            legs: Some(Legs { from: 1, to: 3 }),
+            ttl_ms: 60_000,
+            ..Default::default()
+        }));
+        PipelineCommand { tag: 7, timeout_ms: 500, command, ..Default::default() }.encode_to_vec()
+    }
+
+    fn assert_both_paths_agree(bytes: &[u8]) {
+        let fields = |Incoming { tag, timeout_ms, resent, routed, .. }: Incoming| {
+            (tag, timeout_ms, resent, routed.ok().map(|it| (it.trip, it.command)))
+        };
+        assert_eq!(Incoming::read(bytes, fields), Incoming::decode(bytes).map(fields), "{bytes:?}");
+    }
+
+    #[test]
+    fn seat_names_are_read_as_on_the_general_path() {
+        let decomposed = "e\u{301}".repeat(MAX_SEAT_NAME_BYTES / 2);
+        assert_both_paths_agree(&hold(&[&decomposed], &[]));
+        assert_both_paths_agree(&hold(&["1A"].repeat(MAX_SEATS_PER_COMMAND + 1), &[]));
+        for bytes in [hold(&["1A", "", "é"], &[]), hold(&["1A"], &[2]), hold(&[], &[])] {
+            assert!(SeatHold::read_with_names(&bytes, |_| Some(())).is_some());
+            (0..=bytes.len()).for_each(|end| assert_both_paths_agree(&bytes[..end]));
+            for bit in 0..bytes.len() * 8 {
+                let mut damaged = bytes.clone();
+                damaged[bit / 8] ^= 1 << (bit % 8);
+                assert_both_paths_agree(&damaged);
+            }
+        }
+    }
 }

@@ -1,6 +1,7 @@
-//! Allocation-free encoding and decoding of the most common command, a hold by seat numbers. The
+//! Allocation-free encoding and decoding of the most common command, a hold without options. The
 //! wire format is an ordinary `PipelineCommand`.
 
+use crate::ids::text_of;
 use crate::pipeline::Envelope;
 use crate::pipeline::fields::{Fields, Writer, put_varint};
 
@@ -35,6 +36,7 @@ mod key {
     pub(super) const TRIP_ID: u64 = 1 << 3 | BYTES;
     pub(super) const HOLD_ID: u64 = 2 << 3 | BYTES;
     pub(super) const BUYER_ID: u64 = 3 << 3 | BYTES;
+    pub(super) const SEAT_NAMES: u64 = 4 << 3 | BYTES;
     pub(super) const SEAT_NUMBERS: u64 = 5 << 3 | BYTES;
     pub(super) const LEGS: u64 = 6 << 3 | BYTES;
     pub(super) const TTL_MS: u64 = 7 << 3 | VARINT;
@@ -46,14 +48,30 @@ impl<'a> SeatHold<'a> {
     #[must_use]
     #[inline]
     pub fn read(command: &'a [u8]) -> Option<Self> {
+        Self::read_with_names(command, |_| None)
+    }
+
+    /// Like [`SeatHold::read`], and passes each seat name to `take`, which can refuse the hold.
+    #[doc(hidden)]
+    #[inline]
+    pub fn read_with_names(
+        command: &'a [u8],
+        mut take: impl FnMut(&'a str) -> Option<()>,
+    ) -> Option<Self> {
         let mut command = Fields::of(command);
         let tag = command.number(Envelope::TAG)? as u32;
         let mut request = Fields::of(command.bytes(key::HOLD)?);
+        let trip_id = request.text(key::TRIP_ID)?;
+        let hold_id = request.bytes(key::HOLD_ID)?.try_into().ok()?;
+        let buyer_id = request.text(key::BUYER_ID)?;
+        while request.has(key::SEAT_NAMES) {
+            take(text_of(request.content()?)?)?;
+        }
         let hold = Self {
             tag,
-            trip_id: request.text(key::TRIP_ID)?,
-            hold_id: request.bytes(key::HOLD_ID)?.try_into().ok()?,
-            buyer_id: request.text(key::BUYER_ID)?,
+            trip_id,
+            hold_id,
+            buyer_id,
             packed_seats: request.bytes(key::SEAT_NUMBERS)?,
             legs: request.pair(key::LEGS)?.map(|(from, to)| (from as u32, to as u32)),
             ttl_ms: request.number(key::TTL_MS)?,
