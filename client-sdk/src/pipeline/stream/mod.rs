@@ -1,5 +1,7 @@
 //! The caller-facing side of a pipeline stream.
 
+mod outgoing;
+
 use std::collections::VecDeque;
 use std::future::Future;
 use std::pin::Pin;
@@ -8,7 +10,6 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::{Context, Poll, Waker};
 use std::time::Instant;
 
-use futures::Stream;
 use parking_lot::Mutex;
 use prost::DecodeError;
 use proto::code::{Retry, meaning};
@@ -21,6 +22,7 @@ use proto::pipeline::replies::{Answer, read_reply_into};
 use proto::pipeline::{Envelope, Replies};
 use tokio::sync::Notify;
 
+use self::outgoing::Outgoing;
 use super::lanes::LaneQueue;
 use super::slots::{Lost, Outcome, Slots, Waiter};
 use super::throttle::{Answered, Throttle};
@@ -304,7 +306,7 @@ impl Pipe {
         state.epoch += 1;
         state.sent = false;
         state.sender = None;
-        Outgoing { pipe: self.clone(), epoch: state.epoch, yielded: false }
+        Outgoing::new(self.clone(), state.epoch)
     }
 
     /// Ends the current epoch and fails every in-flight command.
@@ -402,43 +404,6 @@ impl Drop for Pending {
             self.pipe.state.lock().slots.abandon(tag);
             self.pipe.slot_freed();
         }
-    }
-}
-
-/// The stream of encoded messages polled by the transport.
-#[derive(Debug)]
-pub(super) struct Outgoing {
-    pipe: Arc<Pipe>,
-    epoch: u64,
-    /// Whether the stream has yielded since the queue was last empty.
-    yielded: bool,
-}
-
-impl Stream for Outgoing {
-    type Item = Vec<u8>;
-
-    fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Vec<u8>>> {
-        let Self { pipe, epoch, yielded } = &mut *self;
-        let mut state = pipe.state.lock();
-        if state.closed || state.epoch != *epoch {
-            return Poll::Ready(None);
-        }
-        let Some(first) = state.messages.front() else {
-            *yielded = false;
-            state.sender = Some(cx.waker().clone());
-            return Poll::Pending;
-        };
-        // Tokio runs the transport right after the first caller wakes it. Yield once so that the
-        // other ready callers can add their commands to the same message.
-        if !*yielded && first.commands < state.slots.in_flight() {
-            *yielded = true;
-            cx.waker().wake_by_ref();
-            return Poll::Pending;
-        }
-        state.usual_bytes = first.bytes.len().min(MAX_MESSAGE_BYTES);
-        let message = state.messages.pop_front();
-        state.sent = true;
-        Poll::Ready(message.map(|message| message.bytes))
     }
 }
 
