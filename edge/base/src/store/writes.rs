@@ -15,6 +15,8 @@ use crate::error::{Error, Result};
 
 /// Starts the name of a field that a statement tests and does not store.
 const TEST_PREFIX: &str = "if_";
+/// Room for an id in JSON, which is longer than the average field.
+const FIELD_BYTES: usize = 40;
 
 /// A statement over any number of rows, also none. They must all have the same fields.
 ///
@@ -91,7 +93,7 @@ pub type Field<'a> = (&'static str, &'a dyn Value);
 
 pub trait Value {
     fn is_integer(&self) -> bool;
-    fn to_json(&self) -> String;
+    fn write_json(&self, into: &mut Vec<u8>);
 }
 
 impl<T: Parameter<Sql: Serialize>> Value for T {
@@ -99,8 +101,8 @@ impl<T: Parameter<Sql: Serialize>> Value for T {
         T::Sql::type_info() == <i64 as Type<Any>>::type_info()
     }
 
-    fn to_json(&self) -> String {
-        to_json(&self.to_sql())
+    fn write_json(&self, into: &mut Vec<u8>) {
+        serde_json::to_writer(into, &self.to_sql()).expect("text and integers are valid JSON");
     }
 }
 
@@ -122,13 +124,13 @@ pub use fields;
 pub struct Writes {
     parts: BTreeMap<(Step, &'static str, &'static str), Part>,
     /// The rows that start with an `id`, which is in JSON.
-    keys: Vec<(&'static Write, String)>,
+    keys: Vec<(&'static Write, Vec<u8>)>,
 }
 
 struct Part {
     write: &'static Write,
     /// JSON arrays, each followed by a comma.
-    rows: String,
+    rows: Vec<u8>,
     count: u64,
 }
 
@@ -145,26 +147,29 @@ impl Writes {
     pub fn add(&mut self, write: &'static Write, fields: &[Field<'_>]) {
         write.texts.get_or_init(|| [false, true].map(|is_sqlite| write.expand(fields, is_sqlite)));
         if let [("id", id), ..] = fields {
-            self.keys.push((write, id.to_json()));
+            let mut key = Vec::with_capacity(FIELD_BYTES);
+            id.write_json(&mut key);
+            self.keys.push((write, key));
         }
         let part = self.part(write);
+        part.rows.reserve(fields.len() * FIELD_BYTES);
         for (at, (_, value)) in fields.iter().enumerate() {
-            part.rows.push(if at == 0 { '[' } else { ',' });
-            part.rows.push_str(&value.to_json());
+            part.rows.push(if at == 0 { b'[' } else { b',' });
+            value.write_json(&mut part.rows);
         }
-        part.rows.push_str("],");
+        part.rows.extend_from_slice(b"],");
         part.count += 1;
     }
 
     fn part(&mut self, write: &'static Write) -> &mut Part {
         let entry = self.parts.entry((write.step, write.table, write.template));
-        entry.or_insert(Part { write, rows: String::new(), count: 0 })
+        entry.or_insert(Part { write, rows: Vec::new(), count: 0 })
     }
 
     pub(super) fn merge(&mut self, other: &Self) {
         for Part { write, rows, count } in other.parts.values() {
             let part = self.part(write);
-            part.rows.push_str(rows);
+            part.rows.extend_from_slice(rows);
             part.count += count;
         }
     }
@@ -176,8 +181,8 @@ impl Writes {
         }
     }
 
-    pub(super) fn keys(&self) -> impl Iterator<Item = (&'static str, &str)> {
-        self.keys.iter().map(|(write, id)| (write.table, id.as_str()))
+    pub(super) fn keys(&self) -> impl Iterator<Item = (&'static str, &[u8])> {
+        self.keys.iter().map(|(write, id)| (write.table, id.as_slice()))
     }
 
     pub(super) fn has_table(&self, table: &str) -> bool {
@@ -234,7 +239,7 @@ fn as_one_statement(texts: &[&str]) -> String {
 
 impl Part {
     fn json(&self) -> String {
-        format!("[{}]", self.rows.trim_end_matches(','))
+        format!("[{}]", str::from_utf8(&self.rows).expect("JSON is UTF-8").trim_end_matches(','))
     }
 }
 
@@ -249,7 +254,8 @@ impl Unmet<'_> {
         let text = AssertSqlSafe(format!("{text} RETURNING {}.id", write.table));
         let written: Vec<(String,)> = sql!(text, self.0.json()).all(&mut *tx).await?;
         tx.rollback().await?;
-        let written = HashSet::<String>::from_iter(written.iter().map(|(id,)| to_json(id)));
+        let written =
+            HashSet::<Vec<u8>>::from_iter(written.iter().map(|(id,)| to_json(id).into_bytes()));
         Ok(move |writes: &Writes| {
             writes.keys.iter().all(|(own, id)| !std::ptr::eq(*own, write) || written.contains(id))
         })
