@@ -123,7 +123,7 @@ async fn pay_in_sandbox(
     Path(id): Path<String>,
     Json(body): Json<SandboxRequest>,
 ) -> Result<Accepted> {
-    let (payment, _) = get_if(&app, &id, |owner| user.id == owner).await?;
+    let payment = payments::of_buyer(&app.store, id.parse()?, &user.id).await?;
     let Ok(Provider::Sandbox(sandbox)) = Provider::of(&app, &payment) else {
         return Err(Error::not_found("sandbox payment"));
     };

@@ -136,6 +136,13 @@ pub(crate) async fn get(db: impl Executor, id: PaymentId) -> Result<Payment> {
     payment.ok_or_else(|| Error::not_found("payment"))
 }
 
+pub(crate) async fn of_buyer(store: &Store, id: PaymentId, buyer: &str) -> Result<Payment> {
+    let select = "SELECT * FROM payments WHERE id = $1
+        AND (SELECT user_id FROM bookings WHERE bookings.id = payments.booking_id) = $2";
+    let payment = sql!(select, id, buyer).optional(&store.reader).await?;
+    payment.ok_or_else(|| Error::not_found("payment"))
+}
+
 pub(crate) async fn by_intent(store: &Store, intent: &str) -> Result<Option<Payment>> {
     sql!("SELECT * FROM payments WHERE transaction_id = $1", intent).optional(&store.reader).await
 }
