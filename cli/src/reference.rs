@@ -1,4 +1,4 @@
-//! Generates `docs/CLI.md` from the clap definitions and checks that it is current.
+//! Generates `docs/reference/cli.md` from the clap definitions and checks that it is current.
 
 use std::fs;
 
@@ -6,7 +6,7 @@ use clap::{Arg, Command, CommandFactory as _};
 
 use crate::args::Cli;
 
-const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/CLI.md");
+const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/cli.md");
 const UPDATE: &str = "UPDATE_GOLDEN=1 cargo test --workspace --bin seatgrid cli_reference";
 
 #[test]
@@ -16,7 +16,7 @@ fn cli_reference_is_current() {
         fs::write(PATH, &expected).unwrap();
     }
     let found = fs::read_to_string(PATH).unwrap_or_default();
-    assert!(found == expected, "docs/CLI.md is stale; run `{UPDATE}`");
+    assert!(found == expected, "docs/reference/cli.md is stale; run `{UPDATE}`");
 }
 
 fn reference() -> String {

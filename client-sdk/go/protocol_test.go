@@ -33,7 +33,7 @@ func TestUnknownCodesAreRefusalsInTheReservedRanges(t *testing.T) {
 }
 
 func TestCodesFollowTheManual(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/GRPC.md")
+	manual, err := os.ReadFile("../../docs/booking/grpc.md")
 	if err != nil {
 		t.Skip("needs the repository:", err)
 	}

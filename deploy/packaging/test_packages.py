@@ -84,7 +84,7 @@ def package(pattern: str) -> Path:
 
 
 def example(language: str) -> str:
-    manual = (ROOT / "docs/TESTING.md").read_text()
+    manual = (ROOT / "docs/booking/testing.md").read_text()
     [code] = re.findall(rf"^```{language}\n(.*?)^```", manual, re.MULTILINE | re.DOTALL)
     return str(code)
 

@@ -10,7 +10,7 @@ FILES = {"package/README.md", "package/docs", "package/docs/a.md"}
 @pytest.mark.parametrize(
     "text",
     [
-        "[feed](../docs/FEED.md)",
+        "[feed](../docs/booking/feed.md)",
         "![plan](plan.png)",
         "| a |\n|---|\n| [feed][1] |\n\n[1]: docs/b.md#top",
         "See `docs/MISSING.md`.",
@@ -27,7 +27,7 @@ def test_a_broken_readme_is_reported(text: str) -> None:
 
 
 def test_files_other_packages_and_inner_links_pass() -> None:
-    text = """[a](docs/a.md#top) [b](#top) [c](https://example.com/c) `docs/FEED.md`
+    text = """[a](docs/a.md#top) [b](#top) [c](https://example.com/c) `docs/booking/feed.md`
     `pip install pytest ./seatgrid-*.whl` `npm install path/to/seatgrid-0.3.0.tgz`
     `cargo install --git "file://$PWD" seatgrid-cli` `npm ci && seatgrid dev`"""
     assert list(problems("package/README.md", text, FILES)) == []

@@ -119,7 +119,7 @@ impl StartError {
             Self::FaultsToken(_) => {
                 Some("create one with `head -c 32 /dev/urandom | base64 > FILE`")
             }
-            Self::Auth(_) => Some("see docs/SECURITY.md"),
+            Self::Auth(_) => Some("see docs/cluster/security.md"),
             Self::Tls(_) => Some("`seatgrid certs` creates and renews them"),
             Self::Identity(_)
             | Self::Membership(_)

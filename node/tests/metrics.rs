@@ -1,4 +1,4 @@
-//! The exported metrics match `docs/OBSERVABILITY.md` and have the right values.
+//! The exported metrics match `docs/cluster/observability.md` and have the right values.
 
 #![allow(clippy::unwrap_used)]
 
@@ -27,7 +27,7 @@ fn types(metrics: &str) -> BTreeMap<String, String> {
 
 /// Metric types by name, from the documentation table.
 fn documented() -> BTreeMap<String, String> {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/OBSERVABILITY.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/cluster/observability.md");
     let text = std::fs::read_to_string(path).unwrap();
     let rows = text.lines().filter(|line| line.starts_with("| `seatgrid_"));
     // The tests of secure clusters cover the metrics that only those export.

@@ -1,7 +1,7 @@
 //! Names of the tracing spans along a hold's path.
 //!
 //! Each stage emits a short TRACE span with a `hold` field, so filtering by hold id shows the
-//! stages in order. See `docs/OBSERVABILITY.md`.
+//! stages in order. See `docs/cluster/observability.md`.
 
 /// The tracing target of these spans, for use in log filters.
 pub const TARGET: &str = "seatgrid::line";

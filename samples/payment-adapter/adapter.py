@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A payment adapter for Seatgrid's `external` provider. It moves no money.
 
-The contract is in docs/EXTERNAL_PAYMENTS.md. Replace `DemoProvider` to use a real provider.
+The contract is in docs/shop/external-payments.md. Replace `DemoProvider` to use a real provider.
 """
 
 import argparse

@@ -1,4 +1,4 @@
-// A site that sells one trip through the picker. See docs/PICKER.md.
+// A site that sells one trip through the picker. See docs/gateway/picker.md.
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 

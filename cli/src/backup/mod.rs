@@ -1,4 +1,4 @@
-//! `seatgrid backup`: online backups, log archives and restores. See `docs/BACKUP.md`.
+//! `seatgrid backup`: online backups, log archives and restores. See `docs/cluster/backup.md`.
 
 mod archive;
 mod cluster;

@@ -98,7 +98,7 @@ pub(crate) async fn run(
                 return context.output.done(&why, &json!({ "node": args.id, "removed": true }));
             }
             let hint = match why.contains("data predates") {
-                true => "a restart does not help; see docs/RECOVERY.md",
+                true => "a restart does not help; see docs/cluster/recovery.md",
                 false => "restart the node; acknowledged commands are on disk",
             };
             return Err(Failure::with_exit(Exit::Failed, why).hint(hint));

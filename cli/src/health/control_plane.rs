@@ -57,7 +57,7 @@ impl Health {
                 "its data is from before a restore or unsafe recovery (history {}, not {})",
                 it.history, self.history
             );
-            let hint = "stop it, and start it with an empty data directory; see docs/RECOVERY.md";
+            let hint = "stop it, and start it with an empty data directory; see docs/cluster/recovery.md";
             Finding::of_node(Kind::OtherHistory, node, &problem, hint)
         })
     }

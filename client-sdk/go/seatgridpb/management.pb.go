@@ -47,7 +47,7 @@ type TripUpdate struct {
 	// matching zone, on accessible, companion and women-only seats if it had them.
 	Layout *Layout `protobuf:"bytes,6,opt,name=layout,proto3" json:"layout,omitempty"`
 	// Whether holds, bookings and channels keep seats that `layout` has in another zone or unit. By
-	// default they do only in an edited hall, as docs/TRIPS.md defines it. Ignored
+	// default they do only in an edited hall, as docs/booking/trips.md defines it. Ignored
 	// before cluster version 5.
 	KeepSeats *bool `protobuf:"varint,10,opt,name=keep_seats,json=keepSeats,proto3,oneof" json:"keep_seats,omitempty"`
 	// See `OpenTripRequest.source`.

@@ -225,7 +225,7 @@ func (LatePolicy) EnumDescriptor() ([]byte, []int) {
 	return file_seatgrid_v1_types_proto_rawDescGZIP(), []int{2}
 }
 
-// Error codes. `docs/GRPC.md` lists the meaning, gRPC status and retry policy of each.
+// Error codes. `docs/booking/grpc.md` lists the meaning, gRPC status and retry policy of each.
 // Treat an unknown code from 1 to 59 or from 100 to 499 as a refusal: the request did not execute.
 type Code int32
 

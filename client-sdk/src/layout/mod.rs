@@ -1,6 +1,6 @@
 //! Parses layout files for coaches, trains and halls.
 //!
-//! See `docs/layout-format.md` and the samples in `samples/layouts/`. The format is detected from
+//! See `docs/booking/layouts.md` and the samples in `samples/layouts/`. The format is detected from
 //! the content:
 //!
 //! - Seatgrid JSON, with row patterns such as `{"from": 1, "to": 12, "pattern": "AB_CD"}`;

@@ -1,4 +1,4 @@
-//! Parses the JSON format described in `docs/layout-format.md`.
+//! Parses the JSON format described in `docs/booking/layouts.md`.
 
 use super::attribute::Attribute;
 use super::builder::{Builder, Effect};

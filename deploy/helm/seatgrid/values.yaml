@@ -33,13 +33,13 @@ tls:
     duration: 2160h
 
 node:
-  # Nodes have consecutive ids. See docs/INSTALL.md before changing these in a running cluster.
+  # Nodes have consecutive ids. See docs/cluster/install.md before changing these in a running cluster.
   replicas: 3
   firstId: 1
   # After a restarted node has caught up, an update waits this long before it stops the next one.
   minReadySeconds: 30
   # `helm upgrade` cannot change these, because a StatefulSet's claim template is immutable. See
-  # "Larger volumes" in docs/INSTALL.md.
+  # "Larger volumes" in docs/cluster/install.md.
   storage:
     size: 20Gi
     # Default: the cluster's default class. fsync latency determines the latency of holds.
@@ -85,7 +85,7 @@ edge:
   tolerations: []
   # SEATGRID_EDGE__* variables, for example Stripe's keys from a secret.
   env: []
-  # Tickets use the fonts that are mounted below /usr/local/share/fonts; see docs/TICKETS.md.
+  # Tickets use the fonts that are mounted below /usr/local/share/fonts; see docs/selling/tickets.md.
   extraVolumes: []
   extraVolumeMounts: []
   # Further keys of the [edge] section, such as payments.provider = "stripe".

@@ -1,6 +1,6 @@
 //! Deadlines, error classes and metrics for calls to outside services.
 //!
-//! `docs/OUTSIDE_CALLS.md` lists each call.
+//! `docs/shop/outside-calls.md` lists each call.
 
 use std::fmt::Display;
 use std::num::NonZeroU32;

@@ -1,4 +1,4 @@
-//! Runs the purges of `docs/RETENTION.md`. Each is safe to run in several processes at once.
+//! Runs the purges of `docs/shop/retention.md`. Each is safe to run in several processes at once.
 
 use std::time::Duration;
 

@@ -21,7 +21,7 @@ def verify(org, **query):
 
 
 def rehash(org):
-    """Recomputes the chain as docs/PRIVACY.md describes it, and stores the result."""
+    """Recomputes the chain as docs/shop/privacy.md describes it, and stores the result."""
     query, previous = org.shop.db.query, ""
     for row in query("SELECT * FROM audit_entries WHERE tenant_id = ? ORDER BY sequence", org.id):
         fields = [previous, *(row[name] for name in FIELDS)]

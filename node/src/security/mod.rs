@@ -1,4 +1,4 @@
-//! TLS and access control. `docs/SECURITY.md` describes the model.
+//! TLS and access control. `docs/cluster/security.md` describes the model.
 //!
 //! [`layer`] authenticates each call and checks it against [`rules`]. The handler then runs with
 //! the caller in a task-local, and passes trip ids and commands to the checks in [`scope`].

@@ -38,7 +38,7 @@ impl NodeTls {
         if !is_required && ![&peer, &client, &admin].iter().all(|port| port.is_loopback()) {
             warn!(
                 "this node accepts unencrypted, unauthenticated connections from the network; \
-                 see [tls] in docs/SECURITY.md"
+                 see [tls] in docs/cluster/security.md"
             );
         }
         let acceptor = |protocol, clients| {

@@ -1,6 +1,6 @@
 //! Prometheus metrics, collected at scrape time.
 //!
-//! A test checks them against the table in `docs/OBSERVABILITY.md`.
+//! A test checks them against the table in `docs/cluster/observability.md`.
 
 use actors::feed::Group;
 use actors::shard::Counts;

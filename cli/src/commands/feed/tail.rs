@@ -108,7 +108,7 @@ impl Tail {
         if !states.any(|state| state.name == group && state.lease_until_ms > history) {
             eprintln!(
                 "warning: the cluster was restored or recovered at {}; changes that this group \
-                 read before then may have been undone; see docs/RECOVERY.md",
+                 read before then may have been undone; see docs/cluster/recovery.md",
                 unix_ms_text(history)
             );
         }

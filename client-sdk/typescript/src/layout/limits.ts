@@ -1,4 +1,4 @@
-// The size limits of layout files, as in `docs/layout-format.md`.
+// The size limits of layout files, as in `docs/booking/layouts.md`.
 
 export const MAX_FILE_BYTES = 64 << 20;
 export const MAX_SEATS = 200_000;

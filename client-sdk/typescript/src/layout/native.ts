@@ -1,4 +1,4 @@
-// Reads the JSON format of `docs/layout-format.md`.
+// Reads the JSON format of `docs/booking/layouts.md`.
 
 import type { Layout } from "../model/definition.js";
 import { ATTRIBUTE_NAMES, attributeBit } from "./attributes.js";

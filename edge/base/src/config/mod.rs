@@ -1,4 +1,4 @@
-//! The `[edge]` section and its environment overrides. `docs/EDGE.md` describes every key.
+//! The `[edge]` section and its environment overrides. `docs/shop/edge.md` describes every key.
 
 pub mod database;
 pub mod fraud;

@@ -1,4 +1,4 @@
-//! The tables below `[edge.sinks]`. `docs/SINKS.md` describes every key.
+//! The tables below `[edge.sinks]`. `docs/gateway/sinks.md` describes every key.
 
 use std::num::NonZeroU32;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-// Converts between the editor's hall and a layout file (docs/layout-format.md).
+// Converts between the editor's hall and a layout file (docs/booking/layouts.md).
 
 import { newItemId } from "./edits.js";
 import {

@@ -1,4 +1,4 @@
-"""Reads the layout files of docs/layout-format.md, with the same results as the Rust SDK."""
+"""Reads the layout files of docs/booking/layouts.md, with the same results as the Rust SDK."""
 
 import codecs
 import re

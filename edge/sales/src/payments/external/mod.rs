@@ -1,4 +1,4 @@
-//! Any other provider, through an adapter that implements `docs/EXTERNAL_PAYMENTS.md`.
+//! Any other provider, through an adapter that implements `docs/shop/external-payments.md`.
 
 mod objects;
 
