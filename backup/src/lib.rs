@@ -1,6 +1,7 @@
 //! Reads and writes backups and log archives in a directory or an S3 bucket.
 //!
-//! This crate does not call a cluster. `seatgrid backup` connects the two; see `docs/cluster/backup.md`.
+//! This crate does not call a cluster. `seatgrid backup` connects the two; see
+//! `docs/cluster/backup.md`.
 
 pub mod archive;
 pub mod document;

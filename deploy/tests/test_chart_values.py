@@ -47,7 +47,8 @@ def test_the_steps_for_larger_volumes_name_the_claims_and_restart_no_pod() -> No
     assert claim["spec"]["resources"]["requests"] == {"storage": "40Gi"}
     assert before == after
 
-    steps = (ROOT / "docs/cluster/install.md").read_text().split("### Larger volumes")[1].split("\n##")[0]
+    page = (ROOT / "docs/cluster/install.md").read_text()
+    steps = page.split("### Larger volumes")[1].split("\n##")[0]
     assert f"pvc/{claim['metadata']['name']}-sg-node-{{1,2,3}}" in steps
     assert "delete statefulset sg-node --cascade=orphan" in steps
     assert "--set node.storage.size=40Gi" in steps

@@ -56,7 +56,9 @@ pub(super) fn run(context: &Context, args: &Args) -> Result<(), Failure> {
     let (path, certs_dir) = (args.dir.join("cluster.toml"), args.dir.join("certs"));
     if path.exists() {
         let failure = Failure::usage(format!("{} already exists", path.display()));
-        return Err(failure.hint("choose another --dir; docs/cluster/security.md shows how to secure it"));
+        return Err(
+            failure.hint("choose another --dir; docs/cluster/security.md shows how to secure it")
+        );
     }
     let hosts = Vec::from_iter(args.hosts.iter().map(|it| it.trim_matches(['[', ']']).to_owned()));
     tls::issue::check_hosts(&hosts).map_err(Failure::usage)?;

@@ -57,7 +57,8 @@ impl Health {
                 "its data is from before a restore or unsafe recovery (history {}, not {})",
                 it.history, self.history
             );
-            let hint = "stop it, and start it with an empty data directory; see docs/cluster/recovery.md";
+            let hint =
+                "stop it, and start it with an empty data directory; see docs/cluster/recovery.md";
             Finding::of_node(Kind::OtherHistory, node, &problem, hint)
         })
     }

@@ -6,9 +6,9 @@ use super::attribute::Attributes;
 
 /// The seating plan of a coach, train or hall.
 ///
-/// [`Layout::read`] and [`Layout::parse`] enforce the rules in `docs/booking/layouts.md`: seat names
-/// are unique, every seat is in a numbered zone, and all [`super::limits`] hold. Code that builds a
-/// layout directly must uphold the same rules.
+/// [`Layout::read`] and [`Layout::parse`] enforce the rules in `docs/booking/layouts.md`: seat
+/// names are unique, every seat is in a numbered zone, and all [`super::limits`] hold. Code that
+/// builds a layout directly must uphold the same rules.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Layout {
     /// Display name, such as `Coach 50`.

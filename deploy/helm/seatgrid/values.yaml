@@ -33,7 +33,8 @@ tls:
     duration: 2160h
 
 node:
-  # Nodes have consecutive ids. See docs/cluster/install.md before changing these in a running cluster.
+  # Nodes have consecutive ids. See docs/cluster/install.md before changing these in a running
+  # cluster.
   replicas: 3
   firstId: 1
   # After a restarted node has caught up, an update waits this long before it stops the next one.
@@ -85,7 +86,8 @@ edge:
   tolerations: []
   # SEATGRID_EDGE__* variables, for example Stripe's keys from a secret.
   env: []
-  # Tickets use the fonts that are mounted below /usr/local/share/fonts; see docs/selling/tickets.md.
+  # Tickets use the fonts that are mounted below /usr/local/share/fonts; see
+  # docs/selling/tickets.md.
   extraVolumes: []
   extraVolumeMounts: []
   # Further keys of the [edge] section, such as payments.provider = "stripe".

@@ -108,8 +108,10 @@ pub(crate) fn read_config(path: Option<&Path>) -> Result<Config, Failure> {
     let env = std::env::vars_os()
         .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     let mut config = Config::parse(&text.unwrap_or_default(), env).map_err(|error| {
-        Failure::usage(format!("{source}: {error}"))
-            .hint("docs/shop/edge.md lists every key; SEATGRID_EDGE__* variables override the file")
+        Failure::usage(format!("{source}: {error}")).hint(
+            "docs/reference/edge-settings.md lists every key; SEATGRID_EDGE__* variables \
+             override the file",
+        )
     })?;
     // The edge takes the nodes' `client` keys as they are, and a wildcard cannot be dialled.
     let is_wildcard = |endpoint: &String| {

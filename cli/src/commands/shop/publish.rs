@@ -117,7 +117,9 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     bar.finish_and_clear();
     context.print(&result)?;
     if result.already_on_sale > 0 {
-        context.output.status("hint: change prices with PUT /api/v1/shows/{id}; see docs/gateway/http.md");
+        context
+            .output
+            .status("hint: change prices with PUT /api/v1/shows/{id}; see docs/shop/api.md");
     }
     Ok(())
 }
