@@ -16,7 +16,7 @@ from testkit.web import http
 ALERTS = DEPLOY / "monitoring/alerts.yml"
 # The modules that make the alerts fire. They take too long for .ci/run.
 CAUSES = "test_*_alert_causes.py"
-# docs/cluster/observability.md gives the reasons.
+# docs/reference/alerts.md gives the reasons.
 NOT_TRIED = ["CommandQueueDeep", "TripFenced"]
 ADDRESS = "127.0.0.1:9090"
 API = f"http://{ADDRESS}/api/v1"

@@ -28,7 +28,7 @@ def test_every_alert_has_a_tested_cause_or_is_documented_as_not_tried() -> None:
     tried = set(re.findall(r'"(\w+)"', calls))
     shipped = {rule["alert"].removeprefix("Seatgrid"): rule for rule in rules()}
     assert sorted([*tried, *NOT_TRIED]) == sorted(shipped)
-    page = (ROOT / "docs/cluster/observability.md").read_text()
+    page = (ROOT / "docs/reference/alerts.md").read_text()
     rows = re.findall(r"^\| `(\w+)` \| (critical|warning) \|(.*)", page, re.MULTILINE)
     assert {name: (severity, "Not tried" in text) for name, severity, text in rows} == {
         name: (rule["labels"]["severity"], name in NOT_TRIED) for name, rule in shipped.items()

@@ -14,7 +14,7 @@ from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
 ROOT = Path(__file__).resolve().parents[2]
-INDEX = ROOT / "docs/README.md"
+INDEX = ROOT / "docs/SUMMARY.md"
 
 
 def markdown_files() -> list[Path]:
@@ -26,6 +26,11 @@ def markdown_files() -> list[Path]:
 @cache
 def parse(page: Path) -> list[Token]:
     return MarkdownIt().enable("table").parse(page.read_text(encoding="utf-8"))
+
+
+def is_forwarding(page: Path) -> bool:
+    """Whether the page only keeps a path alive that a release names."""
+    return page.read_text(encoding="utf-8").startswith("This page has moved")
 
 
 def anchors(page: Path) -> Iterator[str]:
@@ -50,11 +55,13 @@ def links(page: Path) -> Iterator[tuple[str, Path, str]]:
 
 
 def problems(page: Path, indexed: set[Path]) -> Iterator[str]:
-    if page not in indexed:
+    if page not in indexed and not is_forwarding(page):
         yield f"not listed in {INDEX.relative_to(ROOT)}"
     for url, target, anchor in links(page):
         if not (target.is_relative_to(ROOT) and target.exists()):
             yield f"{url}: no such file in the repository"
+        elif target.suffix == ".md" and is_forwarding(target):
+            yield f"{url}: the page has moved"
         elif anchor and target.suffix == ".md" and anchor not in anchors(target):
             yield f"{url}: no such heading"
 

@@ -1,4 +1,4 @@
-//! The exported metrics match `docs/cluster/observability.md` and have the right values.
+//! The exported metrics match `docs/reference/metrics.md` and have the right values.
 
 #![allow(clippy::unwrap_used)]
 
@@ -27,12 +27,14 @@ fn types(metrics: &str) -> BTreeMap<String, String> {
 
 /// Metric types by name, from the documentation table.
 fn documented() -> BTreeMap<String, String> {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/cluster/observability.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/metrics.md");
     let text = std::fs::read_to_string(path).unwrap();
     let rows = text.lines().filter(|line| line.starts_with("| `seatgrid_"));
-    // The tests of secure clusters cover the metrics that only those export.
-    let secure = ["| `seatgrid_tls_", "| `seatgrid_auth_", "| `seatgrid_tenant_"];
-    let rows = rows.filter(|row| !secure.iter().any(|prefix| row.starts_with(prefix)));
+    // The tests of secure clusters cover the metrics that only those export. The page also has the
+    // edge's metrics.
+    let others =
+        ["| `seatgrid_tls_", "| `seatgrid_auth_", "| `seatgrid_tenant_", "| `seatgrid_edge_"];
+    let rows = rows.filter(|row| !others.iter().any(|prefix| row.starts_with(prefix)));
     rows.map(|row| {
         let cells: Vec<&str> = row.split('|').map(|cell| cell.trim().trim_matches('`')).collect();
         (cells[1].to_owned(), cells[2].to_owned())

@@ -43,6 +43,7 @@ impl Service {
 
 /// Exports every series at zero, so that an alert sees the first failure.
 pub fn register_metrics() {
+    // See `docs/shop/outside-calls.md`.
     describe_counter!("outside_calls_total", "Calls to outside services, by result");
     for service in [EMAIL, SMS, OIDC, STORAGE, RISK_HOOK, WEBHOOK, NATS, KAFKA] {
         service.calls(None).increment(0);

@@ -58,6 +58,7 @@ async fn get_metrics(State(app): State<App>, headers: HeaderMap) -> Result<Strin
 
 async fn update_gauges(app: &App) -> Result<()> {
     if let Some(own) = app.certificate.get().and_then(|store| store.stats().certificate) {
+        // Expiry of the certificate in `[edge.tls]`.
         gauge!("seatgrid_edge_tls_certificate_expiry_timestamp_seconds")
             .set(own.expires_at_s as f64);
     }

@@ -1,4 +1,6 @@
 //! The Prometheus recorder and per-request metrics.
+//!
+//! `docs/reference/metrics.md` is generated from each help text and the comment above it.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -44,6 +46,7 @@ fn describe() {
     describe_counter!("booking_reservation_failures", "Reservations refused or failed");
     describe_counter!("circuit_breaker_rejections_total", "Calls rejected by an open breaker");
     describe_counter!("db_pool_timeouts_total", "Statements that got no database connection");
+    // See `docs/shop/database.md`.
     describe_counter!("db_errors_total", "Database calls that failed, by kind of fault");
     describe_counter!("db_unknown_commits_total", "Commits whose outcome could not be found out");
     describe_counter!("http_untrusted_forwarded_total", "Requests through an untrusted proxy");
@@ -67,6 +70,7 @@ fn describe() {
     describe_counter!("sink_failures_total", "Failed attempts of a sink");
     describe_gauge!("sink_paused", "Whether a sink waits for an admin to resume it");
     describe_gauge!("sink_failing", "Whether this process is retrying a sink's operation");
+    // They are counted before filtering.
     describe_gauge!("sink_lag", "Changes that a sink has not committed");
     describe_gauge!("sink_cursor_expired", "Shards on which a sink's offset is no longer retained");
     describe_gauge!("sink_dead_letters", "Webhook messages that ran out of retries");

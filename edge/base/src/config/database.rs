@@ -13,8 +13,12 @@ const MIN_CONNECTIONS: u32 = 4;
 const DAY_MS: u32 = 86_400_000;
 
 section!(Database {
+    // Connections to PostgreSQL per process, at least 4. A quarter is kept for reads, checkouts and
+    // arrivals in waiting rooms.
     max_connections: u32 = 16,
+    // The deadline of one statement, including `BEGIN`, `COMMIT` and `ROLLBACK`.
     timeout_ms: NonZeroU32 = positive::<10_000>(),
+    // The deadline for migrations, the wait for their lock, the hourly purge and key rotation.
     maintenance_timeout_ms: NonZeroU32 = positive::<3_600_000>(),
 });
 

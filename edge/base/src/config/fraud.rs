@@ -10,10 +10,16 @@ use super::sections::{positive, section};
 use crate::text_enum;
 
 section!(Fraud {
+    // The URL of a risk hook that decides about paid orders. Redirects are not followed.
     hook_url: Option<SecretString> = None,
+    // `whsec_` and 24 to 64 bytes in base64. Requests are signed like those of webhook sinks.
     hook_secret: Option<SecretString> = None,
+    // The deadline of a call to the hook. Keep it below `saga.step_timeout_ms`.
     hook_timeout_ms: NonZeroU32 = positive::<2000>(),
+    // The decision after a timeout, an error status or an invalid answer: `allow`, `review` or
+    // `deny`.
     on_hook_error: Decision = Decision::Review,
+    // A review that is not decided within this time, or by the first departure, ends in a refund.
     review_timeout_s: NonZeroU32 = positive::<86_400>(),
 });
 

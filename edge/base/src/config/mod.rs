@@ -1,4 +1,6 @@
-//! The `[edge]` section and its environment overrides. `docs/shop/edge.md` describes every key.
+//! The `[edge]` section and its environment overrides.
+//!
+//! `docs/reference/edge-settings.md` is generated from the fields and their comments.
 
 pub mod database;
 pub mod fraud;
@@ -43,46 +45,63 @@ const LIST_KEYS: &[&str] = &[
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Config {
-    /// The address to serve HTTP on.
+    /// The address to serve HTTP on. `--listen` overrides it.
     pub listen: SocketAddr,
-    /// URLs of cluster nodes.
+    /// URLs of cluster nodes. The default is the nodes in the same file.
     pub endpoints: Vec<String>,
-    /// How to connect to a cluster that uses TLS.
+    /// How to connect to a cluster that uses TLS. The certificate or token needs the roles
+    /// `booking` and `inventory-admin`. Flags such as `--tls-ca` take precedence. See
+    /// `docs/cluster/security.md`.
     pub cluster: ClusterAccess,
-    /// Serves the inventory API without the shop.
+    /// Serves the inventory API without the shop, as `--gateway-only` does.
     pub gateway_only: bool,
     /// Accepts a cluster that was restored for a drill. The database must be a copy.
     pub drill: bool,
+    /// Serves HTTPS, with TLS 1.3 only. Replaced files are reloaded.
     #[doc(hidden)]
     pub tls: Option<Tls>,
+    /// The base of links in e-mails, by default the URL of `listen`. Set it behind a proxy or with
+    /// a wildcard `listen`; the edge warns otherwise.
     public_url: Option<String>,
+    /// The time zone used in pages and messages.
     time_zone: String,
+    /// A SQLite file, or `postgres://user:password@host/database`.
     #[doc(hidden)]
     pub database_url: SecretString,
+    /// See `docs/shop/database.md`, also for replication and connection poolers.
     #[doc(hidden)]
     pub database: database::Database,
+    /// The name used in pages and messages.
     #[doc(hidden)]
     pub shop_name: String,
     #[doc(hidden)]
     pub http: Http,
+    /// Limits are counted per process, by user or API key, or else by address (IPv6: by /64),
+    /// unless a class names another key. A failure is a refused login, password reset, change of
+    /// address or erasure. Every request for a reset link counts as one too, separately from the
+    /// account's logins.
     #[doc(hidden)]
     pub rate_limits: RateLimits,
     #[doc(hidden)]
     pub auth: Auth,
+    /// Also accepts the tokens of this issuer.
     #[doc(hidden)]
     pub oidc: Option<Oidc>,
     #[doc(hidden)]
     pub checkout: Checkout,
     #[doc(hidden)]
     pub payments: Payments,
+    /// See `docs/shop/payments.md`.
     #[doc(hidden)]
     pub stripe: Option<Stripe>,
+    /// See `docs/shop/external-payments.md`.
     #[doc(hidden)]
     pub external: Option<External>,
     #[doc(hidden)]
     pub saga: Saga,
     #[doc(hidden)]
     pub email: Option<Email>,
+    /// Sends text messages through Twilio.
     #[doc(hidden)]
     pub sms: Option<Sms>,
     #[doc(hidden)]
@@ -91,20 +110,26 @@ pub struct Config {
     pub waiting_room: WaitingRoom,
     #[doc(hidden)]
     pub fraud: fraud::Fraud,
+    /// Reservations that are accepted with 202 and processed later.
     #[doc(hidden)]
     pub reserve_queue: reserve_queue::ReserveQueue,
+    /// See `docs/selling/tickets.md`.
     #[doc(hidden)]
     pub tickets: tickets::Tickets,
     #[doc(hidden)]
     pub waitlist: waitlist::Waitlist,
     #[doc(hidden)]
     pub orgs: orgs::Orgs,
+    /// The days for which data is kept. See `docs/shop/retention.md`.
     #[doc(hidden)]
     pub retention: retention::Retention,
+    /// See `docs/shop/privacy.md`.
     #[doc(hidden)]
     pub encryption: Encryption,
+    /// The origins to which webhook sinks may send.
     #[doc(hidden)]
     pub webhook_origins: Vec<String>,
+    /// Each sink has exactly one of `webhook`, `nats` and `kafka`. See `docs/gateway/sinks.md`.
     #[doc(hidden)]
     pub sinks: BTreeMap<String, sinks::Sink>,
 }
@@ -172,7 +197,9 @@ pub struct ClusterAccess {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Tls {
+    /// The certificate chain, as PEM.
     pub cert_file: PathBuf,
+    /// Its private key.
     pub key_file: PathBuf,
 }
 

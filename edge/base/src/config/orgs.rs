@@ -9,9 +9,14 @@ use super::sections::section;
 use crate::error::{Error, Result};
 
 section!(Orgs {
+    // Lets every user create an organisation. It is on in `seatgrid dev`.
     self_service: bool = false,
+    // Organisations that one account can create.
     max_per_user: u32 = 10,
+    // The plan of a new organisation, and of one whose plan is no longer configured.
     default_plan: String = "starter".into(),
+    // Subscription plans, which replace the built-in `starter`, `business` and `unlimited`. An
+    // unset key sets no limit. See `docs/selling/console.md`.
     plans: BTreeMap<String, Plan> = built_in_plans(),
 });
 
@@ -34,9 +39,13 @@ pub struct Plan {
     pub trips: Option<u32>,
     /// Seats and standing places of one trip or vehicle.
     pub places: Option<u32>,
+    // Vehicles in the fleet.
     pub vehicles: Option<u32>,
+    // Saved halls.
     pub halls: Option<u32>,
+    // Schedules of all routes.
     pub schedules: Option<u32>,
+    // Price rules of the organisation.
     pub price_rules: Option<u32>,
     /// Members and open invitations.
     pub staff: Option<u32>,

@@ -29,13 +29,26 @@ pub(super) fn positive<const N: u32>() -> NonZeroU32 {
 }
 
 section!(Http {
+    // The size limit of a request body.
     max_body_bytes: usize = 1 << 20,
+    // Applies separately to reading a connection's first headers, reading a body and handling a
+    // request. A write continues after its 504.
     timeout_ms: NonZeroU32 = positive::<15_000>(),
+    // The time from a response to the next request's headers. Keep it above the proxy's idle
+    // timeout.
     idle_timeout_ms: NonZeroU32 = positive::<75_000>(),
+    // Replaces `timeout_ms` for file uploads. A process takes eight at a time, two per organisation
+    // or user.
     upload_timeout_ms: NonZeroU32 = positive::<120_000>(),
+    // Open connections, including change streams.
     max_connections: NonZeroU32 = positive::<50_000>(),
+    // Addresses or CIDR ranges whose `X-Forwarded-For` is used. From any other peer it is ignored,
+    // with one warning per hour.
     trusted_proxies: Vec<String> = Vec::new(),
+    // Origins that may call the API from a browser. The seat picker's scripts and routes are always
+    // open to every origin.
     cors_origins: Vec<String> = Vec::new(),
+    // If set, `/metrics` needs it as bearer token.
     metrics_token: Option<SecretString> = None,
 });
 
@@ -46,21 +59,38 @@ impl Http {
 }
 
 section!(RateLimits {
+    // Whether the limits apply.
     enabled: bool = true,
+    // Multiplies every limit.
     scale: NonZeroU32 = positive::<1>(),
+    // Failures for one account from one client address.
     login: Rate = Rate::of::<5, 3>(),
+    // Failures for one account.
     login_account: Rate = Rate::of::<10, 20>(),
+    // Failures from one client address.
     login_address: Rate = Rate::of::<20, 40>(),
+    // All logins, password resets and erasures from one client address.
     password: Rate = Rate::of::<120, 60>(),
+    // Registrations and new guests from one client address.
     register: Rate = Rate::of::<10, 30>(),
+    // Registrations of or changes to one e-mail address, and verification links for one account.
     recipient: Rate = Rate::of::<3, 2>(),
+    // Bookings, journeys, season tickets, exchanges and seat changes.
     reserve: Rate = Rate::of::<20, 10>(),
+    // Starting a payment.
     order: Rate = Rate::of::<5, 5>(),
+    // Cancellations, refunds and returns.
     cancel: Rate = Rate::of::<10, 10>(),
+    // New organisations, invitations, data and order exports, changes of address and resent
+    // tickets.
     account: Rate = Rate::of::<10, 10>(),
+    // The status in a waiting room, or of a queued reservation.
     queue: Rate = Rate::of::<60, 10>(),
+    // Catalog reads, plans, a waiting room's number, and a picker token's reads.
     browse: Rate = Rate::of::<1200, 200>(),
+    // Other API routes, a picker token's selections, and invalid credentials.
     general: Rate = Rate::of::<100, 100>(),
+    // The inventory API, which is unlimited by default.
     gateway: Option<Rate> = None,
 });
 
@@ -86,32 +116,49 @@ impl Rate {
 }
 
 section!(Auth {
+    // The lifetime of an access token.
     access_ttl_s: NonZeroU32 = positive::<900>(),
+    // The lifetime of a refresh token.
     refresh_ttl_s: NonZeroU32 = positive::<2_592_000>(),
 });
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Oidc {
+    /// The expected `iss` claim.
     pub issuer: String,
+    /// The expected `aud` claim.
     pub audience: String,
+    /// The URL of the issuer's public keys.
     pub jwks_url: String,
+    /// The top-level claim with the user's name, by default `name`.
     pub name_claim: Option<String>,
+    /// The top-level claim with the address, by default `email`.
     pub email_claim: Option<String>,
+    /// The address is used if this claim is true, by default `email_verified`. Entra has the
+    /// optional claim `xms_edov`.
     pub email_verified_claim: Option<String>,
+    /// Also uses the address if that claim is absent. Set it only if users cannot choose an
+    /// unverified address at the issuer.
     #[serde(default)]
     pub trust_email: bool,
+    /// The deadline for fetching the keys.
     #[serde(default = "positive::<5000>")]
     pub timeout_ms: NonZeroU32,
 }
 
 section!(Checkout {
+    // The lifetime of a reservation. The trip's rules give its default and its bounds.
     hold_ttl_ms: Option<u64> = None,
+    // The time to complete a payment. The trip's rules give its default and its bounds.
     payment_window_ms: Option<u64> = None,
 });
 
 section!(Payments {
+    // `stripe`; `external`, for another provider through an adapter; or `sandbox`, which takes no
+    // money.
     provider: Option<ProviderName> = None,
+    // Delays each call to the sandbox. See `docs/shop/rush.md`.
     sandbox_latency_ms: u32 = 0,
 });
 
@@ -127,14 +174,22 @@ crate::text_enum!(ProviderName);
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Stripe {
+    /// The API key. A restricted key must write payment intents and refunds, and read disputes.
     pub secret_key: SecretString,
+    /// The signing secret of the webhook endpoint.
     pub webhook_secret: SecretString,
+    /// The key for the payment form in the browser.
     pub publishable_key: Option<String>,
+    /// The default is `https://api.stripe.com`.
     pub api_url: Option<String>,
-    /// If empty, Stripe offers the methods that are enabled in its dashboard.
+    /// Stripe's names of methods. Each must support every currency on sale. If empty, Stripe offers
+    /// the methods that are enabled in its dashboard.
     #[serde(default = "cards_only")]
     pub payment_methods: Vec<String>,
+    /// Separates shops that share an account. The default is derived from the database.
     pub deployment_id: Option<String>,
+    /// The rate per process of `refund_payment`, and of `watch_payment`. A job makes three or four
+    /// requests.
     #[serde(default = "positive::<5>")]
     pub jobs_per_second: NonZeroU32,
 }
@@ -150,27 +205,40 @@ pub struct External {
     pub url: String,
     /// Signs the requests to the adapter and its events.
     pub secret: SecretString,
+    /// Separates shops that share an adapter. The default is derived from the database.
     pub deployment_id: Option<String>,
+    /// The rate per process of `refund_payment`, and of `watch_payment`.
     #[serde(default = "positive::<5>")]
     pub jobs_per_second: NonZeroU32,
 }
 
 section!(Saga {
+    // The deadline of a job. A crashed process's job is resumed a second after it.
     step_timeout_ms: NonZeroU32 = positive::<30_000>(),
+    // Retries before a job becomes a dead letter.
     max_retries: u32 = 3,
+    // The delay of the first retry, and of the job that completes an interrupted confirmation. It
+    // triples with each retry, up to 10 minutes.
     retry_delay_ms: NonZeroU32 = positive::<5000>(),
+    // The time between runs of reconciliation.
     reconcile_interval_s: NonZeroU32 = positive::<3600>(),
+    // Reconciliation compares payments up to this age.
     reconcile_window_s: u32 = 259_200,
 });
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Email {
+    /// The sender's address.
     pub from: String,
+    /// `smtps://user:password@host` or `smtp://host:587?tls=required`.
     pub smtp_url: Option<SecretString>,
+    /// Writes e-mails as files to this directory. Set either this or `smtp_url`.
     pub directory: Option<PathBuf>,
+    /// The deadline for sending one e-mail.
     #[serde(default = "positive::<20_000>")]
     pub timeout_ms: NonZeroU32,
+    /// The sending rate per process.
     #[serde(default = "positive::<10>")]
     pub per_second: NonZeroU32,
 }
@@ -178,30 +246,45 @@ pub struct Email {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Sms {
+    /// The id of the Twilio account.
     pub account_sid: String,
+    /// The account's token.
     pub auth_token: SecretString,
+    /// The sender's number.
     pub from: String,
+    /// The default is `https://api.twilio.com`.
     pub api_url: Option<String>,
+    /// The deadline for sending one message.
     #[serde(default = "positive::<10_000>")]
     pub timeout_ms: NonZeroU32,
+    /// The sending rate per process.
     #[serde(default = "positive::<1>")]
     pub per_second: NonZeroU32,
 }
 
 section!(Notifications {
+    // A directory of templates that replace or add to the built-in ones.
     templates: Option<PathBuf> = None,
+    // How long before departure a reminder is sent; 0 sends none.
     reminder_hours: u16 = 24,
+    // Attaches the PDF to e-mails that link to tickets.
     attach_tickets: bool = true,
+    // Retries before a message becomes a dead letter.
     max_retries: u32 = 10,
 });
 
 section!(WaitingRoom {
+    // The lifetime of a pass.
     pass_ttl_s: NonZeroU32 = positive::<300>(),
+    // Unused passes per show.
     max_active: NonZeroU32 = positive::<1000>(),
+    // The requests for one show above which its room switches itself on; 0 never does.
     auto_per_minute: u32 = 0,
+    // How long that room stays on after the load and the queue have gone.
     auto_cooldown_s: NonZeroU32 = positive::<120>(),
 });
 
 section!(Encryption {
+    // The keys that encrypt personal data. By default one is generated. Set this with PostgreSQL.
     keys: Vec<SecretString> = Vec::new(),
 });

@@ -1,4 +1,4 @@
-//! The tables below `[edge.sinks]`. `docs/gateway/sinks.md` describes every key.
+//! The tables below `[edge.sinks]`.
 
 use std::num::NonZeroU32;
 use std::path::PathBuf;
@@ -9,13 +9,21 @@ use serde::Deserialize;
 use super::sections::{positive, section};
 
 section!(Sink {
+    // `feed` for the cluster's changes, or `orders` for the shop's order events.
     source: Source = Source::Feed,
+    // Where a new sink begins: at the `oldest` retained change, or at the `end`.
     start: Start = Start::Oldest,
+    // Sends only these kinds of messages. If empty, it sends all.
     kinds: Vec<String> = Vec::new(),
+    // Sends only the messages of trips whose id starts with this.
     trip_prefix: String = String::new(),
+    // The delay of the first retry. It triples with each retry, up to a minute.
     retry_delay_ms: NonZeroU32 = positive::<1000>(),
+    // The deadline of one attempt, including connecting.
     timeout_ms: NonZeroU32 = positive::<10_000>(),
+    // How long a crashed process keeps its shards, 1000 to 600000.
     lease_ms: u32 = 15_000,
+    // The largest message with a trip's definition. Keep it below the target's limit.
     max_definition_bytes: u32 = 512 << 10,
     webhook: Option<Webhook> = None,
     nats: Option<Nats> = None,
@@ -39,25 +47,39 @@ pub enum Start {
 }
 
 section!(Webhook {
+    // The receiver. Its scheme, host and port must be in `edge.webhook_origins`.
     url: SecretString = SecretString::default(),
+    // `whsec_` and 24 to 64 bytes in base64. Each adds a signature; list two to rotate.
     secrets: Vec<SecretString> = Vec::new(),
+    // Retries before a message becomes a dead letter. The default lasts about eight minutes.
     max_retries: u32 = 12,
 });
 
 section!(Nats {
+    // Each is `nats://HOST:PORT` or `tls://HOST:PORT`.
     servers: Vec<String> = Vec::new(),
+    // Messages go to `SUBJECT.KIND`.
     subject: String = "seatgrid".into(),
+    // A table with `username` and `password`.
     login: Option<Login> = None,
+    // An authentication token. NKeys and credentials files are not supported.
     token: Option<SecretString> = None,
+    // A PEM file to use instead of the system's roots. It requires TLS.
     ca_file: Option<PathBuf> = None,
 });
 
 section!(Kafka {
+    // Each is `HOST:PORT`.
     servers: Vec<String> = Vec::new(),
+    // The topic, which must exist.
     topic: String = "seatgrid".into(),
+    // A table with `username` and `password`, for SASL.
     login: Option<Login> = None,
+    // `SCRAM-SHA-512`, `SCRAM-SHA-256` or `PLAIN`.
     mechanism: Mechanism = Mechanism::ScramSha512,
+    // Connects with TLS.
     tls: bool = false,
+    // A PEM file to use instead of the system's roots. It implies TLS.
     ca_file: Option<String> = None,
 });
 

@@ -159,8 +159,11 @@ async fn load(app: &App, refused: Option<u64>) -> Result<()> {
     // In this order, the list has every trip that is blocked in that history.
     let Stored { history, changed_at, run, trips, .. } = Stored::read(&app.store).await?;
     let blocked = HashSet::from_iter(blocked::list(&app.store).await?);
+    // The history id in use.
     gauge!("cluster_history").set(history as f64);
+    // 1 while the cluster's history is older than the database's, or is a refused drill.
     gauge!("cluster_history_refused").set(u8::from(refused.is_some()));
+    // Trips that this edge does not sell until they are reconciled.
     gauge!("restore_blocked_trips").set(blocked.len() as f64);
     let blocks_all = trips > 0 && blocked.len() as i64 >= trips;
     let history = history.cast_unsigned();

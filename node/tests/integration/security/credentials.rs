@@ -178,7 +178,7 @@ async fn tokens_can_be_prepared_before_auth_is_enabled_but_only_by_ops() {
         let response = rig.get(1, None, path, if token.is_empty() { "" } else { &header }).await;
         assert!(response.lines().next().unwrap().contains(status), "{path}: {response}");
     }
-    let manual = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/cluster/observability.md");
+    let manual = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/metrics.md");
     let (manual, metrics) =
         (std::fs::read_to_string(manual).unwrap(), rig.get(1, Some("admin"), "/metrics", "").await);
     let secure = |name: &&str| ["tls_", "auth_", "tenant_"].iter().any(|it| name.starts_with(it));

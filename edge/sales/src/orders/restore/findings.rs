@@ -48,5 +48,6 @@ pub(super) fn register_metrics() {
 }
 
 fn count(outcome: &'static str) -> Counter {
+    // Differences after a restore, which were `repaired`, `refunded` or left `unresolved`.
     counter!("restore_findings_total", "outcome" => outcome)
 }
