@@ -56,8 +56,10 @@ fn describe() {
     describe_counter!("waiting_room_activations_total", "Waiting rooms switched on by load");
     describe_gauge!("active_reservations", "Unpaid reservations that have not expired");
     describe_gauge!("reserve_queue_depth", "Reservations accepted with 202 and not processed");
+    // The status is `allowed`, `pending` or `denied`.
     describe_counter!("risk_checks_total", "Paid orders screened, by first result");
     describe_counter!("risk_hook_failures_total", "Calls to the risk hook without a valid answer");
+    // The kind of rule is `pricing` or `fraud`.
     describe_counter!("rule_failures_total", "Price and risk rules whose evaluation failed");
     describe_gauge!("outbox_lag", "Jobs that are due and not running");
     describe_gauge!("kafka_consumer_lag", "Alias of outbox_lag");
@@ -70,7 +72,7 @@ fn describe() {
     describe_counter!("sink_failures_total", "Failed attempts of a sink");
     describe_gauge!("sink_paused", "Whether a sink waits for an admin to resume it");
     describe_gauge!("sink_failing", "Whether this process is retrying a sink's operation");
-    // They are counted before filtering.
+    // The lag includes changes that the sink's filters will drop.
     describe_gauge!("sink_lag", "Changes that a sink has not committed");
     describe_gauge!("sink_cursor_expired", "Shards on which a sink's offset is no longer retained");
     describe_gauge!("sink_dead_letters", "Webhook messages that ran out of retries");

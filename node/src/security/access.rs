@@ -206,7 +206,7 @@ impl Access {
         if !self.is_enabled {
             return;
         }
-        // The reason is an invalid `credential` or a missing `permission`.
+        // The label `reason` names an invalid `credential` or a missing `permission`.
         describe_counter!(DENIED, "Calls and commands rejected by access control.");
         describe_counter!(THROTTLED, "Calls and commands rejected by a tenant's rate limit.");
         for (reason, count) in [("credential", &self.unauthenticated), ("permission", &self.denied)]

@@ -84,7 +84,7 @@ impl NodeTls {
         const RELOADS: &str = "seatgrid_tls_reload_failures_total";
         let Some((store, _)) = &self.0 else { return };
         let stats = store.stats();
-        // The label is `node` or `ca`.
+        // The label `certificate` is `node` or `ca`.
         describe_gauge!(EXPIRY, "Expiry of the node's certificate and of the earliest CA.");
         describe_counter!(HANDSHAKES, "Failed TLS handshakes, inbound and outbound.");
         describe_counter!(RELOADS, "Changes of the TLS files that could not be applied.");

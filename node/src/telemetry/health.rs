@@ -16,16 +16,16 @@ pub(super) fn publish(status: &pb::GetStatusResponse, survey: &Survey) {
         status.replicas.iter().filter(|replica| test(replica)).count() as u64
     };
     let disk = status.disk.unwrap_or_default();
-    // It is 0 if unavailable.
+    // A volume of unknown size reports 0.
     put("seatgrid_disk_total_bytes", "Size of the data volume.", disk.total_bytes);
     put("seatgrid_disk_available_bytes", "Free space on the data volume.", disk.available_bytes);
-    // This is `disk.reserve_mib` or its default.
+    // The reserve is `disk.reserve_mib` or its default.
     put("seatgrid_disk_reserve_bytes", "Space that is kept for checkouts.", disk.reserve_bytes);
-    // It stays 1 below the reserve.
+    // A full disk also counts as low.
     put("seatgrid_disk_low", "1 if free space is close to the reserve.", disk.low.into());
     put("seatgrid_disk_full", "1 if free space is below the reserve.", disk.full.into());
     let shedding = count(&|replica| !replica.full_disks.is_empty());
-    // The cause is a lack of disk space.
+    // Only shards that lack disk space are counted.
     put("seatgrid_disk_shedding_shards", "Shards led here that reject new holds.", shedding);
 
     let short = count(&|replica| {
@@ -36,10 +36,10 @@ pub(super) fn publish(status: &pb::GetStatusResponse, survey: &Survey) {
         replica.role == "leader"
             && replica.voters.iter().filter(works).count() < status.replication_factor as usize
     });
-    // They have fewer than the replication factor. A node counts as down after 6 s.
+    // A shard needs as many voters as the replication factor. A node counts as down after 6 s.
     put("seatgrid_under_replicated_shards", "Shards led here with too few working voters.", short);
     let catching_up = count(&|replica| replica.catching_up);
-    // Stalled followers count too.
+    // Stalled followers also count as catching up.
     put("seatgrid_catching_up_replicas", "Local replicas that cannot vote yet.", catching_up);
 
     let stalled = count(&|replica| !replica.stall.is_empty());
@@ -53,7 +53,7 @@ pub(super) fn publish(status: &pb::GetStatusResponse, survey: &Survey) {
     let age_ms = largest(status.replicas.iter().map(|it| it.apply_age_ms.cast_signed()));
     seconds("seatgrid_apply_age_seconds", "Age of the oldest unfinished apply.", age_ms);
     let help = "This node's clock minus that of the majority.";
-    // It is 0 unless a majority contradicts this node.
+    // The offset is 0 unless a majority contradicts this node.
     seconds("seatgrid_clock_offset_seconds", help, status.clock_offset_ms);
     let offset_ms = largest(status.replicas.iter().map(|it| it.log_time_offset_ms));
     let help = "Log time minus the clocks, for the local shard that is furthest off.";

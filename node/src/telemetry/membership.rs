@@ -22,7 +22,7 @@ pub(crate) fn publish(control: &Control, targets: &[Vec<u64>]) {
         gauge!(name).set(value as f64);
     };
     let history = &control.directory.history;
-    // They have reported it in the last 10 s.
+    // A peer is counted for 10 s after it reports another history id.
     put("seatgrid_foreign_history_peers", "Peers with another history.", history.foreign().len());
     let (known, survey) = (control.directory.map(), control.survey());
     // The states are `joining`, `active`, `draining` and `leaving`.
@@ -35,7 +35,7 @@ pub(crate) fn publish(control: &Control, targets: &[Vec<u64>]) {
     let down = adopted().filter(|member| !survey.is_up(member.node_id)).count();
     put("seatgrid_members_down", "Members that send no reports.", down);
     let dead = adopted().filter(|member| member.dead).count();
-    // They have been down for `membership.rebuild_after_s`.
+    // A member is dead once it has been down for `membership.rebuild_after_s`.
     put("seatgrid_members_dead", "Members whose replicas are rebuilt elsewhere.", dead);
 
     let running = known.placements.iter().filter(|it| !it.target.is_empty()).count();
@@ -43,7 +43,7 @@ pub(crate) fn publish(control: &Control, targets: &[Vec<u64>]) {
     let shards = known.placements.iter().zip(targets);
     let waiting = shards.filter(|(it, target)| it.target.is_empty() && it.voters != **target);
     put("seatgrid_moves_waiting", "Shards whose move has not started.", waiting.count());
-    // A node counts them while it leads the metadata group.
+    // A node counts moves only while it leads the metadata group.
     describe_counter!("seatgrid_moves_completed_total", "Moves completed by this rebalancer.");
     counter!("seatgrid_moves_completed_total")
         .absolute(control.moves_completed.load(Ordering::Relaxed));
@@ -51,9 +51,9 @@ pub(crate) fn publish(control: &Control, targets: &[Vec<u64>]) {
     put("seatgrid_rebalance_paused", "1 if the rebalancer is paused.", known.paused.into());
 
     let has_leader = control.metadata.live_leader().is_some();
-    // This node must be in contact with that leader.
+    // A leader counts only while this node is in contact with it.
     put("seatgrid_metadata_has_leader", "1 if the metadata group has a leader.", has_leader.into());
-    // It is this node's revision, and 0 until the cluster has a metadata group.
+    // Each node reports its own revision, which is 0 until the cluster has a metadata group.
     put("seatgrid_cluster_map_revision", "Revision of the cluster map.", known.revision as usize);
     put("seatgrid_control_links", "Other nodes with a control link.", control.links.count());
 }

@@ -194,10 +194,10 @@ impl Reading {
     /// Appends the histograms in Prometheus text format.
     pub(crate) fn write_histograms(&self, traffic: &Traffic, text: &mut String) {
         let (all, answer_micros) = (&self.totals.metrics, traffic.answer_micros());
-        // It is sampled once per unary call or pipeline message.
+        // Latency is sampled once per unary call or pipeline message.
         let answer = ("seatgrid_answer_seconds", "Command latency from arrival to reply.");
         HistogramText::of(answer, &answer_micros, MICROS).write(text);
-        // It is measured on the leader.
+        // Only the leader measures commit latency.
         let commit = ("seatgrid_commit_seconds", "Time from proposing an entry to applying it.");
         HistogramText::of(commit, &all.commit_micros, MICROS).write(text);
         let entry = ("seatgrid_entry_commands", "Commands per log entry.");
@@ -216,26 +216,26 @@ impl Reading {
 /// Registers the help text of each metric.
 pub(crate) fn describe() {
     describe_gauge!("seatgrid_build_info", "Seatgrid version.");
-    // It is 0 if unavailable.
+    // A node that cannot read its memory use reports 0.
     describe_gauge!("seatgrid_resident_bytes", "Resident memory of the process.");
-    // It is the lower of the two, or 0 if unavailable.
+    // A node reports the lowest memory limit that applies, or 0 if it cannot read any.
     describe_gauge!("seatgrid_memory_limit_bytes", "Memory limit of the cgroup or the machine.");
     // A stalled node reports 0.
     describe_gauge!(
         "seatgrid_ready",
         "1 if every shard has a leader and the node is not draining."
     );
-    // This is the result of `/readyz/node`.
+    // A node is ready when `/readyz/node` succeeds.
     describe_gauge!("seatgrid_node_ready", "1 if this node can serve.");
     describe_counter!("seatgrid_audits_total", "Periodic audits that this node has run.");
-    // It stays 1 until an audit passes.
+    // The alarm stays on until an audit passes.
     describe_gauge!("seatgrid_audit_alarm", "1 if this node's audit of the shard failed.");
     describe_gauge!(
         "seatgrid_audit_last_success_timestamp_seconds",
         "When this node last found all replicas of the shard equal, or 0."
     );
     describe_counter!("seatgrid_forwarded_calls_total", "Attempts to forward a unary call.");
-    // This node has completed or undone them. See `docs/booking/bundles.md`.
+    // A node counts the commands that it has completed or undone. See `docs/booking/bundles.md`.
     describe_counter!("seatgrid_bundles_recovered_total", "Interrupted bundle commands settled.");
     describe_gauge!("seatgrid_bundles_stuck", "Bundles that wait for an unavailable trip.");
     describe_gauge!("seatgrid_faults_ordered", "Active injected faults.");
@@ -244,13 +244,13 @@ pub(crate) fn describe() {
     describe_counter!("seatgrid_commands_total", "Commands by type and outcome.");
     // `before_log` counts replays and refusals from committed state, and `through_log` the rest.
     describe_counter!("seatgrid_answers_total", "Replies by path: before or through the log.");
-    // They get `OVERLOADED`. The queue is `stream`, `mailbox`, `entry` or `reads`.
+    // Rejected requests get `OVERLOADED`. The queue is `stream`, `mailbox`, `entry` or `reads`.
     describe_counter!(
         "seatgrid_overload_refusals_total",
         "Commands and reads rejected because a queue was full."
     );
     describe_gauge!("seatgrid_shard_leads", "1 if this replica is the leader.");
-    // It recently heard from its leader or, as the leader, from a majority.
+    // A follower must have heard from its leader recently, and a leader from a majority.
     describe_gauge!("seatgrid_shard_has_leader", "1 if the replica has a live leader.");
     describe_gauge!("seatgrid_shard_cluster_version", "Active cluster version of the shard.");
     describe_gauge!("seatgrid_shard_term", "Raft term of the shard.");
@@ -260,15 +260,15 @@ pub(crate) fn describe() {
     describe_gauge!("seatgrid_shard_trips", "Trips in the shard.");
     describe_gauge!("seatgrid_shard_active_trips", "Trips in memory.");
     describe_gauge!("seatgrid_shard_passive_trips", "Trips evicted to disk.");
-    // Alert if it is above 0.
+    // Alert if any trip is fenced.
     describe_gauge!("seatgrid_shard_fenced_trips", "Trips disabled after an internal error.");
-    // Every replica reports them.
+    // Every replica reports its shard's holds.
     describe_gauge!("seatgrid_shard_live_holds", "Live holds.");
     describe_gauge!("seatgrid_shard_remembered_bytes", "Memory used by idempotency records.");
     describe_gauge!("seatgrid_shard_remember_seconds", "Guaranteed idempotency window.");
-    // They have moved to disk, or are about to.
+    // Spilled records have moved to disk, or are about to.
     describe_gauge!("seatgrid_shard_spilled_bytes", "Size of spilled idempotency records.");
-    // The limits are `memory.remember_mib` and `disk.reserve_mib`.
+    // Shedding starts at `memory.remember_mib` and `disk.reserve_mib`.
     describe_counter!("seatgrid_shard_shed_commands_total", "Commands shed for memory or disk.");
     describe_gauge!("seatgrid_feed_bytes", "Size of the retained changes.");
     describe_gauge!("seatgrid_feed_first_offset", "Offset of the oldest retained change.");
@@ -276,19 +276,19 @@ pub(crate) fn describe() {
     describe_gauge!("seatgrid_shard_watchers", "Watchers of the shard's trips on this node.");
     describe_gauge!("seatgrid_shard_mailbox_commands", "Commands queued for the shard.");
     describe_gauge!("seatgrid_shard_waiting_commands", "Commands waiting for a log entry.");
-    // Lists and new watches count too.
+    // Lists and new watches count as reads.
     describe_gauge!("seatgrid_shard_waiting_reads", "Reads queued for the shard.");
     describe_gauge!("seatgrid_shard_entries_in_flight", "Entries proposed but not applied.");
     describe_counter!("seatgrid_shard_expired_holds_total", "Holds expired under this leader.");
     describe_counter!("seatgrid_shard_leader_changes_total", "Leader changes observed.");
     describe_counter!("seatgrid_wal_records_total", "Records written to the write-ahead log.");
-    // Headers and padding are included.
+    // The byte count includes headers and padding.
     describe_counter!("seatgrid_wal_appended_bytes_total", "Bytes written to the log.");
     describe_gauge!("seatgrid_wal_flush_seconds_max", "Highest WAL write latency since startup.");
     describe_gauge!("seatgrid_wal_queued_bytes", "Bytes waiting to be flushed.");
     describe_gauge!("seatgrid_wal_segments", "WAL segment files in use.");
     describe_counter!("seatgrid_wal_purged_segments_total", "WAL segments freed after snapshots.");
-    // Each shard gets one per `storage.snapshot_after_mib` of WAL, and more to store feed pages and
-    // spilled records.
+    // Each shard writes a snapshot per `storage.snapshot_after_mib` of WAL, and more to store feed
+    // pages and spilled records.
     describe_counter!("seatgrid_snapshots_written_total", "Shard snapshots written.");
 }

@@ -12,7 +12,7 @@ use crate::text_enum;
 section!(Fraud {
     // The URL of a risk hook that decides about paid orders. Redirects are not followed.
     hook_url: Option<SecretString> = None,
-    // `whsec_` and 24 to 64 bytes in base64. Requests are signed like those of webhook sinks.
+    // Required with `hook_url`: `whsec_` and 24 to 64 bytes in base64. Signs the hook's requests.
     hook_secret: Option<SecretString> = None,
     // The deadline of a call to the hook. Keep it below `saga.step_timeout_ms`.
     hook_timeout_ms: NonZeroU32 = positive::<2000>(),

@@ -16,7 +16,7 @@ section!(Orgs {
     // The plan of a new organisation, and of one whose plan is no longer configured.
     default_plan: String = "starter".into(),
     // Subscription plans, which replace the built-in `starter`, `business` and `unlimited`. An
-    // unset key sets no limit. See `docs/selling/console.md`.
+    // unset key sets no limit. See `docs/selling/administration.md`.
     plans: BTreeMap<String, Plan> = built_in_plans(),
 });
 

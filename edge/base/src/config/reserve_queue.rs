@@ -11,6 +11,6 @@ section!(ReserveQueue {
     capacity: NonZeroU32 = positive::<10_000>(),
     // Requests of one organisation that run at a time.
     batch_size: NonZeroU32 = positive::<128>(),
-    // An older request fails with `OVERLOADED`.
+    // A request that has waited longer than this fails with `OVERLOADED`.
     max_wait_s: NonZeroU32 = positive::<300>(),
 });

@@ -86,7 +86,7 @@ section!(RateLimits {
     account: Rate = Rate::of::<10, 10>(),
     // The status in a waiting room, or of a queued reservation.
     queue: Rate = Rate::of::<60, 10>(),
-    // Catalog reads, plans, a waiting room's number, and a picker token's reads.
+    // Catalog reads, searches, plans, a waiting room's number, and a picker token's reads.
     browse: Rate = Rate::of::<1200, 200>(),
     // Other API routes, a picker token's selections, and invalid credentials.
     general: Rate = Rate::of::<100, 100>(),
@@ -203,7 +203,7 @@ fn cards_only() -> Vec<String> {
 pub struct External {
     /// The payment adapter's base URL.
     pub url: String,
-    /// Signs the requests to the adapter and its events.
+    /// Signs the requests to the adapter and its events. At least 32 bytes.
     pub secret: SecretString,
     /// Separates shops that share an adapter. The default is derived from the database.
     pub deployment_id: Option<String>,
@@ -276,9 +276,9 @@ section!(Notifications {
 section!(WaitingRoom {
     // The lifetime of a pass.
     pass_ttl_s: NonZeroU32 = positive::<300>(),
-    // Unused passes per show.
+    // The most unused passes that a room can have at one time.
     max_active: NonZeroU32 = positive::<1000>(),
-    // The requests for one show above which its room switches itself on; 0 never does.
+    // The requests per minute for one show above which its room switches itself on; 0 never does.
     auto_per_minute: u32 = 0,
     // How long that room stays on after the load and the queue have gone.
     auto_cooldown_s: NonZeroU32 = positive::<120>(),

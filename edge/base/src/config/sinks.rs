@@ -13,7 +13,7 @@ section!(Sink {
     source: Source = Source::Feed,
     // Where a new sink begins: at the `oldest` retained change, or at the `end`.
     start: Start = Start::Oldest,
-    // Sends only these kinds of messages. If empty, it sends all.
+    // The kinds of messages to send, such as `confirmed` or `order.paid`. If empty, all are sent.
     kinds: Vec<String> = Vec::new(),
     // Sends only the messages of trips whose id starts with this.
     trip_prefix: String = String::new(),
@@ -49,14 +49,14 @@ pub enum Start {
 section!(Webhook {
     // The receiver. Its scheme, host and port must be in `edge.webhook_origins`.
     url: SecretString = SecretString::default(),
-    // `whsec_` and 24 to 64 bytes in base64. Each adds a signature; list two to rotate.
+    // At least one is required: `whsec_` and 24 to 64 bytes in base64. List two to rotate.
     secrets: Vec<SecretString> = Vec::new(),
     // Retries before a message becomes a dead letter. The default lasts about eight minutes.
     max_retries: u32 = 12,
 });
 
 section!(Nats {
-    // Each is `nats://HOST:PORT` or `tls://HOST:PORT`.
+    // At least one is required. Each is `nats://HOST:PORT` or `tls://HOST:PORT`.
     servers: Vec<String> = Vec::new(),
     // Messages go to `SUBJECT.KIND`.
     subject: String = "seatgrid".into(),
@@ -69,7 +69,7 @@ section!(Nats {
 });
 
 section!(Kafka {
-    // Each is `HOST:PORT`.
+    // At least one is required. Each is `HOST:PORT`.
     servers: Vec<String> = Vec::new(),
     // The topic, which must exist.
     topic: String = "seatgrid".into(),
