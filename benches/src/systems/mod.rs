@@ -1,5 +1,6 @@
 //! Launchers and clients for the benchmarked systems.
 
+mod calls;
 pub mod etcd;
 pub mod null;
 pub mod null_call;

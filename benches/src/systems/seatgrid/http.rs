@@ -12,9 +12,9 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep};
 
-use super::calls::Calls;
 use super::{seat_name, trip};
 use crate::lane::{Answer, Lane};
+use crate::systems::calls::Calls;
 use crate::systems::server::{POLL, START_TIMEOUT};
 use crate::workload::SeatRequest;
 

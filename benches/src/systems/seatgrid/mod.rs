@@ -1,7 +1,6 @@
 //! Seatgrid as three node processes, with clients for each way to call it.
 
 mod batch;
-mod calls;
 mod http;
 mod leaders;
 mod pipeline;

@@ -7,9 +7,9 @@ use client_sdk::ids::{BuyerId, HoldId, Legs};
 use client_sdk::pb::Code;
 use client_sdk::{Client, Confirm, Error, Hold, Release, new_hold_id};
 
-use super::calls::Calls;
 use super::{seat_name, trip};
 use crate::lane::{Answer, Lane};
+use crate::systems::calls::Calls;
 use crate::workload::{SeatRequest, Step};
 
 /// A task that awaits several calls on a shared client.

@@ -12,9 +12,9 @@ use client_sdk::{Client, new_hold_id};
 use tonic::Status;
 use tonic::transport::Channel;
 
-use super::calls::Calls;
 use super::{REQUEST_TIMEOUT, Request, leaders, request};
 use crate::lane::{Answer, Lane};
+use crate::systems::calls::Calls;
 use crate::workload::{SeatRequest, Step};
 
 /// Delay before retrying on the next node.
