@@ -1,6 +1,5 @@
 """Compares the CPU time that three nodes spend on holds with and without a fare class."""
 
-import os
 import statistics
 import time
 import uuid
@@ -10,7 +9,7 @@ from typing import Any
 from reflect import Inventory
 
 from hold_cost import Pipeline
-from nodes import CLIENT, IDS, Nodes, cluster, wait_for
+from nodes import CLIENT, IDS, cluster, wait_for
 
 KINDS: dict[str, dict[str, Any]] = {
     "plain": {},
@@ -42,12 +41,12 @@ def class_cost(binary: Path) -> None:
                     pipeline.encode("hold", [hold(next(places), kind) for _ in range(1000)])
                     for _ in range(MESSAGES)
                 ]
-                start = cpu_seconds(nodes)
+                start = sum(nodes.cpu_seconds())
                 for message in messages:
                     pipeline.send(message)
                 # The followers apply the last entries.
                 time.sleep(0.3)
-                seconds[kind].append(cpu_seconds(nodes) - start)
+                seconds[kind].append(sum(nodes.cpu_seconds()) - start)
     for kind, own in seconds.items():
         ratios = [plain / it for plain, it in zip(seconds["plain"], own, strict=True)]
         print(
@@ -71,10 +70,3 @@ def hold(place: int, kind: str) -> dict[str, Any]:
     seat, trip = divmod(place, TRIPS)
     ids = {"trip_id": f"t{trip}", "hold_id": uuid.uuid4().bytes, "buyer_id": f"buyer-{seat}"}
     return {**ids, "seats": [f"{seat}A"], **KINDS[kind]}
-
-
-def cpu_seconds(nodes: Nodes) -> float:
-    """User and system time of all nodes."""
-    stats = (Path(f"/proc/{node.pid}/stat").read_text() for node in nodes.running.values())
-    ticks = sum(int(field) for stat in stats for field in stat.rsplit(")", 1)[1].split()[11:13])
-    return ticks / os.sysconf("SC_CLK_TCK")

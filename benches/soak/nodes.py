@@ -1,7 +1,8 @@
-"""Three node processes on loopback, in a temporary directory."""
+"""Node processes on loopback, three by default, in a temporary directory."""
 
 import contextlib
 import json
+import os
 import shutil
 import subprocess
 import tempfile
@@ -16,8 +17,8 @@ from testkit.processes import ROOT
 from testkit.waiting import eventually
 
 IDS = (1, 2, 3)
-# Node N listens N above these ports. A run can add nodes 4 to 6.
-CLIENT = free_port([offset + node for offset in OFFSETS.values() for node in range(6)]) - 1
+# Node N listens N above these ports. A run can add nodes 4 to 9.
+CLIENT = free_port([offset + node for offset in OFFSETS.values() for node in range(9)]) - 1
 PEER, ADMIN = CLIENT + OFFSETS["peer"], CLIENT + OFFSETS["admin"]
 
 
@@ -33,8 +34,8 @@ class Nodes(Cluster):
     # Measurements use the defaults of production.
     defaults: ClassVar[Sections] = {}
 
-    def __init__(self, binary: Path, root: Path, shards: int = 8) -> None:
-        super().__init__(root, len(IDS), shards, binary, CLIENT + 1)
+    def __init__(self, binary: Path, root: Path, shards: int = 8, size: int = len(IDS)) -> None:
+        super().__init__(root, size, shards, binary, CLIENT + 1)
         self.root = root
         self.children: list[subprocess.Popen[bytes]] = []
         self.running: dict[int, subprocess.Popen[bytes]] = {}
@@ -63,8 +64,10 @@ class Nodes(Cluster):
             raise RuntimeError(f"{line}: {done.stdout}{done.stderr}")
         return dict(json.loads(done.stdout))
 
-    def start(self, node: int) -> None:
-        self.running[node] = self.spawn(f"node --id {node} --data-dir node-{node}", f"node-{node}")
+    def start(self, node: int, flags: str = "") -> None:
+        self.running[node] = self.spawn(
+            f"node --id {node} --data-dir node-{node} {flags}", f"node-{node}"
+        )
 
     def join(self, node: int) -> None:
         """Starts a node that the configuration does not list."""
@@ -80,7 +83,13 @@ class Nodes(Cluster):
         self.running[node].wait()
 
     def wait_until_ready(self) -> None:
-        wait_for("ready nodes", lambda: all(map(self.is_ready, IDS)))
+        wait_for("ready nodes", lambda: all(map(self.is_ready, self.nodes)))
+
+    def cpu_seconds(self) -> list[float]:
+        """User and system time of each node."""
+        stats = (Path(f"/proc/{node.pid}/stat").read_text() for node in self.running.values())
+        ticks = (sum(map(int, stat.rsplit(")", 1)[1].split()[11:13])) for stat in stats)
+        return [each / os.sysconf("SC_CLK_TCK") for each in ticks]
 
     def disk_bytes(self) -> int:
         du = subprocess.run(["du", "-sB1", self.root / "node-1"], capture_output=True)
@@ -111,15 +120,21 @@ class Nodes(Cluster):
 
 @contextlib.contextmanager
 def cluster(
-    binary: Path, settings: str = "", *, secure: bool = False, shards: int = 8
+    binary: Path,
+    settings: str = "",
+    *,
+    secure: bool = False,
+    shards: int = 8,
+    size: int = len(IDS),
+    flags: str = "",
 ) -> Iterator[Nodes]:
     """Keeps the data and logs if the run fails."""
-    nodes = Nodes(binary, Path(tempfile.mkdtemp(prefix="seatgrid-soak-")), shards)
+    nodes = Nodes(binary, Path(tempfile.mkdtemp(prefix="seatgrid-soak-")), shards, size)
     nodes.configure(tomllib.loads(settings), secure)
     shutil.copytree(ROOT / "samples/layouts", nodes.root, dirs_exist_ok=True)
     try:
-        for node in IDS:
-            nodes.start(node)
+        for node in nodes.nodes:
+            nodes.start(node, flags)
         nodes.wait_until_ready()
         yield nodes
     except Exception as error:

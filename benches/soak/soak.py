@@ -19,6 +19,7 @@ from hold_cost import hold_cost
 from moves import move_cost
 from nodes import CLIENT, IDS, Nodes, cluster, wait_for
 from regression import regression
+from scaling import scale_out, threads
 from security import noisy_tenant, tls_cost
 
 MIB = 1 << 20
@@ -177,7 +178,8 @@ if __name__ == "__main__":
     own = (rush, consumer, feed_cost, listing, archiving)
     imported = (hold_cost, class_cost, growth, move_cost, backup, tls_cost, noisy_tenant)
     runs: dict[str, Callable[[Path], None]] = {
-        run.__name__.replace("_", "-"): run for run in (*own, *imported, regression)
+        run.__name__.replace("_", "-"): run
+        for run in (*own, *imported, scale_out, threads, regression)
     }
     if len(sys.argv) < 2 or not set(sys.argv[2:]) <= set(runs):
         sys.exit(f"usage: benches/soak/run BINARY [{' | '.join(runs)}]...")
