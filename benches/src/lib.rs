@@ -4,6 +4,7 @@
 //! * [`cost`] and [`sampler`] measure CPU, memory and disk usage.
 //! * [`system`] describes the configurations; [`systems`] has their launchers and clients.
 //! * [`comparison`] runs trials, [`results`] stores them and [`report`] renders them.
+//! * [`sale`] finds the highest rate that a system sustains in a steady-state sale.
 //! * [`capacity`] estimates the cluster size for a target load.
 
 #![warn(missing_docs)]
@@ -26,7 +27,11 @@ pub mod report;
 #[cfg(feature = "comparison")]
 pub mod results;
 #[cfg(feature = "comparison")]
+pub mod sale;
+#[cfg(feature = "comparison")]
 pub mod sampler;
+#[cfg(feature = "comparison")]
+mod seller;
 #[cfg(feature = "comparison")]
 pub mod system;
 #[cfg(feature = "comparison")]

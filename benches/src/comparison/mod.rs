@@ -2,8 +2,10 @@
 //! noise affects them all alike.
 
 mod driver;
+mod sale;
 
 use std::io;
+use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -20,8 +22,8 @@ use crate::systems::etcd::{Etcd, Leases};
 use crate::systems::null::Null;
 use crate::systems::null_call::NullCall;
 use crate::systems::postgres::{Postgres, SqlStrategy};
-use crate::systems::redis::{Redis, RedisStrategy};
-use crate::systems::seatgrid::{Seatgrid, Upkeep};
+use crate::systems::redis::{Redis, RedisQuorum, RedisStrategy};
+use crate::systems::seatgrid::{Launch, Seatgrid, Upkeep};
 use crate::workload::{Kind, Workload};
 
 /// Client concurrency.
@@ -129,6 +131,7 @@ type Costs = (Cost, Cost);
 enum Running {
     Seatgrid(Box<Seatgrid>, Caller),
     Redis(Redis, RedisStrategy, bool),
+    RedisQuorum(RedisQuorum),
     Postgres(Postgres, SqlStrategy),
     Etcd(Etcd, Leases),
     Null(Null),
@@ -146,13 +149,25 @@ impl Target {
     /// # Errors
     /// When it is not installed, or does not start.
     pub async fn start(system: System, program: &Path) -> Result<Self, Missing> {
+        Self::start_with_workers(system, program, None).await
+    }
+
+    /// Like [`Target::start`], with this many worker threads on each Seatgrid node. With `None` or
+    /// [`Caller::Http`], each node gets a third of the cores.
+    ///
+    /// # Errors
+    /// When it is not installed, or does not start.
+    pub async fn start_with_workers(
+        system: System,
+        program: &Path,
+        workers: Option<NonZeroU16>,
+    ) -> Result<Self, Missing> {
         sync_disk();
         let running = match system {
             System::Seatgrid { shards, reserve_mib, passivate_after_s, caller } => {
-                let edge = caller == Caller::Http;
-                let started =
-                    Seatgrid::start_with(program, shards, reserve_mib, passivate_after_s, edge)
-                        .await?;
+                let has_edge = caller == Caller::Http;
+                let launch = Launch { shards, reserve_mib, passivate_after_s, has_edge, workers };
+                let started = Seatgrid::start_with(program, launch).await?;
                 Running::Seatgrid(Box::new(started), caller)
             }
             System::Redis { asking, persistence, replica } => {
@@ -166,6 +181,15 @@ impl Target {
             System::NullCall => Running::NullCall(NullCall::start(program).await?),
         };
         Ok(Self { running })
+    }
+
+    /// Starts a [`RedisQuorum`].
+    ///
+    /// # Errors
+    /// When Redis 8 is not installed, or does not start.
+    pub async fn start_redis_quorum(connections: NonZeroU16) -> Result<Self, Missing> {
+        sync_disk();
+        Ok(Self { running: Running::RedisQuorum(RedisQuorum::start(connections).await?) })
     }
 
     /// Runs one trial on a fresh inventory. If that sells out early, the trial continues on
@@ -202,6 +226,7 @@ impl Target {
         match &mut self.running {
             Running::Seatgrid(seatgrid, _) => seatgrid.fill(workload).await?,
             Running::Redis(redis, ..) => redis.empty().await?,
+            Running::RedisQuorum(redis) => redis.empty().await?,
             Running::Postgres(postgres, _) => postgres.fill(workload).await?,
             Running::Etcd(etcd, _) => etcd.empty().await?,
             Running::Null(_) | Running::NullCall(_) => {
@@ -246,6 +271,7 @@ impl Target {
                 self.measure(driver, connect_lanes(count, || redis.lane(*asking, *wait)).await?)
                     .await
             }
+            Running::RedisQuorum(redis) => self.measure(driver, redis.lanes(count).await?).await,
             Running::Postgres(postgres, way) => {
                 self.measure(driver, connect_lanes(count, || postgres.lane(*way, workload)).await?)
                     .await
@@ -300,6 +326,7 @@ impl Target {
     pub fn version(&self) -> Option<&str> {
         match &self.running {
             Running::Redis(redis, ..) => Some(redis.version()),
+            Running::RedisQuorum(redis) => Some(redis.version()),
             Running::Postgres(postgres, _) => Some(postgres.version()),
             Running::Etcd(etcd, _) => Some(etcd.version()),
             Running::Seatgrid(..) | Running::Null(_) | Running::NullCall(_) => None,
@@ -310,6 +337,7 @@ impl Target {
         match &self.running {
             Running::Seatgrid(seatgrid, _) => seatgrid.folders(),
             Running::Redis(redis, ..) => redis.folders(),
+            Running::RedisQuorum(redis) => redis.folders(),
             Running::Postgres(postgres, _) => postgres.folders(),
             Running::Etcd(etcd, _) => etcd.folders(),
             Running::Null(_) | Running::NullCall(_) => Vec::new(),
@@ -320,6 +348,7 @@ impl Target {
         match &self.running {
             Running::Seatgrid(seatgrid, _) => seatgrid.processes(),
             Running::Redis(redis, ..) => redis.processes(),
+            Running::RedisQuorum(redis) => redis.processes(),
             Running::Postgres(postgres, _) => postgres.processes(),
             Running::Etcd(etcd, _) => etcd.processes(),
             Running::Null(null) => null.processes(),

@@ -38,10 +38,14 @@ pub enum Missing {
 
 /// Finds a program of a Debian package.
 fn installed(program: &'static str, package: &'static str) -> Result<PathBuf, Missing> {
+    on_path(program).into_iter().next().ok_or(Missing::NotInstalled { program, package })
+}
+
+/// Every installed program of this name, in search order.
+fn on_path(program: &str) -> Vec<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let folders = std::env::split_paths(&path).chain([PathBuf::from("/usr/sbin")]);
-    let found = folders.map(|folder| folder.join(program)).find(|path| is_program(path));
-    found.ok_or(Missing::NotInstalled { program, package })
+    folders.map(|folder| folder.join(program)).filter(|path| is_program(path)).collect()
 }
 
 fn is_program(path: &Path) -> bool {

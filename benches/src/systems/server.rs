@@ -4,6 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
@@ -24,16 +25,20 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 pub(super) struct Server {
     child: Child,
     /// Keeps the ports reserved.
-    _ports: Ports,
+    _ports: Arc<Ports>,
 }
 
 impl Server {
     /// Runs `command` in `folder`, with its output in the file `log`.
-    pub(super) fn start(command: &mut Command, folder: &Path, ports: Ports) -> io::Result<Self> {
+    pub(super) fn start(
+        command: &mut Command,
+        folder: &Path,
+        ports: impl Into<Arc<Ports>>,
+    ) -> io::Result<Self> {
         let log = std::fs::File::create(folder.join("log"))?;
         let command = command.current_dir(folder).stdin(Stdio::null());
         let child = command.stdout(log.try_clone()?).stderr(log).spawn()?;
-        Ok(Self { child, _ports: ports })
+        Ok(Self { child, _ports: ports.into() })
     }
 
     /// The process id.

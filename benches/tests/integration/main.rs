@@ -5,3 +5,4 @@
 mod etcd;
 mod null;
 mod redis_postgres;
+mod redis_quorum;

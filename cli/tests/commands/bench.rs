@@ -1,5 +1,6 @@
 //! End-to-end tests of `bench` and `capacity` with real nodes.
 
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
@@ -111,6 +112,40 @@ fn a_long_run_is_reported_in_slices() {
     }
     let none = serde_json::json!({"snapshots": 0, "purged_segments": 0, "expired_holds": 0});
     assert_eq!(turn["upkeep"], none, "the nodes' metrics were read, and it is too early for any");
+}
+
+#[test]
+fn a_sale_accounts_for_every_buyer_and_skips_an_old_redis() {
+    let folder = tempfile::tempdir().unwrap();
+    let old_redis = folder.path().join("redis-server");
+    std::fs::write(&old_redis, "#!/bin/sh\necho Redis server v=7.0.15 bits=64\n").unwrap();
+    std::fs::set_permissions(&old_redis, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let mut bench = Command::new(env!("CARGO_BIN_EXE_seatgrid"));
+    bench.args(["bench", "--sale", "--trips=8", "--shards=1", "--workers=1"]);
+    bench.args(["--rates=40", "--duration=2s", "-ojson"]).env("PATH", folder.path());
+    let report = json(&bench.output().unwrap());
+
+    let trial = &report["systems"][0]["trials"][0];
+    let kinds = ["read", "hold", "refusal", "confirm", "release", "cancel"];
+    let counts = kinds.map(|kind| trial["requests"][kind]["count"].as_u64().unwrap_or(0));
+    assert!(!counts.contains(&0), "{report}");
+    let [reads, holds, refusals, confirms, releases, cancels] = counts;
+    assert_eq!(trial["failed"], 0, "{trial}");
+    assert_eq!(trial["buyers"], reads, "{trial}");
+    assert_eq!((holds + refusals, cancels), (reads, confirms), "{trial}");
+    assert_eq!(trial["abandoned"], holds - confirms - releases, "{trial}");
+    assert!(trial["expired"].as_u64() > Some(0), "{trial}");
+    assert!(trial["snapshots"].as_u64() >= Some(3), "{trial}");
+
+    let absent = report["systems"][1]["absent"].as_str().unwrap();
+    assert!(absent.contains("needs Redis 8 or later on PATH, found 7.0.15"), "{absent}");
+}
+
+#[test]
+fn a_sale_rejects_options_that_it_cannot_honour() {
+    for option in ["--systems=etcd", "--duration=0s", "--workload=hot", "--only-report"] {
+        assert_eq!(seatgrid(&["bench", "--sale", option]).status.code(), Some(2), "{option}");
+    }
 }
 
 #[test]

@@ -3,20 +3,20 @@
 //! Requests are pipelined. With a replica, each write ends in one `WAIT`, which covers all
 //! preceding commands.
 
+mod group;
+mod quorum;
+mod quorum_client;
 mod wire;
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::process::Command;
 use std::time::Instant;
 
-use tempfile::TempDir;
-
+use self::group::Group;
+pub use self::quorum::RedisQuorum;
 use self::wire::{Value, Wire, put_digits, write_command};
-use super::ports::Ports;
-use super::server::{START_TIMEOUT, Server};
+use super::server::START_TIMEOUT;
 use super::{Missing, installed, version};
 use crate::lane::{Answer, Lane};
 use crate::workload::{SeatRequest, Step};
@@ -98,10 +98,8 @@ impl Persistence {
 /// A running Redis primary with an optional replica.
 #[derive(Debug)]
 pub struct Redis {
-    servers: Vec<Server>,
-    address: SocketAddr,
+    group: Group,
     scripts: Scripts,
-    folders: Vec<TempDir>,
     version: String,
 }
 
@@ -113,31 +111,14 @@ impl Redis {
     pub async fn start(persistence: Persistence, replica: bool) -> Result<Self, Missing> {
         let program = installed("redis-server", "redis-server")?;
         let failed = |why| Missing::NotStarted { program: "redis-server", why };
-        let (mut servers, mut folders, mut first) = (Vec::new(), Vec::new(), None);
-        for _ in 0..1 + usize::from(replica) {
-            let folder = tempfile::tempdir().map_err(failed)?;
-            let ports = Ports::take(&[0]).map_err(failed)?;
-            let address = ports.address(0);
-            let mut command = Command::new(&program);
-            command.args(["--bind", "127.0.0.1", "--port", &address.port().to_string()]);
-            command.args(persistence.arguments());
-            if let Some(SocketAddr::V4(first)) = first {
-                command.args(["--replicaof", "127.0.0.1", &first.port().to_string()]);
-            }
-            let server = Server::start(&mut command, folder.path(), ports);
-            let mut server = server.map_err(failed)?;
-            server.wait_until_listening(address).await.map_err(failed)?;
-            servers.push(server);
-            folders.push(folder);
-            first.get_or_insert(address);
-        }
-        let address = first.expect("one was started");
-        let mut wire = Wire::connect(address).await.map_err(failed)?;
+        let group = Group::start(&program, persistence.arguments(), replica.into()).await;
+        let group = group.map_err(failed)?;
+        let mut wire = Wire::connect(group.primary()).await.map_err(failed)?;
         let scripts = Scripts::load(&mut wire).await.map_err(failed)?;
         if replica {
             replica_follows(&mut wire).await.map_err(failed)?;
         }
-        Ok(Self { servers, address, scripts, folders, version: version(&program) })
+        Ok(Self { group, scripts, version: version(&program) })
     }
 
     /// The server's version string.
@@ -147,7 +128,7 @@ impl Redis {
     }
 
     pub(crate) fn url(&self) -> String {
-        format!("redis://{}", self.address)
+        format!("redis://{}", self.group.primary())
     }
 
     /// The digest of the script that creates a hold.
@@ -158,13 +139,13 @@ impl Redis {
     /// The server process ids.
     #[must_use]
     pub fn processes(&self) -> Vec<u32> {
-        self.servers.iter().map(Server::id).collect()
+        self.group.processes()
     }
 
     /// The data directories.
     #[must_use]
     pub fn folders(&self) -> Vec<PathBuf> {
-        self.folders.iter().map(|folder| folder.path().to_owned()).collect()
+        self.group.folders()
     }
 
     /// Deletes all holds.
@@ -172,7 +153,7 @@ impl Redis {
     /// # Errors
     /// When the connection breaks.
     pub async fn empty(&self) -> io::Result<()> {
-        Wire::connect(self.address).await?.call(&[b"FLUSHALL", b"SYNC"]).await.map(drop)
+        Wire::connect(self.group.primary()).await?.call(&[b"FLUSHALL", b"SYNC"]).await.map(drop)
     }
 
     /// Opens a connection. `wait_for_replica`: every hold waits until a replica has it.
@@ -184,7 +165,7 @@ impl Redis {
         asking: RedisStrategy,
         wait_for_replica: bool,
     ) -> io::Result<RedisLane> {
-        let wire = Wire::connect(self.address).await?;
+        let wire = Wire::connect(self.group.primary()).await?;
         let scripts = self.scripts.clone();
         let (pending, wait) = (VecDeque::new(), wait_for_replica);
         Ok(RedisLane { wire, scripts, asking, wait, pending, unconfirmed: Vec::new() })

@@ -12,6 +12,8 @@ pub(super) enum Value {
     Number(i64),
     Text(String),
     Nothing,
+    /// The start of an array, whose elements follow.
+    Array,
 }
 
 /// A buffered RESP connection.
@@ -66,6 +68,7 @@ impl Wire {
         match kind {
             b':' => Ok(Some((Value::Number(text.parse().map_err(|_| bad())?), from + end))),
             b'+' => Ok(Some((Value::Text(text.to_owned()), from + end))),
+            b'*' => Ok(Some((Value::Array, from + end))),
             b'-' => Err(io::Error::other(text.to_owned())),
             b'$' if text == "-1" => Ok(Some((Value::Nothing, from + end))),
             b'$' => {
@@ -85,6 +88,11 @@ impl Wire {
     /// One request and its answer.
     pub(super) async fn call(&mut self, words: &[&[u8]]) -> io::Result<String> {
         write_command(&mut self.out, words);
+        self.reply().await
+    }
+
+    /// Sends buffered commands and reads the next value. An array is read element by element.
+    pub(super) async fn reply(&mut self) -> io::Result<String> {
         self.flush().await?;
         loop {
             if let Some((value, end)) = self.peek(0)? {
@@ -93,6 +101,7 @@ impl Wire {
                     Value::Number(number) => number.to_string(),
                     Value::Text(text) => text,
                     Value::Nothing => String::new(),
+                    Value::Array => continue,
                 });
             }
             self.fill().await?;
@@ -101,16 +110,27 @@ impl Wire {
 }
 
 pub(super) fn write_command(out: &mut Vec<u8>, words: &[&[u8]]) {
-    out.push(b'*');
-    put_digits(words.len(), out);
-    out.extend_from_slice(b"\r\n");
+    write_length(out, b'*', words.len());
     for word in words {
-        out.push(b'$');
-        put_digits(word.len(), out);
-        out.extend_from_slice(b"\r\n");
-        out.extend_from_slice(word);
-        out.extend_from_slice(b"\r\n");
+        write_word(out, word);
     }
+}
+
+/// Starts an array (`*`) or a string (`$`).
+pub(super) fn write_length(out: &mut Vec<u8>, kind: u8, length: usize) {
+    out.push(kind);
+    put_digits(length, out);
+    out.extend_from_slice(b"\r\n");
+}
+
+pub(super) fn write_word(out: &mut Vec<u8>, word: &[u8]) {
+    write_length(out, b'$', word.len());
+    out.extend_from_slice(word);
+    out.extend_from_slice(b"\r\n");
+}
+
+pub(super) fn write_number(out: &mut Vec<u8>, number: impl itoa::Integer) {
+    write_word(out, itoa::Buffer::new().format(number).as_bytes());
 }
 
 pub(super) fn put_digits(number: impl itoa::Integer, into: &mut Vec<u8>) {

@@ -2,6 +2,7 @@
 
 mod batch;
 mod http;
+mod launch;
 mod leaders;
 mod pipeline;
 mod sdk;
@@ -11,7 +12,6 @@ mod upkeep;
 use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -25,8 +25,9 @@ use tempfile::TempDir;
 
 use self::batch::BatchLane;
 use self::http::{Edge, HttpLane};
+pub(crate) use self::launch::Launch;
 pub use self::pipeline::PipelineLane;
-use self::sdk::SdkLane;
+use self::sdk::{SdkLane, SdkSeller};
 pub use self::unary::UnaryLane;
 pub use self::upkeep::Upkeep;
 use super::Missing;
@@ -53,7 +54,7 @@ const MIN_WINDOW: usize = 64;
 /// A running three-node cluster.
 #[derive(Debug)]
 pub struct Seatgrid {
-    server: Server,
+    servers: Vec<Server>,
     endpoints: Vec<String>,
     admins: [SocketAddr; 3],
     client: Client,
@@ -74,46 +75,23 @@ impl Seatgrid {
         reserve_mib: u32,
         passivate_after_s: u32,
     ) -> Result<Self, Missing> {
-        Self::start_with(program, shards, reserve_mib, passivate_after_s, false).await
+        let launch =
+            Launch { shards, reserve_mib, passivate_after_s, has_edge: false, workers: None };
+        Self::start_with(program, launch).await
     }
 
-    /// Like [`Self::start`], optionally with the edge.
-    pub(crate) async fn start_with(
-        program: &Path,
-        shards: u32,
-        reserve_mib: u32,
-        passivate_after_s: u32,
-        has_edge: bool,
-    ) -> Result<Self, Missing> {
-        Self::try_start(program, shards, reserve_mib, passivate_after_s, has_edge)
+    /// Like [`Self::start`], with all settings.
+    pub(crate) async fn start_with(program: &Path, launch: Launch) -> Result<Self, Missing> {
+        Self::try_start(program, launch)
             .await
             .map_err(|why| Missing::NotStarted { program: "seatgrid", why })
     }
 
-    async fn try_start(
-        program: &Path,
-        shards: u32,
-        reserve_mib: u32,
-        passivate_after_s: u32,
-        has_edge: bool,
-    ) -> io::Result<Self> {
+    async fn try_start(program: &Path, launch: Launch) -> io::Result<Self> {
         let (folder, ports) = (tempfile::tempdir()?, Ports::take(&PORTS)?);
         let (first, http) = (ports.address(0).port(), ports.address(HTTP_PORT));
         let admins = [200, 201, 202].map(|offset| ports.address(offset));
-        let mut command = Command::new(program);
-        command.args(["dev", "--no-samples", "--no-restart", "--dir", "data", "--port"]);
-        command.arg(first.to_string()).args(["--shards", &shards.to_string()]);
-        if has_edge {
-            command.args(["--http-port", &http.port().to_string()]);
-            command.env_remove("SEATGRID_DEV_NO_EDGE");
-            command.env("SEATGRID_EDGE__RATE_LIMITS__ENABLED", "false");
-        } else {
-            // Not the flag: the program may be an older release that lacks it.
-            command.env("SEATGRID_DEV_NO_EDGE", "true");
-        }
-        command.args(["--reserve-mib", &reserve_mib.to_string()]);
-        command.args(["--passivate-after-s", &passivate_after_s.to_string()]);
-        let server = Server::start(&mut command, folder.path(), ports)?;
+        let servers = launch.spawn(program, folder.path(), ports)?;
         let endpoints: Vec<String> =
             (first..first + 3).map(|port| format!("http://127.0.0.1:{port}")).collect();
         // Check every node, since a quorum would serve without the third.
@@ -122,11 +100,11 @@ impl Seatgrid {
         }
         let options = Options::default().deadline(START_TIMEOUT);
         let client = Client::connect(&endpoints, options).await.map_err(io::Error::other)?;
-        let edge = match has_edge {
+        let edge = match launch.has_edge {
             true => Some(Edge::wait_for(http, &folder.path().join("data")).await?),
             false => None,
         };
-        Ok(Self { server, endpoints, admins, client, edge, epoch: 0, folder })
+        Ok(Self { servers, endpoints, admins, client, edge, epoch: 0, folder })
     }
 
     pub(crate) fn endpoints(&self) -> &[String] {
@@ -143,7 +121,7 @@ impl Seatgrid {
     /// The server process ids.
     #[must_use]
     pub fn processes(&self) -> Vec<u32> {
-        vec![self.server.id()]
+        self.servers.iter().map(Server::id).collect()
     }
 
     /// The data directories.
@@ -191,9 +169,14 @@ impl Seatgrid {
 
     /// Creates `count` lanes that share a new client with default options.
     pub(crate) async fn sdk_lanes(&self, count: u32, depth: u32) -> io::Result<Vec<SdkLane>> {
+        let SdkSeller { client, epoch } = self.seller().await?;
+        Ok((0..count).map(|_| SdkLane::new(&client, epoch, depth)).collect())
+    }
+
+    /// Connects a new client with default options.
+    pub(crate) async fn seller(&self) -> io::Result<SdkSeller> {
         let client = Client::connect(&self.endpoints, Options::default()).await;
-        let client = client.map_err(io::Error::other)?;
-        Ok((0..count).map(|_| SdkLane::new(&client, self.epoch, depth)).collect())
+        Ok(SdkSeller { client: client.map_err(io::Error::other)?, epoch: self.epoch })
     }
 
     /// Connects a lane to the edge.

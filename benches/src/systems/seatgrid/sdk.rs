@@ -3,12 +3,13 @@
 use std::io;
 use std::time::Duration;
 
-use client_sdk::ids::{BuyerId, HoldId, Legs};
+use client_sdk::ids::{BuyerId, HoldId, Legs, TripId};
 use client_sdk::pb::Code;
-use client_sdk::{Client, Confirm, Error, Hold, Release, new_hold_id};
+use client_sdk::{Cancel, Client, Confirm, Error, Hold, Release, TripView, new_hold_id};
 
 use super::{seat_name, trip};
 use crate::lane::{Answer, Lane};
+use crate::seller::{Action, Order, Seller};
 use crate::systems::calls::Calls;
 use crate::workload::{SeatRequest, Step};
 
@@ -35,11 +36,7 @@ impl Lane for SdkLane {
         let id = &mut self.holds[token as usize];
         match ask.step {
             Step::Hold => {
-                let buyer = BuyerId::new(itoa::Buffer::new().format(ask.buyer));
-                let mut hold = Hold::seats(&trip, ask.seats().map(seat_name))
-                    .buyer(buyer.expect("a number is a buyer id"))
-                    .ttl(Duration::from_secs(ask.ttl_s.into()));
-                hold.legs = ask.legs().and_then(|it| Legs::new(*it.start(), *it.end() + 1).ok());
+                let hold = hold(&trip, ask);
                 *id = hold.id;
                 let call = async move { (token, answer(client.hold(hold).await, Answer::Held)) };
                 self.calls.push(call);
@@ -61,6 +58,40 @@ impl Lane for SdkLane {
         self.calls.finished(|answer| into.push(answer)).await;
         Ok(())
     }
+}
+
+/// A shared client for the trips of one inventory.
+pub(crate) struct SdkSeller {
+    pub(super) client: Client,
+    pub(super) epoch: u32,
+}
+
+impl Seller for SdkSeller {
+    async fn read(&self, number: u32) -> io::Result<()> {
+        let read = self.client.trip(&trip(self.epoch, number), TripView::default()).await;
+        read.map(drop).map_err(io::Error::other)
+    }
+
+    async fn change(&self, action: Action, Order { id, ask }: Order) -> io::Result<Answer> {
+        let (client, trip) = (&self.client, trip(self.epoch, ask.trip));
+        Ok(match action {
+            Action::Hold => {
+                answer(client.hold(Hold { id, ..hold(&trip, &ask) }).await, Answer::Held)
+            }
+            Action::Confirm => answer(client.confirm(Confirm::new(&trip, id)).await, Answer::Ended),
+            Action::Release => answer(client.release(Release::new(&trip, id)).await, Answer::Ended),
+            Action::Cancel => answer(client.cancel(Cancel::all(&trip, id)).await, Answer::Ended),
+        })
+    }
+}
+
+fn hold(trip: &TripId, ask: &SeatRequest) -> Hold {
+    let buyer = BuyerId::new(itoa::Buffer::new().format(ask.buyer));
+    let mut hold = Hold::seats(trip, ask.seats().map(seat_name))
+        .buyer(buyer.expect("a number is a buyer id"))
+        .ttl(Duration::from_secs(ask.ttl_s.into()));
+    hold.legs = ask.legs().and_then(|it| Legs::new(*it.start(), *it.end() + 1).ok());
+    hold
 }
 
 fn answer<T>(result: Result<T, Error>, success: Answer) -> Answer {

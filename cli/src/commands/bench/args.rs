@@ -1,5 +1,6 @@
 //! Options of `seatgrid bench`.
 
+use std::num::NonZeroU16;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -12,16 +13,25 @@ use benches::systems::postgres::SqlStrategy;
 use benches::systems::redis::{Persistence, RedisStrategy};
 use benches::workload::Workload;
 
+use super::subject::Subject;
 use crate::value::{duration, positive_duration};
 
 /// Maximum number of holds in a workload. The client stores four bytes for each.
 const MAX_HOLDS: u64 = 100_000_000;
+
+/// The systems that support `--sale`.
+const SALE_SYSTEMS: &[SystemChoice] = &[SystemChoice::Seatgrid, SystemChoice::RedisWaitaof];
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
     /// Workload to run.
     #[arg(long, value_enum, default_value_t = WorkloadChoice::Spread)]
     workload: WorkloadChoice,
+    /// Run a steady-state sale on seatgrid and redis-waitaof, and search for the highest rate with
+    /// p99 under 10 ms. With --rates, try only those. Each trial takes --duration, or 3 minutes.
+    #[arg(long, conflicts_with_all = ["workload", "seats", "drivers", "loads", "rounds", "slice",
+          "rest", "save", "only_report", "report", "markdown"])]
+    pub(super) sale: bool,
     /// Seats per hold.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=4))]
     seats: u16,
@@ -43,6 +53,7 @@ pub(crate) struct Args {
     pub(super) rounds: u32,
     /// Duration of a trial. It ends early if all seats are sold.
     #[arg(long, default_value = "3s", value_parser = duration)]
+    #[arg(default_value_if("sale", "true", "3m"))]
     pub(super) duration: Duration,
     /// Also report results, memory and disk usage at this interval.
     #[arg(long, value_name = "DURATION", value_parser = positive_duration)]
@@ -73,6 +84,13 @@ pub(crate) struct Args {
     /// Idle seconds after which Seatgrid evicts a trip from memory.
     #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..=86_400))]
     passivate_after_s: u32,
+    /// Worker threads of each Seatgrid node, except for seatgrid-http. Default: a third of the CPU
+    /// cores.
+    #[arg(long)]
+    workers: Option<NonZeroU16>,
+    /// Connections that the callers of redis-waitaof share for writes.
+    #[arg(long, value_name = "COUNT", default_value = "2")]
+    redis_connections: NonZeroU16,
     /// Disable CPU idle states for all systems to reduce wake-up latency. Requires root.
     #[arg(long)]
     pub(super) awake: bool,
@@ -134,6 +152,8 @@ enum SystemChoice {
     RedisAlwaysWait,
     /// Like redis-always-wait, with load from each --driver.
     RedisDriver,
+    /// Redis 8, two replicas, fsync on a majority before each reply, idempotency keys.
+    RedisWaitaof,
     /// SELECT … FOR UPDATE in a transaction.
     PostgresForUpdate,
     /// Single statement.
@@ -156,7 +176,7 @@ impl SystemChoice {
     }
 
     /// Expands this choice into the configurations to measure.
-    fn systems(self, args: &Args) -> Vec<System> {
+    fn subjects(self, args: &Args) -> Vec<Subject> {
         let (reserve_mib, passivate_after_s) = (args.reserve_mib, args.passivate_after_s);
         let seatgrid = |caller| {
             let system =
@@ -169,7 +189,7 @@ impl SystemChoice {
             vec![System::Redis { asking: RedisStrategy::Lua, persistence, replica }]
         };
         let postgres = |way, synchronous| vec![System::Postgres { way, synchronous }];
-        match self {
+        let systems = match self {
             Self::Seatgrid | Self::SeatgridDriver => seatgrid(Caller::Sdk),
             Self::SeatgridLane => seatgrid(Caller::Pipeline),
             Self::SeatgridHttp => seatgrid(Caller::Http),
@@ -184,6 +204,9 @@ impl SystemChoice {
             Self::RedisAlways => lua(Persistence::Always, false),
             Self::RedisWait => lua(Persistence::None, true),
             Self::RedisAlwaysWait | Self::RedisDriver => lua(Persistence::Always, true),
+            Self::RedisWaitaof => {
+                return vec![Subject::RedisQuorum { connections: args.redis_connections }];
+            }
             Self::PostgresForUpdate => postgres(SqlStrategy::ForUpdate, true),
             Self::Postgres => postgres(SqlStrategy::OneStatement, true),
             Self::PostgresAsync => postgres(SqlStrategy::OneStatement, false),
@@ -191,14 +214,18 @@ impl SystemChoice {
             Self::EtcdLease => vec![System::Etcd(Leases::PerHold)],
             Self::Null => vec![System::Null],
             Self::NullUnary => vec![System::NullCall],
-        }
+        };
+        systems
+            .into_iter()
+            .map(|system| Subject::System { system, workers: args.workers })
+            .collect()
     }
 }
 
 /// A system and a workload, measured in every round.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Case<'a> {
-    pub(super) system: System,
+    pub(super) subject: Subject,
     /// Generates the load instead of the built-in client.
     pub(super) driver: Option<&'a Driver>,
     pub(super) workload: Workload,
@@ -209,7 +236,7 @@ pub(super) struct Case<'a> {
 impl Case<'_> {
     /// The calling mode, or the driver's name.
     pub(super) fn caller(&self, load: Load) -> &str {
-        self.driver.map_or(self.system.caller(load), Driver::name)
+        self.driver.map_or(self.subject.caller(load), Driver::name)
     }
 }
 
@@ -217,8 +244,8 @@ impl Args {
     /// Returns every combination of system and inventory size.
     pub(super) fn cases(&self) -> Vec<Case<'_>> {
         use clap::ValueEnum as _;
-        let wanted =
-            if self.systems.is_empty() { SystemChoice::value_variants() } else { &self.systems };
+        let all = if self.sale { SALE_SYSTEMS } else { SystemChoice::value_variants() };
+        let wanted = if self.systems.is_empty() { all } else { &self.systems };
         let (own, sizes) = (self.workload(), self.sizes());
         let mut cases = Vec::new();
         for which in wanted {
@@ -226,12 +253,12 @@ impl Args {
                 true => self.drivers.iter().map(Some).collect(),
                 false => vec![None],
             };
-            for system in which.systems(self) {
+            for subject in which.subjects(self) {
                 for &size in &sizes {
                     let workload =
                         size.map_or(own, |Size { trips, seats }| Workload { trips, seats, ..own });
                     cases.extend(drivers.iter().map(|&driver| Case {
-                        system,
+                        subject,
                         driver,
                         workload,
                         size,
@@ -271,6 +298,12 @@ impl Args {
 
     /// Returns an error message if the options conflict.
     pub(super) fn usage_error(&self) -> Option<String> {
+        if self.sale && !self.systems.iter().all(|it| SALE_SYSTEMS.contains(it)) {
+            return Some("--sale supports only --systems seatgrid,redis-waitaof".to_owned());
+        }
+        if self.sale && self.duration.is_zero() {
+            return Some("--sale needs a --duration above zero".to_owned());
+        }
         if self.drivers.is_empty() && self.systems.iter().any(|it| it.uses_drivers()) {
             return Some("seatgrid-driver and redis-driver need --driver".to_owned());
         }

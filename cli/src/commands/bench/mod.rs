@@ -2,12 +2,14 @@
 
 mod args;
 mod metadata;
+mod sale;
+mod subject;
 mod table;
 
 use std::io;
 use std::path::Path;
 
-use benches::comparison::{Load, Target, Trial};
+use benches::comparison::{Load, Trial};
 use benches::load_driver::{Arrivals, LoadDriver};
 use benches::report;
 use benches::results::{Results, Row};
@@ -24,6 +26,9 @@ use table::Table;
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     if let Some(message) = args.usage_error() {
         return Err(Failure::usage(message));
+    }
+    if args.sale {
+        return context.print(&sale::measure(context, &args).await?);
     }
     let mut all = match &args.save {
         Some(path) => load(path)?,
@@ -73,13 +78,13 @@ async fn measure(args: &Args) -> Result<Results, Failure> {
         // Rotate the order so that drift in machine speed does not favour one system.
         let first = round as usize % cases.len().max(1);
         for case in cases[first..].iter().chain(&cases[..first]) {
-            let system = &case.system;
+            let subject = case.subject;
             // Run one system at a time, because idle servers also use CPU.
             let missing = run_trials(args, &program, (case, round), &mut results).await;
             let caller = case.caller(args.loads[0]);
-            let reasons = missing.iter().map(|why| format!("{}, {caller}: {why}", system.name()));
+            let reasons = missing.iter().map(|why| format!("{}, {caller}: {why}", subject.name()));
             results.absent.extend(reasons);
-            if matches!(system, System::Seatgrid { .. }) {
+            if subject.is_seatgrid() {
                 tokio::time::sleep(args.cool_down).await;
             }
             bar.inc(each);
@@ -99,11 +104,12 @@ async fn run_trials(
     (case, round): (&Case<'_>, u32),
     results: &mut Results,
 ) -> Vec<String> {
-    let Case { system, workload, .. } = case;
-    if let Some(message) = system.unsupported_reason(workload) {
+    let Case { subject, workload, .. } = case;
+    let system = subject.system();
+    if let Some(message) = system.and_then(|system| system.unsupported_reason(workload)) {
         return vec![message.to_owned()];
     }
-    let trial_loads = trial_loads(args, Some(system));
+    let trial_loads = trial_loads(args, system.as_ref());
     if trial_loads.is_empty() {
         return vec!["supports none of the given --loads".to_owned()];
     }
@@ -111,7 +117,7 @@ async fn run_trials(
     for (load, arrivals) in trial_loads {
         let mut target = match running.take() {
             Some(target) => target,
-            None => match Target::start(*system, program).await {
+            None => match subject.start(program).await {
                 Ok(target) => target,
                 Err(why) => {
                     missing.push(why.to_string());
@@ -138,9 +144,7 @@ async fn run_trials(
         };
         let row = row(args, case, (load, arrivals));
         let name = format!("{}, {}", row.system, row.caller);
-        let mut configuration: Vec<String> =
-            target.version().map(str::to_owned).into_iter().collect();
-        configuration.extend(system.configuration());
+        let mut configuration = subject.configuration(&target);
         configuration.extend(client.map(|client| format!("client: {client}")));
         results.configurations.insert(name, configuration);
         results.record(Row { turns: vec![trial], ..row });
@@ -164,14 +168,14 @@ fn trial_loads(args: &Args, system: Option<&System>) -> Vec<(Load, Arrivals)> {
 }
 
 fn row(args: &Args, case: &Case<'_>, (load, arrivals): (Load, Arrivals)) -> Row {
-    let &Case { system, workload, size, .. } = case;
+    let &Case { subject, workload, size, .. } = case;
     Row {
         run: 0,
         workload: workload.name().to_owned(),
         per_hold: workload.per_hold,
         legs: workload.legs,
         size,
-        system: system.name(),
+        system: subject.name(),
         caller: case.caller(load).to_owned(),
         rate: match arrivals {
             Arrivals::Closed => None,
@@ -179,7 +183,7 @@ fn row(args: &Args, case: &Case<'_>, (load, arrivals): (Load, Arrivals)) -> Row 
         },
         load,
         awake: args.awake,
-        reserved: matches!(system, System::Seatgrid { reserve_mib: 2.., .. }),
+        reserved: matches!(subject.system(), Some(System::Seatgrid { reserve_mib: 2.., .. })),
         turns: Vec::new(),
     }
 }
