@@ -8,6 +8,7 @@ import json
 import os
 import queue
 import re
+import socket
 import subprocess
 import tempfile
 from pathlib import Path
@@ -64,6 +65,7 @@ def run(nodes: Nodes) -> str:
     try:
         # Not through the metrics, whose scrape crashes 0.1.0 under valgrind.
         wait_for("the node", lambda: "adopted" in (nodes.root / "node.log").read_text())
+        wait_for("the client port", is_listening)
         pipeline = Pipeline()
         places = [{"seat": f"{seat}A"} for seat in range(SEATS)]
         layout = {"zones": [{"name": "seats"}], "rows": [{"places": places}]}
@@ -82,6 +84,11 @@ def run(nodes: Nodes) -> str:
     finally:
         node.kill()
         node.wait()
+
+
+def is_listening() -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", CLIENT + 1)) == 0
 
 
 def hold(trip: str, seat: int) -> dict[str, Any]:
