@@ -11,7 +11,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).parent.parent
 LIST = ROOT / "node/src/telemetry/log_messages.txt"
-CRATES = ("actors", "edge", "edge/*", "node", "raft", "tls")
+CRATES = ("actors", "edge", "edge/*", "node", "raft", "support/tls")
 CALL = re.compile(r'\b(?:info|warn|error)!\([^";]*?(?<!= )"((?:[^"\\]|\\.)*)"')
 
 
