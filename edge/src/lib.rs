@@ -10,6 +10,7 @@ mod database;
 #[doc(hidden)]
 pub mod fuzzing;
 mod http;
+mod jobs;
 mod layers;
 mod operator;
 #[doc(hidden)]
@@ -17,7 +18,7 @@ pub mod rehearsal;
 mod server;
 
 pub use base::error::Error;
-pub use base::jobs::{Job, JobKind, JobState};
+pub use base::jobs::JobState;
 pub use base::time::Time;
 pub use identity::accounts::password::Password;
 pub use identity::accounts::users::{Role, User};
@@ -30,6 +31,7 @@ pub use sales::orders::reconcile::Reconciliation;
 pub use sales::tickets::check_in;
 
 pub use self::config::{ClusterAccess, Config};
+pub use self::jobs::{Job, JobKind};
 pub use self::operator::{Database, Operator};
 pub use self::server::Server;
 

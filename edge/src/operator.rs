@@ -2,7 +2,7 @@
 
 use base::config::Config;
 use base::error::{Error, Result};
-use base::jobs::{self, Job, JobState};
+use base::jobs::JobState;
 use base::store::{self, Store};
 use base::tenant::PLATFORM;
 use client_sdk::Client;
@@ -21,6 +21,7 @@ use sales::orders::{restore, unknown};
 use serde_json::json;
 
 use crate::database;
+use crate::jobs::{self, Job};
 use crate::layers::{App, Layers};
 
 /// Operations that need only the edge's database.
@@ -80,7 +81,7 @@ impl Database {
 
     /// Runs one dead letter again, or all of them. Returns how many there were.
     pub async fn retry_jobs(&self, id: Option<&str>) -> Result<u64> {
-        jobs::retry(&self.0, id, None).await
+        base::jobs::retry(&self.0, id, None).await
     }
 }
 

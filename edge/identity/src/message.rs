@@ -22,8 +22,8 @@ use crate::app::App;
 const URGENT_LEAD_S: u32 = 86_400;
 
 // Their subject is the id of the booking, or else of the user.
-base::job!(pub SendEmail(String));
-base::job!(pub SendSms(String));
+base::job!(pub SendEmail(String) = "send_email");
+base::job!(pub SendSms(String) = "send_sms");
 
 /// Leaves out the jobs for which [`Message::recipient`] would find none.
 static INSERT: Write = NewJob::conditional_insert(

@@ -38,3 +38,12 @@ def test_each_table_is_written_by_one_module():
             writers[table].add(f"{crate}/{module}")
     assert writers["tickets"] == {"sales/orders"}
     assert {table: modules for table, modules in writers.items() if len(modules) > 1} == {}
+
+
+def test_each_job_kind_is_declared_once_and_can_be_listed():
+    declaration = r'(?s)(?:job!\(|impl Payload for ).*? = "(\w+)"'
+    declared = [kind for _, _, text in sources() for kind in re.findall(declaration, text)]
+    variants = re.findall(r"(?m)^    ([A-Z]\w+),$", (EDGE / "src/jobs.rs").read_text())
+    listed = [re.sub(r"\B(?=[A-Z])", "_", variant).lower() for variant in variants]
+    retired = ["end_booking"]
+    assert sorted(declared + retired) == sorted(listed)

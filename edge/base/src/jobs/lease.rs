@@ -4,7 +4,7 @@ use serde::de::DeserializeOwned;
 use sqlx::AssertSqlSafe;
 use sqlx::any::AnyRow;
 
-use super::{Job, JobKind, JobState};
+use super::{Job, JobState};
 use crate::error::{Error, Result};
 use crate::ids;
 use crate::store::{Row, Store, columns, sql};
@@ -34,7 +34,7 @@ impl Lease {
     /// Leases up to `limit` of the tenant's jobs of this kind that have been due for longest.
     pub(super) async fn take(
         store: &Store,
-        kind: JobKind,
+        kind: &str,
         tenant: &str,
         due_at: Time,
         limit: usize,
@@ -101,7 +101,7 @@ impl Lease {
 }
 
 /// The text of a query for those of `kinds` that have a job due at `$1`.
-pub(super) fn due_kinds_query(kinds: impl Iterator<Item = JobKind>) -> String {
+pub(super) fn due_kinds_query(kinds: impl Iterator<Item = &'static str>) -> String {
     let probes = kinds.map(|kind| {
         format!(
             "SELECT CAST('{kind}' AS TEXT) WHERE EXISTS (
@@ -112,7 +112,7 @@ pub(super) fn due_kinds_query(kinds: impl Iterator<Item = JobKind>) -> String {
 }
 
 /// Skips through the index from tenant to tenant, so that a backlog does not make it slower.
-pub(super) async fn due_tenants(store: &Store, kind: JobKind, at: Time) -> Result<Vec<(String,)>> {
+pub(super) async fn due_tenants(store: &Store, kind: &str, at: Time) -> Result<Vec<(String,)>> {
     let select = "WITH RECURSIVE tenants (name) AS (
             SELECT MIN(tenant_id) FROM jobs WHERE kind = $1 AND state = 'pending'
             UNION ALL

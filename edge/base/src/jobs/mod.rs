@@ -1,4 +1,7 @@
 //! The job queue: jobs are written with the change that causes them and leased by any process.
+//!
+//! A service declares each of its jobs as a [`Payload`] and registers a handler with a [`Policy`].
+//! A process leases only the kinds for which it has a handler.
 
 mod lease;
 mod payload;
@@ -15,52 +18,6 @@ use crate::error::Result;
 use crate::store::{Store, Transaction, row, sql, text_enum};
 use crate::time::Time;
 
-/// What a job does. Every kind is safe to run more than once.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[non_exhaustive]
-pub enum JobKind {
-    /// Reads a payment from its provider.
-    SyncPayment,
-    /// Refunds an order whose fraud review was not decided in time.
-    ExpireReview,
-    /// Screens a paid order and confirms its bookings in the cluster.
-    ConfirmBooking,
-    /// Frees the seats of a booking that has ended.
-    ReleaseSeats,
-    /// Refunds a payment.
-    RefundPayment,
-    /// No longer used. Stored jobs of this kind become [`Self::FollowBooking`].
-    EndBooking,
-    /// Sends an e-mail.
-    SendEmail,
-    /// Sends an SMS.
-    SendSms,
-    /// Renders a booking's PDF ticket.
-    RenderTicket,
-    /// Erases the data of a deleted account.
-    EraseUser,
-    /// Makes a booking and its tickets follow the cluster.
-    FollowBooking,
-    /// Does the same for all bookings of a show.
-    FollowShow,
-    /// Sends new tickets after their key was revoked.
-    ReissueTickets,
-    /// Opens and updates the trips of a schedule.
-    ApplySchedule,
-    /// Previews or applies an uploaded timetable.
-    RunImport,
-    /// Compares waitlist entries with the cluster.
-    CheckWaitlist,
-    /// Runs queued reservations.
-    PlaceReservations,
-    /// Sends a sink's dead letters again.
-    Redeliver,
-    /// Reads a payment that no buyer waits for, and cancels an intent that is no longer needed.
-    WatchPayment,
-}
-text_enum!(JobKind);
-
 /// Whether a job will run again without operator action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -73,28 +30,20 @@ pub enum JobState {
 }
 text_enum!(JobState);
 
-/// An unfinished saga step or notification.
-#[derive(Clone, Debug, Serialize)]
-#[non_exhaustive]
+/// What a handler can know about its job besides the payload.
+#[derive(Clone)]
 pub struct Job {
-    /// The job's id.
     pub id: String,
-    /// What it does.
-    pub kind: JobKind,
-    /// The id of what it concerns, such as a payment, booking or user.
+    /// The [`Payload::KIND`].
+    pub kind: String,
     pub subject: String,
     /// The template of a notification.
     pub template: Option<String>,
-    /// Whether it is a dead letter.
     pub state: JobState,
     /// How often it was started.
     pub attempts: u32,
-    /// When it runs next.
-    pub run_at: Time,
-    /// Why the last attempt failed.
-    pub last_error: Option<String>,
 }
-row!(Job: id, kind, subject, template, state, attempts, run_at, last_error);
+row!(Job: id, kind, subject, template, state, attempts);
 
 /// The result of an attempt that did not fail.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -117,15 +66,8 @@ impl From<()> for Progress {
     }
 }
 
-/// Unfinished jobs, dead letters first.
-pub async fn list(store: &Store, state: Option<JobState>, limit: u32) -> Result<Vec<Job>> {
-    let select = "SELECT * FROM jobs WHERE $1 IS NULL OR state = $1
-        ORDER BY state, attempts DESC, run_at LIMIT $2";
-    sql!(select, state, limit).all(&store.reader).await
-}
-
 /// Makes the dead letters that match both filters due again, and returns their number.
-pub async fn retry(store: &Store, id: Option<&str>, kind: Option<JobKind>) -> Result<u64> {
+pub async fn retry(store: &Store, id: Option<&str>, kind: Option<&str>) -> Result<u64> {
     let update = "UPDATE jobs SET state = 'pending', attempts = 0, run_at = $3
         WHERE state = 'dead' AND ($1 IS NULL OR id = $1) AND ($2 IS NULL OR kind = $2)";
     sql!(update, id, kind, Time::now()).execute(&store.writer).await
@@ -135,7 +77,7 @@ pub async fn find(store: &Store, id: &str) -> Result<Option<Job>> {
     sql!("SELECT * FROM jobs WHERE id = $1", id).optional(&store.reader).await
 }
 
-pub async fn discard_dead(tx: &mut Transaction, kind: JobKind, subject: &str) -> Result<()> {
+pub async fn discard_dead(tx: &mut Transaction, kind: &str, subject: &str) -> Result<()> {
     let delete = "DELETE FROM jobs WHERE kind = $1 AND state = 'dead' AND subject = $2";
     sql!(delete, kind, subject).execute(&mut **tx).await.map(drop)
 }

@@ -4,7 +4,6 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
-use super::JobKind;
 use crate::error::Result;
 use crate::ids;
 use crate::store::writes::Field;
@@ -13,7 +12,8 @@ use crate::time::Time;
 
 /// What the handler of one kind of job receives.
 pub trait Payload: Serialize + DeserializeOwned + Send + 'static {
-    const KIND: JobKind;
+    /// The stored name, which must never change. Every kind must be safe to run more than once.
+    const KIND: &'static str;
 
     /// The id of what the job concerns.
     fn subject(&self) -> String;
@@ -34,16 +34,16 @@ pub trait Payload: Serialize + DeserializeOwned + Send + 'static {
     }
 }
 
-/// Declares a payload that consists of one id, and is named like its kind.
+/// Declares a payload that consists of one id, and the name of its kind.
 #[macro_export]
 macro_rules! job {
-    ($(#[$doc:meta])* $visibility:vis $kind:ident($id:ty)) => {
+    ($(#[$doc:meta])* $visibility:vis $name:ident($id:ty) = $kind:literal) => {
         $(#[$doc])*
         #[derive(serde::Serialize, serde::Deserialize)]
-        $visibility struct $kind(#[serde(with = "base::ids::as_text")] $visibility $id);
+        $visibility struct $name(#[serde(with = "base::ids::as_text")] $visibility $id);
 
-        impl $crate::jobs::Payload for $kind {
-            const KIND: $crate::jobs::JobKind = $crate::jobs::JobKind::$kind;
+        impl $crate::jobs::Payload for $name {
+            const KIND: &'static str = $kind;
 
             fn subject(&self) -> String {
                 self.0.to_string()
@@ -95,7 +95,7 @@ impl Scheduled {
 pub struct NewJob {
     id: String,
     tenant: String,
-    kind: JobKind,
+    kind: &'static str,
     subject: String,
     payload: Option<String>,
     message: Option<(String, Sealed)>,

@@ -15,7 +15,7 @@ use tracing::{Instrument as _, Span};
 
 use super::lease::{self, Lease};
 use super::tasks::FindTrace;
-use super::{JobKind, JobState, Policy, Progress, UnderLoad};
+use super::{JobState, Policy, Progress, UnderLoad};
 use crate::app::App;
 use crate::error::{Error, Result};
 use crate::spans;
@@ -39,7 +39,7 @@ const YIELD_PAUSE: Duration = Duration::from_millis(200);
 pub(super) type Handler = dyn Fn(&Lease) -> BoxFuture<'static, Result<Progress>> + Send + Sync;
 
 pub(super) struct Worker {
-    kind: JobKind,
+    kind: &'static str,
     policy: Policy,
     run: Box<Handler>,
     /// Signalled when a job of this kind may be due.
@@ -47,7 +47,7 @@ pub(super) struct Worker {
 }
 
 impl Worker {
-    pub(super) fn new(kind: JobKind, policy: Policy, run: Box<Handler>) -> Self {
+    pub(super) fn new(kind: &'static str, policy: Policy, run: Box<Handler>) -> Self {
         Self { kind, policy, run, due: Notify::new() }
     }
 }
@@ -62,7 +62,7 @@ pub(super) async fn dispatch(app: App, workers: Vec<Arc<Worker>>) {
         match polls.record(polls.run(due.all::<(String,)>(&app.store.reader)).await) {
             Ok(due) => {
                 for (kind,) in due {
-                    let waiting = workers.iter().filter(|worker| worker.kind.to_string() == kind);
+                    let waiting = workers.iter().filter(|worker| worker.kind == kind);
                     waiting.for_each(|worker| worker.due.notify_one());
                 }
             }
@@ -126,9 +126,9 @@ pub(super) async fn work(app: App, worker: Arc<Worker>, find_trace: FindTrace) {
 
 async fn run(app: &App, worker: &Worker, lease: &Lease, find_trace: FindTrace) {
     let job = &lease.job;
-    let span = find_trace(app, job).await.map_or_else(Span::none, |parent| {
-        spans::job(&parent, &job.kind.to_string(), &job.id, job.attempts)
-    });
+    let span = find_trace(app, job)
+        .await
+        .map_or_else(Span::none, |parent| spans::job(&parent, &job.kind, &job.id, job.attempts));
     if let Err(error) = attempt(app, worker, lease).instrument(span).await {
         tracing::warn!(job = job.id, %error, "cannot record the job's result");
     }

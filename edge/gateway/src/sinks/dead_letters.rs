@@ -13,7 +13,7 @@ use super::message::Message;
 
 base::job!(
     /// The sink with this name has queued letters.
-    pub(super) Redeliver(String)
+    pub(super) Redeliver(String) = "redeliver"
 );
 
 #[derive(Serialize, ToSchema)]

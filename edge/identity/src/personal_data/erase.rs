@@ -20,7 +20,7 @@ use crate::auth;
 /// The job runs again after this, for what requests and jobs that were running have written.
 const REPEAT_AFTER_S: u32 = 600;
 
-base::job!(EraseUser(String));
+base::job!(EraseUser(String) = "erase_user");
 
 /// A service's erase hook with its state.
 pub type Eraser = Box<dyn Fn(String) -> BoxFuture<'static, Result<()>> + Send + Sync>;

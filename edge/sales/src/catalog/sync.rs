@@ -15,7 +15,7 @@ use crate::app::App;
 
 base::job!(
     /// The show's bookings may differ from the cluster or from the show.
-    pub FollowShow(String)
+    pub FollowShow(String) = "follow_show"
 );
 
 /// The columns by which a show is listed.

@@ -1,19 +1,20 @@
 //! The jobs that an order's changes cause.
 
 use base::job;
-use base::jobs::{Job, JobKind, Payload};
+use base::jobs::{Job, Payload};
 use base::store::{Store, sql};
 use client_sdk::ids::HoldId;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{OrderId, PaymentId};
+use crate::payments::SyncPayment;
 
-job!(pub(crate) ConfirmBooking(OrderId));
-job!(pub(super) ReleaseSeats(HoldId));
-job!(pub(super) RefundPayment(PaymentId));
+job!(pub(crate) ConfirmBooking(OrderId) = "confirm_booking");
+job!(pub(super) ReleaseSeats(HoldId) = "release_seats");
+job!(pub(super) RefundPayment(PaymentId) = "refund_payment");
 job!(
     /// Brings the booking's stored PDF up to date, or deletes it.
-    pub RenderTicket(HoldId)
+    pub RenderTicket(HoldId) = "render_ticket"
 );
 
 #[derive(Serialize, Deserialize)]
@@ -25,7 +26,7 @@ pub struct FollowBooking {
 }
 
 impl Payload for FollowBooking {
-    const KIND: JobKind = JobKind::FollowBooking;
+    const KIND: &'static str = "follow_booking";
 
     fn subject(&self) -> String {
         self.booking.to_string()
@@ -40,7 +41,7 @@ pub async fn trace_context(store: &Store, job: &Job) -> Option<String> {
     // A settled payment is read again when its window ends, which would add minutes to each trace.
     let select = "SELECT traceparent FROM bookings WHERE traceparent IS NOT NULL AND id = COALESCE(
         (SELECT booking_id FROM payments WHERE id = $1 AND (status = 'pending' OR $2 = 0)), $1)";
-    let only_pending = u32::from(job.kind == JobKind::SyncPayment);
+    let only_pending = u32::from(job.kind == SyncPayment::KIND);
     // If the database is down, the job itself reports it.
     let (parent,) =
         sql!(select, job.subject, only_pending).optional(&store.reader).await.ok()??;

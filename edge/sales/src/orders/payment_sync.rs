@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use base::crash;
 use base::error::{Error, Result};
-use base::jobs::{Job, JobKind, Policy, Progress, UnderLoad};
+use base::jobs::{Job, Payload as _, Policy, Progress, UnderLoad};
 use base::time::Time;
 
 use super::change::Effect;
@@ -37,11 +37,10 @@ async fn run(app: App, id: PaymentId, job: Job) -> Result<Progress> {
         let most = u64::from(settings.retry_delay_ms.get()) * factor;
         Ok(Progress::RunAt(Time::now().plus_ms(rand::random_range(most / 2..=most))))
     };
-    if job.kind != JobKind::SyncPayment && app.provider.as_ref().is_some_and(Provider::is_throttled)
-    {
+    if job.kind != SyncPayment::KIND && app.provider.as_ref().is_some_and(Provider::is_throttled) {
         return wait(1);
     }
-    let is_refund = job.kind == JobKind::RefundPayment;
+    let is_refund = job.kind == RefundPayment::KIND;
     let step =
         async { if is_refund { refund(&app, id).await } else { sync_payment(&app, id).await } };
     // Ends ahead of the worker's timeout, so that a silent provider also leads to an issue.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use base::error::Result;
-use base::jobs::{self, JobKind};
+use base::jobs::{self, Payload as _};
 use base::money;
 use base::store::sql;
 use base::time::Time;
@@ -14,6 +14,7 @@ use serde::Serialize;
 use super::bookings::BookingStatus;
 use super::change::{Change, Effect};
 use super::issues::{self, IssueKind};
+use super::jobs::RefundPayment;
 use super::sync::{self, Synced};
 use super::{Order, driver, saga, unknown};
 use crate::app::App;
@@ -22,7 +23,7 @@ use crate::ids::PaymentId;
 use crate::orders;
 use crate::payments::records::{Payment, PaymentStatus};
 use crate::payments::statement::{Activity, IntentState};
-use crate::payments::{Provider, records as payments};
+use crate::payments::{Provider, SyncPayment, WatchPayment, records as payments};
 
 const MAX_LISTED_ISSUES: u32 = 1000;
 
@@ -131,7 +132,7 @@ pub async fn extend(app: &App, mut report: Reconciliation) -> Result<Reconciliat
             report.unresolved.push(format!("issue {id}, {amount} of {intent}: {detail}"));
         }
     }
-    for kind in [JobKind::SyncPayment, JobKind::WatchPayment, JobKind::RefundPayment] {
+    for kind in [SyncPayment::KIND, WatchPayment::KIND, RefundPayment::KIND] {
         let revived = jobs::retry(&app.store, None, Some(kind)).await?;
         if revived > 0 {
             report.repaired.push(format!("dead {kind} jobs queued again: {revived}"));

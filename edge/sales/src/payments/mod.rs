@@ -29,8 +29,8 @@ use self::stripe::Stripe;
 use crate::app::App;
 use crate::ids::PaymentId;
 
-base::job!(pub SyncPayment(PaymentId));
-base::job!(pub WatchPayment(PaymentId));
+base::job!(pub SyncPayment(PaymentId) = "sync_payment");
+base::job!(pub WatchPayment(PaymentId) = "watch_payment");
 
 /// Before the capture a buyer is waiting. Later events are paced.
 fn job_for_event(payment: &Payment) -> NewJob {

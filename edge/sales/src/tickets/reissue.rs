@@ -1,7 +1,7 @@
 //! Sends new tickets after their key was revoked, in batches.
 
 use base::error::Result;
-use base::jobs::{JobKind, Payload};
+use base::jobs::Payload;
 use base::store::{Transaction, sql};
 use base::time::Time;
 use identity::message::Message;
@@ -29,7 +29,7 @@ pub(super) struct Reissue {
 }
 
 impl Payload for Reissue {
-    const KIND: JobKind = JobKind::ReissueTickets;
+    const KIND: &'static str = "reissue_tickets";
 
     fn subject(&self) -> String {
         format!("{}/{}", self.run, self.show.as_deref().unwrap_or("all"))

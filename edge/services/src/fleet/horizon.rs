@@ -29,7 +29,7 @@ const PROBLEM_RETRY_S: u32 = 300;
 
 base::job!(
     /// The schedule's trips may differ from it.
-    pub(super) ApplySchedule(String)
+    pub(super) ApplySchedule(String) = "apply_schedule"
 );
 
 pub(super) async fn enqueue(tx: &mut Transaction, org: &str, id: &str) -> Result<()> {

@@ -31,7 +31,7 @@ const MAX_TRIPS: u64 = 250_000;
 
 base::job!(
     /// The import waits for its preview, or to be applied.
-    pub(super) RunImport(String)
+    pub(super) RunImport(String) = "run_import"
 );
 
 pub(super) async fn run(app: App, RunImport(id): RunImport) -> Result<()> {

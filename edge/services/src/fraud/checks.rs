@@ -17,7 +17,7 @@ use crate::app::App;
 
 const PURGE_INTERVAL_S: u32 = 3600;
 
-base::job!(pub(super) ExpireReview(String));
+base::job!(pub(super) ExpireReview(String) = "expire_review");
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]

@@ -22,7 +22,7 @@ const RETRY_DELAY_S: u32 = 10;
 
 base::job!(
     /// Checks the entries of this show that are due.
-    pub(super) CheckWaitlist(String)
+    pub(super) CheckWaitlist(String) = "check_waitlist"
 );
 
 /// Makes the entries due that have ended in the cluster. The caller stores its feed offset

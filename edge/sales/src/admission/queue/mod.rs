@@ -28,7 +28,7 @@ pub use self::routes::routes;
 
 base::job!(
     /// Runs the queued requests of this organisation.
-    pub PlaceReservations(String)
+    pub PlaceReservations(String) = "place_reservations"
 );
 
 pub struct ReserveQueue {

@@ -1,7 +1,7 @@
 //! Staff decisions on payment issues, from the API and the command line.
 
 use base::error::{Code, Error, Result};
-use base::jobs::{self, JobKind, JobState};
+use base::jobs::{self, JobState, Payload as _};
 use base::store::Transaction;
 use base::time::Time;
 use base::{money, validate};
@@ -14,6 +14,7 @@ use super::{IssueKind, PaymentIssue, Resolution};
 use crate::app::App;
 use crate::ids::PaymentId;
 use crate::orders::change::{Change, Effect};
+use crate::orders::jobs::RefundPayment;
 use crate::orders::ledger::Kind;
 use crate::orders::locked::Locked;
 use crate::orders::payment_sync::sync_payment;
@@ -52,7 +53,7 @@ pub async fn as_operator(
 /// A job that died under an earlier release has no issue yet.
 async fn issue_of_job(app: &App, id: &str) -> Result<PaymentIssue> {
     let job = jobs::find(&app.store, id).await?;
-    let job = job.filter(|job| (job.kind, job.state) == (JobKind::RefundPayment, JobState::Dead));
+    let job = job.filter(|job| job.kind == RefundPayment::KIND && job.state == JobState::Dead);
     let job = job.ok_or_else(|| Error::not_found("payment issue or dead refund job"))?;
     let payment = payments::get(&app.store.reader, job.subject.parse()?).await?;
     refresh(app, payment.id).await?;
@@ -129,7 +130,7 @@ async fn apply(
     record(&mut locked.tx, actor, stored).await?;
     if issue.kind.is_debt() {
         locked.change.resolve_debt(payment, decision.resolution)?;
-        jobs::discard_dead(&mut locked.tx, JobKind::RefundPayment, &payment.to_string()).await?;
+        jobs::discard_dead(&mut locked.tx, RefundPayment::KIND, &payment.to_string()).await?;
     }
     locked.commit().await
 }
