@@ -42,8 +42,9 @@ pub struct Job {
     pub state: JobState,
     /// How often it was started.
     pub attempts: u32,
+    pub last_error: Option<String>,
 }
-row!(Job: id, kind, subject, template, state, attempts);
+row!(Job: id, kind, subject, template, state, attempts, last_error);
 
 /// The result of an attempt that did not fail.
 #[derive(Clone, Copy, PartialEq, Eq)]
