@@ -2,9 +2,9 @@
 
 use futures::future::BoxFuture;
 
-use crate::error::Result;
+use crate::error::{Code, Result};
 use crate::jobs::Tasks;
-use crate::store::{Store, Table};
+use crate::store::{Store, Table, sql};
 
 pub type Routes<A> = utoipa_axum::router::OpenApiRouter<A>;
 
@@ -44,6 +44,8 @@ pub struct Service<A> {
     pub tasks: fn(&mut Tasks<'_, A>),
     /// The tables that hold personal data.
     pub personal: &'static [Table],
+    /// Selects the ids of the bookings of the order `$1`, which limit the export of a guest's link.
+    pub bookings_of_order: Option<&'static str>,
     pub erasure_blockers: &'static [ErasureBlocker],
     /// Statements that run as the account `$1` is deleted, while its row still has the address.
     pub erase_at_once: &'static [&'static str],
@@ -66,6 +68,7 @@ impl<A: Clone + Send + Sync + 'static> Service<A> {
         browse: &[],
         tasks: |_| {},
         personal: &[],
+        bookings_of_order: None,
         erasure_blockers: &[],
         erase_at_once: &[],
         erase: None,
@@ -75,17 +78,20 @@ impl<A: Clone + Send + Sync + 'static> Service<A> {
     };
 }
 
-/// The declarations of all services, including those that this process does not run.
+/// The declarations of all services in this build, including those that this process does not run.
 #[derive(Default)]
 pub struct Manifest {
     pub uploads: Vec<&'static Upload>,
     pub browse: Vec<&'static str>,
     pub personal: Vec<&'static Table>,
+    pub bookings_of_order: Option<&'static str>,
     pub erasure_blockers: Vec<&'static ErasureBlocker>,
     pub erase_at_once: Vec<&'static str>,
     pub counts: Vec<&'static Count>,
     pub audit_labels: Vec<&'static str>,
     pub expired: Vec<&'static str>,
+    /// Set in a build without the shop: a query that counts 0 unless a shop has used the database.
+    pub undeclared_data: Option<&'static str>,
 }
 
 impl Manifest {
@@ -95,6 +101,7 @@ impl Manifest {
             self.uploads.extend(service.uploads);
             self.browse.extend(service.browse);
             self.personal.extend(service.personal);
+            self.bookings_of_order = self.bookings_of_order.or(service.bookings_of_order);
             self.erasure_blockers.extend(service.erasure_blockers);
             self.erase_at_once.extend(service.erase_at_once);
             self.counts.extend(service.counts);
@@ -102,5 +109,17 @@ impl Manifest {
             self.expired.extend(service.expired);
         }
         self
+    }
+
+    /// Whether these declarations describe all the data in the database.
+    pub async fn covers(&self, store: &Store) -> Result<bool> {
+        let Some(count) = self.undeclared_data else { return Ok(true) };
+        Ok(sql!(count).count(&store.reader).await? == 0)
+    }
+
+    /// For an operation that must not miss any service's data.
+    pub async fn ensure_covers(&self, store: &Store) -> Result<()> {
+        let message = "the database has a shop's data, so this needs a build with the shop";
+        self.covers(store).await?.then_some(()).ok_or_else(|| Code::CONFLICT.error(message))
     }
 }

@@ -16,7 +16,9 @@ pub async fn claim(store: &Store, name: &str, interval_s: u32) -> Result<bool> {
 
 /// Runs the services' statements that delete expired rows.
 pub(super) async fn purge(app: App) -> Result<()> {
-    if claim(&app.store, "purge", 3600).await? {
+    // A build that lacks the shop's statements must not claim the shop's run.
+    let name = if app.manifest.undeclared_data.is_some() { "gateway purge" } else { "purge" };
+    if claim(&app.store, name, 3600).await? {
         for &delete in &app.manifest.expired {
             sql!(delete, Time::now().minus_s(86_400)).slow().execute(&app.store.writer).await?;
         }

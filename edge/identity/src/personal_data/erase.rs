@@ -27,6 +27,7 @@ pub type Eraser = Box<dyn Fn(String) -> BoxFuture<'static, Result<()>> + Send + 
 
 /// `requester` is the user or an admin. An admin can leave an organisation without an owner.
 pub(super) async fn start(app: &App, requester: &str, id: &str) -> Result<()> {
+    app.manifest.ensure_covers(&app.store).await?;
     let mut tx = app.store.begin().await?;
     for blocker in &app.manifest.erasure_blockers {
         let count = sql!(blocker.count, id, Time::now()).count(&mut *tx).await?;

@@ -67,12 +67,13 @@ impl Record {
 
 /// `requester` is the user or an admin. A guest's link gets only the rows of its order.
 pub(super) async fn run(app: &App, requester: &Principal, id: &str) -> Result<Export> {
+    app.manifest.ensure_covers(&app.store).await?;
     let store = &app.store;
     let user = users::get(store, id).await?;
-    let select = "SELECT id FROM bookings WHERE id = $1 OR journey_id = $1";
-    let only = match &requester.order {
-        Some(order) => Some(sql!(select, order).all::<(String,)>(&store.reader).await?),
-        None => None,
+    let only = match (&requester.order, app.manifest.bookings_of_order) {
+        (Some(order), Some(select)) => Some(sql!(select, order).all(&store.reader).await?),
+        (Some(_), None) => Some(Vec::new()),
+        (None, _) => None,
     };
     let mut records = Map::new();
     for table in &app.manifest.personal {

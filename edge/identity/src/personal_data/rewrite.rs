@@ -75,6 +75,7 @@ pub async fn encrypt_existing(store: &Store, manifest: &Manifest) -> Result<()> 
     if keys::stored(&store.reader, ENCRYPTED).await?.is_some() {
         return Ok(());
     }
+    manifest.ensure_covers(store).await?;
     let mut count = 0;
     for column in columns(manifest) {
         let plaintext = |old: &Sealed| store.vault.open(old).or_else(|_| Ok(old.0.clone()));
@@ -89,11 +90,15 @@ pub async fn encrypt_existing(store: &Store, manifest: &Manifest) -> Result<()> 
     keys::shared(&store.writer, ENCRYPTED, "").await.map(drop)
 }
 
-/// Moves everything to the current key, if there are others.
+/// Moves everything to the current key, if there are others. The generated key is then dropped, so
+/// a build that cannot rewrite every column leaves the rotation to the shop.
 pub(super) async fn rotate(app: App) -> Result<()> {
     let (store, vault) = (&app.store, &app.store.vault);
     let task = format!("key rotation {}", vault.current_id());
-    if !vault.has_former_keys() || !timers::claim(store, &task, ROTATION_INTERVAL_S).await? {
+    if !vault.has_former_keys()
+        || !app.manifest.covers(store).await?
+        || !timers::claim(store, &task, ROTATION_INTERVAL_S).await?
+    {
         return Ok(());
     }
     for column in columns(&app.manifest) {
@@ -116,6 +121,7 @@ pub(super) struct EncryptionStatus {
 }
 
 pub(super) async fn status(app: &App) -> Result<EncryptionStatus> {
+    app.manifest.ensure_covers(&app.store).await?;
     let store = &app.store;
     let prefix = store.vault.current_prefix();
     let index_key = keys::stored(&store.reader, INDEX_KEY).await?.unwrap_or_default();
