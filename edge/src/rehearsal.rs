@@ -6,7 +6,6 @@ use base::config::{Config, ProviderName};
 use base::error::{Code, Error, Result};
 use base::ids;
 use base::jobs::{self, JobState};
-use base::store::{row, sql};
 use base::time::Time;
 use client_sdk::Client;
 use client_sdk::ids::TripId;
@@ -14,24 +13,17 @@ use identity::audit::Actor;
 use reqwest::Url;
 use sales::catalog::shows::{self, Offer};
 use sales::catalog::waiting_room::{self, Settings};
+use sales::orders::reads::rehearsal as reads;
 use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection};
 
 use crate::Operator;
+
+pub use sales::orders::reads::rehearsal::Ticket;
 
 const SERVER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Access to a shop that takes no real money.
 pub struct Rehearsal(Operator);
-
-/// A ticket that is not void.
-#[derive(Clone)]
-pub struct Ticket {
-    pub booking_id: String,
-    pub holder_id: String,
-    pub seat: String,
-    pub price: i64,
-}
-row!(Ticket: booking_id, holder_id, seat, price);
 
 impl Rehearsal {
     /// Refuses a shop that is set up for real payments, or has any.
@@ -41,8 +33,7 @@ impl Rehearsal {
             return Err(Code::CONFLICT.error("a rehearsal needs edge.payments.provider = sandbox"));
         }
         let operator = Operator::connect(config, client).await?;
-        let real = sql!("SELECT id FROM payments WHERE provider <> 'sandbox' LIMIT 1").slow();
-        if real.optional::<(String,)>(&operator.0.store.reader).await?.is_some() {
+        if reads::has_real_payments(&operator.0.store).await? {
             return Err(Code::CONFLICT.error("the database has payments outside the sandbox"));
         }
         Ok(Self(operator))
@@ -84,17 +75,12 @@ impl Rehearsal {
     }
 
     pub async fn tickets(&self, show: &str) -> Result<Vec<Ticket>> {
-        let select = "SELECT booking_id, holder_id, COALESCE(seat, '') AS seat, price FROM tickets
-            WHERE show_id = $1 AND state <> 'void'";
-        sql!(select, show).slow().all(&self.0.0.store.reader).await
+        reads::tickets(&self.0.0.store, show).await
     }
 
     /// Each payment's booking, and what the provider's own ledger has captured and not returned.
     pub async fn captures(&self, show: &str) -> Result<Vec<(String, i64)>> {
-        let select = "SELECT b.id, i.amount - i.refunded_amount FROM bookings b
-            JOIN payments p ON p.booking_id = b.id JOIN sandbox_intents i ON i.id = p.transaction_id
-            WHERE b.show_id = $1 AND i.status = 'captured'";
-        sql!(select, show).slow().all(&self.0.0.store.reader).await
+        reads::captures(&self.0.0.store, show).await
     }
 }
 

@@ -28,7 +28,15 @@ use crate::orders::contacts;
 
 pub use self::link_scope::check_link;
 
-pub(crate) const SERVICE: Service = Service { direct_routes: routes, ..Service::NONE };
+pub(crate) const SERVICE: Service = Service {
+    direct_routes: routes,
+    expired: identity::expire_guests!(
+        has_paid = "EXISTS (SELECT 1 FROM bookings
+            WHERE user_id = users.id AND (status = 'confirmed' OR refund_status IS NOT NULL))",
+        has_orders = "EXISTS (SELECT 1 FROM bookings WHERE user_id = users.id)"
+    ),
+    ..Service::NONE
+};
 
 /// How soon a changed setting applies to the guests that have a session.
 const SETTING_TTL: Duration = Duration::from_secs(2);

@@ -30,14 +30,36 @@ def test_services_form_no_import_cycle():
     TopologicalSorter(imports).prepare()
 
 
-def test_each_table_is_written_by_one_module():
+def table_writers():
     writes = r'(?:INSERT INTO |UPDATE |DELETE FROM |Write::new\(\s*Step::\w+,\s*")([a-z_]+)'
     writers = defaultdict(set)
     for crate, module, text in sources():
         for table in re.findall(writes, text):
             writers[table].add(f"{crate}/{module}")
+    return writers
+
+
+def test_each_table_is_written_by_one_module():
+    writers = table_writers()
     assert writers["tickets"] == {"sales/orders"}
     assert {table: modules for table, modules in writers.items() if len(modules) > 1} == {}
+
+
+def test_other_crates_read_orders_through_sales():
+    owners = {"sales/orders", "sales/payments"}
+    tables = {table for table, modules in table_writers().items() if modules & owners}
+    # Reports sum the event log in SQL.
+    tables.remove("order_events")
+    # The second form is the source of a page or a list.
+    reads = r'(?:FROM|JOIN)\s+([a-z_]+)|"([a-z_]+)(?: \w+)?\s+(?=WHERE|(?:\w+ )?JOIN)'
+    readers = {
+        (crate, module, table)
+        for crate, module, text in sources()
+        for table in map("".join, re.findall(reads, text))
+        if table in tables
+    }
+    assert ("sales", "orders", "bookings") in readers
+    assert {reader for reader in readers if reader[0] != "sales"} == set()
 
 
 def test_each_job_kind_is_declared_once_and_can_be_listed():

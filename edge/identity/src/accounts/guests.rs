@@ -14,18 +14,27 @@ pub const ACCOUNT_REQUIRED: Code = Code::new("ACCOUNT_REQUIRED", 403);
 const PREFIX: &str = "guest.";
 const KEPT_UNUSED_S: u32 = 30 * 86_400;
 
-/// Keeps the guests that have paid.
-pub(crate) const KEEP_BUYERS: &str = "UPDATE users SET guest_expires_at = NULL
-    WHERE guest_expires_at < $1 AND EXISTS (SELECT 1 FROM bookings
-        WHERE user_id = users.id AND (status = 'confirmed' OR refund_status IS NOT NULL))";
-
-/// Erases the other guests, once their sessions and abandoned orders are purged.
-pub(crate) const ERASE_UNUSED: &str = "UPDATE users SET guest_expires_at = NULL,
-        login = 'erased:' || id, email = NULL, email_index = NULL, email_verified_at = NULL,
-        pending_email = NULL, full_name = '', phone = NULL, phone_verified_at = NULL
-    WHERE guest_expires_at < $1
-        AND NOT EXISTS (SELECT 1 FROM bookings WHERE user_id = users.id)
-        AND NOT EXISTS (SELECT 1 FROM sessions WHERE user_id = users.id)";
+/// The statements for `Service::expired` that keep the guests that have paid, and erase the others
+/// once their sessions and abandoned orders are purged. Takes two SQL conditions on `users.id`.
+#[macro_export]
+macro_rules! expire_guests {
+    (has_paid = $has_paid:literal, has_orders = $has_orders:literal) => {
+        &[
+            concat!(
+                "UPDATE users SET guest_expires_at = NULL WHERE guest_expires_at < $1 AND ",
+                $has_paid
+            ),
+            concat!(
+                "UPDATE users SET guest_expires_at = NULL, login = 'erased:' || id, email = NULL,
+                    email_index = NULL, email_verified_at = NULL, pending_email = NULL,
+                    full_name = '', phone = NULL, phone_verified_at = NULL
+                WHERE guest_expires_at < $1 AND NOT ",
+                $has_orders,
+                " AND NOT EXISTS (SELECT 1 FROM sessions WHERE user_id = users.id)"
+            ),
+        ]
+    };
+}
 
 /// At most 63 bytes, which fits the cluster's buyer id.
 pub fn id(org: &str, unique: CommandId) -> String {

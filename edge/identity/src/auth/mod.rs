@@ -28,7 +28,6 @@ use base::store::{Store, Table, Transaction};
 
 use self::credentials::Credentials;
 use self::oidc::Oidc;
-use crate::accounts::guests;
 use crate::app::{App, Routes, Service, Tasks};
 
 pub use self::access::{Admin, Booker, Caller, Manager, Organizer, Principal, Reader, SignedIn};
@@ -59,8 +58,6 @@ const EXPIRED: &[&str] = &[
     "DELETE FROM signing_keys WHERE expires_at < $1",
     "DELETE FROM idempotency_keys WHERE expires_at < $1",
     base::store::created::EXPIRED,
-    guests::KEEP_BUYERS,
-    guests::ERASE_UNUSED,
 ];
 
 const PERSONAL: &[Table] = &[

@@ -3,7 +3,7 @@
 //! `change.rs` and `follow.rs` decide, without I/O, and post each movement of money to `ledger`.
 //! `driver.rs` stores their result if the order's version is unchanged, and `locked.rs` under its
 //! lock. Calls to the cluster and the provider happen outside transactions and are safe to repeat
-//! (`saga.rs`, `sync.rs`).
+//! (`saga.rs`, `sync.rs`). Other crates load an [`Order`] or use [`reads`].
 
 pub(crate) mod amendments;
 mod booking_routes;
@@ -37,6 +37,7 @@ pub(crate) mod places;
 #[cfg(test)]
 mod properties;
 mod purchase;
+pub mod reads;
 pub mod reconcile;
 pub mod reference;
 pub mod refunds;
@@ -82,6 +83,11 @@ pub const SERVICE: Service = Service {
     personal: PERSONAL_DATA,
     erase_at_once: &[contacts::ERASE, holders::ERASE],
     erasure_blockers: &[LIVE_BOOKINGS, OWED_REFUNDS],
+    audit_labels: &[
+        "SELECT reference, 0 FROM bookings b JOIN orders o ON o.id = COALESCE(b.journey_id, b.id)
+        WHERE (b.id = $1 OR b.journey_id = $1) AND b.tenant_id = $2",
+    ],
+    bookings_of_order: Some("SELECT id FROM bookings WHERE id = $1 OR journey_id = $1"),
     ..Service::NONE
 };
 
@@ -109,33 +115,54 @@ const PERSONAL_DATA: &[Table] = &[
     holders::TABLE,
     Table {
         name: "bookings",
-        key: "id",
-        sealed: &[],
         export: Some(
             "SELECT b.id, journey_id, s.title, s.trip_id, from_stop, to_stop, seats, zone, quantity,
                 fares, amount, currency, b.status, refund_status, end_reason, b.created_at
             FROM bookings b JOIN shows s ON s.id = b.show_id WHERE user_id = $1",
         ),
-        erase: &[],
+        ..Table::NONE
     },
     Table {
         name: "payments",
-        key: "id",
-        sealed: &[],
         export: Some(
             "SELECT id, booking_id, status, amount, refunded_amount, currency, provider,
                 transaction_id, failed_reason, created_at
             FROM payments WHERE booking_id IN (SELECT id FROM bookings WHERE user_id = $1)",
         ),
-        erase: &[],
+        ..Table::NONE
     },
-Table { name: "orders", export: Some("SELECT id, reference, created_at FROM orders WHERE user_id = $1"), ..Table::NONE },
-Table { name: "tickets", export: Some("SELECT id, seat, zone, passenger, price, state FROM tickets
-            WHERE order_id IN (SELECT id FROM orders WHERE user_id = $1)"), ..Table::NONE },
-Table { name: "check_ins", export: Some("SELECT id, booking_id, checked_in_at FROM tickets WHERE checked_in_at IS NOT NULL
-            AND order_id IN (SELECT id FROM orders WHERE user_id = $1) ORDER BY id"), ..Table::NONE },
-Table { name: "refunds", export: Some("SELECT id, payment_id, booking_id, kind, amount, fee, reason, state, created_at
-            FROM refunds WHERE order_id IN (SELECT id FROM orders WHERE user_id = $1)"), ..Table::NONE },
+    Table {
+        name: "orders",
+        export: Some(
+            "SELECT id, reference, created_at FROM orders WHERE user_id = $1",
+        ),
+        ..Table::NONE
+    },
+    Table {
+        name: "tickets",
+        export: Some(
+            "SELECT id, seat, zone, passenger, price, state FROM tickets
+            WHERE order_id IN (SELECT id FROM orders WHERE user_id = $1)",
+        ),
+        ..Table::NONE
+    },
+    Table {
+        name: "check_ins",
+        export: Some(
+            "SELECT id, booking_id, checked_in_at FROM tickets
+            WHERE checked_in_at IS NOT NULL
+                AND order_id IN (SELECT id FROM orders WHERE user_id = $1) ORDER BY id",
+        ),
+        ..Table::NONE
+    },
+    Table {
+        name: "refunds",
+        export: Some(
+            "SELECT id, payment_id, booking_id, kind, amount, fee, reason, state, created_at
+            FROM refunds WHERE order_id IN (SELECT id FROM orders WHERE user_id = $1)",
+        ),
+        ..Table::NONE
+    },
 ];
 
 fn tasks(tasks: &mut Tasks<'_>) {

@@ -18,6 +18,7 @@ use sales::catalog::pricing::Price;
 use sales::catalog::publish::{self, Origin};
 use sales::catalog::shows::{self, Show, ShowView, TripState};
 use sales::catalog::{free_fares, time_zones};
+use sales::orders::reads;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::{IntoParams, ToSchema};
@@ -87,14 +88,12 @@ pub(super) struct CatalogTrip {
 }
 
 async fn view(app: &App, show: &Show) -> Result<CatalogTrip> {
-    let select = "SELECT CAST(COALESCE(SUM(quantity), 0) AS BIGINT) FROM bookings
-        WHERE show_id = $1 AND status = 'confirmed'";
     let plate = sql!("SELECT plate FROM buses WHERE id = $1", show.bus_id);
     let mut crew = crew::of(&app.store, &show.id).await?;
     if let Some(schedule) = show.schedule_id.as_ref().filter(|_| crew.is_empty()) {
         crew = crew::of(&app.store, schedule).await?;
     }
-    let shop_tickets = sql!(select, show.id).count(&app.store.reader).await?;
+    let shop_tickets = reads::tickets_sold(&app.store, &show.id).await?;
     let live = sold::read(app, show).await;
     let (trip, tickets) = (live.as_ref().map(|it| &it.0), live.as_ref().map(|it| it.1));
     let last_departure = show.terms.boarding_ends(show.terms.leg_count() - 1);

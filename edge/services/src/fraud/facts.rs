@@ -2,16 +2,14 @@
 
 use base::error::Result;
 use base::store::columns::{from_json, stored_as, to_json};
-use base::store::sql;
 use base::time::Time;
-use identity::accounts::guests;
 use identity::accounts::users::User;
 use sales::admission::limits::Activity;
 use sales::orders::bookings::Booking;
+use sales::orders::reads;
 use sales::pricing::minutes_until;
 use sales::rules::Variable;
 use serde::{Deserialize, Serialize};
-use sqlx::AssertSqlSafe;
 use utoipa::ToSchema;
 
 use crate::app::App;
@@ -83,22 +81,8 @@ impl Facts {
         bookings: &[&Booking],
         departure: Option<Time>,
     ) -> Result<Self> {
-        let same = guests::same_buyer(&buyer.id);
-        let select = AssertSqlSafe(format!(
-            "SELECT created_at,
-            (SELECT COUNT(*) FROM payments p JOIN bookings b ON b.id = p.booking_id
-                WHERE b.user_id IN ({same}) AND b.tenant_id = $2 AND p.status = 'failed'
-                AND p.created_at > $3
-                AND COALESCE(p.failed_reason, '') <> 'The payment was cancelled.'),
-            (SELECT COUNT(*) FROM bookings
-                WHERE user_id IN ({same}) AND tenant_id = $2 AND status = 'confirmed'),
-            (SELECT COUNT(*) FROM bookings
-                WHERE user_id IN ({same}) AND tenant_id = $2 AND refund_status IS NOT NULL)
-            FROM users WHERE id = $1"
-        ));
         let (db, tenant, now) = (&app.store.reader, &bookings[0].tenant_id, Time::now());
-        let (registered, failed, confirmed, refunded): (i64, i64, i64, i64) =
-            sql!(select, buyer.id, tenant, now.minus_s(86_400)).one(db).await?;
+        let history = reads::buyer_history(&app.store, tenant, &buyer.id).await?;
         let activity = Activity::read(db, tenant, &buyer.id).await?;
         let address = buyer.email.as_deref().and_then(|email| email.rsplit_once('@'));
         Ok(Self {
@@ -107,7 +91,7 @@ impl Facts {
             tickets: bookings.iter().map(|booking| i64::from(booking.quantity)).sum(),
             trips: bookings.len() as i64,
             minutes_to_departure: minutes_until(departure),
-            account_age_minutes: (now.0 - registered) / 60_000,
+            account_age_minutes: (now.0 - history.registered_at.0) / 60_000,
             email_domain: address.map_or("", |(_, domain)| domain).to_owned(),
             has_phone: buyer.phone.is_some(),
             email_verified: buyer.email_verified,
@@ -115,9 +99,9 @@ impl Facts {
             orders_last_hour: activity.orders_last_hour,
             tickets_last_day: activity.tickets_last_day,
             unpaid_seat_minutes: activity.unpaid_seat_minutes,
-            failed_payments_last_day: failed,
-            confirmed_bookings: confirmed,
-            refunded_bookings: refunded,
+            failed_payments_last_day: history.failed_payments_last_day,
+            confirmed_bookings: history.confirmed,
+            refunded_bookings: history.refunded,
         })
     }
 }

@@ -34,13 +34,16 @@ pub(crate) const SERVICE: Service = Service {
         name: "risk_checks",
         key: "id",
         sealed: &[],
-        export: Some(
+        export: Some(concat!(
             "SELECT order_id, status, facts, created_at, decided_at FROM risk_checks
-            WHERE order_id IN (SELECT id FROM bookings WHERE user_id = $1)",
-        ),
+            WHERE order_id IN ",
+            sales::bookings_of_user!()
+        )),
         // The hook's reason is free text, which can describe the buyer.
-        erase: &["UPDATE risk_checks SET reasons = '[]'
-            WHERE order_id IN (SELECT id FROM bookings WHERE user_id = $1)"],
+        erase: &[concat!(
+            "UPDATE risk_checks SET reasons = '[]' WHERE order_id IN ",
+            sales::bookings_of_user!()
+        )],
     }],
     ..Service::NONE
 };

@@ -66,8 +66,12 @@ async fn run(app: App, channel: Channel, job: Job) -> Result<()> {
 }
 
 async fn discard_unsent(app: App, user: String) -> Result<()> {
-    let select = "SELECT id FROM jobs WHERE kind IN ('send_email', 'send_sms')
-        AND (subject = $1 OR subject IN (SELECT id FROM bookings WHERE user_id = $1))";
+    let select = concat!(
+        "SELECT id FROM jobs WHERE kind IN ('send_email', 'send_sms')
+        AND (subject = $1 OR subject IN ",
+        sales::bookings_of_user!(),
+        ")"
+    );
     for (id,) in sql!(select, user).all::<(String,)>(&app.store.reader).await? {
         jobs::discard(&app.store, &id).await?;
     }

@@ -21,10 +21,6 @@ pub(crate) const SERVICE: Service = Service {
         search::routes().merge(export::routes()).merge(detail::routes()).merge(history::routes())
     },
     tasks: sinks::tasks,
-    audit_labels: &[
-        "SELECT reference, 0 FROM bookings b JOIN orders o ON o.id = COALESCE(b.journey_id, b.id)
-        WHERE (b.id = $1 OR b.journey_id = $1) AND b.tenant_id = $2",
-    ],
     ..Service::NONE
 };
 

@@ -1,16 +1,16 @@
-//! Finds orders. Each filter reads through an index, so its cost does not grow with the history.
+//! Finds a seller's orders by reference, address, name, show and day.
 
 use axum::extract::State;
 use base::error::{Error, Result};
 use base::http::{Page, Paging, Query};
-use base::store::{Statement, sql};
+use base::time::Time;
 use base::validate;
 use client_sdk::ids::HoldId;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use sales::catalog::local::Day;
 use sales::catalog::{shows, time_zones};
-use sales::orders::bookings::Booking;
+use sales::orders::reads::{self, Key, Selection};
 use sales::orders::{BookingView, holders, reference};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -43,78 +43,36 @@ pub(super) struct OrderFilter {
     pub(super) to: Option<Day>,
 }
 
-/// Conditions on `bookings`, with their parameters.
-#[derive(Default)]
-pub(super) struct Selection {
-    conditions: Vec<String>,
-    values: Vec<String>,
-}
-
-impl Selection {
-    pub(super) async fn new(app: &App, seller: &Seller, filter: &OrderFilter) -> Result<Self> {
-        let text = validate::line("q", filter.q.as_deref().unwrap_or_default(), 0..=254)?;
-        let mut selection = Self::default();
-        // Appending '' keeps the planner off the index of all but the narrowest condition.
-        if let Some(id) = &filter.show_id {
+impl OrderFilter {
+    pub(super) async fn selection(&self, app: &App, seller: &Seller) -> Result<Selection> {
+        let text = validate::line("q", self.q.as_deref().unwrap_or_default(), 0..=254)?;
+        let show = self.show_id.as_deref();
+        if let Some(id) = show {
             shows::of_org(&app.store, seller.tenant(), id).await?;
-            selection.add(if text.is_empty() { "show_id = ?" } else { "show_id || '' = ?" }, id);
         }
-        if text.contains('@') {
-            selection.add_address(app, &text)?;
-        } else if !text.is_empty() {
-            let ids = named_bookings(app, &text, filter.show_id.as_deref()).await?;
-            let list = String::from_iter(ids.iter().map(|id| format!(", '{id}'")));
-            selection.conditions.push(format!("id IN (''{list})"));
-        }
-        let is_narrow = !selection.conditions.is_empty();
-        let tenant = if is_narrow { "tenant_id || '' = ?" } else { "tenant_id = ?" };
-        selection.add(tenant, seller.tenant());
-        selection.add_days(filter, &time_zone(app, seller)?)?;
-        Ok(selection)
-    }
-
-    fn add(&mut self, condition: &'static str, value: &str) {
-        self.values.push(value.to_owned());
-        self.conditions.push(condition.replace('?', &format!("${}", self.values.len())));
-    }
-
-    fn add_address(&mut self, app: &App, text: &str) -> Result<()> {
         let invalid = |_| Error::invalid("q", "must be a whole address, such as name@example.com");
-        let condition = "id IN (
-            SELECT b.id FROM users u JOIN bookings b ON b.user_id = u.id WHERE u.email_index = ?
-            UNION ALL
-            SELECT b.id FROM order_contacts c
-                JOIN bookings b ON b.id = c.order_id OR b.journey_id = c.order_id
-            WHERE c.email_index = ? AND c.tenant_id = b.tenant_id)";
-        self.add(condition, &app.store.vault.index(&validate::email(text).map_err(invalid)?));
-        Ok(())
+        let key = if text.is_empty() {
+            None
+        } else if text.contains('@') {
+            Some(Key::EmailIndex(app.store.vault.index(&validate::email(&text).map_err(invalid)?)))
+        } else {
+            Some(Key::Bookings(named_bookings(app, &text, show).await?))
+        };
+        let (from, until) = self.period(&time_zone(app, seller)?)?;
+        Ok(Selection::new(seller.tenant(), show, key).ordered_between(from, until))
     }
 
-    fn add_days(&mut self, filter: &OrderFilter, zone: &TimeZone) -> Result<()> {
-        let (first, last) = (filter.from.map(|day| day.0), filter.to.map(|day| day.0));
+    fn period(&self, zone: &TimeZone) -> Result<(Option<Time>, Option<Time>)> {
+        let (first, last) = (self.from.map(|day| day.0), self.to.map(|day| day.0));
         if first.zip(last).is_some_and(|(first, last)| last < first) {
             return Err(Error::invalid("to", "must not be before the first day"));
         }
         let start = |day: Date| {
             let start = day.to_zoned(zone.clone()).map_err(Error::internal);
-            start.map(|start| start.timestamp().as_millisecond().to_string())
+            start.map(|start| Time(start.timestamp().as_millisecond()))
         };
-        if let Some(day) = first {
-            self.add("created_at >= CAST(? AS BIGINT)", &start(day)?);
-        }
-        if let Some(day) = last {
-            self.add("created_at < CAST(? AS BIGINT)", &start(gtfs::add_days(day, 1))?);
-        }
-        Ok(())
-    }
-
-    /// The table with its `WHERE` clause. A reservation is no order until its payment starts.
-    pub(super) fn source(&self) -> String {
-        format!("bookings WHERE payment_id IS NOT NULL AND {}", self.conditions.join(" AND "))
-    }
-
-    pub(super) fn bind(&self, statement: Statement) -> Statement {
-        self.values.iter().fold(statement, Statement::bind)
+        let next = last.map(|day| gtfs::add_days(day, 1));
+        Ok((first.map(start).transpose()?, next.map(start).transpose()?))
     }
 }
 
@@ -137,11 +95,7 @@ async fn named_bookings(app: &App, text: &str, show: Option<&str>) -> Result<Vec
             format!("matches more than {MAX_NAME_MATCHES} bookings; give more of the name");
         return Err(Error::invalid("q", reason));
     }
-    let select = "SELECT b.id FROM orders o JOIN bookings b ON b.id = o.id OR b.journey_id = o.id
-        WHERE o.reference = $1";
-    for (id,) in sql!(select, reference).all::<(String,)>(&app.store.reader).await? {
-        ids.insert(id.parse()?);
-    }
+    ids.extend(reads::bookings_by_reference(&app.store, &reference).await?);
     Ok(Vec::from_iter(ids))
 }
 
@@ -168,10 +122,7 @@ async fn search_orders(
     Query(filter): Query<OrderFilter>,
     Query(paging): Query<Paging>,
 ) -> Result<Page<OrderMatch>> {
-    let selection = Selection::new(&app, &seller, &filter).await?;
-    let (source, order) = (selection.source(), "created_at DESC, id DESC");
-    let page: Page<Booking> =
-        paging.select(&app.store, &source, order, |it| selection.bind(it)).await?;
+    let page = filter.selection(&app, &seller).await?.page(&app.store, paging).await?;
     let mut matches = Vec::new();
     for booking in &page.data {
         matches.push(OrderMatch {

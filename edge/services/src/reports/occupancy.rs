@@ -15,6 +15,7 @@ use base::time::Time;
 use client_sdk::ids::{HoldId, TripId};
 use client_sdk::pb::{self, ChangeKind as Kind};
 use sales::catalog::shows::Show;
+use sales::orders::reads;
 use sales::orders::ride::Ride;
 use serde::{Deserialize, Serialize};
 
@@ -136,10 +137,8 @@ async fn keep_finished(
             if Ride::new(show, legs.from as u16, legs.to as u16, config).is_over(at) =>
         {
             // The shop frees the seats of a payment that arrived too late.
-            let ended = "SELECT COUNT(*) FROM bookings
-                WHERE id = $1 AND status IN ('cancelled', 'expired')";
             let hold = HoldId::from_slice(&change.hold_id).ok();
-            Ok(sql!(ended, hold).count(&mut **tx).await? == 0)
+            Ok(!reads::has_ended(tx, hold).await?)
         }
         _ => Ok(false),
     }

@@ -51,10 +51,8 @@ impl Sale for Shop {
         false
     }
 
-    /// `|| ''` keeps a planner from scanning all of the show's bookings.
     fn reservations(&self) -> &'static str {
-        "(SELECT COUNT(*) FROM bookings b WHERE b.user_id = queue_entries.user_id
-            AND b.created_at >= admitted_at AND b.show_id || '' = $1)"
+        sales::count_reservations!(user = "queue_entries.user_id", since = "admitted_at")
     }
 
     fn stock<'a>(&'a self, queue: &'a Queue) -> BoxFuture<'a, Result<Stock>> {

@@ -11,6 +11,7 @@ use identity::accounts::users;
 use identity::audit;
 use identity::orgs::{Staff, can};
 use sales::admission::incarnation;
+use sales::orders::reads::STATUSES;
 use serde::Serialize;
 use serde_json::json;
 use utoipa::ToSchema;
@@ -60,7 +61,8 @@ async fn list_waitlists(
     Query(paging): Query<Paging>,
 ) -> Result<Page<WaitlistSummary>> {
     // PostgreSQL refuses JSON with an escaped NUL. CROSS JOIN makes SQLite start from the shows.
-    let source = "(WITH recent AS MATERIALIZED (
+    let source = format!(
+        "(WITH recent AS MATERIALIZED (
             SELECT id, title, starts_at,
                 CAST(json(REPLACE(terms, 'u0000', 'u0020')) ->> 'incarnation' AS BIGINT)
                     AS incarnation
@@ -73,13 +75,14 @@ async fn list_waitlists(
                 AS waiting_passengers,
             COUNT(*) FILTER (WHERE w.status = 'offered') AS offers,
             COUNT(*) FILTER (WHERE b.status = 'confirmed') AS booked
-        FROM recent s CROSS JOIN waitlist_entries w LEFT JOIN bookings b ON b.id = w.hold_id
+        FROM recent s CROSS JOIN waitlist_entries w LEFT JOIN {STATUSES} b ON b.id = w.hold_id
         WHERE w.show_id = s.id AND COALESCE(w.incarnation = s.incarnation, TRUE)
-        GROUP BY s.id, s.title, s.starts_at) AS waitlists";
+        GROUP BY s.id, s.title, s.starts_at) AS waitlists"
+    );
     let since = Time::now().minus_s(SUMMARY_S);
     let bind = |statement: Statement| statement.bind(&staff.org.id).bind(&since);
     paging
-        .select(&app.store, source, "waiting_passengers DESC, starts_at DESC, show_id", bind)
+        .select(&app.store, &source, "waiting_passengers DESC, starts_at DESC, show_id", bind)
         .await
 }
 
