@@ -95,12 +95,6 @@ pub use self::reply::{
     Swapped, Transferred,
 };
 pub use self::request::id::{new_command_id, new_hold_id};
-pub use self::request::{
-    Batch, BeginBundlePayment, BeginPayment, Block, Cancel, CancelBundle, CancelTrip, CancelWith,
-    Confirm, ConfirmBundle, DeleteTrip, Extend, ExtendBundle, Hold, HoldBest, HoldBundle,
-    HoldQuantity, HoldSeason, HoldWith, JoinWaitlist, LeaveWaitlist, OpenTrip, OpenTripWith,
-    Release, ReleaseBundle, SaleAction, SetChannel, SetClass, SetClasses, SetSale, Swap, SwapWith,
-    Transfer, Unblock, UpdateTrip, source_tag,
-};
+pub use self::request::*;
 pub use self::watch::view::{Gap, SeatMapView, SeatView};
 pub use self::watch::{Event, Watch};

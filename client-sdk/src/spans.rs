@@ -15,41 +15,22 @@ use crate::pipeline::{CommandRef, Sendable};
 /// The client span of a pipelined command, including its retries.
 #[inline]
 pub(crate) fn command(shard: ShardId, command: &Command) -> Span {
-    trace::child(|| client_span(shard, span_name(command)))
+    trace::child(|| client_span(shard, command.kind().label()))
 }
 
 /// The client span of a unary call, including its retries.
 pub(crate) fn call(shard: ShardId) -> Span {
-    trace::child(|| client_span(shard, "sdk.call"))
+    trace::child(|| client_span(shard, "call"))
 }
 
 #[cold]
-fn client_span(shard: ShardId, name: &str) -> Span {
+fn client_span(shard: ShardId, label: &str) -> Span {
+    let name = format!("sdk.{label}");
     info_span!(
         target: trace::TARGET, "sdk",
         otel.name = name, otel.kind = "client", otel.status_code = Empty, rpc.system = "grpc",
         seatgrid.shard = i64::from(shard.get()), seatgrid.outcome = Empty,
     )
-}
-
-fn span_name(command: &Command) -> &'static str {
-    match command {
-        Command::Hold(_) => "sdk.hold",
-        Command::HoldBest(_) => "sdk.hold_best",
-        Command::HoldQuantity(_) => "sdk.hold_quantity",
-        Command::Extend(_) => "sdk.extend",
-        Command::BeginPayment(_) => "sdk.begin_payment",
-        Command::Confirm(_) => "sdk.confirm",
-        Command::Release(_) => "sdk.release",
-        Command::Cancel(_) => "sdk.cancel",
-        Command::Swap(_) => "sdk.swap",
-        Command::Block(_) => "sdk.block",
-        Command::Unblock(_) => "sdk.unblock",
-        Command::SetSale(_) => "sdk.set_sale",
-        Command::OpenTrip(_) => "sdk.open",
-        Command::Batch(_) => "sdk.batch",
-        Command::GetHold(_) => "sdk.get_hold",
-    }
 }
 
 /// Records the outcome on a client span. A refusal is not an error of the system.

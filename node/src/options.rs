@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use actors::seat_map::ClusterVersion;
+use actors::seat_map::gate;
 use actors::shard::Retention;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
@@ -70,7 +70,7 @@ impl StartOptions {
 
     /// Whether the maximum cluster version lets shards share a log.
     pub(crate) fn allows_groups(&self) -> bool {
-        self.max_cluster_version.is_none_or(|max| max >= ClusterVersion::V4.get())
+        self.max_cluster_version.is_none_or(|max| max >= gate::SHARED_LOGS.get())
     }
 
     /// Reads the options from a configuration file.

@@ -14,6 +14,8 @@
 
 pub mod code;
 pub mod codec;
+#[doc(hidden)]
+pub mod commands;
 mod deprecated;
 pub mod ids;
 pub mod limits;

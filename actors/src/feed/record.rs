@@ -11,7 +11,8 @@ use super::definition::{Definition, StoredDefinition};
 use crate::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, SeatNo, Timestamp, TripId, ZoneNo};
 use crate::seat_map::codec::{self, Resolver};
 use crate::seat_map::{
-    Change, ChangeDetail, ChangeKind, Class, HoldOptions, Layout, Note, OwnerState, Places, SeatMap,
+    Change, ChangeDetail, ChangeKind, Class, HoldOptions, Layout, Note, OwnerState, Places,
+    SeatMap, gate,
 };
 
 /// Size of a page's Bloom filter of trip ids. With 750 trips it gives 1 % false positives.
@@ -216,8 +217,8 @@ impl StoredChange {
         earlier.take_if(|_| detail.replaced.is_some());
         let layout = earlier.as_deref().unwrap_or(map.layout());
         let Change { version, pos, at, kind, hold, buyer, legs, places } = change;
-        let has_definition =
-            matches!(kind, ChangeKind::Opened | ChangeKind::Updated) && map.is_v4();
+        let has_definition = matches!(kind, ChangeKind::Opened | ChangeKind::Updated)
+            && map.has(gate::SELF_CONTAINED_CHANGES);
         let options = detail.options.as_deref().map(prost::Message::encode_to_vec);
         let rare = (has_definition || detail.replaced.is_some())
             .then(|| Self::rare_fields(detail, has_definition.then_some(map)));

@@ -21,7 +21,7 @@ use crate::feed::GroupCommand;
 use crate::ids::{Timestamp, TripId, text_of};
 pub use crate::log::history::History;
 use crate::seat_map::codec::{self, Layouts};
-use crate::seat_map::{ClusterVersion, Command, EntrySettings};
+use crate::seat_map::{ClusterVersion, Command, EntrySettings, gate};
 
 const FORMAT_V1: u8 = 1;
 const FORMAT_V2: u8 = 2;
@@ -128,7 +128,7 @@ impl EntryWriter {
     fn finish(mut self, kind: u8, at: Timestamp, proposal: u64, settings: EntrySettings) -> Bytes {
         let EntrySettings { version, outage_ms, idempotency_window_ms } = settings;
         let mut header = &mut self.bytes[..HEADER_BYTES];
-        let has_trailer = version > ClusterVersion::V1 || self.history.id > 0;
+        let has_trailer = version.has(gate::TAGGED_FIELDS) || self.history.id > 0;
         header.put_u8(if has_trailer { FORMAT_V2 } else { FORMAT_V1 });
         header.put_u8(kind);
         header.put_u64_le(at.as_unix_ms());

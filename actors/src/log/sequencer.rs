@@ -17,7 +17,7 @@ use crate::log::outage::Outage;
 use crate::log::rounds::Backlog;
 use crate::request::{Failure, Waiter};
 use crate::seat_map::codec::Layouts;
-use crate::seat_map::{ClusterVersion, Command, EntrySettings};
+use crate::seat_map::{ClusterVersion, Command, EntrySettings, gate};
 
 /// Consumer group commands per entry. At under 200 bytes each they fit its 64 KiB trailer.
 const MAX_GROUP_COMMANDS: usize = 256;
@@ -152,8 +152,8 @@ impl Sequencer {
         now_ms: u64,
         mut command: GroupCommand,
     ) -> Result<u64, Failure> {
-        if self.version < ClusterVersion::V3 {
-            return Err(Failure::VersionInactive { required: ClusterVersion::V3 });
+        if !self.version.has(gate::CHANGE_FEED) {
+            return Err(Failure::VersionInactive { required: gate::CHANGE_FEED });
         }
         let token = self.next_id();
         command.token = token;
@@ -166,7 +166,7 @@ impl Sequencer {
     }
 
     fn settings(&mut self, at: Timestamp) -> EntrySettings {
-        if self.version < ClusterVersion::V3 {
+        if !self.version.has(gate::ENTRY_SETTINGS) {
             return self.version.into();
         }
         EntrySettings {

@@ -39,21 +39,7 @@ pub use commands::{
 pub use commands::{Availability, Availability as WholeTripAvailability, ClassStatus};
 #[expect(deprecated)]
 pub use deprecated::{Coming, Few, PlainHold};
-pub(crate) use model::ALL_CODES;
-pub(crate) use model::ChangeDetail;
-pub use model::{
-    Adjacent, Attributes, BatchFault, BeginPayment, Block, Blocking, BundleAction, BundleMark,
-    BundleStage, BundleStep, CODES, Cancel, Change, ChangeKind, Channel, Check, Class,
-    ClassChanges, ClassUpdate, ClusterVersion, Command, CommandBody, Conditions, Confirm,
-    EntrySettings, ExpireNow, Extend, FareClass, Geometry, Grant, Hold, HoldBest, HoldOptions,
-    HoldPlaces, HoldQuantity, HoldState, InvalidOption, Join, LatePolicy, Lateness, Layout,
-    LayoutDigest, LayoutFault, LayoutSpec, Manage, Note, Open, Outcome, OwnerState, Part, Place,
-    Places, Receipt, Refusal, Rejection, RejectionCode, Release, Reply, ReplyStatus, Rules,
-    SeatList, SeatRef, SeatSegment, SeatSpec, Seats, Span, Stock, Stop, StopDetails, Swap, Taken,
-    Transfer, TripDetails, TripFault, TripGuard, TripPolicy, Unblock, Update, WaitlistEntry,
-    Winners, WithOptions, ZoneKind, ZoneMapping, ZoneRef, ZoneSpec, derived_id, limits,
-};
-pub use model::{BundleIntent, BundleLinks, IntentKind, JoiningPart};
+pub use model::*;
 pub(crate) use state::Rewind;
 pub use state::{
     Counts, HoldDetails, HoldFilter, HoldView, Journal, KeptPages, Link, Owner, PagesToWrite,

@@ -14,8 +14,7 @@ use crate::log::sequencer::Waiters;
 use crate::request::{Answer, CommandRequest, Failure, Waiter};
 use crate::seat_map::codec::Layouts;
 use crate::seat_map::{
-    Check, ClusterVersion, Command, CommandBody, Manage, Outcome, Refusal, Reply, ReplyStatus,
-    SeatMap,
+    Check, Command, CommandBody, Manage, Outcome, Refusal, Reply, ReplyStatus, SeatMap, gate,
 };
 use crate::telemetry::metrics::{UNKNOWN, kind};
 use crate::telemetry::spans;
@@ -114,17 +113,17 @@ impl Shard {
         }
         let version = self.sequencer.version();
         // Refusing the geometry would stop layout files that worked before the upgrade began.
-        if request.command.body.adapt_layout(version) && version < ClusterVersion::V4 {
+        if request.command.body.adapt_layout(version) && !version.has(gate::GEOMETRY) {
             warn!(trip = %request.trip, "a layout's geometry is not stored below cluster version 4");
         }
         if let CommandBody::Manage(manage) = &mut request.command.body
             && let Manage::Update(update) = &mut **manage
-            && self.sequencer.version() < ClusterVersion::V5
+            && !version.has(gate::KEPT_SELECTION_RULES)
         {
             // Older nodes ignore both, so callers need not know the cluster version.
             (update.may_omit_selection_rules, update.keep_seats) = (false, None);
         }
-        if self.sequencer.version() < ClusterVersion::V5 {
+        if !version.has(gate::BUNDLE_LINKS) {
             request.command.body.replace_bundle_links(None);
         }
         let decision = if request.wanted_until_ms <= context.monotonic_ms {

@@ -11,9 +11,7 @@ use crate::collections::prefetch::fetch_to_read;
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::entry::{EntryReader, Kind};
 use crate::request::{Answer, Failure, Waiter};
-use crate::seat_map::{
-    ClusterVersion, Command, CommandBody, EntrySettings, Refusal, Reply, SeatMap,
-};
+use crate::seat_map::{Command, CommandBody, EntrySettings, Refusal, Reply, SeatMap, gate};
 use crate::telemetry::metrics::kind;
 use crate::telemetry::spans::{self, hold_of};
 use crate::trips::directory::{Load, Slot};
@@ -113,7 +111,7 @@ impl Shard {
         if let Slot::Active(trip) = &cell.slot
             && (!context.is_covered || planted(Mutant::RepeatsFeedOnReplay))
         {
-            if context.settings.version < ClusterVersion::V3 {
+            if !context.settings.version.has(gate::CHANGE_FEED) {
                 self.feed.skip_to(self.feed.end_offset(), context.at);
             } else if self.retention.feed_bytes == 0 {
                 self.feed.skip_to(self.feed.end_offset() + changes.len() as u64, context.at);

@@ -10,7 +10,7 @@ use super::Shard;
 use crate::ids::Timestamp;
 use crate::limits::{FORGET_PAUSE_MS, FORGET_STEP_BYTES, FORGET_STEP_COMMANDS, FORGET_STEP_TRIPS};
 use crate::seat_map::limits::MIN_REMEMBER_MS;
-use crate::seat_map::{Check, ClusterVersion, CommandBody};
+use crate::seat_map::{Check, CommandBody, gate};
 use crate::storage::spill::SpillUsage;
 use crate::trips::directory::Slot;
 
@@ -104,7 +104,7 @@ impl Shard {
         match self
             .idempotency_bytes()
             .checked_sub(self.eviction.limit)
-            .filter(|_| self.version >= ClusterVersion::V3)
+            .filter(|_| self.version.has(gate::IDEMPOTENCY_WINDOW))
         {
             None if self.mailbox.sheds_holds.load(Ordering::Relaxed) => Shedding::Holds,
             None => Shedding::Nothing,
@@ -116,7 +116,7 @@ impl Shard {
     /// Runs one eviction step if the trips' records exceed their share of the limit.
     pub(super) fn evict(&mut self) {
         let (now, limit) = (self.now(), self.eviction.limit);
-        let (share, min_age_ms) = match self.version >= ClusterVersion::V3 {
+        let (share, min_age_ms) = match self.version.has(gate::IDEMPOTENCY_WINDOW) {
             true => (limit.saturating_sub(self.directory.spill.lock().usage().index_bytes) / 2, 0),
             false => (limit, MIN_REMEMBER_MS),
         };

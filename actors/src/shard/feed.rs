@@ -13,7 +13,7 @@ use crate::feed::{
 use crate::ids::{Timestamp, TripId};
 use crate::log::entry::EntryReader;
 use crate::request::Failure;
-use crate::seat_map::{Change, ClusterVersion, Rewind, SeatMap};
+use crate::seat_map::{Change, Rewind, SeatMap, gate};
 
 /// How long a group command may take to commit.
 const GROUP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -121,7 +121,7 @@ impl ShardHandle {
         let _queued = self.read_limiter.enter().ok_or(ReadFailure::Overloaded)?;
         let _running = self.signals.feed_readers.acquire().await;
         let selected = self.inspect(|shard| {
-            if shard.version < ClusterVersion::V3 {
+            if !shard.version.has(gate::CHANGE_FEED) {
                 return Err(FeedError::Inactive);
             }
             Ok((select(shard)?, shard.directory.snapshots().clone()))

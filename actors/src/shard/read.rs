@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use super::read_queue::Query;
 use super::{Counts, ReadFailure, Shard};
 use crate::ids::TripId;
-use crate::seat_map::ClusterVersion;
+use crate::seat_map::gate;
 use crate::seat_map::limits::REMEMBER_MS;
 use crate::trips::directory::Slot;
 use crate::trips::trip::guarded;
@@ -98,7 +98,7 @@ impl Shard {
             live_holds: self.directory.load().live_holds,
             deadlines: self.expiry.len(),
             remembered_bytes: self.idempotency_bytes(),
-            remember_ms: if self.version >= ClusterVersion::V3 {
+            remember_ms: if self.version.has(gate::IDEMPOTENCY_WINDOW) {
                 self.sequencer.idempotency_window_ms
             } else {
                 REMEMBER_MS.min(self.now().ms_since(self.eviction.before()))

@@ -16,7 +16,7 @@ use crate::limits::{
 };
 use crate::log::machine::{Restored, RestoredTrip};
 use crate::seat_map::limits::MAX_PAGES;
-use crate::seat_map::{ClusterVersion, PagesToWrite, codec};
+use crate::seat_map::{ClusterVersion, PagesToWrite, codec, gate};
 use crate::trips::directory::{Cell, Directory, Slot};
 use crate::trips::record::{self, ShardRecord};
 use crate::trips::trip::Recorded;
@@ -128,7 +128,7 @@ impl Shard {
         shard.history = self.history.stored();
         shard.feed_gaps.clone_from(&self.feed.gaps.0);
         shard.feed_end_offset = self.feed.end_offset();
-        if self.version >= ClusterVersion::V3 {
+        if self.version.has(gate::ENTRY_SETTINGS) {
             shard.applied_index = self.applied.index;
             shard.outage_ms = self.applied.outage_ms;
             shard.feed_complete_after_ms = self.feed.complete_after.as_unix_ms();
@@ -216,7 +216,7 @@ impl Shard {
         self.activate_version(version);
         self.clock.observe(shard.log_time(), false);
         self.feed = restored.feed;
-        let complete_after = if version >= ClusterVersion::V3 {
+        let complete_after = if version.has(gate::CHANGE_FEED) {
             shard.feed_complete_after_ms
         } else {
             shard.log_time_ms

@@ -4,7 +4,7 @@ use super::Shard;
 use crate::ids::CommandId;
 use crate::limits::{BUSY_TIME_MARK_MS, MAX_ENTRY_COMMANDS, PASSIVATION_STEP, TIME_MARK_MS};
 use crate::seat_map::codec::Layouts;
-use crate::seat_map::{ClusterVersion, Command, CommandBody, Manage};
+use crate::seat_map::{Command, CommandBody, Manage, gate};
 use crate::trips::directory::Slot;
 
 /// Ticks between two readings of what the other members have reported.
@@ -66,7 +66,7 @@ impl Shard {
 
     /// Keeps followers' log time in sync while the shard is idle, and shows that it could answer.
     fn mark_time(&mut self) {
-        let is_busy = self.version >= ClusterVersion::V3 && self.directory.load().live_holds > 0;
+        let is_busy = self.version.has(gate::OUTAGE_CREDIT) && self.directory.load().live_holds > 0;
         let interval_ms = if is_busy { BUSY_TIME_MARK_MS } else { TIME_MARK_MS };
         if self.now().ms_since(self.clock.newest()) >= interval_ms {
             self.sequencer.mark_time(self.clock.monotonic_ms());

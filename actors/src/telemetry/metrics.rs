@@ -1,92 +1,28 @@
 //! Shard metrics: plain integers that the actor owns and copies on request.
 
+use proto::commands::CommandKind;
+
 use super::hot_trips::HotTrip;
 use crate::feed::FeedInfo;
 use crate::request::{Answer, Failure};
-use crate::seat_map::{ALL_CODES, ClusterVersion, CommandBody, Manage};
-
-/// The kinds of commands, by [`kind`].
-const COMMANDS: [&str; KINDS] = [
-    "open",
-    "hold",
-    "hold_best",
-    "hold_quantity",
-    "extend",
-    "begin_payment",
-    "confirm",
-    "release",
-    "cancel",
-    "swap",
-    "block",
-    "unblock",
-    "freeze",
-    "thaw",
-    "close_sales",
-    "batch",
-    "expire",
-    "expire_now",
-    "forget",
-    "update_trip",
-    "cancel_trip",
-    "delete_trip",
-    "set_channel",
-    "transfer",
-    "join_waitlist",
-    "leave_waitlist",
-    "set_class",
-    "bundle_step",
-    "unknown",
-];
-const KINDS: usize = 29;
+use crate::seat_map::{ALL_CODES, ClusterVersion, CommandBody};
 
 /// The names of the `Inventory` commands.
-pub const NAMES: &[&str] = COMMANDS.split_at(16).0;
+pub const NAMES: &[&str] = CommandKind::LABELS.split_at(CommandKind::Batch as usize + 1).0;
 
 /// The name of a command.
 #[must_use]
 pub fn name(body: &CommandBody) -> &'static str {
-    COMMANDS[kind(body)]
+    body.kind().label()
 }
 
 /// The kind reported for commands of a failed entry, of which only the waiters remain.
-pub(crate) const UNKNOWN: usize = KINDS - 1;
+pub(crate) const UNKNOWN: usize = CommandKind::ALL.len();
+const KINDS: usize = UNKNOWN + 1;
 
 /// The number of a command's kind.
 pub(crate) fn kind(body: &CommandBody) -> usize {
-    match body {
-        CommandBody::Open(_) => 0,
-        CommandBody::Hold(_) => 1,
-        CommandBody::HoldBest(_) => 2,
-        CommandBody::HoldQuantity(_) => 3,
-        CommandBody::Extend(_) => 4,
-        CommandBody::BeginPayment(_) => 5,
-        CommandBody::Confirm(_) => 6,
-        CommandBody::Release(_) => 7,
-        CommandBody::Cancel(_) => 8,
-        CommandBody::Swap(_) => 9,
-        CommandBody::Block(_) => 10,
-        CommandBody::Unblock(_) => 11,
-        CommandBody::Freeze => 12,
-        CommandBody::Thaw => 13,
-        CommandBody::CloseSales => 14,
-        CommandBody::Batch(_) => 15,
-        CommandBody::Expire => 16,
-        CommandBody::ExpireNow(_) => 17,
-        CommandBody::Forget { .. } => 18,
-        CommandBody::Manage(manage) => match **manage {
-            Manage::Open(..) | Manage::OpenDetailed(..) => 0,
-            Manage::Update(_) => 19,
-            Manage::CancelTrip | Manage::CancelTripIf(_) => 20,
-            Manage::Delete { .. } | Manage::ArchiveIfDue => 21,
-            Manage::SetChannel(_) => 22,
-            Manage::Transfer(_) => 23,
-            Manage::JoinWaitlist(_) => 24,
-            Manage::LeaveWaitlist(_) => 25,
-            Manage::SetClass(_) | Manage::SetClasses(_) => 26,
-            Manage::Bundle(_) => 27,
-        },
-        CommandBody::WithOptions(with) => kind(&with.base),
-    }
+    body.kind() as usize
 }
 
 /// Number of outcome codes: success, refusals and failures.
@@ -226,10 +162,16 @@ impl ShardMetrics {
 
     /// Non-zero reply counts by command and outcome code.
     pub fn answers(&self) -> impl Iterator<Item = (&'static str, &'static str, u64)> {
-        let rows = COMMANDS.iter().zip(&self.answers);
-        rows.flat_map(|(&command, row)| {
-            let counts = row.iter().enumerate().filter(|&(_, &count)| count > 0);
-            counts.map(move |(number, &count)| (command, outcome_code(number), count))
+        let mut rows = Vec::<(&str, [u64; OUTCOMES])>::new();
+        for (&label, counts) in CommandKind::LABELS.iter().chain(&["unknown"]).zip(&self.answers) {
+            match rows.iter_mut().find(|(known, _)| *known == label) {
+                Some((_, sums)) => sums.iter_mut().zip(counts).for_each(|(sum, n)| *sum += n),
+                None => rows.push((label, *counts)),
+            }
+        }
+        rows.into_iter().flat_map(|(command, row)| {
+            let counts = row.into_iter().enumerate().filter(|&(_, count)| count > 0);
+            counts.map(move |(number, count)| (command, outcome_code(number), count))
         })
     }
 
@@ -284,6 +226,16 @@ mod tests {
             let counted: Vec<_> = metrics.answers().collect();
             assert_eq!(counted, [("batch", answer.code(), 1)]);
         }
+    }
+
+    #[test]
+    fn commands_that_share_a_label_are_one_series() {
+        let (mut metrics, answer) = (ShardMetrics::default(), Answer::Failed(Failure::Stopped));
+        for kind in [CommandKind::SetClass as usize, CommandKind::SetClasses as usize, UNKNOWN] {
+            metrics.answered(kind, &answer);
+        }
+        let counted: Vec<_> = metrics.answers().collect();
+        assert_eq!(counted, [("set_class", answer.code(), 2), ("unknown", answer.code(), 1)]);
     }
 
     #[test]

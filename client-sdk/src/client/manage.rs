@@ -16,9 +16,7 @@ use crate::credentials::Channel;
 use crate::error::Error;
 use crate::reply::Transferred;
 use crate::reply::outcome::Outcome;
-use crate::request::{
-    CancelTrip, DeleteTrip, SetChannel, SetClass, SetClasses, Transfer, UpdateTrip,
-};
+use crate::request::{CancelTrip, SetClass, SetClasses, Transfer, UpdateTrip};
 
 /// Times that a preview starts before it gives up on a trip that keeps changing.
 const PREVIEW_ATTEMPTS: usize = 3;
@@ -32,6 +30,30 @@ macro_rules! call {
     }};
 }
 
+/// Generates the client method and the [`Operation`] of a command that returns only a receipt. Its
+/// request type has the fields `trip` and `id`, and the method `into_request`.
+macro_rules! operation {
+    ($(#[$doc:meta])* $name:ident: $method:ident($request:ident) -> $response:ident) => {
+        impl Client {
+            $(#[$doc])*
+            pub async fn $method(&self, request: crate::$name) -> Result<pb::Receipt, Error> {
+                self.send(request).await?.into_current()
+            }
+        }
+
+        impl Operation for crate::$name {
+            type Output = pb::Receipt;
+
+            async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
+                let shard = client.shard_of(&self.trip);
+                outcome(call!(client, $method, shard, Some(self.id), self.into_request())?.receipt)
+            }
+        }
+    };
+}
+
+proto::receipt_commands!(operation);
+
 impl Client {
     /// Atomically changes a trip or moves it to another layout.
     pub async fn update_trip(&self, request: UpdateTrip) -> Result<pb::Receipt, Error> {
@@ -43,23 +65,8 @@ impl Client {
         self.send(request).await?.into_current()
     }
 
-    /// Deletes or archives a trip.
-    pub async fn delete_trip(&self, request: DeleteTrip) -> Result<pb::Receipt, Error> {
-        self.send(request).await?.into_current()
-    }
-
-    /// Creates, replaces or removes a sales channel.
-    pub async fn set_channel(&self, request: SetChannel) -> Result<pb::Receipt, Error> {
-        self.send(request).await?.into_current()
-    }
-
     /// Creates, changes or removes a fare class. [`Client::trip`] lists the classes.
     pub async fn set_class(&self, request: SetClass) -> Result<pb::Receipt, Error> {
-        self.send(request).await?.into_current()
-    }
-
-    /// Changes several fare classes, all or none.
-    pub async fn set_classes(&self, request: SetClasses) -> Result<pb::Receipt, Error> {
         self.send(request).await?.into_current()
     }
 
@@ -205,24 +212,6 @@ impl Operation for CancelTrip {
     }
 }
 
-impl Operation for DeleteTrip {
-    type Output = pb::Receipt;
-
-    async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
-        let shard = client.shard_of(&self.trip);
-        outcome(call!(client, delete_trip, shard, Some(self.id), self.into_request())?.receipt)
-    }
-}
-
-impl Operation for SetChannel {
-    type Output = pb::Receipt;
-
-    async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
-        let shard = client.shard_of(&self.trip);
-        outcome(call!(client, set_channel, shard, Some(self.id), self.into_request())?.receipt)
-    }
-}
-
 impl Operation for SetClass {
     type Output = pb::Receipt;
 
@@ -234,15 +223,6 @@ impl Operation for SetClass {
         }
         let shard = client.shard_of(&self.trip);
         outcome(call!(client, set_class, shard, Some(self.id), self.into_request())?.receipt)
-    }
-}
-
-impl Operation for SetClasses {
-    type Output = pb::Receipt;
-
-    async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
-        let shard = client.shard_of(&self.trip);
-        outcome(call!(client, set_classes, shard, Some(self.id), self.into_request())?.receipt)
     }
 }
 

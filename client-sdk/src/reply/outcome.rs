@@ -203,19 +203,8 @@ fn batch_status(command: &Command, response: &pb::BatchResponse) -> Outcome<()> 
 
 /// The id of the hold or block that a command acts on.
 fn subject(command: &Command) -> Option<&Bytes> {
-    Some(match command {
-        Command::Hold(request) => &request.hold_id,
-        Command::HoldBest(request) => &request.hold_id,
-        Command::HoldQuantity(request) => &request.hold_id,
-        Command::Extend(request) => &request.hold_id,
-        Command::BeginPayment(request) => &request.hold_id,
-        Command::Confirm(request) => &request.hold_id,
-        Command::Release(request) => &request.hold_id,
-        Command::Cancel(request) => &request.hold_id,
-        Command::Swap(request) => &request.hold_id,
-        Command::GetHold(request) => &request.hold_id,
-        Command::Block(request) => &request.command_id,
-        Command::Unblock(request) => &request.block_id,
-        Command::SetSale(_) | Command::OpenTrip(_) | Command::Batch(_) => return None,
-    })
+    let (id, target) = command.ids();
+    let is_for_trip =
+        matches!(command, Command::SetSale(_) | Command::OpenTrip(_) | Command::Batch(_));
+    (!is_for_trip).then_some(target.unwrap_or(id))
 }

@@ -88,7 +88,7 @@ impl Batch {
         self.id = id;
         let mut replaced = BTreeMap::<Bytes, Bytes>::new();
         let commands = self.commands.iter_mut().filter_map(|part| part.command.as_mut());
-        for (index, (own, target)) in commands.map(ids_mut).enumerate() {
+        for (index, (own, target)) in commands.map(Command::ids_mut).enumerate() {
             if let Some(target) = target
                 && let Some(derived) = replaced.get(&*target)
             {
@@ -119,27 +119,6 @@ impl Batch {
         let command = Some(request.into_command());
         self.commands.push(pb::PipelineCommand { tag, command, ..Default::default() });
         self
-    }
-}
-
-/// A command's own id, and that of the existing hold or block that it acts on.
-fn ids_mut(command: &mut Command) -> (&mut Bytes, Option<&mut Bytes>) {
-    match command {
-        Command::Hold(r) => (&mut r.hold_id, None),
-        Command::HoldBest(r) => (&mut r.hold_id, None),
-        Command::HoldQuantity(r) => (&mut r.hold_id, None),
-        Command::Extend(r) => (&mut r.command_id, Some(&mut r.hold_id)),
-        Command::BeginPayment(r) => (&mut r.command_id, Some(&mut r.hold_id)),
-        Command::Confirm(r) => (&mut r.command_id, Some(&mut r.hold_id)),
-        Command::Release(r) => (&mut r.command_id, Some(&mut r.hold_id)),
-        Command::Cancel(r) => (&mut r.command_id, Some(&mut r.hold_id)),
-        Command::Swap(r) => (&mut r.command_id, Some(&mut r.hold_id)),
-        Command::Unblock(r) => (&mut r.command_id, Some(&mut r.block_id)),
-        Command::Block(r) => (&mut r.command_id, None),
-        Command::SetSale(r) => (&mut r.command_id, None),
-        Command::OpenTrip(r) => (&mut r.command_id, None),
-        Command::Batch(r) => (&mut r.command_id, None),
-        Command::GetHold(r) => (&mut r.hold_id, None),
     }
 }
 

@@ -34,13 +34,13 @@ pub use self::bundle::{
 pub use self::change::{
     BeginPayment, Cancel, CancelWith, Confirm, Extend, Release, Swap, SwapWith,
 };
-pub use self::class::{SetClass, SetClasses};
+pub use self::class::*;
 pub use self::hold::{Hold, HoldBest, HoldQuantity};
-pub use self::manage::{CancelTrip, DeleteTrip, SetChannel, Transfer, UpdateTrip};
+pub use self::manage::*;
 pub use self::options::HoldWith;
 pub use self::stock::{Block, SaleAction, SetSale, Unblock};
 pub use self::trip::{OpenTrip, OpenTripWith, source_tag};
-pub use self::waitlist::{JoinWaitlist, LeaveWaitlist};
+pub use self::waitlist::*;
 
 /// A request that can be sent on a pipeline.
 pub(crate) trait Request {

@@ -124,27 +124,16 @@ fn key(subject: Subject<'_>) -> u64 {
         Subject::Pipelined(command) => command,
         Subject::Unary(id) => return xxh3_64_with_seed(id.as_bytes(), 0),
     };
-    let (kind, about, id): (u64, &[u8], &[u8]) = match command {
-        Command::Hold(r) => (1, &r.hold_id, &[]),
-        Command::HoldBest(r) => (2, &r.hold_id, &[]),
-        Command::HoldQuantity(r) => (3, &r.hold_id, &[]),
-        Command::Extend(r) => (4, &r.hold_id, &r.command_id),
-        Command::BeginPayment(r) => (5, &r.hold_id, &r.command_id),
-        // The derived command id also depends on the fence and late policy.
-        Command::Confirm(r) => {
-            (6 ^ (r.late as u64) << 8 ^ r.fence << 16, &r.hold_id, &r.command_id)
-        }
-        Command::Release(r) => (7, &r.hold_id, &r.command_id),
-        Command::Cancel(r) => (8 ^ r.fence << 16, &r.hold_id, &r.command_id),
-        Command::Swap(r) => (9, &r.hold_id, &r.command_id),
-        Command::Block(r) => (10, &[], &r.command_id),
-        Command::Unblock(r) => (11, &r.block_id, &r.command_id),
-        Command::SetSale(r) => (12, &[], &r.command_id),
-        Command::OpenTrip(r) => (13, r.trip_id.as_bytes(), &r.command_id),
-        Command::Batch(r) => (14, &[], &r.command_id),
-        Command::GetHold(r) => (15, &r.hold_id, &[]),
+    let (id, target) = command.ids();
+    let target = target.map_or(&[][..], |target| target);
+    // An id that the node derives also depends on these fields.
+    let (about, fields) = match command {
+        Command::Confirm(r) => (target, (r.late as u64) << 8 ^ r.fence << 16),
+        Command::Cancel(r) => (target, r.fence << 16),
+        Command::OpenTrip(r) => (r.trip_id.as_bytes(), 0),
+        _ => (target, 0),
     };
-    xxh3_64_with_seed(id, xxh3_64_with_seed(about, kind))
+    xxh3_64_with_seed(id, xxh3_64_with_seed(about, command.kind() as u64 ^ fields))
 }
 
 /// Two generations of keys. When the young one expires or fills up, it replaces the old one.

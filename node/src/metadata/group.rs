@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::seat_map::ClusterVersion;
+use actors::seat_map::{ClusterVersion, gate};
 use proto::pb::peer_server::PeerServer;
 use raft::disk::RealDisk;
 use raft::network::grpc::PeerService;
@@ -25,7 +25,7 @@ use crate::replication::{host, threads};
 pub(super) const DIRECTORY: &str = "metadata";
 
 /// The cluster version that every node must support before the group is created.
-pub(crate) const VERSION: ClusterVersion = ClusterVersion::V3;
+pub(crate) const VERSION: ClusterVersion = gate::METADATA_GROUP;
 
 /// The group's timing, unless that of the shards is slower. It is mostly idle, and no sale waits
 /// for its elections.

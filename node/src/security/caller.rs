@@ -182,7 +182,7 @@ impl Grant<'_> {
             _ => std::slice::from_ref(&routed.command),
         };
         for command in commands {
-            self.caller.require("this command", Permissions::for_command(&command.body))?;
+            self.caller.require("this command", Permissions::for_command(command.body.kind()))?;
         }
         if self.tenant.is_none() {
             return Ok(());

@@ -52,7 +52,10 @@ impl AuthOptions {
             return Ok(());
         } else if all.tls.as_ref().is_none_or(|tls| tls.mode != TlsMode::Require) {
             "it needs [tls] with mode = \"require\""
-        } else if all.max_cluster_version.is_some_and(|version| version < 3) {
+        } else if all
+            .max_cluster_version
+            .is_some_and(|version| version < actors::seat_map::gate::METADATA_GROUP.get())
+        {
             "it needs cluster version 3; remove --max-cluster-version"
         } else {
             return Ok(());

@@ -1,11 +1,11 @@
-//! The rule table: what each role may do, and what each RPC and command needs. An RPC that is not
-//! listed is denied.
+//! What each role may do, and what each RPC needs. Commands take their permission from
+//! [`proto::commands`]. An RPC that is listed in neither place is denied.
 
 use std::ops::BitOr;
 
-use actors::seat_map::{CommandBody, Manage};
 use bytes::Bytes;
 use proto::codec::read;
+use proto::commands::{Access, CommandKind};
 use proto::pb::{self, AuditLog, Problem};
 use tls::Role;
 
@@ -75,20 +75,13 @@ impl Permissions {
     }
 
     /// What a single command needs. The commands of a batch are checked one by one.
-    pub(super) fn for_command(body: &CommandBody) -> Self {
-        use CommandBody as C;
-        match body {
-            C::Hold(_) | C::HoldBest(_) | C::HoldQuantity(_) | C::WithOptions(_) => BOOK,
-            C::Extend(_) | C::BeginPayment(_) | C::Confirm(_) | C::Release(_) => BOOK,
-            C::Cancel(_) | C::Swap(_) => BOOK,
-            C::Manage(manage) => match **manage {
-                Manage::Transfer(_) | Manage::JoinWaitlist(_) | Manage::LeaveWaitlist(_) => BOOK,
-                _ => MANAGE,
-            },
-            C::Open(_) | C::Block(_) | C::Unblock(_) => MANAGE,
-            C::Freeze | C::Thaw | C::CloseSales => MANAGE,
-            C::ExpireNow(_) => CHAOS,
-            C::Batch(_) | C::Expire | C::Forget { .. } => Self::NONE,
+    pub(super) fn for_command(kind: CommandKind) -> Self {
+        match kind.access() {
+            Access::Read => READ,
+            Access::Book => BOOK,
+            Access::Manage => MANAGE,
+            Access::Chaos => CHAOS,
+            Access::PerPart | Access::Internal => Self::NONE,
         }
     }
 }
@@ -143,34 +136,26 @@ pub(super) fn is_always_checked(path: &str) -> bool {
 /// The rule of the RPC at `path`.
 pub(super) fn of(path: &str) -> Option<Rule> {
     let (service, method) = path.strip_prefix('/')?.split_once('/')?;
-    Some(match (service.strip_prefix("seatgrid.v1.").unwrap_or(service), method) {
+    let service = service.strip_prefix("seatgrid.v1.").unwrap_or(service);
+    if let Some(kind) = CommandKind::of_rpc(service, method) {
+        return Some(command(kind));
+    }
+    Some(match (service, method) {
         ("grpc.health.v1.Health", "Check" | "Watch") => Rule::PUBLIC,
         (
             "grpc.reflection.v1.ServerReflection" | "grpc.reflection.v1alpha.ServerReflection",
             "ServerReflectionInfo",
         ) => needs(DISCOVER).stream(),
 
-        ("Inventory", "Hold" | "HoldBest" | "HoldQuantity" | "Extend" | "Swap") => needs(BOOK),
-        ("Inventory", "BeginPayment" | "Confirm" | "Release" | "Cancel") => needs(BOOK),
-        ("Inventory", "OpenTrip" | "OpenTripStream") => needs(MANAGE),
-        ("Inventory", "Block" | "Unblock" | "SetSale") => needs(MANAGE),
-        ("Inventory", "Batch") => needs(BOOK | MANAGE),
+        ("Inventory", "OpenTripStream") => command(CommandKind::OpenTrip),
         ("Inventory", "Pipeline") => needs(BOOK | MANAGE).stream(),
-        ("Inventory", "GetTrip" | "GetHold" | "ListTrips" | "ExplainSeat") => needs(READ),
+        ("Inventory", "GetTrip" | "ListTrips" | "ExplainSeat") => needs(READ),
         ("Changes", "Watch") => needs(READ).stream(),
         ("Feed", "ReadFeed" | "DescribeFeed") => needs(READ),
         ("Feed", "UpdateGroup") => needs(CONSUME),
 
         ("Management", "ListHolds" | "ListBlocks") => needs(READ),
-        ("Management", "Transfer") => needs(BOOK),
-        ("Management", "PreviewUpdate" | "SetChannel" | "SetClass" | "SetClasses") => needs(MANAGE),
-        ("Management", "UpdateTrip") => audited!(MANAGE, Trips, |r: UpdateTripRequest| r.trip_id),
-        ("Management", "CancelTrip") => audited!(MANAGE, Trips, |r: CancelTripRequest| r.trip_id),
-        ("Management", "DeleteTrip") => audited!(MANAGE, Trips, |r: DeleteTripRequest| {
-            format!("{}, archive {}, force {}", r.trip_id, r.archive, r.force)
-        }),
-
-        ("Waitlist", "JoinWaitlist" | "LeaveWaitlist") => needs(BOOK),
+        ("Management", "PreviewUpdate") => needs(MANAGE),
         ("Waitlist", "GetWaitlistEntry" | "ListWaitlist") => needs(READ),
 
         ("Cluster", "GetTopology") => needs(DISCOVER),
@@ -196,6 +181,20 @@ pub(super) fn of(path: &str) -> Option<Rule> {
         ("Security", method) => security(method)?,
         _ => return None,
     })
+}
+
+fn command(kind: CommandKind) -> Rule {
+    let needed = Permissions::for_command(kind);
+    match kind {
+        CommandKind::Batch => needs(BOOK | MANAGE),
+        CommandKind::UpdateTrip => audited!(needed, Trips, |r: UpdateTripRequest| r.trip_id),
+        CommandKind::CancelTrip => audited!(needed, Trips, |r: CancelTripRequest| r.trip_id),
+        CommandKind::DeleteTrip => audited!(needed, Trips, |r: DeleteTripRequest| {
+            format!("{}, archive {}, force {}", r.trip_id, r.archive, r.force)
+        }),
+        CommandKind::ExpireNow => audited!(needed, Cluster, |r: ExpireNowRequest| r.trip_id),
+        _ => needs(needed),
+    }
 }
 
 /// Lists the settings that a request changes.
@@ -286,7 +285,6 @@ fn faults(method: &str) -> Option<Rule> {
         "EndFault" => {
             audited!(CHAOS, Cluster, |r: EndFaultRequest| format!("fault {}", r.fault_id))
         }
-        "ExpireNow" => audited!(CHAOS, Cluster, |r: ExpireNowRequest| r.trip_id),
         _ => return None,
     })
 }
@@ -325,6 +323,23 @@ mod tests {
     use prost::Message as _;
 
     use super::*;
+
+    #[test]
+    fn every_rpc_that_changes_a_trip_has_a_row_in_the_command_table() {
+        let files = prost_types::FileDescriptorSet::decode(pb::DESCRIPTORS).unwrap().file;
+        let services = files.iter().flat_map(|file| &file.service);
+        for service in
+            services.filter(|it| ["Inventory", "Management", "Waitlist"].contains(&it.name()))
+        {
+            for method in service.method.iter().filter(|method| !method.client_streaming()) {
+                let name = method.name();
+                let is_read =
+                    ["Get", "List", "Explain", "Preview"].iter().any(|it| name.starts_with(it));
+                let row = CommandKind::of_rpc(service.name(), name);
+                assert!(is_read || row.is_some(), "{name} needs a row in proto::commands");
+            }
+        }
+    }
 
     #[test]
     fn every_client_rpc_has_a_rule_that_fits_its_shape() {

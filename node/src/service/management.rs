@@ -2,6 +2,7 @@
 
 use actors::request::Answer;
 use actors::seat_map::{Receipt, Reply, ReplyStatus};
+use futures::future::BoxFuture;
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::pb::management_server::{Management, ManagementServer};
 use proto::pb::{self, Problem, pipeline_reply};
@@ -63,8 +64,39 @@ impl ManagementService {
     }
 }
 
+/// Generates the handler of a command that returns only a receipt. `wire::manage::$method` converts
+/// the request. `async_trait` expands before this macro, so the signature is in its desugared form.
+macro_rules! handler {
+    ($(#[$doc:meta])* $name:ident: $method:ident($request:ident) -> $response:ident) => {
+        fn $method<'life0, 'async_trait>(
+            &'life0 self,
+            request: Request<pb::$request>,
+        ) -> BoxFuture<'async_trait, Result<Response<pb::$response>, Status>>
+        where
+            'life0: 'async_trait,
+            Self: 'async_trait,
+        {
+            Box::pin(async move {
+                let trip = &request.get_ref().trip_id;
+                let call = self.forwarder.call(CallKind::Command, trip, &request)?;
+                let local = |body| async move {
+                    Ok(pb::$response { receipt: self.execute(manage::$method(body)?, call).await? })
+                };
+                let remote =
+                    |to: Client, request| async move { to.management().$method(request).await };
+                respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
+            })
+        }
+    };
+}
+
 #[tonic::async_trait]
 impl Management for ManagementService {
+    proto::receipt_commands!(handler);
+    // Their rows have no `receipt` part, because the SDK does more than send them.
+    handler! { CancelTrip: cancel_trip(CancelTripRequest) -> CancelTripResponse }
+    handler! { SetClass: set_class(SetClassRequest) -> SetClassResponse }
+
     async fn update_trip(
         &self,
         mut request: Request<pb::UpdateTripRequest>,
@@ -78,80 +110,6 @@ impl Management for ManagementService {
         };
         let remote =
             |to: Client, request| async move { to.management().update_trip(request).await };
-        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
-    }
-
-    async fn cancel_trip(
-        &self,
-        request: Request<pb::CancelTripRequest>,
-    ) -> Result<Response<pb::CancelTripResponse>, Status> {
-        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
-        let local = |body| async move {
-            Ok(pb::CancelTripResponse {
-                receipt: self.execute(manage::cancel_trip(body)?, call).await?,
-            })
-        };
-        let remote =
-            |to: Client, request| async move { to.management().cancel_trip(request).await };
-        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
-    }
-
-    async fn delete_trip(
-        &self,
-        request: Request<pb::DeleteTripRequest>,
-    ) -> Result<Response<pb::DeleteTripResponse>, Status> {
-        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
-        let local = |body| async move {
-            Ok(pb::DeleteTripResponse {
-                receipt: self.execute(manage::delete_trip(body)?, call).await?,
-            })
-        };
-        let remote =
-            |to: Client, request| async move { to.management().delete_trip(request).await };
-        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
-    }
-
-    async fn set_channel(
-        &self,
-        request: Request<pb::SetChannelRequest>,
-    ) -> Result<Response<pb::SetChannelResponse>, Status> {
-        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
-        let local = |body| async move {
-            Ok(pb::SetChannelResponse {
-                receipt: self.execute(manage::set_channel(body)?, call).await?,
-            })
-        };
-        let remote =
-            |to: Client, request| async move { to.management().set_channel(request).await };
-        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
-    }
-
-    async fn set_class(
-        &self,
-        request: Request<pb::SetClassRequest>,
-    ) -> Result<Response<pb::SetClassResponse>, Status> {
-        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
-        let local = |body| async move {
-            Ok(pb::SetClassResponse {
-                receipt: self.execute(manage::set_class(body)?, call).await?,
-            })
-        };
-        let remote = |to: Client, request| async move { to.management().set_class(request).await };
-        respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
-    }
-
-    async fn set_classes(
-        &self,
-        request: Request<pb::SetClassesRequest>,
-    ) -> Result<Response<pb::SetClassesResponse>, Status> {
-        let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
-        let local = |body| async move {
-            Ok(pb::SetClassesResponse {
-                receipt: self.execute(manage::set_classes(body)?, call).await?,
-            })
-        };
-        let remote =
-            |to: Client, request| async move { to.management().set_classes(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
     }
 

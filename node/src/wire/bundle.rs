@@ -4,8 +4,8 @@ use actors::ids::{HoldId, ShardId, TripId};
 use actors::request::Answer;
 use actors::seat_map::codec::{Layouts, decode_command, encode_command};
 use actors::seat_map::{
-    BeginPayment, BundleLinks, Cancel, ClusterVersion, Command, CommandBody, Extend, HoldFilter,
-    LatePolicy, Manage, Part, Reply, ReplyStatus, SeatMap,
+    BeginPayment, BundleLinks, Cancel, Command, CommandBody, Extend, HoldFilter, LatePolicy,
+    Manage, Part, Reply, ReplyStatus, SeatMap, gate,
 };
 use bytes::Bytes;
 use prost::Message as _;
@@ -238,7 +238,7 @@ pub(crate) fn list_tickets(
     filter.season = Some(request.season.clone());
     filter.after = (!request.after.is_empty()).then(|| bundle_id(&request.after)).transpose()?;
     let read = move |map: &SeatMap, _| {
-        if map.cluster_version() < ClusterVersion::V5 {
+        if !map.cluster_version().has(gate::BUNDLE_LINKS) {
             let why = "adding a date needs cluster version 5; upgrade and start every node";
             return Err(Problem::new(Code::Unavailable, why));
         }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use actors::ids::{SeatNo, Timestamp, ZoneNo};
 use actors::seat_map::limits::{MAX_LEGS, MAX_PLACES, MAX_ROWS, MAX_ZONES};
 use actors::seat_map::{
-    Attributes, CommandBody, Layout, LayoutFault, LayoutSpec, Manage, Open, Refusal, Rules,
-    SeatSpec, Stop, StopDetails, TripDetails, TripPolicy, ZoneKind, ZoneSpec,
+    Attributes, CommandBody, Layout, LayoutFault, LayoutSpec, Open, Refusal, Rules, SeatSpec, Stop,
+    StopDetails, TripDetails, TripPolicy, ZoneKind, ZoneSpec,
 };
 use proto::limits::MAX_DECODED_LIST_BYTES;
 use proto::pb::{self, Code, Problem};
@@ -33,12 +33,7 @@ pub(super) fn open(r: pb::OpenTripRequest) -> Result<CommandBody, Problem> {
     let (rules, mut policy) = rules(r.rules.unwrap_or_default())?;
     policy.source = r.source;
     let open = Arc::new(Open { title, stops, layout, rules });
-    // A plain trip can be opened at any cluster version.
-    Ok(if policy == TripPolicy::default() && details.is_empty() {
-        CommandBody::Open(open)
-    } else {
-        Manage::open(open, policy, details).into()
-    })
+    Ok(CommandBody::open(open, policy, details))
 }
 
 pub(super) fn title(text: String) -> Result<Box<str>, Problem> {

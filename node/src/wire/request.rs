@@ -31,7 +31,7 @@ pub(crate) struct Routed {
 
 /// Validates a request and extracts its trip and command.
 pub(crate) fn route(wire: Wire) -> Result<Routed, Problem> {
-    let trip = trip_id(trip_of(&wire))?;
+    let trip = trip_id(wire.trip_id())?;
     let command = command(wire)?;
     Ok(Routed { trip, command })
 }
@@ -42,26 +42,6 @@ pub(crate) fn trip_id(text: &str) -> Result<TripId, Problem> {
 
 pub(crate) fn hold_id(bytes: &[u8]) -> Result<HoldId, Problem> {
     HoldId::from_slice(bytes).map_err(|e| invalid_id(&e))
-}
-
-fn trip_of(wire: &Wire) -> &str {
-    match wire {
-        Wire::Hold(r) => &r.trip_id,
-        Wire::HoldBest(r) => &r.trip_id,
-        Wire::HoldQuantity(r) => &r.trip_id,
-        Wire::Extend(r) => &r.trip_id,
-        Wire::BeginPayment(r) => &r.trip_id,
-        Wire::Confirm(r) => &r.trip_id,
-        Wire::Release(r) => &r.trip_id,
-        Wire::Cancel(r) => &r.trip_id,
-        Wire::Swap(r) => &r.trip_id,
-        Wire::Block(r) => &r.trip_id,
-        Wire::Unblock(r) => &r.trip_id,
-        Wire::SetSale(r) => &r.trip_id,
-        Wire::OpenTrip(r) => &r.trip_id,
-        Wire::Batch(r) => &r.trip_id,
-        Wire::GetHold(r) => &r.trip_id,
-    }
 }
 
 /// Dispatches to the converter for the command type.
@@ -283,7 +263,7 @@ fn batch(r: pb::BatchRequest) -> Result<Command, Problem> {
         if matches!(inner, Wire::Batch(_)) {
             return Err(invalid(format!("command {place} is itself a batch")));
         }
-        let trip = trip_of(&inner);
+        let trip = inner.trip_id();
         if !trip.is_empty() && trip != r.trip_id {
             return Err(invalid(format!("command {place} is for another trip")));
         }

@@ -7,7 +7,7 @@ use super::{segments, selection};
 use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::limits::MAX_SEARCH_WORK;
 use crate::seat_map::model::{
-    BatchFault, Check, Command, CommandBody, Outcome, Refusal, RejectionCode, Reply, hold_of,
+    BatchFault, Check, Command, CommandBody, Outcome, Refusal, RejectionCode, Reply, gate, hold_of,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -58,7 +58,7 @@ pub(super) fn apply(
     }
     map.commit(savepoint);
     map.report.set_replayed_parts(replayed);
-    if map.is_v3() {
+    if map.has(gate::BATCH_POSITION) {
         map.decided_at = ctx.pos;
     }
     Ok(Reply::Batch(replies))

@@ -9,7 +9,7 @@ use crate::seat_map::model::bounds::{check_seat_count, unknown_seat, unknown_zon
 use crate::seat_map::model::limits::MAX_SEATS_PER_COMMAND;
 use crate::seat_map::model::{
     Command, CommandBody, Hold, HoldBest, Layout, Open, Part, Refusal, Rules, SeatList, Seats,
-    Span, Stock, ZoneRef,
+    Span, Stock, ZoneRef, gate,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::terms::Terms;
@@ -30,13 +30,13 @@ impl SeatMap {
     #[inline]
     pub(super) fn canonical_hold(&self, hold: &Hold) -> Result<Hold, Refusal> {
         let (terms, rules) = (&self.terms, &self.open.rules);
-        Resolver { terms, rules, normalizes: self.is_v3() }.canonical_hold(hold)
+        Resolver { terms, rules, normalizes: self.has(gate::NORMALIZED_NAMES) }.canonical_hold(hold)
     }
 
     /// Like [`SeatMap::canonical`], for the request of a waitlist entry.
     pub(super) fn canonical_best(&self, best: &mut HoldBest) -> Result<(), Refusal> {
         let (terms, rules) = (&self.terms, &self.open.rules);
-        Resolver { terms, rules, normalizes: self.is_v3() }.canonical_best(best)
+        Resolver { terms, rules, normalizes: self.has(gate::NORMALIZED_NAMES) }.canonical_best(best)
     }
 
     /// The canonical form under the definition that was current at `position`.
@@ -55,7 +55,8 @@ impl SeatMap {
         open: &Open,
         body: &mut CommandBody,
     ) -> Result<(), Refusal> {
-        Resolver { terms, rules: &open.rules, normalizes: self.is_v3() }.canonical_body(body)
+        Resolver { terms, rules: &open.rules, normalizes: self.has(gate::NORMALIZED_NAMES) }
+            .canonical_body(body)
     }
 
     /// Refuses a zone that the layout does not have.

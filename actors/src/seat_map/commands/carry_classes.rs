@@ -7,7 +7,7 @@ use mutants::InventoryMutant;
 
 use super::fare_class::check_leg_limits;
 use super::preview::ClassChange;
-use crate::seat_map::model::{FareClass, Open, Refusal, Replaced};
+use crate::seat_map::model::{FareClass, Open, Refusal, Replaced, gate};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::classes::overlap;
 
@@ -47,7 +47,7 @@ pub(super) fn carry_over(
         (new != Some(&class.spec)).then(|| ClassChange {
             old: class.spec.clone(),
             new: new.cloned(),
-            needs_force: is_loss && map.is_v5(),
+            needs_force: is_loss && map.has(gate::CLASS_CONSENT),
         })
     });
     let changes = changes.collect();
@@ -58,10 +58,12 @@ pub(super) fn carry_over(
 /// the first and after the last of these stops, and those whose ends change their order.
 fn stretches(map: &SeatMap, stops: &[Option<u16>], legs: u16) -> Vec<Stretch> {
     let kept = (0..).zip(stops).filter_map(|(old, new): (u16, _)| Some((old, (*new)?)));
-    let [start, end] = [(0, 0), (map.open.leg_count(), legs)].map(|at| map.is_v5().then_some(at));
+    let [start, end] =
+        [(0, 0), (map.open.leg_count(), legs)].map(|at| map.has(gate::ROUTE_ENDS).then_some(at));
     let ends = Vec::from_iter(start.into_iter().chain(kept).chain(end));
     let stretch = |(&(old_from, from), &(old_to, to)): (&(u16, u16), &(u16, u16))| {
-        (from < to || map.is_v5()).then(|| (old_from..old_to, from.min(to)..from.max(to)))
+        (from < to || map.has(gate::ROUTE_ENDS))
+            .then(|| (old_from..old_to, from.min(to)..from.max(to)))
     };
     ends.iter().zip(ends.iter().skip(1)).filter_map(stretch).collect()
 }

@@ -15,7 +15,9 @@
 use proto::ids::{Legs, SeatNo, ZoneNo};
 
 use crate::seat_map::model::limits::{MAX_ROWS, MAX_SEARCH_WORK};
-use crate::seat_map::model::{Attributes, HoldBest, Layout, Place, SeatList, Segment, rank_cost};
+use crate::seat_map::model::{
+    Attributes, HoldBest, Layout, Place, SeatList, Segment, gate, rank_cost,
+};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::steps::step;
 
@@ -188,7 +190,8 @@ impl<'a> Search<'a> {
         allowed: &'a dyn Fn(SeatNo) -> bool,
     ) -> Self {
         let (legs, barred) = (best.legs.legs(), barred(best));
-        let first_fit = map.search_work.side_by_side >= MAX_SEARCH_WORK && map.is_v4();
+        let first_fit =
+            map.search_work.side_by_side >= MAX_SEARCH_WORK && map.has(gate::BOUNDED_APPLY);
         Self { map, allowed, best, zone, legs, barred, chosen: Vec::new(), first_fit }
     }
 

@@ -14,7 +14,7 @@ use crate::seat_map::codec::values::stored_outcome::StoredOutcome;
 use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
 use crate::seat_map::model::{
     Command, CommandBody, Manage, Open, Outcome, Record, Refusal, RejectionCode, Reply,
-    TripDetails, TripPolicy, derived_id, hold_of, without_geometry, without_stage_ranks,
+    TripDetails, TripPolicy, derived_id, gate, hold_of, without_geometry, without_stage_ranks,
 };
 use crate::seat_map::state::registry::Stored;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -50,7 +50,7 @@ impl SeatMap {
     pub(super) fn variant_id(&self, command: &Command) -> Option<CommandId> {
         let has_variants =
             matches!(command.body.base(), CommandBody::Cancel(_) | CommandBody::BeginPayment(_));
-        (has_variants && self.is_v3() && derived_id::is_derived(command))
+        (has_variants && self.has(gate::DERIVED_ID_VARIANTS) && derived_id::is_derived(command))
             .then(|| derived_id::variant(command.id, fingerprint::of(&command.body)))
     }
 
@@ -103,16 +103,16 @@ impl SeatMap {
 
     /// The outcome of a command that has the id of `Open`, with the first or current definition.
     fn opened_again(&self, body: &CommandBody) -> Outcome {
-        let (open, policy) = body.opens().ok_or(Refusal::IdReused)?;
-        let given =
-            |open: &Arc<Open>| definition_fingerprint(open, policy, &body.opening_details());
+        let opening = body.opening().ok_or(Refusal::IdReused)?;
+        let (open, details) = (opening.open, opening.details_or_default());
+        let given = |open: &Arc<Open>| definition_fingerprint(open, opening.policy, &details);
         let matches = |open: &Arc<Open>, current: &Arc<Open>| {
             let current = definition_fingerprint(current, self.policy, &self.trip_details);
             [Some(current), self.first_definition].contains(&Some(given(open)))
         };
         // Seats are not ranked by the stage before version 5, or if a client sends no geometry.
         let same = matches(open, &self.open)
-            || self.is_v5()
+            || self.has(gate::STAGE_RANKS)
                 && matches(&without_stage_ranks(open), &without_stage_ranks(&self.open));
         if same { Ok(opened(open)) } else { Err(Refusal::IdReused) }
     }
@@ -122,7 +122,7 @@ impl SeatMap {
         let skip = match outcome {
             Ok(reply) => matches!(reply, Reply::Held(_) | Reply::Blocked { .. }),
             Err(refusal) if refusal.rejection_code() == Some(RejectionCode::Pinned) => true,
-            Err(refusal) => self.is_v3() && is_temporary(command, refusal),
+            Err(refusal) => self.has(gate::RETRY_AFTER_REFUSAL) && is_temporary(command, refusal),
         };
         if skip || planted(Mutant::ForgetsAnswers) {
             return;
@@ -135,7 +135,10 @@ impl SeatMap {
             answer: StoredOutcome::of(outcome),
         };
         self.registry.remember(ctx.at, id, &finished);
-        if outcome.is_ok() && self.is_v3() && !planted(Mutant::DropsBookingOutcomes) {
+        if outcome.is_ok()
+            && self.has(gate::IDEMPOTENCY_WINDOW)
+            && !planted(Mutant::DropsBookingOutcomes)
+        {
             self.pin(&command.body, &finished);
         }
     }

@@ -1,65 +1,23 @@
 //! Entry points: `check` before a command is proposed, and `apply` once it is committed.
 
 use std::borrow::Cow;
-use std::sync::Arc;
 
 use mutants::{Mutant, planted};
 use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
 
 use super::{
-    batch, block, bundle, cancel, canonical, channel, confirm, dedup, expire, extend, fare_class,
-    hold, hold_best, hold_quantity, lifecycle, offer, payment, release, sales, segments, swap,
-    transfer, update, waitlist,
+    batch, block, bundle, cancel, canonical, channel, confirm, expire, extend, fare_class, hold,
+    hold_best, hold_quantity, lifecycle, offer, payment, release, sales, segments, swap, transfer,
+    update, waitlist,
 };
 use crate::seat_map::codec::values::fingerprint;
 use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::{
-    ChangeKind, Check, Command, CommandBody, Manage, Open, Outcome, Receipt, Refusal, Reply,
-    TripPolicy,
+    Check, Command, CommandBody, Manage, Outcome, Receipt, Refusal, Reply,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 impl SeatMap {
-    /// Creates the state that results from the `Open` command `id`.
-    pub fn open(
-        at: Timestamp,
-        pos: LogPosition,
-        id: CommandId,
-        open: &Arc<Open>,
-    ) -> Result<Self, Refusal> {
-        Self::open_with(at, pos, id, open, TripPolicy::default())
-    }
-
-    /// Like [`SeatMap::open`], with a policy.
-    pub fn open_with(
-        at: Timestamp,
-        pos: LogPosition,
-        id: CommandId,
-        open: &Arc<Open>,
-        policy: TripPolicy,
-    ) -> Result<Self, Refusal> {
-        open.check().and(policy.check())?;
-        let mut map = Self::empty(Arc::clone(open), id);
-        map.policy = policy;
-        map.clock = at;
-        (map.position, map.opened_at, map.decided_at) = (pos, pos, pos);
-        map.record_trip_change(at, pos, ChangeKind::Opened);
-        Ok(map)
-    }
-
-    /// Like [`SeatMap::open`], for any command that opens a trip. Others get `TripNotFound`.
-    pub fn open_by(at: Timestamp, pos: LogPosition, command: &Command) -> Result<Self, Refusal> {
-        let (open, policy) = command.body.opens().ok_or(Refusal::TripNotFound)?;
-        let mut map = Self::open_with(at, pos, command.id, open, policy)?;
-        map.trip_details = command.body.opening_details();
-        map.trip_details.check(open.stops.len()).map(|()| map)
-    }
-
-    /// The reply to the `Open` command.
-    pub fn opened(&self) -> Reply {
-        dedup::opened(&self.open)
-    }
-
     /// Checks, without mutation, whether a command is a duplicate, is refused or must be proposed.
     ///
     /// A [`Check::Refuse`] matches what [`SeatMap::apply`] would return for the same time and

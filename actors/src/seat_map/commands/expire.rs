@@ -5,7 +5,7 @@ use proto::ids::{LogPosition, Timestamp};
 use smallvec::SmallVec;
 
 use super::{bundle, lookup};
-use crate::seat_map::model::{ChangeKind, ExpireNow, HoldState, Outcome, Refusal, Reply};
+use crate::seat_map::model::{ChangeKind, ExpireNow, HoldState, Outcome, Refusal, Reply, gate};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Whether a hold or idempotency entry expires by `at`.
@@ -74,7 +74,7 @@ pub(super) fn credit_outage(map: &mut SeatMap) {
 
 /// Moves idempotency entries out of memory. Before cluster version 3 they are dropped.
 pub(super) fn forget(map: &mut SeatMap, before: Timestamp) -> Outcome {
-    if map.is_v3() {
+    if map.has(gate::IDEMPOTENCY_WINDOW) {
         map.spill(before);
     } else {
         map.registry.forget_before(before, map.clock);

@@ -7,7 +7,7 @@ use super::fares::Fares;
 use crate::seat_map::model::limits::{MAX_RECORDS, MAX_SEATS_PER_HOLD};
 use crate::seat_map::model::{
     ChangeKind, Extra, Grant, HoldOptions, HoldState, Outcome, Places, Refusal, RejectionCode,
-    Reply,
+    Reply, gate,
 };
 use crate::seat_map::state::mutations::NewRecord;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -80,7 +80,7 @@ pub(super) fn is_closed(map: &SeatMap, at: Timestamp, legs: Legs, options: &Hold
 /// Refuses another hold, booking or block on a trip that has [`MAX_RECORDS`].
 #[inline]
 pub(super) fn check_records(map: &SeatMap) -> Result<(), Refusal> {
-    if map.registry.record_count() < MAX_RECORDS || !map.is_v4() {
+    if map.registry.record_count() < MAX_RECORDS || !map.has(gate::BOUNDED_APPLY) {
         return Ok(());
     }
     let message = format!("a trip has at most {MAX_RECORDS} holds, bookings and blocks");

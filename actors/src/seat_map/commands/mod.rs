@@ -35,6 +35,7 @@ mod match_stops;
 mod match_zones;
 mod occupants;
 mod offer;
+mod open;
 mod payment;
 mod plan;
 mod preview;

@@ -22,6 +22,7 @@ use crate::seat_map::model::limits::MAX_REVISIONS;
 use crate::seat_map::model::{
     Channel, FareClass, HoldState, Layout, LayoutMatch, Open, Refusal, RejectionCode, Replaced,
     Route, SeatMatch, Stop, StopDetails, TripDetails, TripPolicy, Update, ZoneKind, ZoneMapping,
+    gate,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::revisions::map_legs;
@@ -65,11 +66,14 @@ impl Plan {
         });
         open.check().and(policy.check()).map_err(invalid)?;
         let stops = match_all_stops(map, update)?;
-        let seats = &match map.is_v5() && update.layout.is_some() && old.layout != open.layout {
+        let seats = &match map.has(gate::SEAT_IDENTITY)
+            && update.layout.is_some()
+            && old.layout != open.layout
+        {
             true => match_seats::find(&old.layout, &open, update),
             false => SeatMatch::default(),
         };
-        let zones = match map.is_v4() && update.layout.is_some() {
+        let zones = match map.has(gate::UPDATE_PLANS) && update.layout.is_some() {
             true => match_zones::renamed(&old.layout, &open.layout, &update.zone_mapping, seats)?,
             false => ZoneMapping::new(),
         };
@@ -94,7 +98,7 @@ impl Plan {
             reuses_seat_names: seats.renamed.keys().copied().any(is_reused),
         };
         let layouts = LayoutMatch { seats, ..replaced.layouts(&open) };
-        let ends_all = map.is_v4()
+        let ends_all = map.has(gate::UPDATE_PLANS)
             && archives_early(map, Route { stops: &open.stops, details: &details }, policy);
         let keeps_all = !ends_all && !is_revision && keeps_records(map, &open);
         let (classes, class_changes) = match keeps_all {
@@ -111,7 +115,7 @@ impl Plan {
         segments::end_together(map, &mut placements);
         reseat_split::join_segments(map, &mut placements);
         let (mut unit_changes, mut displaced) = (Vec::new(), BTreeSet::new());
-        if map.is_v5() {
+        if map.has(gate::RESEAT_UNITS) {
             let new = Occupants::none(&open.layout, open.leg_count());
             unit_changes = occupants::changes(map, new, policy, &placements);
             displaced = waitlist::displaced(map, &open, &replaced);
@@ -120,7 +124,7 @@ impl Plan {
         let changes_room = layouts.old != layouts.new
             || !layouts.zones.is_empty()
             || !replaced.stops.iter().flatten().is_sorted();
-        let channels = match map.is_v4() && changes_room {
+        let channels = match map.has(gate::UPDATE_PLANS) && changes_room {
             true => reallocate::channels(map, layouts, open.leg_count(), &placements),
             false => Vec::new(),
         };
@@ -154,19 +158,21 @@ impl Plan {
             new_seats: new.seats.clone(),
             new_zone: if new.quota > 0 { new.zone.clone() } else { String::new() },
         });
-        let blocks = self.moves().filter(|_| map.is_v4()).filter_map(|(slot, to)| {
-            let (record, new) = (map.registry.record(*slot), &to.as_ref().ok()?.places);
-            let names = new.seats().iter().map(|seat| &self.open.layout.seats()[seat.index()].name);
-            (record.state.is_block() && new.count() < record.places.count()).then(|| {
-                AllocationChange {
-                    block: Some(record.id),
-                    places: record.places.count(),
-                    new_places: new.count(),
-                    new_seats: names.map(ToString::to_string).collect(),
-                    ..AllocationChange::default()
-                }
-            })
-        });
+        let blocks =
+            self.moves().filter(|_| map.has(gate::UPDATE_PLANS)).filter_map(|(slot, to)| {
+                let (record, new) = (map.registry.record(*slot), &to.as_ref().ok()?.places);
+                let names =
+                    new.seats().iter().map(|seat| &self.open.layout.seats()[seat.index()].name);
+                (record.state.is_block() && new.count() < record.places.count()).then(|| {
+                    AllocationChange {
+                        block: Some(record.id),
+                        places: record.places.count(),
+                        new_places: new.count(),
+                        new_seats: names.map(ToString::to_string).collect(),
+                        ..AllocationChange::default()
+                    }
+                })
+            });
         channels.chain(blocks).collect()
     }
 
@@ -218,7 +224,9 @@ impl Plan {
             .iter()
             .flat_map(|(old, new)| [old, new])
             .for_each(|one| put_message(out, one));
-        for ClassChange { old, new, .. } in self.class_changes.iter().filter(|_| map.is_v5()) {
+        for ClassChange { old, new, .. } in
+            self.class_changes.iter().filter(|_| map.has(gate::CLASS_CONSENT))
+        {
             [old].into_iter().chain(new).for_each(|class| put_message(out, class));
         }
         self.displaced.iter().for_each(|hold| out.extend_from_slice(hold.as_bytes()));
@@ -234,7 +242,7 @@ impl Plan {
                 // Consent to ending a hold does not cover the payment or booking that it has become.
                 Err(_) => out.push(record.state as u8),
             }
-            to.iter().filter(|_| map.is_v5()).for_each(|to| put_legs(out, to.legs));
+            to.iter().filter(|_| map.has(gate::PLAN_LEGS)).for_each(|to| put_legs(out, to.legs));
             id = id.wrapping_add(xxh3_64(out));
         }
         for Retiming { hold, departure, .. } in self.retimings(map) {
@@ -261,7 +269,7 @@ fn keeps_records(map: &SeatMap, new: &Open) -> bool {
     let only_grows = || {
         let mut zones = (0..).map(ZoneNo::new).take(old.layout.zones().len());
         old.layout.rows() == new.layout.rows()
-            && (!map.is_v5() || old.layout.units() == new.layout.units())
+            && (!map.has(gate::RESEAT_UNITS) || old.layout.units() == new.layout.units())
             && zones.all(|zone| old.layout.capacity(zone) <= new.layout.capacity(zone))
     };
     old.stops.iter().zip(&new.stops).all(still_serves)
@@ -282,7 +290,7 @@ fn archives_early(map: &SeatMap, new: Route<'_>, policy: TripPolicy) -> bool {
 fn match_all_stops(map: &SeatMap, update: &Update) -> Result<Vec<Option<u16>>, Refusal> {
     let old = map.route();
     Ok(match update.stops.as_deref() {
-        Some(stops) if !update.rename_stops && map.is_v4() => {
+        Some(stops) if !update.rename_stops && map.has(gate::STOP_DETAILS) => {
             let details = &TripDetails::new(update.stop_details.clone(), String::new());
             match_stops::by_identity(old, Route { stops, details })
         }

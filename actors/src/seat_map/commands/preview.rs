@@ -8,7 +8,7 @@ use super::plan::Plan;
 use super::{offer, update, waitlist};
 use crate::seat_map::model::{
     Attributes, FareClass, Layout, Open, Places, Refusal, RejectionCode, Update, WaitlistEntry,
-    ZoneMapping,
+    ZoneMapping, gate,
 };
 use crate::seat_map::state::{ApplyContext, HoldDetails, SeatMap};
 
@@ -144,9 +144,9 @@ impl SeatMap {
     pub fn preview(&self, update: &Update) -> Result<UpdatePreview<'_>, Refusal> {
         let update = &mut update.clone();
         // Admission does the same to the update itself.
-        update.may_omit_selection_rules &= self.is_v5();
+        update.may_omit_selection_rules &= self.has(gate::KEPT_SELECTION_RULES);
         update.adapt_layout(self.settings.version);
-        if update.needs_v4() && !self.is_v4() {
+        if update.needs_plans() && !self.has(gate::UPDATE_PLANS) {
             let cause = "the update needs cluster version 4; upgrade and start every node";
             return Err(RejectionCode::InvalidArgument.because(cause));
         }
@@ -171,7 +171,7 @@ impl SeatMap {
             moves,
             allocations: plan.allocations(self),
             retimings: plan.retimings(self).collect(),
-            plan_id: self.is_v4().then(|| plan.id(self)),
+            plan_id: self.has(gate::UPDATE_PLANS).then(|| plan.id(self)),
             classes: plan.class_changes.clone(),
             units: plan.unit_changes.clone(),
             zone_mapping: plan.replaced.zones.clone(),

@@ -18,7 +18,7 @@ use super::together;
 use crate::seat_map::model::limits::MAX_RESEAT_WORK;
 use crate::seat_map::model::{
     Attributes, Class, HoldState, Layout, LayoutMatch, Open, Places, Record, Refusal,
-    RejectionCode, SeatMatch, TripPolicy,
+    RejectionCode, SeatMatch, TripPolicy, gate,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::channels::by_zone;
@@ -55,16 +55,17 @@ pub(super) fn place_all(
 ) -> Result<Vec<Placed>, Refusal> {
     let tier = |slot: &u32| match old.registry.record(*slot).state {
         HoldState::Sold => 0,
-        HoldState::Paying if old.is_v4() => 1,
+        HoldState::Paying if old.has(gate::RESEAT_BY_NEEDS) => 1,
         _ => 2,
     };
     let mut slots = old.live_slots();
     slots.sort_by_cached_key(tier);
-    let partners = match old.is_v4() && layouts.old != layouts.new {
+    let partners = match old.has(gate::RESEAT_BY_NEEDS) && layouts.old != layouts.new {
         true => companions::separated(old, &slots, layouts),
         false => BTreeMap::new(),
     };
-    let occupants = (old.is_v5() && open.layout.has_units()).then(|| Occupants::of(old));
+    let occupants =
+        (old.has(gate::RESEAT_UNITS) && open.layout.has_units()).then(|| Occupants::of(old));
     let attempt = |tiers: &[&[u32]], occupants: Option<&Occupants<'_>>| {
         let mut planner = Planner {
             old,
@@ -211,7 +212,8 @@ impl Planner<'_> {
             Places::Quantity { .. } => self.layouts.old_places(new).as_ref() == Some(old),
         };
         let by_name = LayoutMatch { seats: SeatMatch::BY_NAME, ..self.layouts };
-        by_name.places(old).as_ref() == Some(new) && (!self.old.is_v4() || is_traceable())
+        by_name.places(old).as_ref() == Some(new)
+            && (!self.old.has(gate::RESEAT_BY_NEEDS) || is_traceable())
     }
 
     /// A block of the whole trip stays one. Other blocks shrink to their remaining stops. From
@@ -220,7 +222,7 @@ impl Planner<'_> {
         if !record.state.is_block() {
             let (stops, legs) = (&self.new.open.stops, map_legs(self.stops, record.legs)?);
             // A party stays on board where it changes seats.
-            let split = record.split().filter(|_| self.old.is_v5());
+            let split = record.split().filter(|_| self.old.has(gate::RESEAT_SPLITS));
             let boards = stops[usize::from(legs.from())].boarding
                 || split.is_some_and(|split| split.index > 0);
             let alights = stops[usize::from(legs.to())].alighting
@@ -232,7 +234,7 @@ impl Planner<'_> {
         }
         let ends = [(0, 0), (self.old.legs().to(), self.new.legs().to())];
         let mut remaining = (record.legs.from()..=record.legs.to()).filter_map(|stop| {
-            let end = ends.iter().find(|(old, _)| *old == stop && self.old.is_v5());
+            let end = ends.iter().find(|(old, _)| *old == stop && self.old.has(gate::ROUTE_ENDS));
             self.stops[usize::from(stop)].or(end.map(|(_, new)| *new))
         });
         Legs::new(remaining.next()?, remaining.next_back()?).ok()
@@ -296,7 +298,9 @@ impl Planner<'_> {
         let seats = self.old.registry.record(slot).places.seats();
         let has = |kind| companions::seat_with(self.layouts.old, seats, kind).is_some();
         self.partners.contains_key(&slot)
-            || self.old.is_v4() && has(Attributes::ACCESSIBLE) && has(Attributes::COMPANION)
+            || self.old.has(gate::RESEAT_BY_NEEDS)
+                && has(Attributes::ACCESSIBLE)
+                && has(Attributes::COMPANION)
     }
 }
 

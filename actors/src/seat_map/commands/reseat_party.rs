@@ -10,7 +10,7 @@ use super::companions::{self, ROW_DISTANCE};
 use super::reseat_units::{UnitRequest, UnitSeating};
 use super::together;
 use crate::seat_map::model::{
-    Adjacent, Attributes, HoldBest, LayoutMatch, Places, Record, SeatList, Span,
+    Adjacent, Attributes, HoldBest, LayoutMatch, Places, Record, SeatList, Span, gate,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -49,7 +49,7 @@ impl Party<'_> {
             let is_unused = |seat| places.seats().binary_search(&seat).is_err();
             let search = |group: &HoldBest| self.search(group, zone, near, &is_unused);
             let seats = match (group.required, near) {
-                _ if !self.new.is_v4() => search(&group),
+                _ if !self.new.has(gate::RESEAT_BY_NEEDS) => search(&group),
                 (Attributes::NONE, _) => self
                     .formerly_restricted(&group, zone)
                     .filter(|_| near.is_none())
@@ -128,7 +128,7 @@ impl Party<'_> {
 
     /// Without an entitlement rule any buyer could take such a seat, so it implies no need.
     fn may_give_up(&self, kind: Attributes) -> bool {
-        self.new.is_v4() && self.new.policy.entitlements & kind.bits() == 0
+        self.new.has(gate::RESEAT_BY_NEEDS) && self.new.policy.entitlements & kind.bits() == 0
     }
 
     fn count_free(&self, request: &HoldBest, zone: ZoneNo) -> usize {

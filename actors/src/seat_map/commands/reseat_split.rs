@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use proto::ids::Legs;
 
 use super::reseat::{Placed, Placement, Planner};
-use crate::seat_map::model::{Places, Record, Stop};
+use crate::seat_map::model::{Places, Record, Stop, gate};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::revisions::map_legs;
 
@@ -31,7 +31,7 @@ impl Planner<'_> {
     /// The ride of a segment, if the update removes, closes or reorders a stop of its seat changes.
     pub(super) fn interrupted_ride(&self, record: &Record) -> Option<Ride> {
         let (old, stops) = (self.old, &self.new.open.stops);
-        let ids = record.split().filter(|_| old.is_v5())?.ids();
+        let ids = record.split().filter(|_| old.has(gate::RESEAT_SPLITS))?.ids();
         let slots = Vec::from_iter(ids.filter_map(|id| old.registry.live_slot(id)));
         let legs = map_legs(self.stops, whole_ride(old, record)?)?;
         let is_served = |stop: &Stop| stop.boarding && stop.alighting;
@@ -99,7 +99,7 @@ pub(super) fn whole_ride(map: &SeatMap, segment: &Record) -> Option<Legs> {
 
 /// Joins consecutive segments that get the same seats.
 pub(super) fn join_segments(map: &SeatMap, placements: &mut [Placed]) {
-    if !map.has_splits || !map.is_v5() {
+    if !map.has_splits || !map.has(gate::RESEAT_SPLITS) {
         return;
     }
     let mut bookings = BTreeMap::<_, BTreeMap<u32, &mut Placement>>::new();

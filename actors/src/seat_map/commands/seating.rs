@@ -7,7 +7,7 @@ use super::choose::{IntoSorted as _, Miss, Search};
 use super::entitlement::{self, Party};
 use super::selection::Selection;
 use super::{choose, together, units};
-use crate::seat_map::model::{Adjacent, Conditions, HoldBest, Refusal, SeatList, ZoneRef};
+use crate::seat_map::model::{Adjacent, Conditions, HoldBest, Refusal, SeatList, ZoneRef, gate};
 use crate::seat_map::state::SeatMap;
 
 /// One party's search on one range of legs.
@@ -116,7 +116,9 @@ fn choose(
         };
         match found {
             Ok(((unmet, rank, ..), seats))
-                if (unmet, rank) == (0, 0) || search.first_fit || !map.is_v3() =>
+                if (unmet, rank) == (0, 0)
+                    || search.first_fit
+                    || !map.has(gate::RANKED_SEATING) =>
             {
                 return Ok(seats);
             }
@@ -138,7 +140,7 @@ fn choose(
     if best.adjacent == Adjacent::Required {
         return Err(Refusal::NotAdjacent { requested, longest: nearest.longest });
     }
-    let pieces = if map.is_v3() {
+    let pieces = if map.has(gate::RANKED_SEATING) {
         if together::is_over_limit(map) {
             roomy.truncate(1);
         }

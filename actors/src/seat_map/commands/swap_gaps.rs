@@ -9,14 +9,14 @@ use proto::ids::{SeatNo, ZoneNo};
 
 use super::choose::Piece;
 use super::selection::Selection;
-use crate::seat_map::model::Refusal;
+use crate::seat_map::model::{Refusal, gate};
 
 /// Ranks a run for which the party must give up other seats after all that need no such change.
 const OTHER_SWAP: usize = usize::MAX / 2;
 
 impl Selection<'_> {
     pub(super) fn judges_whole_party(self) -> bool {
-        self.no_single_gaps && !self.given.is_empty() && self.map.is_v5()
+        self.no_single_gaps && !self.given.is_empty() && self.map.has(gate::SWAP_RULES)
     }
 
     /// Checks the seats that a swap takes. The refusal's alternatives replace them. If the party

@@ -8,8 +8,8 @@ use std::cmp::Reverse;
 use proto::ids::{SeatNo, ZoneNo};
 
 use super::choose::{IntoSorted as _, Piece, Search};
-use crate::seat_map::model::SeatList;
 use crate::seat_map::model::limits::MAX_SEARCH_WORK;
+use crate::seat_map::model::{SeatList, gate};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::steps::step;
 
@@ -82,7 +82,7 @@ pub(super) fn near(search: &Search<'_>, seat: SeatNo) -> Option<SeatList> {
 
 /// Whether the current command has used up its work for split parties.
 pub(super) fn is_over_limit(map: &SeatMap) -> bool {
-    map.search_work.split >= MAX_SEARCH_WORK && map.is_v4()
+    map.search_work.split >= MAX_SEARCH_WORK && map.has(gate::BOUNDED_APPLY)
 }
 
 /// Counts the search that found these seats towards [`MAX_SEARCH_WORK`]. That decides outcomes, so

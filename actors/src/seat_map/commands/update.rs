@@ -8,7 +8,7 @@ use super::dedup::definition_fingerprint;
 use super::plan::Plan;
 use super::{bundle, channel, lifecycle, waitlist};
 use crate::seat_map::model::{
-    ChangeKind, Channel, Open, Receipt, Refusal, RejectionCode, Replaced, Update,
+    ChangeKind, Channel, Open, Receipt, Refusal, RejectionCode, Replaced, Update, gate,
 };
 use crate::seat_map::state::revisions::Revision;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -72,7 +72,7 @@ pub(super) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: Plan) -> Recei
         });
     }
     let channels = change_channels(map, channels);
-    if map.is_v4() {
+    if map.has(gate::STOP_DETAILS) {
         Arc::make_mut(&mut details).retimed_at_ms = retimed_at_ms(&replaced, &open, ctx.at);
     }
     (map.policy, map.trip_details) = (policy, details);

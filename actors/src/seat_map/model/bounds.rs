@@ -12,8 +12,9 @@ use super::limits::{
     MAX_BATCH, MAX_CHANNEL_NAME_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND,
     MAX_ZONE_NAME_BYTES, MAX_ZONES,
 };
-use super::manage::{Channel, Manage, Update};
+use super::manage::{Channel, Update};
 use super::open::{check_stops, check_title};
+use super::opening::Opening;
 use super::options::InvalidOption;
 use super::refusal::{BatchFault, Refusal, RejectionCode, SeatRef};
 
@@ -30,7 +31,7 @@ impl Command {
 
 fn check_body(id: CommandId, body: &CommandBody) -> Result<(), Refusal> {
     match body {
-        CommandBody::Open(open) => Ok(open.check()?),
+        CommandBody::Open(open) => Opening::plain(open).check(),
         CommandBody::Hold(hold) => check_seats(&hold.seats),
         CommandBody::HoldBest(best) => best.zone.as_ref().map_or(Ok(()), check_zone),
         CommandBody::HoldQuantity(hold) => check_zone(&hold.zone),
@@ -41,7 +42,7 @@ fn check_body(id: CommandId, body: &CommandBody) -> Result<(), Refusal> {
             Stock::Seats(seats) => check_seats(seats),
             Stock::Quantity { zone, .. } => check_zone(zone),
         },
-        CommandBody::Manage(manage) => check_manage(manage),
+        CommandBody::Manage(manage) => manage.check_readable(),
         CommandBody::Batch(commands) => check_batch(id, commands),
         CommandBody::WithOptions(with) => check_body(id, &with.base),
         CommandBody::Extend(_)
@@ -57,41 +58,11 @@ fn check_body(id: CommandId, body: &CommandBody) -> Result<(), Refusal> {
     }
 }
 
-fn check_manage(manage: &Manage) -> Result<(), Refusal> {
-    match manage {
-        Manage::Open(open, policy) => Ok(open.check().and(policy.check())?),
-        Manage::OpenDetailed(open, policy, details) => {
-            open.check().and(policy.check())?;
-            details.check(open.stops.len())
-        }
-        Manage::Update(update) => check_update(update),
-        Manage::SetChannel(channel) => check_channel(channel),
-        Manage::JoinWaitlist(join) => {
-            join.options
-                .validate()
-                .and(join.conditions.validate_stops())
-                .map_err(invalid_option)?;
-            join.request.zone.as_ref().map_or(Ok(()), check_zone)
-        }
-        Manage::SetClasses(changes) => changes.validate().map_err(invalid_option),
-        Manage::SetClass(update) => update.validate().map_err(invalid_option),
-        Manage::Bundle(step) if step.action.is_valid() => Ok(()),
-        Manage::Bundle(_) => Err(RejectionCode::InvalidArgument
-            .because("the step of the bundle is malformed or too long")),
-        Manage::CancelTrip
-        | Manage::CancelTripIf(_)
-        | Manage::Delete { .. }
-        | Manage::ArchiveIfDue
-        | Manage::Transfer(_)
-        | Manage::LeaveWaitlist(_) => Ok(()),
-    }
-}
-
 pub(crate) fn invalid_option(error: InvalidOption) -> Refusal {
     RejectionCode::InvalidArgument.because(error.to_string())
 }
 
-fn check_update(update: &Update) -> Result<(), Refusal> {
+pub(super) fn check_update(update: &Update) -> Result<(), Refusal> {
     update.title.as_deref().map_or(Ok(()), check_title)?;
     update.stops.as_deref().map_or(Ok(()), check_stops)?;
     check_update_details(update)
@@ -152,7 +123,7 @@ fn check_seats(seats: &Seats) -> Result<(), Refusal> {
     }
 }
 
-fn check_zone(zone: &ZoneRef) -> Result<(), Refusal> {
+pub(super) fn check_zone(zone: &ZoneRef) -> Result<(), Refusal> {
     match zone {
         ZoneRef::Name(name) if name.len() > MAX_ZONE_NAME_BYTES => Err(unknown_zone(name)),
         ZoneRef::Name(_) | ZoneRef::Number(_) => Ok(()),

@@ -166,8 +166,8 @@ impl CommandBody {
         std::mem::replace(&mut with.options.bundle.as_mut()?.links, links)
     }
 
-    /// Whether it is a step or a hold for a bundle that needs cluster version 5.
-    pub(super) fn is_v5_bundle_command(&self) -> bool {
+    /// Whether it is a step or a hold that uses the links or intents of a bundle.
+    pub(super) fn needs_bundle_links(&self) -> bool {
         use BundleAction::{Abort, Commit, Confirm, Pin};
         match self.manage() {
             Some(Manage::Bundle(step)) => {

@@ -2,16 +2,15 @@
 
 use std::sync::Arc;
 
+use proto::commands::{CommandKind, Retry};
 use proto::ids::{BuyerId, CommandId, Fence, HoldId, Timestamp};
 
 use super::arguments::{Adjacent, Note, Part, Seats, Span, Stock, ZoneRef};
 use super::attributes::Attributes;
 use super::conditions::Conditions;
-use super::details::TripDetails;
-use super::manage::{Manage, TripPolicy};
+use super::manage::Manage;
 use super::open::{LatePolicy, Open};
 use super::options::{HoldOptions, InvalidOption};
-use super::version::ClusterVersion;
 
 /// A command with its idempotency key.
 #[derive(Clone, Debug, PartialEq)]
@@ -167,25 +166,6 @@ impl CommandBody {
         if let Self::Manage(manage) = self { Some(manage) } else { None }
     }
 
-    /// The definition, if the command opens a trip.
-    pub fn opens(&self) -> Option<(&Arc<Open>, TripPolicy)> {
-        match (self, self.manage()) {
-            (Self::Open(open), _) => Some((open, TripPolicy::default())),
-            (_, Some(Manage::Open(open, policy) | Manage::OpenDetailed(open, policy, _))) => {
-                Some((open, *policy))
-            }
-            _ => None,
-        }
-    }
-
-    /// The rest of the definition, if the command opens a trip.
-    pub(crate) fn opening_details(&self) -> Arc<TripDetails> {
-        match self.manage() {
-            Some(Manage::OpenDetailed(.., details)) => Arc::clone(details),
-            _ => Arc::default(),
-        }
-    }
-
     /// Whether the command creates a hold: alone, in a batch or by way of the waitlist.
     pub(crate) fn creates_hold(&self) -> bool {
         match self.base() {
@@ -204,56 +184,54 @@ impl CommandBody {
         ) || matches!(self.manage(), Some(Manage::Bundle(_)))
     }
 
-    /// The lowest cluster version at which the command may be logged.
-    pub fn min_version(&self) -> ClusterVersion {
-        if self.is_v5_bundle_command() {
-            return ClusterVersion::V5;
-        }
-        match self {
-            Self::Manage(manage) if manage.needs_v5() => ClusterVersion::V5,
-            Self::Manage(manage) if manage.needs_v4() => ClusterVersion::V4,
-            Self::WithOptions(with) if matches!(with.base, Self::Swap(_)) => ClusterVersion::V5,
-            Self::WithOptions(with) if !with.conditions.is_empty() => {
-                with.options.min_version().max(ClusterVersion::V4)
-            }
-            Self::Manage(_) => ClusterVersion::V3,
-            Self::Open(open) if open.layout.needs_v4() => ClusterVersion::V4,
-            Self::Open(open) if open.layout.is_ranked() => ClusterVersion::V3,
-            Self::Open(_)
-            | Self::Hold(_)
-            | Self::HoldBest(_)
-            | Self::HoldQuantity(_)
-            | Self::Extend(_)
-            | Self::BeginPayment(_)
-            | Self::Confirm(_)
-            | Self::Release(_)
-            | Self::Cancel(_)
-            | Self::Swap(_)
-            | Self::Block(_)
-            | Self::Unblock(_)
-            | Self::Freeze
-            | Self::Thaw
-            | Self::CloseSales
-            | Self::Expire
-            | Self::Forget { .. }
-            | Self::ExpireNow(_) => ClusterVersion::V1,
-            Self::Batch(commands) => {
-                commands.iter().map(|command| command.body.min_version()).max().unwrap_or_default()
-            }
-            Self::WithOptions(with) => with.options.min_version().max(with.base.min_version()),
+    /// Its row in the command table.
+    #[doc(hidden)]
+    #[inline]
+    pub fn kind(&self) -> CommandKind {
+        match self.base() {
+            Self::Open(_) => CommandKind::OpenTrip,
+            Self::Hold(_) => CommandKind::Hold,
+            Self::HoldBest(_) => CommandKind::HoldBest,
+            Self::HoldQuantity(_) => CommandKind::HoldQuantity,
+            Self::Extend(_) => CommandKind::Extend,
+            Self::BeginPayment(_) => CommandKind::BeginPayment,
+            Self::Confirm(_) => CommandKind::Confirm,
+            Self::Release(_) => CommandKind::Release,
+            Self::Cancel(_) => CommandKind::Cancel,
+            Self::Swap(_) => CommandKind::Swap,
+            Self::Block(_) => CommandKind::Block,
+            Self::Unblock(_) => CommandKind::Unblock,
+            Self::Freeze => CommandKind::Freeze,
+            Self::Thaw => CommandKind::Thaw,
+            Self::CloseSales => CommandKind::CloseSales,
+            Self::Expire => CommandKind::Expire,
+            Self::Forget { .. } => CommandKind::Forget,
+            Self::ExpireNow(_) => CommandKind::ExpireNow,
+            Self::Batch(_) => CommandKind::Batch,
+            Self::Manage(manage) => manage.kind(),
+            Self::WithOptions(_) => unreachable!("options do not nest"),
         }
     }
 
     /// Whether this is shard maintenance, which has no waiting client and is not deduplicated.
+    #[inline]
     pub fn is_upkeep(&self) -> bool {
-        matches!(self, Self::Expire | Self::Forget { .. })
-            || matches!(self.manage(), Some(Manage::ArchiveIfDue))
+        self.retry() == Retry::Never
     }
 
     /// Whether a retry gets the first outcome. Other commands may safely run again.
     #[inline]
     pub fn is_deduplicated(&self) -> bool {
-        !self.is_upkeep() && !matches!(self.manage(), Some(Manage::Bundle(_)))
+        self.retry() == Retry::Replay
+    }
+
+    #[inline]
+    fn retry(&self) -> Retry {
+        match self.base() {
+            // A constant for the most frequent command.
+            Self::Hold(_) => CommandKind::Hold.retry(),
+            other => other.kind().retry(),
+        }
     }
 }
 

@@ -11,8 +11,8 @@ use super::limits::MAX_GEOMETRY_BYTES;
 use super::manage::{Manage, Update};
 use super::open::Open;
 use super::options::InvalidOption;
-use super::stage;
 use super::version::ClusterVersion;
+use super::{gate, stage};
 
 /// An encoded `seatgrid.v1.Geometry`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,9 +65,9 @@ pub(crate) fn without_stage_ranks(open: &Arc<Open>) -> Arc<Open> {
 /// geometry. From version 5 on, the seats of an unranked hall are ranked by its stage.
 fn adapted(layout: &Layout, version: ClusterVersion) -> Option<Arc<Layout>> {
     layout.geometry()?;
-    if version < ClusterVersion::V4 {
+    if !version.has(gate::GEOMETRY) {
         Some(Arc::new(layout.clone().with_geometry(None)))
-    } else if version >= ClusterVersion::V5 && !layout.is_ranked() {
+    } else if version.has(gate::STAGE_RANKS) && !layout.is_ranked() {
         stage::ranks(layout).map(|ranks| Arc::new(layout.clone().with_ranks(ranks)))
     } else {
         None

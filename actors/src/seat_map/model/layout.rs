@@ -308,7 +308,7 @@ impl Layout {
         self.geometry.as_ref()
     }
 
-    pub(crate) fn needs_v4(&self) -> bool {
+    pub(crate) fn has_units_or_geometry(&self) -> bool {
         self.has_units() || self.geometry.is_some()
     }
 

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
+use proto::commands::CommandKind;
 use proto::ids::{BuyerId, Fence, HoldId};
 
 use super::attributes::Attributes;
+use super::bounds::{check_channel, check_update, check_zone, invalid_option};
 use super::bundle::BundleStep;
 use super::command::CommandBody;
 use super::details::{StopDetails, TripDetails};
@@ -12,7 +14,8 @@ use super::fare_class::{ClassChanges, ClassUpdate};
 use super::layout::Layout;
 use super::layout_match::ZoneMapping;
 use super::open::{Open, Rules, Stop, TripFault};
-use super::version::ClusterVersion;
+use super::opening::Opening;
+use super::refusal::{Refusal, RejectionCode};
 use super::waitlist::Join;
 
 /// A management command. It cannot be part of a batch.
@@ -63,30 +66,50 @@ impl Manage {
         }
     }
 
-    pub(super) fn needs_v5(&self) -> bool {
+    /// Its row in the command table.
+    pub(super) fn kind(&self) -> CommandKind {
         match self {
-            Self::SetClasses(_) => true,
-            Self::SetClass(update) => update.closed.is_some(),
-            Self::Update(update) => update.may_omit_selection_rules || update.keep_seats.is_some(),
-            _ => false,
+            Self::Open(..) | Self::OpenDetailed(..) => CommandKind::OpenTrip,
+            Self::Update(_) => CommandKind::UpdateTrip,
+            Self::CancelTrip | Self::CancelTripIf(_) => CommandKind::CancelTrip,
+            Self::Delete { .. } => CommandKind::DeleteTrip,
+            Self::ArchiveIfDue => CommandKind::ArchiveIfDue,
+            Self::SetChannel(_) => CommandKind::SetChannel,
+            Self::Transfer(_) => CommandKind::Transfer,
+            Self::JoinWaitlist(_) => CommandKind::JoinWaitlist,
+            Self::LeaveWaitlist(_) => CommandKind::LeaveWaitlist,
+            Self::SetClass(_) => CommandKind::SetClass,
+            Self::SetClasses(_) => CommandKind::SetClasses,
+            Self::Bundle(_) => CommandKind::BundleStep,
         }
     }
 
-    pub(super) fn needs_v4(&self) -> bool {
+    /// Checks that it is within the log decoder's limits.
+    pub(super) fn check_readable(&self) -> Result<(), Refusal> {
         match self {
-            Self::OpenDetailed(..) | Self::CancelTripIf(_) => true,
-            Self::SetClass(_) | Self::SetClasses(_) | Self::Bundle(_) => true,
-            Self::Open(open, policy) => open.layout.needs_v4() || policy.has_selection_rules(),
-            Self::Update(update) => update.needs_v4(),
-            Self::JoinWaitlist(join) => {
-                !join.conditions.is_empty() || join.options.min_version() == ClusterVersion::V4
+            Self::Open(..) | Self::OpenDetailed(..) => {
+                self.opening().map_or(Ok(()), Opening::check)
             }
+            Self::Update(update) => check_update(update),
+            Self::SetChannel(channel) => check_channel(channel),
+            Self::JoinWaitlist(join) => {
+                join.options
+                    .validate()
+                    .and(join.conditions.validate_stops())
+                    .map_err(invalid_option)?;
+                join.request.zone.as_ref().map_or(Ok(()), check_zone)
+            }
+            Self::SetClasses(changes) => changes.validate().map_err(invalid_option),
+            Self::SetClass(update) => update.validate().map_err(invalid_option),
+            Self::Bundle(step) if step.action.is_valid() => Ok(()),
+            Self::Bundle(_) => Err(RejectionCode::InvalidArgument
+                .because("the step of the bundle is malformed or too long")),
             Self::CancelTrip
+            | Self::CancelTripIf(_)
             | Self::Delete { .. }
             | Self::ArchiveIfDue
-            | Self::SetChannel(_)
             | Self::Transfer(_)
-            | Self::LeaveWaitlist(_) => false,
+            | Self::LeaveWaitlist(_) => Ok(()),
         }
     }
 }
@@ -199,15 +222,6 @@ impl Update {
         let kept = TripPolicy { whole_units, no_single_gaps, source, ..new };
         let is_omitted = self.may_omit_selection_rules && !new.has_selection_rules();
         (new_rules, if is_omitted { kept } else { new })
-    }
-
-    pub(crate) fn needs_v4(&self) -> bool {
-        !self.stop_details.is_empty()
-            || self.source_key.is_some()
-            || !self.zone_mapping.is_empty()
-            || self.if_plan.is_some()
-            || self.layout.as_ref().is_some_and(|layout| layout.needs_v4())
-            || self.rules.as_ref().is_some_and(|(_, policy)| policy.has_selection_rules())
     }
 }
 

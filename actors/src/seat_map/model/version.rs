@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use proto::commands::CommandKind;
+
 /// A set of formats and apply rules. A shard activates one once all its replicas support it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
@@ -24,6 +26,19 @@ impl ClusterVersion {
     /// Returns `None` if this build does not support the version.
     pub fn new(number: u32) -> Option<Self> {
         (Self::V1.0..=Self::LATEST.0).contains(&number).then_some(Self(number))
+    }
+
+    /// The version that introduced a command.
+    #[inline]
+    pub(super) const fn of(kind: CommandKind) -> Self {
+        Self(kind.cluster_version())
+    }
+
+    /// Whether the rule of a [`gate`](super::gate) applies at this version.
+    #[doc(hidden)]
+    #[inline]
+    pub const fn has(self, gate: Self) -> bool {
+        self.0 >= gate.0
     }
 
     /// The version number.

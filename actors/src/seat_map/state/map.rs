@@ -17,7 +17,8 @@ use super::revisions::Revision;
 use super::terms::Terms;
 use super::waitlist::Waitlist;
 use crate::seat_map::model::{
-    Change, ClusterVersion, EntrySettings, Layout, Open, OwnerState, Route, TripDetails, TripPolicy,
+    Change, ClusterVersion, EntrySettings, Layout, Open, OwnerState, Route, TripDetails,
+    TripPolicy, gate,
 };
 
 /// The state of one trip. Fields used by every hold come first, to reduce cache misses.
@@ -161,23 +162,13 @@ impl SeatMap {
     #[inline]
     pub fn configure(&mut self, settings: EntrySettings) {
         self.settings = settings;
-        self.registry.spill.enabled = self.is_v3();
+        self.registry.spill.enabled = self.has(gate::IDEMPOTENCY_WINDOW);
     }
 
-    /// Whether the rules of cluster version 3 apply.
+    /// Whether the rule of a [`gate`] applies.
     #[inline]
-    pub(in crate::seat_map) fn is_v3(&self) -> bool {
-        self.settings.version >= ClusterVersion::V3
-    }
-
-    /// Whether the rules of cluster version 4 apply.
-    #[inline]
-    pub(crate) fn is_v4(&self) -> bool {
-        self.settings.version >= ClusterVersion::V4
-    }
-
-    pub(crate) fn is_v5(&self) -> bool {
-        self.settings.version >= ClusterVersion::V5
+    pub(crate) fn has(&self, gate: ClusterVersion) -> bool {
+        self.settings.version.has(gate)
     }
 
     /// The cluster version whose rules it applies.

@@ -10,7 +10,7 @@ use super::map::{ApplyContext, SeatMap};
 use crate::seat_map::codec::values::history::{self, Item};
 use crate::seat_map::model::{
     Change, ChangeDetail, ChangeKind, Channel, Class, Extra, HoldState, Join, Note, OwnerState,
-    Places, Record, RecordExt, Replaced,
+    Places, Record, RecordExt, Replaced, gate,
 };
 
 /// A hold or block to create.
@@ -36,7 +36,7 @@ impl SeatMap {
     ) -> u32 {
         let NewRecord { id, buyer, places, legs, state, ttl_ms, extra } = new;
         let deadline = ctx.at.plus_ms(ttl_ms.into());
-        let version = if self.is_v3() { self.version + 1 } else { 0 };
+        let version = if self.has(gate::HOLD_HISTORY) { self.version + 1 } else { 0 };
         let ext = RecordExt { version, revision: self.revision(), ..RecordExt::default() };
         let slot = self.registry.insert(Record {
             id,
@@ -219,7 +219,7 @@ impl SeatMap {
         let detail = ChangeDetail {
             before: record.state.class(),
             options: record.reported_options(),
-            owner: self.is_v4().then(|| owner_state(record, kind)),
+            owner: self.has(gate::SELF_CONTAINED_CHANGES).then(|| owner_state(record, kind)),
             ..ChangeDetail::default()
         };
         self.version += 1;
@@ -234,7 +234,7 @@ impl SeatMap {
             ChangeKind::Paying => record.state == HoldState::Held,
             _ => true,
         };
-        if is_history && self.is_v3() {
+        if is_history && self.has(gate::HOLD_HISTORY) {
             let record = self.registry.record_mut(slot);
             history::put_step(&mut record.ext.history, &change, record.legs);
         }

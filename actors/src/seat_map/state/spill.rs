@@ -11,7 +11,7 @@ use super::idempotency::Entry;
 use super::map::SeatMap;
 use super::registry::Stored;
 use crate::seat_map::codec::values::finished::{self, Finished};
-use crate::seat_map::model::{HoldState, derived_id};
+use crate::seat_map::model::{HoldState, derived_id, gate};
 
 /// Storage for spilled entries. A key is a number that identifies the trip, and a command id.
 ///
@@ -114,7 +114,7 @@ impl SeatMap {
     /// Spills the ids of a removed trip that are within their window. Returns `None` before cluster
     /// version 4. The state must not be used afterwards.
     pub fn retire(&mut self) -> Option<RetiredIds> {
-        if !self.is_v4() {
+        if !self.has(gate::RETIRED_IDS) {
             return None;
         }
         // Archived bookings are still live.

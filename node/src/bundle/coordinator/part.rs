@@ -1,6 +1,6 @@
 //! What the reply of a trip says about its part of a bundle.
 
-use actors::seat_map::{BundleIntent, BundleMark, BundleStage, ClusterVersion};
+use actors::seat_map::{BundleIntent, BundleMark, BundleStage, gate};
 use prost::Message as _;
 use proto::pb::{self, Code, HoldState, Problem, RunPartResponse};
 
@@ -66,7 +66,7 @@ impl Part {
     }
 
     /// Whether its shard stores links and intents.
-    pub(super) fn is_v5(&self) -> bool {
-        self.reply.cluster_version >= ClusterVersion::V5.get()
+    pub(super) fn stores_links(&self) -> bool {
+        self.reply.cluster_version >= gate::BUNDLE_LINKS.get()
     }
 }

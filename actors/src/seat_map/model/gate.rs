@@ -1,0 +1,77 @@
+//! The cluster version that switches on each rule. Test one with [`ClusterVersion::has`].
+//!
+//! Never change a released value: old log entries must replay to the same outcomes.
+
+use super::version::ClusterVersion;
+
+/// Log entries, commands and snapshots have tagged fields.
+pub const TAGGED_FIELDS: ClusterVersion = ClusterVersion::V2;
+
+/// Outcomes are kept for a guaranteed time, on disk if necessary, and as long as their booking.
+pub const IDEMPOTENCY_WINDOW: ClusterVersion = ClusterVersion::V3;
+/// Most refusals of a command with a derived id are not recorded, so a retry runs again.
+pub const RETRY_AFTER_REFUSAL: ClusterVersion = ClusterVersion::V3;
+/// Different cancels or payments of one hold may derive the same id.
+pub const DERIVED_ID_VARIANTS: ClusterVersion = ClusterVersion::V3;
+/// A batch is decided at its own position, even if parts of it are replayed.
+pub const BATCH_POSITION: ClusterVersion = ClusterVersion::V3;
+/// Entries carry the outage time and the idempotency window, and snapshots the applied state.
+pub const ENTRY_SETTINGS: ClusterVersion = ClusterVersion::V3;
+/// An outage postpones the deadlines of holds.
+pub const OUTAGE_CREDIT: ClusterVersion = ClusterVersion::V3;
+/// Shards have a change feed and consumer groups.
+pub const CHANGE_FEED: ClusterVersion = ClusterVersion::V3;
+/// A hold records its version and its history.
+pub const HOLD_HISTORY: ClusterVersion = ClusterVersion::V3;
+/// Names match in any Unicode normal form.
+pub const NORMALIZED_NAMES: ClusterVersion = ClusterVersion::V3;
+/// Layouts have ranks. A best-available hold compares zones and keeps a split party close.
+pub const RANKED_SEATING: ClusterVersion = ClusterVersion::V3;
+/// A trip can be opened with a policy.
+pub const TRIP_POLICY: ClusterVersion = ClusterVersion::V3;
+/// The cluster has a metadata group.
+pub const METADATA_GROUP: ClusterVersion = ClusterVersion::V3;
+
+/// The search work of a command and the records of a trip are limited.
+pub const BOUNDED_APPLY: ClusterVersion = ClusterVersion::V4;
+/// A change includes its owner's state or the trip's definition.
+pub const SELF_CONTAINED_CHANGES: ClusterVersion = ClusterVersion::V4;
+/// Stops have ids and expected times, by which an update matches and retimes them.
+pub const STOP_DETAILS: ClusterVersion = ClusterVersion::V4;
+/// An update has a plan id, matches renamed zones and needs consent for losses.
+pub const UPDATE_PLANS: ClusterVersion = ClusterVersion::V4;
+/// Reseating considers payments, companions, attributes and the identity of seats.
+pub const RESEAT_BY_NEEDS: ClusterVersion = ClusterVersion::V4;
+/// Command ids outlive their deleted trip.
+pub const RETIRED_IDS: ClusterVersion = ClusterVersion::V4;
+/// A command can name stops, a fence or the version of its trip.
+pub const CONDITIONS: ClusterVersion = ClusterVersion::V4;
+/// Layouts keep their geometry.
+pub const GEOMETRY: ClusterVersion = ClusterVersion::V4;
+/// Layouts have units, and trips have rules for units and single gaps.
+pub const SELECTION_RULES: ClusterVersion = ClusterVersion::V4;
+/// Several shards can share a Raft log.
+pub const SHARED_LOGS: ClusterVersion = ClusterVersion::V4;
+
+/// Owners keep seats that a new layout renames or puts in another zone.
+pub const SEAT_IDENTITY: ClusterVersion = ClusterVersion::V5;
+/// An update keeps units whole and reports their changes.
+pub const RESEAT_UNITS: ClusterVersion = ClusterVersion::V5;
+/// An update reseats the segments of a split booking together.
+pub const RESEAT_SPLITS: ClusterVersion = ClusterVersion::V5;
+/// The first and last stop of a new route stand in for those of the old one.
+pub const ROUTE_ENDS: ClusterVersion = ClusterVersion::V5;
+/// An update needs consent to lose class limits, and its plan id covers them.
+pub const CLASS_CONSENT: ClusterVersion = ClusterVersion::V5;
+/// A plan id covers the legs of each move.
+pub const PLAN_LEGS: ClusterVersion = ClusterVersion::V5;
+/// A fare class can be closed.
+pub const CLOSED_CLASSES: ClusterVersion = ClusterVersion::V5;
+/// An update from an older client can keep the selection rules.
+pub const KEPT_SELECTION_RULES: ClusterVersion = ClusterVersion::V5;
+/// The seats of an unranked hall are ranked by its stage.
+pub const STAGE_RANKS: ClusterVersion = ClusterVersion::V5;
+/// The gap rule judges the whole party of a swap, and a swap can override the rules.
+pub const SWAP_RULES: ClusterVersion = ClusterVersion::V5;
+/// The parts of a bundle store links and intents.
+pub const BUNDLE_LINKS: ClusterVersion = ClusterVersion::V5;

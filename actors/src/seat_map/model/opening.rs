@@ -1,0 +1,69 @@
+//! One view of the three encodings of the command that opens a trip.
+
+use std::sync::Arc;
+
+use super::command::CommandBody;
+use super::details::TripDetails;
+use super::manage::{Manage, TripPolicy};
+use super::open::Open;
+use super::refusal::Refusal;
+
+/// The whole definition of a new trip.
+#[derive(Clone, Copy)]
+pub(crate) struct Opening<'a> {
+    pub(crate) open: &'a Arc<Open>,
+    pub(crate) policy: TripPolicy,
+    pub(crate) details: Option<&'a Arc<TripDetails>>,
+}
+
+impl<'a> Opening<'a> {
+    /// A trip without a policy or details.
+    pub(crate) fn plain(open: &'a Arc<Open>) -> Self {
+        Self { open, policy: TripPolicy::default(), details: None }
+    }
+
+    pub(crate) fn check(self) -> Result<(), Refusal> {
+        self.open.check().and(self.policy.check())?;
+        self.details.map_or(Ok(()), |details| details.check(self.open.stops.len()))
+    }
+
+    pub(crate) fn details_or_default(self) -> Arc<TripDetails> {
+        self.details.cloned().unwrap_or_default()
+    }
+}
+
+impl CommandBody {
+    /// Opens a trip, in the encoding that needs the lowest cluster version.
+    #[doc(hidden)]
+    pub fn open(open: Arc<Open>, policy: TripPolicy, details: TripDetails) -> Self {
+        if policy == TripPolicy::default() && details.is_empty() {
+            Self::Open(open)
+        } else {
+            Manage::open(open, policy, details).into()
+        }
+    }
+
+    /// The definition, if the command opens a trip.
+    pub fn opens(&self) -> Option<(&Arc<Open>, TripPolicy)> {
+        self.opening().map(|opening| (opening.open, opening.policy))
+    }
+
+    #[inline]
+    pub(crate) fn opening(&self) -> Option<Opening<'_>> {
+        match self {
+            Self::Open(open) => Some(Opening::plain(open)),
+            _ => self.manage()?.opening(),
+        }
+    }
+}
+
+impl Manage {
+    pub(super) fn opening(&self) -> Option<Opening<'_>> {
+        let (open, &policy, details) = match self {
+            Self::Open(open, policy) => (open, policy, None),
+            Self::OpenDetailed(open, policy, details) => (open, policy, Some(details)),
+            _ => return None,
+        };
+        Some(Opening { open, policy, details })
+    }
+}
