@@ -1,4 +1,4 @@
-"""Compares the CPU time that three nodes spend on holds with and without a fare class."""
+"""Compares the CPU time that three nodes spend on holds with and without optional fields."""
 
 import statistics
 import time
@@ -15,6 +15,11 @@ KINDS: dict[str, dict[str, Any]] = {
     "plain": {},
     "named class": {"fare_class": "c1"},
     "cheapest class": {"cheapest_class": True},
+    "class, reference and UUID": {
+        "fare_class": "c1",
+        "reference": "order-12345678",
+        "buyer_id": str(uuid.UUID(int=1)),
+    },
 }
 # Long timeouts keep one leader on a busy machine.
 SETTINGS = """

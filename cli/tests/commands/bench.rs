@@ -78,6 +78,26 @@ fn http_and_drivers_are_measured() {
 }
 
 #[test]
+fn a_baseline_runs_the_nodes_of_its_own_row() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    let folder = tempfile::tempdir().unwrap();
+    let (script, binary) = (folder.path().join("other"), env!("CARGO_BIN_EXE_seatgrid"));
+    let baseline = format!("--baseline={}", script.display());
+    let work = ["bench", "--systems=seatgrid", "--trips=20", "--shards=1", &baseline, "-ojson"];
+    let words = [&work[..], &["--loads=2x2", "--rounds=1", "--duration=500ms"]].concat();
+    assert!(String::from_utf8_lossy(&seatgrid(&words).stderr).contains("is not a file"));
+
+    let text = format!("#!/bin/sh\necho started >>\"$0.log\"\nexec '{binary}' \"$@\"\n");
+    std::fs::write(&script, text).unwrap();
+    std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let results: Results = serde_json::from_value(json(&seatgrid(&words))).unwrap();
+    let [own, other] = &results.rows[..] else { panic!("{results:?}") };
+    assert!(own.system.starts_with("Seatgrid") && other.system.starts_with("Baseline"));
+    assert_eq!(std::fs::read_to_string(script.with_extension("log")).unwrap(), "started\n");
+}
+
+#[test]
 fn sizes_rotate_between_rounds() {
     let work = ["bench", "--systems", "null", "--trips", "3,7", "--trip-seats", "40,8"];
     let how = ["--loads", "1x1", "--rounds", "2", "--duration", "50ms", "-o", "json"];

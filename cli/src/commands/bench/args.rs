@@ -1,7 +1,7 @@
 //! Options of `seatgrid bench`.
 
 use std::num::NonZeroU16;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use benches::comparison::{Driver, Load};
@@ -30,7 +30,7 @@ pub(crate) struct Args {
     /// Run a steady-state sale on seatgrid and redis-waitaof, and search for the highest rate with
     /// p99 under 10 ms. With --rates, try only those. Each trial takes --duration, or 3 minutes.
     #[arg(long, conflicts_with_all = ["workload", "seats", "drivers", "loads", "rounds", "slice",
-          "rest", "save", "only_report", "report", "markdown"])]
+          "rest", "baseline", "save", "only_report", "report", "markdown"])]
     pub(super) sale: bool,
     /// Seats per hold.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=4))]
@@ -45,7 +45,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "LANES×DEPTH", value_delimiter = ',', value_parser = load,
           default_values = ["1x1", "16x1", "64x1", "4x16", "256x1", "4x64", "4x112", "4x128", "4x256", "4x1024", "16x256", "32x256", "4x2500"])]
     pub(super) loads: Vec<Load>,
-    /// Run open loop at these arrival rates, in buyers per second.
+    /// Run open loop at these arrival rates, in buyers per second, with the first of --loads.
     #[arg(long, value_name = "RATE", value_delimiter = ',', value_parser = rate)]
     pub(super) rates: Vec<f64>,
     /// Trials per system and concurrency level.
@@ -88,6 +88,9 @@ pub(crate) struct Args {
     /// cores.
     #[arg(long)]
     workers: Option<NonZeroU16>,
+    /// Another seatgrid binary, whose nodes are also measured in each round.
+    #[arg(long, value_name = "FILE")]
+    baseline: Option<PathBuf>,
     /// Connections that the callers of redis-waitaof share for writes.
     #[arg(long, value_name = "COUNT", default_value = "2")]
     redis_connections: NonZeroU16,
@@ -226,6 +229,8 @@ impl SystemChoice {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Case<'a> {
     pub(super) subject: Subject,
+    /// Runs the nodes instead of this binary.
+    pub(super) baseline: Option<&'a Path>,
     /// Generates the load instead of the built-in client.
     pub(super) driver: Option<&'a Driver>,
     pub(super) workload: Workload,
@@ -234,6 +239,11 @@ pub(super) struct Case<'a> {
 }
 
 impl Case<'_> {
+    pub(super) fn name(&self) -> String {
+        let name = self.subject.name();
+        if self.baseline.is_some() { name.replacen("Seatgrid", "Baseline", 1) } else { name }
+    }
+
     /// The calling mode, or the driver's name.
     pub(super) fn caller(&self, load: Load) -> &str {
         self.driver.map_or(self.subject.caller(load), Driver::name)
@@ -259,12 +269,17 @@ impl Args {
                         size.map_or(own, |Size { trips, seats }| Workload { trips, seats, ..own });
                     cases.extend(drivers.iter().map(|&driver| Case {
                         subject,
+                        baseline: None,
                         driver,
                         workload,
                         size,
                     }));
                 }
             }
+        }
+        if let baseline @ Some(_) = self.baseline.as_deref() {
+            let own = cases.iter().filter(|case| case.subject.is_seatgrid());
+            cases.extend(Vec::from_iter(own.map(|&case| Case { baseline, ..case })));
         }
         cases
     }
@@ -300,6 +315,9 @@ impl Args {
     pub(super) fn usage_error(&self) -> Option<String> {
         if self.sale && !self.systems.iter().all(|it| SALE_SYSTEMS.contains(it)) {
             return Some("--sale supports only --systems seatgrid,redis-waitaof".to_owned());
+        }
+        if let Some(path) = self.baseline.as_ref().filter(|path| !path.is_file()) {
+            return Some(format!("--baseline {} is not a file", path.display()));
         }
         if self.sale && self.duration.is_zero() {
             return Some("--sale needs a --duration above zero".to_owned());

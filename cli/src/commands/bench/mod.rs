@@ -67,7 +67,6 @@ fn load(path: &Path) -> Result<Results, Failure> {
 
 /// Runs all rounds for all systems.
 async fn measure(args: &Args) -> Result<Results, Failure> {
-    let program = std::env::current_exe()?;
     let _awake = args.awake.then(|| disable_idle_states("--awake")).transpose()?;
     let cases = args.cases();
     let mut results = Results { runs: vec![metadata::this_run()], ..Results::default() };
@@ -79,10 +78,12 @@ async fn measure(args: &Args) -> Result<Results, Failure> {
         let first = round as usize % cases.len().max(1);
         for case in cases[first..].iter().chain(&cases[..first]) {
             let subject = case.subject;
+            // The nodes start in another directory.
+            let program = case.baseline.map_or_else(std::env::current_exe, std::path::absolute)?;
             // Run one system at a time, because idle servers also use CPU.
             let missing = run_trials(args, &program, (case, round), &mut results).await;
             let caller = case.caller(args.loads[0]);
-            let reasons = missing.iter().map(|why| format!("{}, {caller}: {why}", subject.name()));
+            let reasons = missing.iter().map(|why| format!("{}, {caller}: {why}", case.name()));
             results.absent.extend(reasons);
             if subject.is_seatgrid() {
                 tokio::time::sleep(args.cool_down).await;
@@ -175,7 +176,7 @@ fn row(args: &Args, case: &Case<'_>, (load, arrivals): (Load, Arrivals)) -> Row 
         per_hold: workload.per_hold,
         legs: workload.legs,
         size,
-        system: subject.name(),
+        system: case.name(),
         caller: case.caller(load).to_owned(),
         rate: match arrivals {
             Arrivals::Closed => None,
