@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::request::{Answer, AnswerSink};
-use actors::seat_map::{self, Lateness, Refusal, ReplyStatus};
+use actors::seat_map::{self, HoldState, Lateness, Refusal, ReplyStatus};
 use parking_lot::Mutex;
 use proto::ids::ShardId;
 use proto::pb::{self, pipeline_reply::Reply};
@@ -156,11 +156,14 @@ pub(super) fn encode(
 /// Encodes a pipeline reply. Common kinds are written without building a protobuf message.
 pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, (shard, tag, answer): Tagged) {
     match &answer.0 {
-        _ if answer.1.is_some() => into.push(&tagged(tag, encode(shards, shard, answer, false))),
-        Answer::Decided { outcome: Ok(seat_map::Reply::Held(grant)), position, layout: None } => {
-            let expires_at_ms = grant.expires_at.as_unix_ms();
-            into.held(tag, grant.fence.get(), expires_at_ms, (shard.get(), position.packed()));
+        Answer::Decided { outcome: Ok(seat_map::Reply::Held(grant)), position, layout: None }
+            if answer.1.as_deref().is_none_or(adds_only_a_class) =>
+        {
+            let grant = (grant.fence.get(), grant.expires_at.as_unix_ms());
+            let class = answer.1.as_ref().map_or("", |status| &status.fare_class);
+            into.held_in_class(tag, grant, (shard.get(), position.packed()), class);
         }
+        _ if answer.1.is_some() => into.push(&tagged(tag, encode(shards, shard, answer, false))),
         Answer::Decided {
             outcome: Ok(seat_map::Reply::Confirmed { fence, late, .. }),
             position,
@@ -178,6 +181,11 @@ pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, (shard, tag, answ
         }
         _ => into.push(&tagged(tag, encode(shards, shard, answer, false))),
     }
+}
+
+fn adds_only_a_class(status: &ReplyStatus) -> bool {
+    let ReplyStatus { replayed, superseded, state, places, .. } = status;
+    !replayed && !superseded && *state == Some(HoldState::Held) && places.is_none()
 }
 
 /// Like [`put`], with the refusal codes of 0.1.0.
@@ -229,12 +237,20 @@ mod tests {
     fn check(outcome: Result<seat_map::Reply, Refusal>, layout: Option<Arc<Layout>>) {
         let shards = ShardTable::new(1, 0, Default::default());
         let position = LogPosition::new(LogIndex::new(7), 3);
-        let (shard, answer) =
-            (ShardId::new(2), (Answer::Decided { outcome, position, layout }, None));
-        let (mut in_place, mut whole) = (ReplyWriter::default(), ReplyWriter::default());
-        put(&mut in_place, &shards, (shard, 300, answer.clone()));
-        whole.push(&tagged(300, encode(&shards, shard, answer, false)));
-        assert_eq!(in_place.finish(), whole.finish());
+        let (shard, answer) = (ShardId::new(2), Answer::Decided { outcome, position, layout });
+        let statuses = (0..8).map(|bits| {
+            let mut status = Box::<ReplyStatus>::default();
+            (status.replayed, status.superseded) = (bits & 1 != 0, bits & 2 != 0);
+            status.state = Some(if bits & 4 != 0 { HoldState::Sold } else { HoldState::Held });
+            status.fare_class = "saver".into();
+            Some(status)
+        });
+        for answer in statuses.chain([None]).map(|status| (answer.clone(), status)) {
+            let (mut in_place, mut whole) = (ReplyWriter::default(), ReplyWriter::default());
+            put(&mut in_place, &shards, (shard, 300, answer.clone()));
+            whole.push(&tagged(300, encode(&shards, shard, answer, false)));
+            assert_eq!(in_place.finish(), whole.finish());
+        }
     }
 
     #[test]

@@ -8,10 +8,10 @@ use proto::pb::pipeline_command::Command as Wire;
 use proto::pb::{GetHoldRequest, Legs, PipelineCommand, Problem};
 use proto::pipeline::Envelope;
 use proto::pipeline::hold_end::HoldEnd;
-use proto::pipeline::seat_hold::SeatHold;
+use proto::pipeline::seat_hold::{OptionalFields, SeatHold};
 use smallvec::SmallVec;
 
-use super::request::{Routed, hold_end, legs, route};
+use super::request::{Routed, hold_end, legs, route, with_optional_fields};
 
 /// A decoded command with its pipeline envelope.
 pub(crate) struct Incoming {
@@ -35,8 +35,8 @@ impl Incoming {
     pub(crate) fn read<T>(command: &[u8], take: impl FnOnce(Self) -> T) -> Result<T, DecodeError> {
         let mut names = SmallVec::<[&str; 8]>::new();
         let keep = |name| is_within_limits(names.len(), name).then(|| names.push(name));
-        if let Some(hold) = SeatHold::read_with_names(command, keep)
-            && let Some(routed) = seat_hold(&hold, &names)
+        if let Some((hold, rest)) = SeatHold::read_with_names(command, keep)
+            && let Some(routed) = seat_hold(&hold, &names, rest)
         {
             let SeatHold { tag, timeout_ms, resent, .. } = hold;
             return Ok(take(Self {
@@ -84,7 +84,7 @@ fn is_within_limits(index: usize, name: &str) -> bool {
 }
 
 /// Fast path of [`route`]. Returns `None` for an invalid hold, which the general path reports.
-fn seat_hold(hold: &SeatHold<'_>, names: &[&str]) -> Option<Routed> {
+fn seat_hold(hold: &SeatHold<'_>, names: &[&str], rest: &[u8]) -> Option<Routed> {
     let trip = TripId::new(hold.trip_id).ok()?;
     let id = HoldId::new(hold.hold_id).ok()?;
     let seats = match (names.is_empty(), hold.packed_seats.is_empty()) {
@@ -92,13 +92,16 @@ fn seat_hold(hold: &SeatHold<'_>, names: &[&str]) -> Option<Routed> {
         (false, true) => Seats::Names(names.iter().map(|&name| name.into()).collect()),
         _ => return None,
     };
-    let body = Hold {
+    let mut body = CommandBody::Hold(Hold {
         buyer: BuyerId::new(hold.buyer_id).ok()?,
         seats,
         legs: legs(hold.legs.map(|(from, to)| Legs { from, to })).ok()?,
         ttl_ms: hold.ttl_ms,
-    };
-    Some(Routed { trip, command: Command { id: id.into(), body: CommandBody::Hold(body) } })
+    });
+    if !rest.is_empty() {
+        body = with_optional_fields(body, &OptionalFields::read(rest)?)?;
+    }
+    Some(Routed { trip, command: Command { id: id.into(), body } })
 }
 
 #[cfg(test)]
@@ -134,12 +137,46 @@ mod tests {
         assert_both_paths_agree(&hold(&["1A"].repeat(MAX_SEATS_PER_COMMAND + 1), &[]));
         for bytes in [hold(&["1A", "", "é"], &[]), hold(&["1A"], &[2]), hold(&[], &[])] {
             assert!(SeatHold::read_with_names(&bytes, |_| Some(())).is_some());
-            (0..=bytes.len()).for_each(|end| assert_both_paths_agree(&bytes[..end]));
-            for bit in 0..bytes.len() * 8 {
-                let mut damaged = bytes.clone();
-                damaged[bit / 8] ^= 1 << (bit % 8);
-                assert_both_paths_agree(&damaged);
-            }
+            assert_damage_is_read_alike(&bytes);
+        }
+    }
+
+    fn assert_damage_is_read_alike(bytes: &[u8]) {
+        (0..=bytes.len()).for_each(|end| assert_both_paths_agree(&bytes[..end]));
+        for bit in 0..bytes.len() * 8 {
+            let mut damaged = bytes.to_vec();
+            damaged[bit / 8] ^= 1 << (bit % 8);
+            assert_both_paths_agree(&damaged);
+        }
+    }
+
+    #[test]
+    fn optional_fields_are_read_as_on_the_general_path() {
+        for (class, cheapest_class) in [("saver", false), ("", true)] {
+            let command = Some(Wire::Hold(HoldRequest {
+                trip_id: "coach".into(),
+                hold_id: vec![9; 16].into(),
+                buyer_id: "buyer".into(),
+                seats: vec!["1A".into()],
+                seat_numbers: Vec::new(),
+                legs: None,
+                ttl_ms: 0,
+                reference: "é-1".into(),
+                channel: "web".into(),
+                entitlements: 5,
+                from_stop: "a".into(),
+                to_stop: "b".into(),
+                after_departure: true,
+                fare_class: class.into(),
+                cheapest_class,
+                override_rules: true,
+                after_close: true,
+                override_buyer_limit: true,
+            }));
+            let bytes = PipelineCommand { command, ..Default::default() }.encode_to_vec();
+            let (hold, rest) = SeatHold::read_with_names(&bytes, |_| Some(())).unwrap();
+            assert!(seat_hold(&hold, &["1A"], rest).is_some());
+            assert_damage_is_read_alike(&bytes);
         }
     }
 }

@@ -12,6 +12,7 @@ use actors::seat_map::{
 use proto::limits::{MAX_BATCH_COMMANDS, MAX_DECODED_LIST_BYTES};
 use proto::pb::{self, Code, Problem, pipeline_command::Command as Wire};
 use proto::pipeline::hold_end::{Ending, HoldEnd};
+use proto::pipeline::seat_hold::OptionalFields;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::layout;
@@ -94,9 +95,9 @@ impl NewHold {
 macro_rules! hold_options {
     ($request:ident) => {{
         let mut options = HoldOptions::default();
-        (options.reference, options.channel) = ($request.reference, $request.channel);
+        (options.reference, options.channel) = ($request.reference.into(), $request.channel.into());
         options.after_departure = $request.after_departure;
-        options.fare_class = $request.fare_class;
+        options.fare_class = $request.fare_class.into();
         options.cheapest_class = $request.cheapest_class;
         options.override_rules = $request.override_rules;
         options.after_close = $request.after_close;
@@ -121,6 +122,19 @@ pub(super) fn hold(r: pb::HoldRequest) -> Result<NewHold, Problem> {
     let mut options = hold_options!(r);
     options.entitlements = r.entitlements;
     Ok(NewHold { body: CommandBody::Hold(body), options, stops: stops(r.from_stop, r.to_stop) })
+}
+
+/// Attaches the fields that the fast reader has found to a hold. `None` if they are invalid.
+pub(super) fn with_optional_fields(
+    body: CommandBody,
+    r: &OptionalFields<'_>,
+) -> Option<CommandBody> {
+    let mut options = hold_options!(r);
+    options.entitlements = r.entitlements;
+    body.with_options(options)
+        .ok()?
+        .with_conditions(stops(r.from_stop.into(), r.to_stop.into()))
+        .ok()
 }
 
 pub(super) fn hold_best(r: pb::HoldBestRequest) -> Result<NewHold, Problem> {

@@ -89,7 +89,8 @@ fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), Invalid
         let reason = InvalidReason::TooLong { bytes: text.len(), max };
         return Err(InvalidId { field, reason });
     }
-    if text.bytes().all(|byte| byte.is_ascii_graphic()) {
+    // Without an early exit, the loop is vectorised.
+    if text.bytes().fold(true, |all, byte| all & byte.is_ascii_graphic()) {
         return Ok(());
     }
     check_characters(field, text)

@@ -33,8 +33,8 @@ check_fields! {
 
     // `ReplyWriter`.
     PipelineReply { tag, reply };
-    HoldResponse { fence, expires_at_ms, position, state }
-        prost_only { seats, replayed, superseded, places, fare_class };
+    HoldResponse { fence, expires_at_ms, position, state, fare_class }
+        prost_only { seats, replayed, superseded, places };
     ConfirmResponse { position, reacquired, fence, state }
         prost_only { replayed, superseded, places };
     ReleaseResponse { position, state } prost_only { replayed };

@@ -1,9 +1,9 @@
-//! Allocation-free encoding and decoding of the most common command, a hold without options. The
+//! Allocation-free encoding and decoding of the most common command, a hold of given seats. The
 //! wire format is an ordinary `PipelineCommand`.
 
 use crate::ids::text_of;
 use crate::pipeline::Envelope;
-use crate::pipeline::fields::{Fields, Writer, put_varint};
+use crate::pipeline::fields::{Fields, Writer, delimited, put_varint, varint};
 
 /// A borrowed `HoldRequest` by seat numbers, with the fields of its `PipelineCommand`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,6 +28,47 @@ pub struct SeatHold<'a> {
     pub ttl_ms: u64,
 }
 
+/// The optional fields of a borrowed `HoldRequest`.
+#[doc(hidden)]
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct OptionalFields<'a> {
+    pub reference: &'a str,
+    pub channel: &'a str,
+    pub entitlements: u32,
+    pub from_stop: &'a str,
+    pub to_stop: &'a str,
+    pub after_departure: bool,
+    pub fare_class: &'a str,
+    pub cheapest_class: bool,
+    pub override_rules: bool,
+    pub after_close: bool,
+    pub override_buyer_limit: bool,
+}
+
+impl<'a> OptionalFields<'a> {
+    /// Decodes the bytes that [`SeatHold::read_with_names`] has left, by the same rules.
+    #[must_use]
+    #[inline]
+    pub fn read(rest: &'a [u8]) -> Option<Self> {
+        let mut fields = Fields::of(rest);
+        let read = Self {
+            reference: fields.text(delimited(8))?,
+            channel: fields.text(delimited(9))?,
+            entitlements: fields.number(varint(10))? as u32,
+            from_stop: fields.text(delimited(11))?,
+            to_stop: fields.text(delimited(12))?,
+            after_departure: fields.number(varint(13))? != 0,
+            fare_class: fields.text(delimited(14))?,
+            cheapest_class: fields.number(varint(15))? != 0,
+            override_rules: fields.number(varint(16))? != 0,
+            after_close: fields.number(varint(17))? != 0,
+            override_buyer_limit: fields.number(varint(18))? != 0,
+        };
+        fields.end().map(|()| read)
+    }
+}
+
 /// Protobuf field keys.
 mod key {
     const VARINT: u64 = 0;
@@ -49,15 +90,17 @@ impl<'a> SeatHold<'a> {
     #[inline]
     pub fn read(command: &'a [u8]) -> Option<Self> {
         Self::read_with_names(command, |_| None)
+            .and_then(|(hold, rest)| rest.is_empty().then_some(hold))
     }
 
     /// Like [`SeatHold::read`], and passes each seat name to `take`, which can refuse the hold.
+    /// Also returns the unread fields of the `HoldRequest`.
     #[doc(hidden)]
     #[inline]
     pub fn read_with_names(
         command: &'a [u8],
         mut take: impl FnMut(&'a str) -> Option<()>,
-    ) -> Option<Self> {
+    ) -> Option<(Self, &'a [u8])> {
         let mut command = Fields::of(command);
         let tag = command.number(Envelope::TAG)? as u32;
         let mut request = Fields::of(command.bytes(key::HOLD)?);
@@ -82,7 +125,7 @@ impl<'a> SeatHold<'a> {
         while seats.end().is_none() {
             seats.varint()?;
         }
-        request.end().and(command.end()).map(|()| hold)
+        command.end().map(|()| (hold, request.rest()))
     }
 
     /// Iterates over the seat numbers.

@@ -14,6 +14,20 @@ const INLINE_VARINT_BYTES: usize = 6;
 /// Keys of a message with two varint fields, such as `Legs` and `Position`.
 const PAIR: (u64, u64) = (1 << 3, 2 << 3);
 
+/// The key of a varint field.
+#[doc(hidden)]
+#[must_use]
+pub const fn varint(tag: u64) -> u64 {
+    tag << 3
+}
+
+/// The key of a length-delimited field.
+#[doc(hidden)]
+#[must_use]
+pub const fn delimited(tag: u64) -> u64 {
+    tag << 3 | 2
+}
+
 /// Encodes a value from 128 to 16,383 as a varint.
 #[inline]
 fn two_byte_varint(number: u64) -> [u8; 2] {
@@ -62,7 +76,7 @@ impl<'a> Fields<'a> {
     /// Reads a string field, or an empty string if absent.
     #[inline]
     pub(crate) fn text(&mut self, key: u64) -> Option<&'a str> {
-        text_of(self.bytes(key)?)
+        if self.has(key) { text_of(self.content()?) } else { Some("") }
     }
 
     /// Reads a message with two varint fields, or `Some(None)` if absent.
@@ -97,6 +111,12 @@ impl<'a> Fields<'a> {
         }
         (number, self.rest) = long_varint(self.rest)?;
         Some(number)
+    }
+
+    /// The unread bytes.
+    #[inline]
+    pub(crate) fn rest(&self) -> &'a [u8] {
+        self.rest
     }
 
     /// Returns `Some` if the whole message has been consumed.

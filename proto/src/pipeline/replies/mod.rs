@@ -37,6 +37,7 @@ mod key {
     pub(super) const REACQUIRED: u64 = 2 << 3 | VARINT;
     pub(super) const CONFIRMED_FENCE: u64 = 3 << 3 | VARINT;
     pub(super) const HELD_STATE: u64 = 6 << 3 | VARINT;
+    pub(super) const FARE_CLASS: u64 = 9 << 3 | BYTES;
     pub(super) const CONFIRMED_STATE: u64 = 5 << 3 | VARINT;
     pub(super) const RELEASED_STATE: u64 = 3 << 3 | VARINT;
     pub(super) const SEAT: u64 = 1 << 3 | BYTES;
@@ -84,12 +85,25 @@ impl ReplyWriter {
     }
 
     /// Appends a `HoldResponse` without seat names.
-    pub fn held(&mut self, tag: u32, fence: u64, expires_at_ms: u64, (shard, index): (u32, u64)) {
+    pub fn held(&mut self, tag: u32, fence: u64, expires_at_ms: u64, position: (u32, u64)) {
+        self.held_in_class(tag, (fence, expires_at_ms), position, "");
+    }
+
+    /// Like [`ReplyWriter::held`], with a fare class.
+    #[doc(hidden)]
+    pub fn held_in_class(
+        &mut self,
+        tag: u32,
+        (fence, expires_at_ms): (u64, u64),
+        (shard, index): (u32, u64),
+        fare_class: &str,
+    ) {
         self.write(tag, key::HELD, move |into| {
             into.number(key::FENCE, fence);
             into.number(key::EXPIRES_AT_MS, expires_at_ms);
             into.pair(key::HELD_POSITION, (shard.into(), index));
             into.number(key::HELD_STATE, HoldState::Held as u64);
+            into.bytes(key::FARE_CLASS, fare_class.as_bytes());
         });
     }
 
