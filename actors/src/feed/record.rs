@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use prost::Message as _;
-use proto::pipeline::fields::{self, Writer};
+use proto::pipeline::fields::{self, Writer, delimited, varint};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::definition::{Definition, StoredDefinition};
@@ -194,16 +194,6 @@ pub(super) fn replaced_layout(changes: &[(Change, ChangeDetail)]) -> Option<Arc<
     changes.iter().find_map(|(_, detail)| Some(Arc::clone(&detail.replaced.as_ref()?.open.layout)))
 }
 
-/// The key of a varint field.
-const fn varint(tag: u64) -> u64 {
-    tag << 3
-}
-
-/// The key of a length-delimited field.
-const fn delimited(tag: u64) -> u64 {
-    tag << 3 | 2
-}
-
 impl StoredChange {
     /// Appends a change with its length, without building the message. `map` is the trip after the
     /// command. `earlier` starts as its [`replaced_layout`], and is cleared at the update.
@@ -219,7 +209,6 @@ impl StoredChange {
         let Change { version, pos, at, kind, hold, buyer, legs, places } = change;
         let has_definition = matches!(kind, ChangeKind::Opened | ChangeKind::Updated)
             && map.has(gate::SELF_CONTAINED_CHANGES);
-        let options = detail.options.as_deref().map(prost::Message::encode_to_vec);
         let rare = (has_definition || detail.replaced.is_some())
             .then(|| Self::rare_fields(detail, has_definition.then_some(map)));
         fields::append(page, |out| {
@@ -252,8 +241,10 @@ impl StoredChange {
                 StoredOwner::write(out, owner, change);
                 out.end(nested);
             }
-            if let Some(options) = &options {
-                out.element(delimited(14), options);
+            if let Some(options) = &detail.options {
+                let nested = out.begin(delimited(14));
+                codec::write_options(out, options);
+                out.end(nested);
             }
             if let Some(rare) = &rare {
                 out.encoded(rare);

@@ -14,8 +14,9 @@ use crate::storage::page_log::{PageLog, PageRef};
 /// First byte of the keys of feed pages.
 pub(crate) const KEY_PREFIX: u8 = b'f';
 
-/// Size at which a page is sealed: about 750 changes.
-const PAGE_BYTES: usize = 64 << 10;
+/// Size at which a page is sealed: about 700 changes. With its header it stays within the
+/// allocator's size class of 64 KiB; the next one is a quarter larger.
+const PAGE_BYTES: usize = 62 << 10;
 
 /// Pages per read by offset.
 const BATCH_PAGES: usize = 16;

@@ -20,6 +20,7 @@ pub use snapshot::idempotency::{PageStore, Pages};
 pub use values::error::DecodeError;
 pub use values::open::{Layouts, Resolver};
 pub(crate) use values::open::{get as get_open, get_replaced, put as put_open, put_replaced};
+pub(crate) use values::options::write as write_options;
 pub(crate) use values::wire::{decode_message, from_bytes, to_bytes};
 
 /// The version of commands in the log.

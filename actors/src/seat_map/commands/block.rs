@@ -70,7 +70,7 @@ pub(super) fn check_unblock(
         return Err(Refusal::UnknownBlock);
     }
     let freed = cancel::part_of(&found.record, &unblock.part)?;
-    if freed != found.record.places && found.record.ext.history.len() >= MAX_HISTORY_BYTES {
+    if freed != found.record.places && found.record.history().len() >= MAX_HISTORY_BYTES {
         return Err(RejectionCode::InvalidArgument.because(
             "the block has reached its limit of partial unblocks; replace it in a batch",
         ));

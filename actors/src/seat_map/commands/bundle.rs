@@ -10,7 +10,7 @@ use super::{bundle_intent, bundle_join, confirm};
 use crate::seat_map::model::limits::PIN_CHECK_MS;
 use crate::seat_map::model::{
     BundleAction, BundleLinks, BundleMark, BundleStage, BundleStep, ChangeKind, HoldState,
-    LatePolicy, Lateness, Receipt, Record, RecordExt, Refusal, RejectionCode,
+    LatePolicy, Lateness, Receipt, Record, Refusal, RejectionCode,
 };
 use crate::seat_map::state::registry::Found;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -131,7 +131,7 @@ fn release(map: &mut SeatMap, ctx: ApplyContext, slot: u32) {
     let record = map.registry.record_mut(slot);
     if record.state == HoldState::Expired {
         record.state = HoldState::Released;
-        record.ext = RecordExt { revision: record.ext.revision, ..RecordExt::default() };
+        record.clear_history();
         map.registry.finish(slot, ctx.at);
     } else {
         map.finish((ctx.at, ctx.pos), slot, HoldState::Released, ChangeKind::Released);

@@ -97,7 +97,7 @@ impl SeatMap {
     #[inline]
     fn pinned(&self, wanted: CommandId, body: &CommandBody) -> Option<Stored> {
         let slots = pin_targets(body).filter_map(|(_, hold)| self.registry.live_slot(hold));
-        let mut histories = slots.map(|slot| &self.registry.record(slot).ext.history);
+        let mut histories = slots.map(|slot| self.registry.record(slot).history());
         histories.find_map(|history| history::find_outcome(history, wanted)).map(Stored::Finished)
     }
 
@@ -155,7 +155,7 @@ impl SeatMap {
         slots.sort_unstable();
         slots.dedup();
         for slot in slots {
-            let history = &mut self.registry.record_mut(slot).ext.history;
+            let history = &mut self.registry.record_mut(slot).extra_mut().history;
             // The outcome of a batch can be large, and those of its parts are kept anyway.
             if !is_batch || history.len() < MAX_HISTORY_BYTES {
                 history::put_outcome(history, outcome);

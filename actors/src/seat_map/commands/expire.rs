@@ -65,8 +65,8 @@ pub(super) fn credit_outage(map: &mut SeatMap) {
     map.outage_ms += credit_ms;
     for slot in map.deadlines.slots().collect::<Vec<_>>() {
         let record = map.registry.record_mut(slot);
-        record.ext.outage_ms =
-            record.ext.outage_ms.saturating_add(credit_ms.try_into().unwrap_or(u32::MAX));
+        record.extra_mut().outage_ms =
+            record.outage_ms().saturating_add(credit_ms.try_into().unwrap_or(u32::MAX));
         let deadline = record.deadline.plus_ms(credit_ms);
         map.set_deadline(slot, deadline);
     }

@@ -57,8 +57,7 @@ pub(super) fn up_to_cap(
 /// already at the cap.
 pub(super) fn capped(map: &SeatMap, slot: u32, wanted: Timestamp) -> Result<Timestamp, Refusal> {
     let record = map.registry.record(slot);
-    let cap =
-        record.granted_at.plus_ms(map.open.rules.hold_cap_ms + u64::from(record.ext.outage_ms));
+    let cap = record.granted_at.plus_ms(map.open.rules.hold_cap_ms + u64::from(record.outage_ms()));
     if planted(Mutant::IgnoresTheCap) {
         return Ok(wanted.max(record.deadline));
     }

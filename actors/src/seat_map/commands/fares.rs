@@ -152,25 +152,24 @@ impl<'a> Fares<'a> {
     /// Checks `taken` in exchange for `given`, which the class counts already.
     fn obstacle(&self, name: &str, taken: &Places, given: &Places) -> Option<Obstacle> {
         let layout = self.map.layout();
+        let refuses = |&(class, left): &(&ClassState, u32)| {
+            let more = class.share_of(layout, taken).saturating_sub(class.share_of(layout, given));
+            (more > 0).then(|| self.refuses(class, left, more)).flatten()
+        };
         let mut own = ByClass::new();
-        for (class, left) in self.entries() {
-            if class.spec.name == name {
-                own.push((class, left));
-                // An entry for all zones is the only one of its name.
-                if class.zone().is_none() {
-                    break;
-                }
+        for entry in self.entries().filter(|(class, _)| class.spec.name == name) {
+            // An entry for all zones is the only one of its name.
+            if entry.0.zone().is_none() {
+                return refuses(&entry);
             }
+            own.push(entry);
         }
         for (zone, _) in by_zone(layout, taken) {
             if !own.iter().any(|(class, _)| class.covers(zone)) {
                 return Some(Obstacle::NotInZone(zone));
             }
         }
-        own.iter().find_map(|&(class, left)| {
-            let more = class.share_of(layout, taken).saturating_sub(class.share_of(layout, given));
-            (more > 0).then(|| self.refuses(class, left, more)).flatten()
-        })
+        own.iter().find_map(refuses)
     }
 
     fn refuses(&self, class: &ClassState, left: u32, quantity: u32) -> Option<Obstacle> {

@@ -156,8 +156,10 @@ pub(super) fn hold(
 ) -> Outcome {
     let ttl_ms = u32::try_from(request.ttl_ms).expect("a TTL is at most one day");
     let (buyer, legs, state) = (request.buyer, request.legs, HoldState::Held);
-    let extra = (!request.options.is_empty())
-        .then(|| Box::new(Extra { options: kept_options(request, class), ..Extra::default() }));
+    let extra = (!request.options.is_empty()).then(|| {
+        let options = Some(kept_options(request, class).into());
+        Box::new(Extra { options, ..Extra::default() })
+    });
     let new = NewRecord { id, buyer, places: &places, legs, state, ttl_ms, extra };
     map.admit(ctx, new, ChangeKind::Held);
     let expires_at = ctx.at.plus_ms(request.ttl_ms);

@@ -40,7 +40,7 @@ impl SeatMap {
 
     fn present_places(&self, record: &Record) -> Option<HoldPlaces> {
         let is_move = |item| matches!(item, Item::Step(step) if step.kind == ChangeKind::SwappedIn);
-        let has_moved = |record: &Record| history::items(&record.ext.history).any(is_move);
+        let has_moved = |record: &Record| history::items(record.history()).any(is_move);
         record.state.counts_for_buyer().then(|| HoldPlaces {
             places: record.places.clone(),
             legs: record.legs,
@@ -104,7 +104,7 @@ impl SeatMap {
 
 fn has_lost_places(record: &Record, since: LogPosition) -> bool {
     use ChangeKind::{Cancelled, SwappedOut, Transferred, Unblocked};
-    history::items(&record.ext.history).any(|item| match item {
+    history::items(record.history()).any(|item| match item {
         Item::Step(step) => {
             step.pos > since
                 && matches!(step.kind, Cancelled | Unblocked | SwappedOut | Transferred)
@@ -115,7 +115,7 @@ fn has_lost_places(record: &Record, since: LogPosition) -> bool {
 
 fn has_changed(record: &Record, reply: &Reply, since: LogPosition) -> bool {
     // Records from before cluster version 3 have no complete history.
-    let differs = record.ext.version == 0
+    let differs = record.version == 0
         && match reply {
             Reply::Held(grant) | Reply::Swapped(grant) => grant.places != record.places,
             Reply::Confirmed { fence, .. } => {

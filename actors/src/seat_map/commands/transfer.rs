@@ -22,10 +22,10 @@ pub(super) fn apply(
     map.free_places(slot, &places);
     let record = map.registry.record_mut(slot);
     record.keep_first_grant();
-    history::put_replaced_buyer(&mut record.ext.history, &record.buyer);
-    record.buyer = transfer.buyer.clone();
+    let previous = std::mem::replace(&mut record.buyer, transfer.buyer.clone());
+    history::put_replaced_buyer(&mut record.extra_mut().history, &previous);
     record.fence = ctx.pos.into();
-    record.extra.get_or_insert_default().options.entitlements = transfer.entitlements.bits();
+    record.options_mut().entitlements = transfer.entitlements.bits();
     map.take_places(slot, &places);
     map.record_change(ctx.at, ctx.pos, ChangeKind::Transferred, slot, places);
     Ok(Receipt::default())
@@ -55,7 +55,7 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, transfer: &Transfer) -> Result
 
 /// A record keeps the outcome of each swap and transfer, so their number must be bounded.
 pub(super) fn check_history(record: &Record) -> Result<(), Refusal> {
-    if record.ext.history.len() < MAX_HISTORY_BYTES {
+    if record.history().len() < MAX_HISTORY_BYTES {
         return Ok(());
     }
     Err(RejectionCode::InvalidArgument

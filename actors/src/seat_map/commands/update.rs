@@ -58,7 +58,7 @@ pub(super) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: Plan) -> Recei
         if (&record.places, record.legs) != (&to.places, to.legs) {
             record.keep_first_grant();
         }
-        (record.places, record.legs, record.ext.revision) = (to.places, to.legs, revision);
+        (record.places, record.legs, record.revision) = (to.places, to.legs, revision);
     }
     map.first_definition.get_or_insert_with(|| {
         definition_fingerprint(&replaced.open, replaced.policy, &replaced.details)

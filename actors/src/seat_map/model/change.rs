@@ -145,7 +145,7 @@ pub struct OwnerState {
 pub(crate) struct ChangeDetail {
     /// The class of the hold before the change.
     pub(crate) before: Option<Class>,
-    pub(crate) options: Option<Box<HoldOptions>>,
+    pub(crate) options: Option<Arc<HoldOptions>>,
     /// The definition that an update replaced.
     pub(crate) replaced: Option<Box<Replaced>>,
     /// The channels that an update set. One without places was removed.

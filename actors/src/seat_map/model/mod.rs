@@ -63,7 +63,7 @@ pub use open::{LatePolicy, Open, Rules, Stop, TripFault};
 pub(super) use opening::Opening;
 pub use options::{HoldOptions, InvalidOption};
 pub use record::HoldState;
-pub(super) use record::{Extra, NONE, Record, RecordExt};
+pub(super) use record::{Extra, NONE, Record};
 pub(crate) use refusal::ALL_CODES;
 pub use refusal::{
     BatchFault, Blocking, CODES, Class, Refusal, Rejection, RejectionCode, SeatRef, Taken, Winners,

@@ -1,6 +1,6 @@
 //! Optional fields of a hold, stored as protobuf.
 //!
-//! A field added to [`HoldOptions`] is logged, fingerprinted and snapshotted without further code.
+//! A field added to [`HoldOptions`] is logged, fingerprinted and snapshotted through one codec.
 //! Tags are never reused, and each release that adds fields needs a new [`ClusterVersion`].
 
 use std::fmt;
@@ -176,7 +176,8 @@ pub struct InvalidOption {
 
 impl InvalidOption {
     pub(super) fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), Self> {
-        if text.len() > max || text.contains(char::is_control) {
+        let is_printable_ascii = text.bytes().all(|byte| (b' '..=b'~').contains(&byte));
+        if text.len() > max || !is_printable_ascii && text.contains(char::is_control) {
             let reason = format!("must be at most {max} bytes, without control characters");
             return Err(Self { field, reason });
         }

@@ -1,5 +1,7 @@
 //! The record of a hold, booking or block.
 
+use std::sync::Arc;
+
 use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 
 use super::arguments::Note;
@@ -37,39 +39,30 @@ pub(crate) struct Record {
     pub(crate) deadline: Timestamp,
     /// Fingerprint of the command that created it.
     pub(crate) fingerprint: u64,
-    /// Rarely used fields.
-    pub(crate) extra: Option<Box<Extra>>,
-    /// Empty before cluster version 3.
-    pub(crate) ext: RecordExt,
-}
-
-/// Tagged fields of a record.
-#[derive(Clone, PartialEq, prost::Message)]
-pub(crate) struct RecordExt {
-    /// The trip version of its grant.
-    #[prost(uint64, tag = "1")]
+    /// The trip version of its grant; 0 before cluster version 3.
     pub(crate) version: u64,
-    /// Outage time added to its deadline and cap.
-    #[prost(uint32, tag = "2")]
-    pub(crate) outage_ms: u32,
     /// The revision of the trip that its places and legs refer to.
-    #[prost(uint32, tag = "3")]
     pub(crate) revision: u32,
-    /// Its later changes and their commands' outcomes; see `codec/values/history.rs`.
-    #[prost(bytes = "vec", tag = "4")]
-    pub(crate) history: Vec<u8>,
+    pub(crate) extra: Option<Box<Extra>>,
 }
 
-/// Rarely used fields.
+/// The fields that a plain hold does not need.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Extra {
     /// The original grant, saved before a swap, partial cancel or reacquisition.
-    pub(crate) first: Option<Grant>,
+    pub(crate) first: Option<Box<Grant>>,
     /// Why it is blocked.
     pub(crate) note: Note,
-    /// The optional fields of the hold.
-    pub(crate) options: HoldOptions,
+    /// The optional fields of the hold, which its changes share.
+    pub(crate) options: Option<Arc<HoldOptions>>,
+    /// Outage time added to its deadline and cap.
+    pub(crate) outage_ms: u32,
+    /// Its later changes and their commands' outcomes; see `codec/values/history.rs`.
+    pub(crate) history: Vec<u8>,
 }
+
+// The allocator's next size classes are a quarter larger.
+const _: () = assert!(size_of::<Record>() <= 128 && size_of::<Extra>() <= 64);
 
 /// Lifecycle state of a hold, booking or block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -156,7 +149,7 @@ impl Record {
 
     #[inline]
     pub(crate) fn bundle(&self) -> Option<&BundleMark> {
-        self.extra.as_ref()?.options.bundle.as_deref()
+        self.stored_options()?.bundle.as_deref()
     }
 
     /// The unfinished commands of its bundle.
@@ -167,7 +160,8 @@ impl Record {
 
     #[inline]
     pub(crate) fn bundle_mut(&mut self) -> Option<&mut BundleMark> {
-        self.extra.as_mut()?.options.bundle.as_deref_mut()
+        self.bundle()?;
+        self.options_mut().bundle.as_deref_mut()
     }
 
     /// This can change [`Record::timer`].
@@ -190,7 +184,7 @@ impl Record {
 
     #[inline]
     pub(crate) fn split(&self) -> Option<&Split> {
-        self.extra.as_ref()?.options.split.as_deref()
+        self.stored_options()?.split.as_deref()
     }
 
     /// Whether it is a later segment of a split booking, whose party the first one already counts.
@@ -213,7 +207,7 @@ impl Record {
 
     /// The original grant.
     pub(crate) fn first_grant(&self) -> Grant {
-        match self.extra.as_ref().and_then(|extra| extra.first.as_ref()) {
+        match self.extra.as_ref().and_then(|extra| extra.first.as_deref()) {
             Some(first) => first.clone(),
             None => {
                 let expires_at = self.granted_at.plus_ms(u64::from(self.ttl_ms));
@@ -224,14 +218,14 @@ impl Record {
 
     /// Log position of the original grant.
     pub(crate) fn decided_at(&self) -> LogPosition {
-        let first = self.extra.as_ref().and_then(|extra| extra.first.as_ref());
+        let first = self.extra.as_ref().and_then(|extra| extra.first.as_deref());
         LogPosition::from_packed(first.map_or(self.fence, |first| first.fence).get())
     }
 
     /// Saves the original grant for retries. Call before changing the places or fence.
     pub(crate) fn keep_first_grant(&mut self) {
         let first = self.first_grant();
-        self.extra.get_or_insert_default().first = Some(first);
+        self.extra_mut().first = Some(Box::new(first));
     }
 
     /// The reply to the command that created the record.
@@ -243,16 +237,49 @@ impl Record {
         Reply::Held(grant)
     }
 
+    #[inline]
+    pub(crate) fn extra_mut(&mut self) -> &mut Extra {
+        self.extra.get_or_insert_default()
+    }
+
+    #[inline]
+    pub(crate) fn history(&self) -> &[u8] {
+        self.extra.as_ref().map_or(&[], |extra| &extra.history)
+    }
+
+    pub(crate) fn outage_ms(&self) -> u32 {
+        self.extra.as_ref().map_or(0, |extra| extra.outage_ms)
+    }
+
+    /// Drops the fields that a record no longer needs once it cannot become live again.
+    pub(crate) fn clear_history(&mut self) {
+        self.version = 0;
+        if let Some(extra) = &mut self.extra {
+            (extra.outage_ms, extra.history) = (0, Vec::new());
+        }
+    }
+
+    #[inline]
+    fn stored_options(&self) -> Option<&Arc<HoldOptions>> {
+        self.extra.as_ref()?.options.as_ref()
+    }
+
+    pub(crate) fn options_mut(&mut self) -> &mut HoldOptions {
+        Arc::make_mut(self.extra_mut().options.get_or_insert_default())
+    }
+
     /// The optional fields, if any is set.
     pub(crate) fn options(&self) -> Option<&HoldOptions> {
-        self.extra.as_ref().map(|extra| &extra.options).filter(|options| !options.is_empty())
+        self.stored_options().map(|options| &**options).filter(|options| !options.is_empty())
     }
 
     /// The optional fields for a change record. Of a bundle they name only the lead trip.
     #[inline]
-    pub(crate) fn reported_options(&self) -> Option<Box<HoldOptions>> {
-        let mut options = Box::new(self.options()?.clone());
-        if let Some(mark) = &mut options.bundle {
+    pub(crate) fn reported_options(&self) -> Option<Arc<HoldOptions>> {
+        let mut options = Arc::clone(self.stored_options().filter(|options| !options.is_empty())?);
+        if options.bundle.is_some()
+            && let Some(mark) = &mut Arc::make_mut(&mut options).bundle
+        {
             let lead_trip = std::mem::take(&mut mark.lead_trip);
             **mark = BundleMark { lead_trip, ..BundleMark::default() };
         }
@@ -262,12 +289,12 @@ impl Record {
     /// The fare class; empty for none.
     #[inline]
     pub(crate) fn fare_class(&self) -> &str {
-        self.extra.as_ref().map_or("", |extra| &extra.options.fare_class)
+        self.stored_options().map_or("", |options| &options.fare_class)
     }
 
     /// The sales channel; empty for general sale.
     pub(crate) fn channel(&self) -> &str {
-        self.extra.as_ref().map_or("", |extra| &extra.options.channel)
+        self.stored_options().map_or("", |options| &options.channel)
     }
 
     /// Why it is blocked; empty for anything but a block.

@@ -111,7 +111,7 @@ fn check_records(map: &SeatMap) -> Result<(), Violation> {
     for (live, record) in live.chain(finished) {
         let ascending = record.places.seats().is_sorted_by(|a, b| a < b);
         let in_trip = record.legs.to() <= map.definition_of(&record).leg_count()
-            && (!live || record.ext.revision == map.revision());
+            && (!live || record.revision == map.revision());
         if live != record.state.class().is_some()
             || !ascending
             || !in_trip

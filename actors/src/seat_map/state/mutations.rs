@@ -10,7 +10,7 @@ use super::map::{ApplyContext, SeatMap};
 use crate::seat_map::codec::values::history::{self, Item};
 use crate::seat_map::model::{
     Change, ChangeDetail, ChangeKind, Channel, Class, Extra, HoldState, Join, Note, OwnerState,
-    Places, Record, RecordExt, Replaced, gate,
+    Places, Record, Replaced, gate,
 };
 
 /// A hold or block to create.
@@ -37,7 +37,7 @@ impl SeatMap {
         let NewRecord { id, buyer, places, legs, state, ttl_ms, extra } = new;
         let deadline = ctx.at.plus_ms(ttl_ms.into());
         let version = if self.has(gate::HOLD_HISTORY) { self.version + 1 } else { 0 };
-        let ext = RecordExt { version, revision: self.revision(), ..RecordExt::default() };
+        let revision = self.revision();
         let slot = self.registry.insert(Record {
             id,
             buyer: buyer.clone(),
@@ -49,8 +49,9 @@ impl SeatMap {
             ttl_ms,
             deadline,
             fingerprint: ctx.fingerprint,
+            version,
+            revision,
             extra,
-            ext,
         });
         self.take_places(slot, places);
         if state.can_expire() {
@@ -79,7 +80,7 @@ impl SeatMap {
         record.remove_intents(|_| true);
         // Only an expired hold can become live again and need its history.
         if end != HoldState::Expired {
-            record.ext = RecordExt { revision: record.ext.revision, ..RecordExt::default() };
+            record.clear_history();
         }
         self.registry.finish(slot, at);
     }
@@ -182,8 +183,7 @@ impl SeatMap {
         self.finish((ctx.at, ctx.pos), slot, HoldState::Released, ChangeKind::SwappedOut);
         for id in split.ids().take(split.index as usize) {
             let slot = self.registry.live_slot(id).expect("segments are live together");
-            let own =
-                &mut self.registry.record_mut(slot).extra.get_or_insert_default().options.split;
+            let own = &mut self.registry.record_mut(slot).options_mut().split;
             own.iter_mut().for_each(|own| own.count = split.index);
             own.take_if(|own| own.count == 1);
         }
@@ -236,7 +236,8 @@ impl SeatMap {
         };
         if is_history && self.has(gate::HOLD_HISTORY) {
             let record = self.registry.record_mut(slot);
-            history::put_step(&mut record.ext.history, &change, record.legs);
+            let legs = record.legs;
+            history::put_step(&mut record.extra_mut().history, &change, legs);
         }
         if !(planted(Mutant::DropsAChange) && self.version.is_multiple_of(7)) {
             self.last_change = self.journal.push(self.last_change, change, detail);
@@ -261,7 +262,7 @@ impl SeatMap {
             legs: Some(join.request.legs.legs()),
             places: Places::none(),
         };
-        let options = (!join.options.is_empty()).then(|| Box::new(join.options.clone()));
+        let options = (!join.options.is_empty()).then(|| join.options.clone().into());
         let detail = ChangeDetail { options, ..ChangeDetail::default() };
         self.last_change = self.journal.push(self.last_change, change, detail);
     }
@@ -334,7 +335,7 @@ fn owner_state(record: &Record, kind: ChangeKind) -> OwnerState {
     };
     let frees = matches!(kind, Released | Expired | Cancelled | Unblocked | SwappedOut);
     let previous_buyer = || {
-        let buyers = history::items(&record.ext.history).filter_map(|item| match item {
+        let buyers = history::items(record.history()).filter_map(|item| match item {
             Item::BuyerReplaced(buyer) => Some(buyer),
             Item::Step(_) | Item::Outcome(_) => None,
         });

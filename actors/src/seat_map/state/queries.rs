@@ -54,7 +54,7 @@ impl SeatMap {
     /// Whether a live booking belongs to another buyer than the one who held it.
     pub fn is_transferred(&self, id: HoldId) -> bool {
         self.registry.live_slot(id).map(|slot| self.registry.record(slot)).is_some_and(|record| {
-            let first = history::items(&record.ext.history).find_map(|item| match item {
+            let first = history::items(record.history()).find_map(|item| match item {
                 Item::BuyerReplaced(buyer) => Some(buyer),
                 Item::Step(_) | Item::Outcome(_) => None,
             });
@@ -94,7 +94,7 @@ impl SeatMap {
             own.is_some_and(|own| own.is_none_or(|own| own == season))
         };
         let overlaps = |legs| {
-            self.current_legs(record.ext.revision as usize, record.legs)
+            self.current_legs(record.revision as usize, record.legs)
                 .is_some_and(|own| own.overlaps(legs))
         };
         after.is_none_or(|after| record.id > after)
@@ -149,7 +149,7 @@ impl SeatMap {
         let first = record.first_grant();
         let kind = if record.state.is_block() { ChangeKind::Blocked } else { ChangeKind::Held };
         let grant = Step {
-            version: record.ext.version,
+            version: record.version,
             pos: record.decided_at(),
             at: record.granted_at,
             kind,
@@ -158,7 +158,7 @@ impl SeatMap {
         };
         let grant = (grant.version > 0).then_some(Item::Step(grant));
         let (mut changes, mut buyer_from) = (Vec::new(), 0);
-        for item in grant.into_iter().chain(history::items(&record.ext.history)) {
+        for item in grant.into_iter().chain(history::items(record.history())) {
             match item {
                 Item::Step(Step { version, pos, at, kind, legs, places }) => {
                     let (hold, buyer, legs) = (Some(id), record.buyer.clone(), Some(legs));

@@ -60,7 +60,7 @@ impl SeatMap {
     }
 
     pub(in crate::seat_map) fn definition_of(&self, record: &Record) -> &Arc<Open> {
-        self.definition(record.ext.revision as usize)
+        self.definition(record.revision as usize)
     }
 
     fn definition(&self, revision: usize) -> &Arc<Open> {
@@ -78,20 +78,20 @@ impl SeatMap {
     /// A finished record in the current numbering, if its places and stops still exist.
     pub(in crate::seat_map) fn renumber(&self, record: &Record) -> Option<Record> {
         let mut current = record.clone();
-        if record.ext.revision != self.revision() {
-            let mut later = self.revisions[record.ext.revision as usize..].iter();
+        if record.revision != self.revision() {
+            let mut later = self.revisions[record.revision as usize..].iter();
             if !record.places.seats().is_empty()
                 && later.any(|old| old.definition.reuses_seat_names)
             {
                 return None;
             }
             current.keep_first_grant();
-            current.legs = self.current_legs(record.ext.revision as usize, record.legs)?;
+            current.legs = self.current_legs(record.revision as usize, record.legs)?;
             let (old, zones) = (&self.definition_of(record).layout, &self.zones_since(record));
             current.places =
                 LayoutMatch { old, new: self.layout(), zones, seats: SeatMatch::BY_NAME }
                     .places(&record.places)?;
-            current.ext.revision = self.revision();
+            current.revision = self.revision();
         }
         Some(current)
     }
@@ -101,7 +101,7 @@ impl SeatMap {
         let (layout, mut zones) = (&self.definition_of(record).layout, ZoneMapping::new());
         for (zone, _) in by_zone(layout, &record.places) {
             zones.entry(layout.zones()[zone.index()].name.to_string()).or_insert_with_key(|name| {
-                let later = self.revisions[record.ext.revision as usize..].iter();
+                let later = self.revisions[record.revision as usize..].iter();
                 later.fold(name, |name, old| old.definition.zones.get(name).unwrap_or(name)).clone()
             });
         }

@@ -121,7 +121,8 @@ impl SeatMap {
         for slot in self.live_slots() {
             let record = self.registry.record_mut(slot);
             if record.granted_at.plus_ms(self.settings.idempotency_window_ms) > self.clock {
-                (record.state, record.ext) = (HoldState::Cancelled, Default::default());
+                (record.state, record.revision) = (HoldState::Cancelled, 0);
+                record.clear_history();
                 self.registry.finish(slot, self.clock);
                 self.spill(Timestamp::default());
             }

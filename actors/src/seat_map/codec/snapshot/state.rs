@@ -78,7 +78,7 @@ pub(crate) fn get(
     for _ in 0..reader.number()? {
         let record = get_record(reader)?;
         check_record(&map, &record)?;
-        if record.state.class().is_none() || record.ext.revision != map.revision() {
+        if record.state.class().is_none() || record.revision != map.revision() {
             return invalid("live record");
         }
         restore_live(&mut map, record)?;
@@ -115,7 +115,7 @@ pub(crate) fn check_record(map: &SeatMap, record: &Record) -> Result<(), DecodeE
     let open = map.definition_of(record);
     check_places(&open.layout, &record.places)?;
     if record.legs.to() > open.leg_count()
-        || record.ext.revision > map.revision()
+        || record.revision > map.revision()
         || record.fence.get() > map.position.packed()
         || u64::from(record.ttl_ms) > MAX_TTL_MS
     {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::error::DecodeError;
 use super::open::{Layouts, Resolver, get_late, put_late};
 use super::wire::{Reader, invalid, put_legs, put_message, put_number, put_seats, put_text};
-use super::{legacy, manage, open};
+use super::{legacy, manage, open, options};
 use crate::seat_map::model::limits::{
     MAX_BATCH, MAX_NOTE_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND, MAX_ZONE_NAME_BYTES,
 };
@@ -114,7 +114,7 @@ fn put_body(out: &mut Vec<u8>, body: &CommandBody, layouts: Layouts) {
             }
             if !options.is_empty() {
                 out.push(WITH_OPTIONS);
-                put_message(out, options);
+                options::put(out, options);
             }
             put_body(out, base, layouts);
         }
@@ -135,25 +135,33 @@ pub(crate) fn get(
     outer: bool,
 ) -> Result<Command, DecodeError> {
     let id = reader.command_id()?;
-    let (conditions, tag) = match reader.byte()? {
-        WITH_CONDITIONS => (Some(reader.message::<Conditions>()?), reader.byte()?),
-        tag => (None, tag),
-    };
-    let (options, tag) = match tag {
-        WITH_OPTIONS => (Some(reader.options()?), reader.byte()?),
-        tag => (None, tag),
-    };
-    let mut body = get_body(reader, tag, resolver, outer)?;
-    if let Some(options) = options {
-        body = body.with_options(options).or_else(|error| invalid(error.field))?;
-    }
-    if let Some(conditions) = conditions {
-        if conditions.is_empty() {
-            return invalid("set of conditions");
+    let body = match reader.byte()? {
+        WITH_CONDITIONS => {
+            let (conditions, tag) = (reader.message::<Conditions>()?, reader.byte()?);
+            let body = get_with_options(reader, tag, resolver, outer)?;
+            if conditions.is_empty() {
+                return invalid("set of conditions");
+            }
+            body.with_conditions(conditions).or_else(|error| invalid(error.field))?
         }
-        body = body.with_conditions(conditions).or_else(|error| invalid(error.field))?;
-    }
+        tag => get_with_options(reader, tag, resolver, outer)?,
+    };
     Ok(Command { id, body })
+}
+
+#[inline]
+fn get_with_options(
+    reader: &mut Reader<'_>,
+    tag: u8,
+    resolver: Resolver<'_>,
+    outer: bool,
+) -> Result<CommandBody, DecodeError> {
+    if tag != WITH_OPTIONS {
+        return get_body(reader, tag, resolver, outer);
+    }
+    let (options, tag) = (options::get(reader)?, reader.byte()?);
+    let body = get_body(reader, tag, resolver, outer)?;
+    body.with_options(options).or_else(|error| invalid(error.field))
 }
 
 fn get_body(
@@ -313,8 +321,12 @@ fn get_seat_names(reader: &mut Reader<'_>) -> Result<Seats, DecodeError> {
         return reader.seats().map(Seats::Numbers);
     }
     let count = reader.count(MAX_SEATS_PER_COMMAND, "seats")?;
-    let names = (0..count).map(|_| reader.text(MAX_SEAT_NAME_BYTES, "seat name").map(Box::from));
-    names.collect::<Result<_, _>>().map(Seats::Names)
+    // Collecting results would allocate twice, because their count is unknown.
+    let mut names = Vec::with_capacity(count);
+    for _ in 0..count {
+        names.push(reader.text(MAX_SEAT_NAME_BYTES, "seat name")?.into());
+    }
+    Ok(Seats::Names(names.into()))
 }
 
 fn put_zone(out: &mut Vec<u8>, zone: &ZoneRef) {

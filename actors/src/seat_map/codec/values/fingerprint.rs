@@ -7,11 +7,12 @@
 
 use prost::Message as _;
 use proto::ids::{Fence, HoldId, Legs};
+use proto::pipeline::fields;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::open::Layouts;
 use super::wire::to_bytes;
-use super::{manage, open};
+use super::{manage, open, options};
 use crate::seat_map::model::{
     Adjacent, BeginPayment, Block, BundleMark, Cancel, Command, CommandBody, Conditions, Confirm,
     ExpireNow, Extend, Hold, HoldBest, HoldOptions, HoldQuantity, LatePolicy, Part, Release, Seats,
@@ -145,7 +146,9 @@ impl Fingerprinter {
             let bundle = Some(Box::new(BundleMark { links: None, ..mark.clone() }));
             return self.options(base, &HoldOptions { bundle, ..options.clone() });
         }
-        self.about(21, base.into(), xxh3_64(&options.encode_to_vec()));
+        let mut bytes = Vec::with_capacity(fields::ROOM_BYTES);
+        fields::append(&mut bytes, |out| options::write(out, options));
+        self.about(21, base.into(), xxh3_64(&bytes));
     }
 
     fn about(&mut self, what: u64, id: u128, more: u64) {

@@ -9,6 +9,7 @@ pub(crate) mod layout;
 mod legacy;
 pub(crate) mod manage;
 pub(crate) mod open;
+pub(crate) mod options;
 pub(crate) mod outcome;
 pub(crate) mod record;
 pub(crate) mod stored_outcome;

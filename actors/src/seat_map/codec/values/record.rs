@@ -1,18 +1,33 @@
 //! Encoding of a hold, booking or block.
 
+use std::sync::Arc;
+
 use super::error::DecodeError;
-use super::history;
 use super::wire::{
     Reader, invalid, put_grant, put_legs, put_message, put_number, put_places, put_text,
 };
+use super::{history, options};
 use crate::seat_map::model::limits::MAX_NOTE_BYTES;
-use crate::seat_map::model::{Extra, HoldOptions, HoldState, Note, Record, RecordExt};
+use crate::seat_map::model::{Extra, HoldState, Note, Record};
 
 /// Flag in the state byte: the record ends with options. Needs cluster version 2.
 const HAS_OPTIONS: u8 = 1 << 7;
 
 /// Flag in the state byte: a [`RecordExt`] comes last. Needs cluster version 3.
 const HAS_EXT: u8 = 1 << 6;
+
+/// The tagged fields of a record.
+#[derive(PartialEq, prost::Message)]
+struct RecordExt {
+    #[prost(uint64, tag = "1")]
+    version: u64,
+    #[prost(uint32, tag = "2")]
+    outage_ms: u32,
+    #[prost(uint32, tag = "3")]
+    revision: u32,
+    #[prost(bytes = "vec", tag = "4")]
+    history: Vec<u8>,
+}
 
 /// Writes a record.
 pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
@@ -21,7 +36,13 @@ pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
     let first = extra.and_then(|extra| extra.first.as_ref());
     let note = record.note();
     let has = u8::from(first.is_some()) | u8::from(!note.is_empty()) << 1;
-    let has_ext = record.ext != RecordExt::default();
+    let ext = RecordExt {
+        version: record.version,
+        outage_ms: record.outage_ms(),
+        revision: record.revision,
+        history: record.history().to_vec(),
+    };
+    let has_ext = ext != RecordExt::default();
     let has = has | if has_ext { HAS_EXT } else { 0 };
     out.push(state_tag(record.state) << 2 | has | record.options().map_or(0, |_| HAS_OPTIONS));
     put_text(out, record.buyer.as_str());
@@ -39,10 +60,10 @@ pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
         put_text(out, note);
     }
     if let Some(options) = record.options() {
-        put_message(out, options);
+        options::put(out, options);
     }
     if has_ext {
-        put_message(out, &record.ext);
+        put_message(out, &ext);
     }
 }
 
@@ -59,19 +80,28 @@ pub(crate) fn get_record(reader: &mut Reader<'_>) -> Result<Record, DecodeError>
     let ttl_ms: u32 = reader.small("time to live")?;
     let deadline = granted_at.plus_ms(reader.number()?);
     let fingerprint = get_fingerprint(reader)?;
-    let first = if tag & 1 != 0 { Some(reader.grant()?) } else { None };
+    let first = if tag & 1 != 0 { Some(Box::new(reader.grant()?)) } else { None };
     let note = if tag & 2 != 0 { reader.text(MAX_NOTE_BYTES, "note")? } else { "" };
     if tag & 2 != 0 && note.is_empty() {
         return invalid("record");
     }
-    let options = if tag & HAS_OPTIONS != 0 { reader.options()? } else { HoldOptions::default() };
+    let options = if tag & HAS_OPTIONS != 0 { Some(Arc::new(options::get(reader)?)) } else { None };
+    if options.as_ref().is_some_and(|options| options.validate().is_err()) {
+        return invalid("set of options");
+    }
     let ext: RecordExt = if tag & HAS_EXT != 0 { reader.message()? } else { RecordExt::default() };
     if tag & HAS_EXT != 0 && ext == RecordExt::default() {
         return invalid("record");
     }
-    history::validate(&ext.history)?;
-    let extra = first.is_some() || !note.is_empty() || !options.is_empty();
-    let extra = extra.then(|| Box::new(Extra { first, note: Note::new(note), options }));
+    let RecordExt { version, outage_ms, revision, history } = ext;
+    history::validate(&history)?;
+    let extra = first.is_some()
+        || !note.is_empty()
+        || options.is_some()
+        || outage_ms > 0
+        || !history.is_empty();
+    let extra = extra
+        .then(|| Box::new(Extra { first, note: Note::new(note), options, outage_ms, history }));
     Ok(Record {
         id,
         buyer,
@@ -83,8 +113,9 @@ pub(crate) fn get_record(reader: &mut Reader<'_>) -> Result<Record, DecodeError>
         ttl_ms,
         deadline,
         fingerprint,
+        version,
+        revision,
         extra,
-        ext,
     })
 }
 

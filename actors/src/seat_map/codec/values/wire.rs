@@ -1,12 +1,12 @@
 //! The primitives of the encoding.
 
 use prost::Message;
-use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, Timestamp, ZoneNo};
+use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, Timestamp, ZoneNo, text_of};
 use proto::pipeline::fields::put_varint;
 
 use super::error::DecodeError;
 use crate::seat_map::model::limits::{MAX_SEATS_PER_COMMAND, MAX_ZONE_CAPACITY};
-use crate::seat_map::model::{Grant, HoldOptions, LayoutDigest, Places, SeatList};
+use crate::seat_map::model::{Grant, LayoutDigest, Places, SeatList};
 
 /// Writes a number in groups of 7 bits, least significant first.
 #[inline]
@@ -204,9 +204,10 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a text of at most `max` bytes.
+    #[inline]
     pub(crate) fn text(&mut self, max: usize, what: &'static str) -> Result<&'a str, DecodeError> {
         let len = self.count(max, what)?;
-        std::str::from_utf8(self.take(len)?).map_err(|_| DecodeError::Invalid { what })
+        text_of(self.take(len)?).ok_or(DecodeError::Invalid { what })
     }
 
     #[inline]
@@ -218,15 +219,6 @@ impl<'a> Reader<'a> {
     pub(crate) fn message<M: Message + Default>(&mut self) -> Result<M, DecodeError> {
         let len = self.count(usize::MAX, "message length")?;
         decode_message(self.take(len)?)
-    }
-
-    /// Reads options, which are stored only when valid and non-empty.
-    pub(crate) fn options(&mut self) -> Result<HoldOptions, DecodeError> {
-        let options: HoldOptions = self.message()?;
-        if options.is_empty() || options.validate().is_err() {
-            return invalid("set of options");
-        }
-        Ok(options)
     }
 
     pub(crate) fn digest(&mut self) -> Result<LayoutDigest, DecodeError> {

@@ -1,0 +1,152 @@
+//! Encoding of a hold's options: the bytes that prost writes, at a fraction of its cost.
+//!
+//! Every replica decodes, fingerprints and publishes them. The writer and the tests list every
+//! field, so that adding one without encoding it is a compile error.
+
+use prost::Message;
+use proto::pipeline::fields::{self, Writer, delimited, varint};
+
+use super::error::DecodeError;
+use super::wire::{Reader, from_bytes, invalid};
+use crate::seat_map::model::HoldOptions;
+
+const WHAT: &str = "set of tagged fields";
+
+/// Writes the options with their length.
+pub(crate) fn put(out: &mut Vec<u8>, options: &HoldOptions) {
+    fields::append(out, |out| {
+        let message = out.begin_delimited();
+        write(out, options);
+        out.end(message);
+    });
+}
+
+/// Writes the fields.
+pub(crate) fn write(out: &mut Writer<'_>, options: &HoldOptions) {
+    let HoldOptions {
+        reference,
+        channel,
+        entitlements,
+        after_departure,
+        fare_class,
+        cheapest_class,
+        override_rules,
+        split_seats,
+        bundle,
+        split,
+        after_close,
+        override_buyer_limit,
+    } = options;
+    out.bytes(delimited(1), reference.as_bytes());
+    out.bytes(delimited(2), channel.as_bytes());
+    out.number(varint(3), (*entitlements).into());
+    out.number(varint(4), (*after_departure).into());
+    out.bytes(delimited(5), fare_class.as_bytes());
+    out.number(varint(6), (*cheapest_class).into());
+    out.number(varint(7), (*override_rules).into());
+    out.number(varint(8), (*split_seats).into());
+    if let Some(bundle) = bundle {
+        out.element(delimited(9), &bundle.encode_to_vec());
+    }
+    if let Some(split) = split {
+        out.element(delimited(10), &split.encode_to_vec());
+    }
+    out.number(varint(11), (*after_close).into());
+    out.number(varint(12), (*override_buyer_limit).into());
+}
+
+/// Reads non-empty options, exactly as [`put`] writes them. The caller validates their values.
+#[inline]
+pub(crate) fn get(reader: &mut Reader<'_>) -> Result<HoldOptions, DecodeError> {
+    let len = reader.count(usize::MAX, "message length")?;
+    if len == 0 {
+        return invalid("set of options");
+    }
+    let mut options = HoldOptions::default();
+    from_bytes(reader.take(len)?, |reader| merge(reader, &mut options)).or(invalid(WHAT))?;
+    Ok(options)
+}
+
+fn merge(reader: &mut Reader<'_>, options: &mut HoldOptions) -> Result<(), DecodeError> {
+    const VARINT: u64 = 0;
+    const BYTES: u64 = 2;
+    let mut last_tag = 0;
+    while !reader.is_at_end() {
+        let key = reader.number()?;
+        let tag = key >> 3;
+        // Only a message is written when it is empty.
+        let is_default = reader.rest().first() == Some(&0) && !matches!(tag, 9 | 10);
+        if tag <= last_tag || is_default {
+            return invalid(WHAT);
+        }
+        last_tag = tag;
+        match (tag, key & 7) {
+            (1, BYTES) => options.reference = reader.text(usize::MAX, WHAT)?.into(),
+            (2, BYTES) => options.channel = reader.text(usize::MAX, WHAT)?.into(),
+            (3, VARINT) => options.entitlements = reader.small(WHAT)?,
+            (4, VARINT) => options.after_departure = reader.flag(WHAT)?,
+            (5, BYTES) => options.fare_class = reader.text(usize::MAX, WHAT)?.into(),
+            (6, VARINT) => options.cheapest_class = reader.flag(WHAT)?,
+            (7, VARINT) => options.override_rules = reader.flag(WHAT)?,
+            (8, VARINT) => options.split_seats = reader.flag(WHAT)?,
+            (9, BYTES) => options.bundle = Some(reader.message()?),
+            (10, BYTES) => options.split = Some(reader.message()?),
+            (11, VARINT) => options.after_close = reader.flag(WHAT)?,
+            (12, VARINT) => options.override_buyer_limit = reader.flag(WHAT)?,
+            _ => return invalid(WHAT),
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::wire::to_bytes;
+    use super::*;
+    use crate::seat_map::model::BundleMark;
+
+    /// Each bit of `fields` sets one field.
+    fn sample(fields: u32, text_bytes: usize) -> HoldOptions {
+        let has = |tag: u32| fields >> (tag - 1) & 1 == 1;
+        let text = |tag, text: &str| if has(tag) { text.repeat(text_bytes) } else { String::new() };
+        HoldOptions {
+            reference: text(1, "é"),
+            channel: text(2, "c"),
+            entitlements: if has(3) { u32::MAX } else { 0 },
+            after_departure: has(4),
+            fare_class: text(5, "f"),
+            cheapest_class: has(6),
+            override_rules: has(7),
+            split_seats: has(8),
+            bundle: has(9)
+                .then(|| BundleMark { lead_trip: "t".into(), ..Default::default() }.into()),
+            split: has(10).then(Box::default),
+            after_close: has(11),
+            override_buyer_limit: has(12),
+        }
+    }
+
+    #[test]
+    fn every_combination_of_fields_has_the_bytes_of_prost() {
+        for options in (1..1 << 12).flat_map(|fields| [sample(fields, 1), sample(fields, 64)]) {
+            let bytes = to_bytes(|out| put(out, &options));
+            assert_eq!(bytes, options.encode_length_delimited_to_vec());
+            assert_eq!(from_bytes(&bytes, get), Ok(options));
+        }
+    }
+
+    #[test]
+    fn damaged_bytes_are_accepted_only_if_prost_would_write_them() {
+        for fields in (0..12).map(|bit| 1 << bit).chain([0xfff]) {
+            let bytes = to_bytes(|out| put(out, &sample(fields, 1)));
+            for (at, byte) in (0..bytes.len()).flat_map(|at| (0..=255).map(move |byte| (at, byte)))
+            {
+                let mut damaged = bytes.clone();
+                damaged[at] = byte;
+                let expected = Reader::new(&damaged).message::<HoldOptions>().ok();
+                let expected = expected.filter(|options| !options.is_empty());
+                assert_eq!(get(&mut Reader::new(&damaged)).ok(), expected, "{damaged:?}");
+            }
+        }
+    }
+}
