@@ -60,9 +60,10 @@ def main() -> None:
 
 
 def libraries(source: Path) -> Iterator[str]:
-    for member in tomllib.loads((source / "Cargo.toml").read_text())["workspace"]["members"]:
-        package = tomllib.loads((source / member / "Cargo.toml").read_text())["package"]
-        if package.get("publish", True) and (source / member / "src/lib.rs").exists():
+    patterns = tomllib.loads((source / "Cargo.toml").read_text())["workspace"]["members"]
+    for member in chain.from_iterable(map(source.glob, patterns)):
+        package = tomllib.loads((member / "Cargo.toml").read_text())["package"]
+        if package.get("publish", True) and (member / "src/lib.rs").exists():
             yield package["name"]
 
 
