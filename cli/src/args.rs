@@ -172,9 +172,9 @@ pub(crate) enum Command {
     Dev(dev::Args),
     /// Run one node of a cluster.
     Node(node::Args),
-    #[cfg(feature = "edge")]
+    #[cfg(feature = "gateway")]
     #[command(flatten)]
-    Shop(crate::commands::shop::ShopCommand),
+    Gateway(crate::commands::gateway::GatewayCommand),
     /// Print a shell completion script.
     Completions(completions::Args),
     /// Write a man page for every command.

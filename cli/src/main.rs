@@ -110,9 +110,9 @@ fn start(cli: Cli, small_pages: Option<huge_pages::Suspended>) -> Result<(), Fai
             // These commands handle shutdown signals themselves.
             Command::Dev(args) => commands::dev::run(&context, args).await,
             Command::Node(args) => commands::node::run(&context, args, small_pages).await,
-            #[cfg(feature = "edge")]
-            Command::Shop(command) if command.handles_signals() => {
-                commands::shop::run(&context, command).await
+            #[cfg(feature = "gateway")]
+            Command::Gateway(command) if command.handles_signals() => {
+                commands::gateway::run(&context, command).await
             }
             Command::Load(args) => load::run(&context, args).await,
             Command::Feed(command @ FeedCommand::Tail(_)) => {

@@ -4,7 +4,7 @@ use base::config::Config;
 use base::error::Result;
 use base::store::{Migration, Store};
 
-use crate::layers;
+use crate::{layers, shop};
 
 /// Applied in order. A released migration is never edited. A name starts with `breaking: ` if the
 /// previous release cannot run after the migration; docs/shop/upgrading.md has the rules.
@@ -49,7 +49,6 @@ const MIGRATIONS: &[Migration] = &[
 pub(crate) async fn open(config: &Config) -> Result<Store> {
     let store = Store::open(config, MIGRATIONS).await?;
     identity::personal_data::encrypt_existing(&store, &layers::manifest()).await?;
-    sales::orders::legacy::migrate(&store, config).await?;
-    sales::catalog::legacy::migrate(&store).await?;
+    shop::migrate(&store, config).await?;
     Ok(store)
 }

@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use base::config::Config;
-use base::error::{Error, Result};
+use base::error::Result;
 use base::jobs::Runner;
 use base::service::{Manifest, Service};
 use base::store::Store;
@@ -12,14 +12,15 @@ use identity::personal_data::{self, Eraser};
 use tokio::task::JoinSet;
 
 use crate::http::readiness::Readiness;
+use crate::shop::{self, Shop};
 
 pub(crate) type App = Arc<Layers>;
 pub(crate) type Routes = base::service::Routes<App>;
 
 pub(crate) struct Layers {
     below: gateway::app::App,
-    /// `None` with `gateway_only`.
-    pub(crate) shop: Option<services::app::App>,
+    /// `None` with `gateway_only`, and in a build without the shop.
+    pub(crate) shop: Option<Shop>,
     /// The listener's certificate, if it uses TLS. Only a server sets it.
     pub(crate) certificate: OnceLock<Arc<tls::CertStore>>,
     pub(crate) readiness: Readiness,
@@ -27,11 +28,7 @@ pub(crate) struct Layers {
 base::layer!(Layers, gateway::app::App);
 
 pub(crate) fn manifest() -> Manifest {
-    Manifest::default()
-        .with(identity::app::SERVICES)
-        .with(gateway::app::SERVICES)
-        .with(sales::app::SERVICES)
-        .with(services::app::SERVICES)
+    shop::declare(Manifest::default().with(identity::app::SERVICES).with(gateway::app::SERVICES))
 }
 
 impl Layers {
@@ -39,23 +36,15 @@ impl Layers {
     #[base::boxed]
     pub(crate) async fn new(config: Config, store: Store, client: Client) -> Result<App> {
         let base = base::app::Services::new(config, store, client, manifest());
-        let identity = identity::app::Services::new(base, services::notifications::has_sms).await?;
+        let identity = identity::app::Services::new(base, shop::has_sms).await?;
         let below = gateway::app::Services::new(identity)?;
-        let mut shop = None;
-        if !below.config.gateway_only {
-            let sales = sales::app::Services::new(below.clone()).await?;
-            shop = Some(services::app::Services::new(sales)?);
-        }
+        let shop = Shop::new(&below).await?;
         Ok(Arc::new(Self {
             below,
             shop,
             certificate: OnceLock::new(),
             readiness: Readiness::default(),
         }))
-    }
-
-    pub(crate) fn shop(&self) -> Result<&services::app::App> {
-        self.shop.as_ref().ok_or_else(|| Error::invalid("edge.gateway_only", "this needs the shop"))
     }
 
     pub(crate) fn routes(&self) -> ServiceRoutes {
@@ -68,22 +57,20 @@ impl Layers {
         if self.shop.is_some() {
             personal_data::run_jobs(&mut runner.tasks::<identity::app::App>(self), erasers);
         }
-        runner.start(|app, job| Box::pin(sales::orders::jobs::trace_context(&app.store, job)))
+        runner.start(|app, job| Box::pin(shop::trace_context(&app.store, job)))
     }
 
     fn visit<V: Visitor>(&self, visitor: V) -> V {
         let visitor = visitor.add(identity::app::SERVICES, self).add(gateway::app::SERVICES, self);
         match &self.shop {
-            Some(shop) => {
-                visitor.add(sales::app::SERVICES, shop).add(services::app::SERVICES, shop)
-            }
+            Some(shop) => shop.visit(visitor),
             None => visitor,
         }
     }
 }
 
 /// Collects something from the services of each layer, whose states have different types.
-trait Visitor {
+pub(crate) trait Visitor {
     fn add<A: Clone + Send + Sync + 'static>(self, services: &[Service<A>], app: &A) -> Self;
 }
 

@@ -1,7 +1,8 @@
 //! The HTTP facade, the web shop and the thin services behind them.
 //!
 //! The edge is an ordinary SDK client. The cluster owns seats; SQL owns users and money. [`Server`]
-//! serves requests, and [`Operator`] and [`Database`] back the administrative commands.
+//! serves requests, and [`Operator`] and [`Database`] back the administrative commands. The default
+//! feature `shop` adds the shop to the gateway.
 
 #![warn(missing_docs)]
 
@@ -13,9 +14,12 @@ mod http;
 mod jobs;
 mod layers;
 mod operator;
+#[cfg(feature = "shop")]
 #[doc(hidden)]
 pub mod rehearsal;
 mod server;
+#[cfg_attr(not(feature = "shop"), path = "no_shop.rs")]
+mod shop;
 
 pub use base::error::Error;
 pub use base::jobs::JobState;
@@ -24,11 +28,14 @@ pub use identity::accounts::password::Password;
 pub use identity::accounts::users::{Role, User};
 pub use identity::auth::api_keys::{NewApiKey, Scope};
 pub use s3;
-pub use sales::catalog::pricing::Price;
-pub use sales::catalog::shows::Offer;
-pub use sales::orders::issues::{IssueKind, PaymentIssue, Resolution};
-pub use sales::orders::reconcile::Reconciliation;
-pub use sales::tickets::check_in;
+#[cfg(feature = "shop")]
+pub use sales::{
+    catalog::pricing::Price,
+    catalog::shows::Offer,
+    orders::issues::{IssueKind, PaymentIssue, Resolution},
+    orders::reconcile::Reconciliation,
+    tickets::check_in,
+};
 
 pub use self::config::{ClusterAccess, Config};
 pub use self::jobs::{Job, JobKind};

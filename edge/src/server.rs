@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use axum::extract::ConnectInfo;
-use base::config::{Config, ProviderName, Tls};
+use base::config::{Config, Tls};
 use base::error::{Error, Result};
 use client_sdk::Client;
 use futures::FutureExt as _;
@@ -24,7 +24,7 @@ use tower::ServiceExt as _;
 
 use crate::layers::{App, Layers};
 use crate::operator::Operator;
-use crate::{database, http};
+use crate::{database, http, shop};
 
 /// How long running requests and jobs may take after the stop signal.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -61,19 +61,7 @@ impl Server {
     /// If a setting is invalid or the database is unavailable.
     pub async fn new(mut config: Config, client: Client, listener: TcpListener) -> Result<Self> {
         config.listen = listener.local_addr().map_err(Error::internal)?;
-        match config.payments.provider {
-            _ if config.gateway_only => {}
-            None => tracing::warn!("edge.payments.provider is not set; buyers cannot pay"),
-            Some(ProviderName::Sandbox) => tracing::warn!("sandbox payments: no money is taken"),
-            Some(ProviderName::Stripe | ProviderName::External) => {}
-        }
-        if config.email.is_none() && !config.gateway_only {
-            tracing::warn!("[edge.email] is not set; confirmations and resets are not sent");
-        }
-        if config.lacks_public_url() && !config.gateway_only {
-            let url = config.listen_url();
-            tracing::warn!("edge.public_url is not set; links in messages point to {url}");
-        }
+        shop::check_settings(&config)?;
         let open = |it: &Tls| CertStore::open(None, Some((&it.cert_file, &it.key_file)));
         let store = config.tls.as_ref().map(open).transpose();
         let store = store.map_err(|error| Error::invalid("edge.tls", error.to_string()))?;
@@ -100,6 +88,13 @@ impl Server {
     #[must_use]
     pub fn operator(&self) -> Operator {
         Operator(self.app.clone())
+    }
+
+    /// Lets `seatgrid dev` add its sample page. This is not a stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn map_router(self, map: impl FnOnce(axum::Router) -> axum::Router) -> Self {
+        Self { router: map(self.router), ..self }
     }
 
     /// Serves until `stop` completes, then lets running requests and jobs finish.

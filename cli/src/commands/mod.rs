@@ -24,6 +24,8 @@ mod definition;
 pub(crate) mod dev;
 pub(crate) mod fault;
 pub(crate) mod feed;
+#[cfg(feature = "gateway")]
+pub(crate) mod gateway;
 mod geometry;
 pub(crate) mod hold;
 pub(crate) mod holds;
@@ -126,8 +128,8 @@ pub(crate) async fn run(context: &Context, command: Command) -> Result<(), Failu
         Command::Top(args) => crate::top::run(context, args).await,
         Command::Dev(args) => dev::run(context, args).await,
         Command::Node(args) => node::run(context, args, None).await,
-        #[cfg(feature = "edge")]
-        Command::Shop(command) => shop::run(context, command).await,
+        #[cfg(feature = "gateway")]
+        Command::Gateway(command) => gateway::run(context, command).await,
         Command::Load(args) => crate::load::run(context, args).await,
     }
 }

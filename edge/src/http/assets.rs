@@ -18,7 +18,8 @@ use crate::layers::App;
 
 /// Embedded in release builds; debug builds read the files from the source tree.
 #[derive(rust_embed::Embed)]
-#[folder = "web"]
+#[cfg_attr(feature = "shop", folder = "web")]
+#[cfg_attr(not(feature = "shop"), folder = "web/picker", prefix = "picker/")]
 struct Web;
 
 const REVALIDATE: &str = "public, no-cache";

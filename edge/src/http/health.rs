@@ -10,8 +10,6 @@ use gateway::sinks;
 use gateway::waiting_room;
 use identity::auth;
 use metrics::gauge;
-use sales::admission::queue;
-use sales::orders::bookings;
 use secrecy::ExposeSecret as _;
 use tokio::time::timeout;
 use utoipa_axum::routes;
@@ -19,6 +17,7 @@ use utoipa_axum::routes;
 use super::readiness::{self, CHECK_TIMEOUT};
 use super::telemetry;
 use crate::layers::{App, Routes};
+use crate::shop;
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(healthz)).routes(routes!(readyz)).routes(routes!(get_metrics))
@@ -63,10 +62,8 @@ async fn update_gauges(app: &App) -> Result<()> {
             .set(own.expires_at_s as f64);
     }
     gauge!("upstream_watches").set(app.watches.len() as f64);
-    gauge!("active_reservations").set(bookings::count_active(&app.store).await? as f64);
+    shop::update_gauges(&app.store).await?;
     gauge!("waiting_room_depth").set(waiting_room::queue::depth(&app.store).await? as f64);
-    gauge!("reserve_queue_depth").set(queue::depth(&app.store).await? as f64);
-    gauge!("payment_issues_open").set(sales::orders::issues::count_open(&app.store).await? as f64);
     gauge!("dlq_size").set(jobs::count_due(&app.store, JobState::Dead).await? as f64);
     let lag = jobs::count_due(&app.store, JobState::Pending).await? as f64;
     gauge!("outbox_lag").set(lag);

@@ -29,6 +29,7 @@ use super::rate_limit::RateLimits;
 use super::telemetry::RequestMetrics;
 use super::uploads::Uploads;
 use crate::layers::App;
+use crate::shop;
 
 const MAX_REQUEST_ID_BYTES: usize = 128;
 
@@ -126,7 +127,7 @@ impl Gateway {
             && user.order.is_some()
         {
             let user = user.clone();
-            let checked = sales::guests::check_link(&app.store, &user, route, &mut parts, &body);
+            let checked = shop::check_link(&app.store, &user, route, &mut parts, &body);
             if let Err(refusal) = checked.await {
                 // Public routes still answer, and all others return the refusal.
                 parts.extensions.insert(Caller::Anonymous(refusal));

@@ -69,7 +69,7 @@ pub(super) async fn check(app: &App) -> Result<()> {
 async fn run_checks(app: &App) -> Vec<(&'static str, Result<()>)> {
     let (database, cluster) = tokio::join!(bounded(app.store.probe()), bounded(cluster(app)));
     let stall = app.store.timeouts().stall;
-    let writer = app.shop.as_ref().map_or(Ok(()), |shop| shop.booking_writer.check(stall));
+    let writer = app.shop.as_ref().map_or(Ok(()), |shop| shop.check_writer(stall));
     // This only alerts: all edges share the credential, and most organisations can still sell.
     if let Some(tenants) = &app.tenants {
         gauge!("edge_check_ok", "check" => "tenants").set(u8::from(!tenants.is_rejected()));

@@ -64,7 +64,7 @@ fn describe() {
     describe_gauge!("outbox_lag", "Jobs that are due and not running");
     describe_gauge!("kafka_consumer_lag", "Alias of outbox_lag");
     describe_gauge!("payment_issues_open", "Refunds, disputes and payments that need staff");
-    sales::payments::failure::register_metrics();
+    crate::shop::register_metrics();
     describe_gauge!("dlq_size", "Jobs that are out of retries");
     describe_gauge!("reconciliation_unresolved", "Unresolved findings of the last run here");
     describe_gauge!("upstream_watches", "Trips watched for change streams");

@@ -34,7 +34,8 @@ pub(super) struct ShopInfo {
     pub(super) url: String,
     #[serde(skip)]
     pub(super) provider: String,
-    pub(super) mail_dir: String,
+    /// `None` in a gateway build.
+    pub(super) mail_dir: Option<String>,
     pub(super) admin_email: &'static str,
     /// `None` if the credentials file was deleted.
     pub(super) admin_password: Option<String>,
@@ -55,12 +56,16 @@ impl Show for Banner {
         }
         if let Some(shop) = shop {
             let password = shop.admin_password.as_deref().unwrap_or("unchanged");
+            let ShopInfo { url, provider, .. } = shop;
             lines.extend([
-                format!(
-                    "\n  shop     {}  ({} payments; e-mails in {})",
-                    shop.url, shop.provider, shop.mail_dir
-                ),
-                format!("  API      {}/swagger", shop.url),
+                match &shop.mail_dir {
+                    Some(dir) => {
+                        format!("\n  shop     {url}  ({provider} payments; e-mails in {dir})")
+                    }
+                    None if trips.is_empty() => String::new(),
+                    None => format!("\n  picker   {url}"),
+                },
+                format!("  API      {url}/swagger"),
                 format!("  admin    {}  password {password}", shop.admin_email),
                 format!("  API key  {}", shop.api_key),
                 format!("           saved in {}", shop.credentials_file),

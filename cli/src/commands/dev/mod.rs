@@ -1,12 +1,12 @@
 //! `seatgrid dev`: a cluster of three nodes on this machine, with a shop and sample trips.
 
 mod banner;
+#[cfg_attr(not(feature = "gateway"), path = "no_edge.rs")]
+mod edge;
 mod ephemeral;
 mod runner;
 mod samples;
 mod secure;
-#[cfg_attr(not(feature = "edge"), path = "no_shop.rs")]
-mod shop;
 
 use std::fmt::Write as _;
 use std::fs;
@@ -20,9 +20,9 @@ use proto::ids::TripId;
 use tokio::task::JoinSet;
 
 use self::banner::{Banner, NodeInfo};
+use self::edge::Edge;
 use self::ephemeral::Ephemeral;
 use self::runner::Runner;
-use self::shop::Shop;
 use crate::connection::{ConnectionArgs, create_private_files};
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
@@ -56,7 +56,7 @@ pub(crate) struct Args {
     #[arg(skip = 100_u16)]
     port_stride: u16,
     /// Port of the shop and the HTTP API. Default: 8080, or a free port if that is taken.
-    #[arg(long, hide = cfg!(not(feature = "edge")))]
+    #[arg(long, hide = cfg!(not(feature = "gateway")))]
     http_port: Option<u16>,
     /// Run the nodes without the shop and the HTTP API.
     #[arg(long, env = "SEATGRID_DEV_NO_EDGE", conflicts_with = "http_port")]
@@ -122,7 +122,7 @@ impl Args {
 pub(crate) async fn run(context: &Context, mut args: Args) -> Result<(), Failure> {
     create_private_files();
     let ephemeral = args.ephemeral.then(|| Ephemeral::prepare(&mut args)).transpose()?;
-    let shop = Shop::listen(&args)?;
+    let edge = Edge::listen(&args)?;
     let config = write_config(&args)?;
     if args.secure {
         secure::prepare(&args.dir, args.nodes, &args.endpoints())?;
@@ -139,7 +139,7 @@ pub(crate) async fn run(context: &Context, mut args: Args) -> Result<(), Failure
         nodes.spawn(runner.keep_running(!args.no_restart, stopped.clone()));
     }
     let finished = tokio::select! {
-        served = serve(context, &args, shop) => served,
+        served = serve(context, &args, edge) => served,
         () = node::shutdown_signal(false) => Ok(()),
         Some(()) = OptionFuture::from(ephemeral.as_ref().map(Ephemeral::orphaned)) => Ok(()),
     };
@@ -156,7 +156,7 @@ pub(crate) async fn run(context: &Context, mut args: Args) -> Result<(), Failure
 }
 
 /// Waits for leaders, opens the samples, prints the banner and serves until cancelled.
-async fn serve(context: &Context, args: &Args, shop: Option<Shop>) -> Result<(), Failure> {
+async fn serve(context: &Context, args: &Args, edge: Option<Edge>) -> Result<(), Failure> {
     let client = args.client("admin", Options::default().deadline(READY_TIMEOUT)).await?;
     if args.ephemeral {
         ephemeral::wait_until_ready(&client, args).await?;
@@ -176,8 +176,8 @@ async fn serve(context: &Context, args: &Args, shop: Option<Shop>) -> Result<(),
         shop: None,
         env_file: args.secure.then(|| args.dir.join(secure::ENV_FILE).display().to_string()),
     };
-    match shop {
-        Some(shop) => shop.serve(context, args, &trips, banner).await?,
+    match edge {
+        Some(edge) => edge.serve(context, args, &trips, banner).await?,
         None => args.announce(context, &banner)?,
     }
     std::future::pending().await

@@ -2,8 +2,6 @@
 
 use client_sdk::layout::LayoutDocument;
 use client_sdk::{Client, OpenTrip, TripView, pb};
-#[cfg(feature = "edge")]
-use edge::{Offer, Operator, Price, User};
 use jiff::Timestamp;
 use proto::ids::TripId;
 
@@ -12,18 +10,18 @@ use crate::failure::Failure;
 const MINUTE_MS: u64 = 60_000;
 const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
 
-struct Sample {
-    id: &'static str,
-    title: &'static str,
+pub(super) struct Sample {
+    pub(super) id: &'static str,
+    pub(super) title: &'static str,
     layout: &'static str,
     days_ahead: u64,
     /// Names, with times in minutes after midnight UTC.
     stops: &'static [(&'static str, u64)],
     /// Zone, base price and price per leg, in euro cents.
-    prices: &'static [(&'static str, u32, u32)],
+    pub(super) prices: &'static [(&'static str, u32, u32)],
     /// Set for a performance.
-    venue: Option<&'static str>,
-    waiting_room: bool,
+    pub(super) venue: Option<&'static str>,
+    pub(super) waiting_room: bool,
 }
 
 const CONCERT: Sample = Sample {
@@ -42,7 +40,7 @@ const CONCERT: Sample = Sample {
     waiting_room: false,
 };
 
-const SAMPLES: [Sample; 5] = [
+pub(super) const SAMPLES: [Sample; 5] = [
     Sample {
         id: "coach-101",
         title: "Coach 101 to the coast",
@@ -96,29 +94,6 @@ pub(super) async fn open(client: &Client) -> Result<Vec<TripId>, Failure> {
         trips.push(sample.upcoming_trip(client).await?);
     }
     Ok(trips)
-}
-
-/// Puts the trips returned by [`open`] on sale.
-#[cfg(feature = "edge")]
-pub(super) async fn publish(
-    operator: &Operator,
-    owner: &User,
-    trips: &[TripId],
-) -> Result<(), Failure> {
-    for (sample, trip) in SAMPLES.iter().zip(trips) {
-        if let Some(venue) = sample.venue {
-            operator.ensure_event(owner, sample.id, sample.title, venue).await?;
-        }
-        let prices =
-            sample.prices.iter().map(|&(zone, base, leg)| Price::new(Some(zone), base, leg));
-        let offer = Offer::new("EUR", prices.collect(), sample.waiting_room)?;
-        match operator.publish(trip, &offer, sample.venue.map(|_| sample.id)).await {
-            // The directory was restored, and only a running edge reconciles it.
-            Err(error) if error.code.name == "RECONCILING" => break,
-            published => published?,
-        };
-    }
-    Ok(())
 }
 
 impl Sample {

@@ -4,7 +4,7 @@ use edge::{Offer, Price, money};
 use proto::ids::TripId;
 use serde::Serialize;
 
-use super::edge::ConfigArg;
+use crate::commands::gateway::edge::ConfigArg;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::output::{Show, progress};

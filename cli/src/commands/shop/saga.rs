@@ -3,7 +3,7 @@
 use edge::{Job, JobState, PaymentIssue, Reconciliation, Resolution, money};
 use serde::Serialize;
 
-use super::edge::ConfigArg;
+use crate::commands::gateway::edge::ConfigArg;
 use crate::context::Context;
 use crate::escape;
 use crate::failure::{Exit, Failure};

@@ -26,7 +26,7 @@ use self::http::Shop;
 use self::report::Report;
 use self::sale::Sale;
 use self::scratch::Scratch;
-use super::edge::{connect, read_config};
+use crate::commands::gateway::edge::{connect, read_config};
 use crate::commands::node::raise_open_file_limit;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};

@@ -1,4 +1,8 @@
-//! The edge of `seatgrid dev`: sandbox payments, e-mail as files, and generated credentials.
+//! The edge of `seatgrid dev`: its settings and generated credentials.
+
+#[cfg_attr(not(feature = "edge"), path = "picker.rs")]
+#[cfg_attr(feature = "edge", path = "shop.rs")]
+mod site;
 
 use std::fs;
 use std::io::Write as _;
@@ -11,10 +15,10 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use proto::ids::TripId;
 use tokio::net::TcpListener;
 
+use super::Args;
 use super::banner::{Banner, ShopInfo};
-use super::{Args, samples};
-use crate::commands::shop::edge::{bind, read_config};
-use crate::commands::shop::user::generate_password;
+use crate::commands::gateway::edge::{bind, read_config};
+use crate::commands::gateway::user::generate_password;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::telemetry::{self, Flush, Service};
@@ -23,9 +27,9 @@ const DEFAULT_PORT: u16 = 8080;
 const ADMIN_EMAIL: &str = "admin@seatgrid.test";
 const URL_SYNTAX: &AsciiSet = &CONTROLS.add(b'%').add(b'?').add(b'#').add(b' ');
 
-pub(super) struct Shop(TcpListener);
+pub(super) struct Edge(TcpListener);
 
-impl Shop {
+impl Edge {
     /// Binds the port before any node starts. `None` with `--no-edge`.
     pub(super) fn listen(args: &Args) -> Result<Option<Self>, Failure> {
         let on = |port| bind(([127, 0, 0, 1], port).into());
@@ -57,7 +61,7 @@ impl Shop {
     }
 }
 
-/// Sets the shop up, and returns its server and its part of the banner.
+/// Sets the edge up, and returns its server and its part of the banner.
 async fn start(
     args: &Args,
     listener: TcpListener,
@@ -72,22 +76,21 @@ async fn start(
     let server = Server::new(config, client, listener).await?;
     let (operator, url) = (server.operator(), server.url());
     let file = dir.join("credentials.env");
-    let Credentials { admin, password, api_key } =
-        credentials(&operator.database(), &file, &url).await?;
-    samples::publish(&operator, &admin, trips).await?;
+    let credentials = credentials(&operator.database(), &file, &url).await?;
+    let server = site::offer(server, &credentials, trips).await?;
     let info = ShopInfo {
         url,
         provider,
-        mail_dir: dir.join("mail").display().to_string(),
+        mail_dir: cfg!(feature = "edge").then(|| dir.join("mail").display().to_string()),
         admin_email: ADMIN_EMAIL,
-        admin_password: password,
-        api_key,
+        admin_password: credentials.password,
+        api_key: credentials.api_key,
         credentials_file: file.display().to_string(),
     };
     Ok((server, info))
 }
 
-/// Logs to `edge.log`. Like the nodes, the shop exports traces if `OTEL_*` variables say so.
+/// Logs to `edge.log`. Like the nodes, the edge exports traces if `OTEL_*` variables say so.
 fn start_telemetry(dir: &Path) -> Result<Flush, Failure> {
     let log = fs::File::options().create(true).append(true).open(dir.join("edge.log"))?;
     Ok(telemetry::start(Service::Edge, &Default::default(), Some(log), &Default::default()))
@@ -96,19 +99,14 @@ fn start_telemetry(dir: &Path) -> Result<Flush, Failure> {
 fn config_text(dir: &Path, args: &Args) -> String {
     let dir = dir.to_string_lossy();
     let database_url = format!("sqlite://{}/edge.db", utf8_percent_encode(&dir, URL_SYNTAX));
-    let (directory, endpoints) = (format!("{dir}/mail"), args.endpoints());
-    let mut table = toml::toml! {
-        [edge]
+    let endpoints = args.endpoints();
+    let mut edge = toml::toml! {
         endpoints = endpoints
         database_url = database_url
-        payments.provider = "sandbox"
         orgs.self_service = true
-        email.from = "Seatgrid <shop@seatgrid.test>"
-        email.directory = directory
     };
-    if args.secure
-        && let Some(edge) = table.get_mut("edge").and_then(toml::Value::as_table_mut)
-    {
+    edge.extend(site::settings(&dir));
+    if args.secure {
         let [ca, cert, key, ops_cert, shop_cert, shop_key] =
             ["ca.crt", "edge.crt", "edge.key", "admin.crt", "shop.crt", "shop.key"]
                 .map(|file| format!("{dir}/certs/{file}"));
@@ -121,6 +119,7 @@ fn config_text(dir: &Path, args: &Args) -> String {
             tls.key_file = shop_key
         });
     }
+    let table = toml::Table::from_iter([("edge".to_owned(), edge.into())]);
     format!("# Rewritten by `seatgrid dev`. Override with SEATGRID_EDGE__* variables.\n{table}")
 }
 

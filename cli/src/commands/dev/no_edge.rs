@@ -1,4 +1,4 @@
-//! Replaces `shop.rs` in a build without the edge, where `seatgrid dev` runs only the nodes.
+//! Replaces `edge/` in a build without the edge, where `seatgrid dev` runs only the nodes.
 
 use proto::ids::TripId;
 
@@ -8,11 +8,11 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::features;
 
-pub(super) enum Shop {}
+pub(super) enum Edge {}
 
-impl Shop {
+impl Edge {
     pub(super) fn listen(args: &Args) -> Result<Option<Self>, Failure> {
-        args.http_port.map_or(Ok(None), |_| Err(features::missing("--http-port", "edge")))
+        args.http_port.map_or(Ok(None), |_| Err(features::missing("--http-port", "gateway")))
     }
 
     pub(super) async fn serve(

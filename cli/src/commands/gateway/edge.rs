@@ -34,11 +34,11 @@ impl ConfigArg {
         Ok(Database::open(&read_config(self.path())?).await?)
     }
 
-    pub(super) async fn database(&self) -> Result<Database, Failure> {
+    pub(crate) async fn database(&self) -> Result<Database, Failure> {
         Ok(Database::open(&self.with_existing_database()?).await?)
     }
 
-    pub(super) async fn operator(&self, context: &Context) -> Result<(Operator, Client), Failure> {
+    pub(crate) async fn operator(&self, context: &Context) -> Result<(Operator, Client), Failure> {
         let config = self.with_existing_database()?;
         let client = connect(context, &config).await?;
         Ok((Operator::connect(config, client.clone()).await?, client))
@@ -131,7 +131,7 @@ fn advertised_endpoints(path: &Path) -> Option<Vec<String>> {
 }
 
 /// Options on the command line take precedence over the edge's configuration.
-pub(super) async fn connect(context: &Context, config: &Config) -> Result<Client, Failure> {
+pub(crate) async fn connect(context: &Context, config: &Config) -> Result<Client, Failure> {
     let mut context = context.clone();
     if !context.endpoints_given && !config.endpoints.is_empty() {
         context.endpoints.clone_from(&config.endpoints);
