@@ -2,6 +2,10 @@
 # shellcheck shell=bash
 
 seatgrid=$PWD/target/debug/seatgrid
+# The README's build plus the Kafka sink. Other features would compile the edge again, so
+# compat/api.py repeats these.
+# shellcheck disable=SC2034
+ci_build=(--locked --features seatgrid-cli/kafka)
 cache=${SEATGRID_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/seatgrid}
 PATH=$PWD/target/node/bin:$PATH
 # rustc allocates with jemalloc, and compiles faster with huge pages.
