@@ -109,10 +109,7 @@ pub(super) async fn load(store: &Store) -> Result<Vec<Arc<SigningKey>>> {
         WHERE expires_at IS NULL OR expires_at > $1 ORDER BY generation DESC";
     let decode = |(kid, pkcs8): (String, String)| {
         let private = EncodingKey::from_ed_der(&hex::decode(pkcs8).map_err(Error::internal)?);
-        let mut jwk =
-            Jwk::from_encoding_key(&private, Algorithm::EdDSA).map_err(Error::internal)?;
-        jwk.common.key_id = Some(kid.clone());
-        jwk.common.public_key_use = Some(PublicKeyUse::Signature);
+        let jwk = public_jwk(&kid, &private)?;
         let public = DecodingKey::from_jwk(&jwk).map_err(Error::internal)?;
         Ok(Arc::new(SigningKey { kid, private, public, jwk }))
     };
@@ -145,9 +142,21 @@ async fn last_generation(store: &Store) -> Result<i64> {
 }
 
 fn insert_key(generation: i64) -> Result<Statement> {
-    // jsonwebtoken derives a JWK only from PKCS#8 version 1.
-    let pkcs8 = Ed25519KeyPair::generate().and_then(|pair| pair.to_pkcs8v1());
     let insert = "INSERT INTO signing_keys (generation, kid, pkcs8_hex) VALUES ($1, $2, $3)
         ON CONFLICT DO NOTHING";
-    Ok(sql!(insert, generation, ids::new(), hex::encode(pkcs8.map_err(Error::internal)?)))
+    Ok(sql!(insert, generation, ids::new(), generate_key()?))
+}
+
+/// A new Ed25519 key, as hexadecimal PKCS#8.
+pub fn generate_key() -> Result<String> {
+    // jsonwebtoken derives a JWK only from PKCS#8 version 1.
+    let pkcs8 = Ed25519KeyPair::generate().and_then(|pair| pair.to_pkcs8v1());
+    pkcs8.map(hex::encode).map_err(Error::internal)
+}
+
+pub fn public_jwk(kid: &str, private: &EncodingKey) -> Result<Jwk> {
+    let mut jwk = Jwk::from_encoding_key(private, Algorithm::EdDSA).map_err(Error::internal)?;
+    jwk.common.key_id = Some(kid.to_owned());
+    jwk.common.public_key_use = Some(PublicKeyUse::Signature);
+    Ok(jwk)
 }

@@ -132,10 +132,6 @@ impl Org {
         Ok(true)
     }
 
-    pub fn is_suspended(&self) -> bool {
-        self.suspended_at.is_some()
-    }
-
     pub fn ensure_active(&self) -> Result<()> {
         tenant::ensure_active(self.suspension_reason.as_deref())
     }

@@ -27,7 +27,7 @@ pub async fn reservation(
     passengers: &[Passenger],
 ) -> Result<Booking> {
     let id = HoldId::from_slice(&hold.hold_id)?;
-    if !bookings::exists(&app.store, id).await? {
+    if !bookings::exists(&app.store.reader, id).await? {
         let is_standing = hold.seats.is_empty();
         let mut passengers = passengers.to_vec();
         let tickets = if is_standing { hold.quantity as usize } else { hold.seats.len() };

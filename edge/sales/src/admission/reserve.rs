@@ -64,7 +64,7 @@ pub(crate) async fn place(
     // Refuses before the hold, so that a buyer over a limit cannot take seats even briefly.
     if admitted.was_over_limit(app)
         && let Some(refusal) = Box::pin(admitted.refusal(app)).await?
-        && !Box::pin(bookings::exists(&app.store, id)).await?
+        && !Box::pin(bookings::exists(&app.store.reader, id)).await?
     {
         return Err(refusal);
     }
@@ -170,7 +170,7 @@ async fn release_if_wasteful(
         quotes.push(quote.in_class(class));
     }
     // A stored order keeps its holds, also if the prices have changed since.
-    if !is_wasteful || bookings::exists(&app.store, granted[0].id).await? {
+    if !is_wasteful || bookings::exists(&app.store.reader, granted[0].id).await? {
         return Ok(None);
     }
     surplus::try_release(app, items, &granted[0]).await?;
@@ -200,7 +200,7 @@ async fn hold_several(
                 let is_refusal = error.status() < 500;
                 if is_refusal
                     && position > 0
-                    && !bookings::exists(&app.store, bookings[0].id).await?
+                    && !bookings::exists(&app.store.reader, bookings[0].id).await?
                 {
                     surplus::release(app, items, &Order::new(bookings)).await;
                 }
@@ -347,7 +347,7 @@ async fn ensure_recoverable(app: &App, items: &[Item], order: &Order) -> Result<
     for (item, booking) in items.iter().zip(&order.bookings) {
         let hold = app.cluster.find_hold(&item.show.trip_id, booking.hold()).await?;
         if hold.is_none_or(|hold| hold.state() != HoldState::Held) {
-            if bookings::exists(&app.store, order.first().id).await? {
+            if bookings::exists(&app.store.reader, order.first().id).await? {
                 return Ok(());
             }
             surplus::release(app, items, order).await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use base::error::{Error, Result};
 use base::store::group_commit::{self, BatchWrite, GroupCommit};
-use base::store::{CommitSlot, Fault, Store, Transaction, Writes, sql};
+use base::store::{CommitSlot, Fault, Store, Transaction, Writes};
 use identity::accounts::guests::BuyerLock;
 
 use crate::admission::limits::Demand;
@@ -111,7 +111,7 @@ async fn commit(mut tx: Transaction, batch: &[NewOrder]) -> Result<Vec<Written>>
 /// The caller's lock on the buyer makes the limits exact across processes.
 async fn insert_limited(tx: &mut Transaction, new: &NewOrder) -> Result<Written> {
     let (id, user) = (new.order.id(), new.order.user_id());
-    if sql!("SELECT COUNT(*) FROM bookings WHERE id = $1", id).count(&mut **tx).await? > 0 {
+    if bookings::exists(&mut **tx, id.booking(0)).await? {
         return Ok(Written::Existed);
     }
     for demand in &new.demands {

@@ -270,6 +270,11 @@ pub async fn by_slug(store: &Store, slug: &str) -> Result<Event> {
     select.optional(&store.reader).await?.ok_or_else(|| Error::not_found("event"))
 }
 
+pub async fn of_org(store: &Store, org: &str, slug: &str) -> Result<Event> {
+    let event = by_slug(store, slug).await?;
+    if event.tenant_id == org { Ok(event) } else { Err(Error::not_found("event")) }
+}
+
 pub async fn get(store: &Store, id: &str) -> Result<Event> {
     sql!("SELECT * FROM events WHERE id = $1", id).one(&store.reader).await
 }

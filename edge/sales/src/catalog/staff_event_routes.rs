@@ -1,10 +1,10 @@
 //! Routes for an organisation's events. Their shows are edited as catalog trips.
 
 use axum::extract::State;
-use base::error::{Error, Result};
+use base::error::Result;
 use base::http::{Created, Data, IdempotencyKey, Json, Page, Paging, Path, Query};
 use client_sdk::new_command_id;
-use identity::orgs::{Member, Staff, can};
+use identity::orgs::{Staff, can};
 use utoipa_axum::routes;
 
 use super::events::{self, Event, EventRequest};
@@ -17,11 +17,6 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(list_own_events, create_own_event))
         .routes(routes!(get_own_event, update_own_event, delete_own_event))
         .routes(routes!(create_own_show))
-}
-
-async fn own(app: &App, staff: &Member, slug: &str) -> Result<Event> {
-    let event = events::by_slug(&app.store, slug).await?;
-    if event.tenant_id == staff.org.id { Ok(event) } else { Err(Error::not_found("event")) }
 }
 
 /// List the organisation's events, newest first
@@ -57,7 +52,7 @@ async fn get_own_event(
     staff: Staff<can::View>,
     Path(slug): Path<String>,
 ) -> Result<Data<Event>> {
-    Ok(own(&app, &staff, &slug).await?.into())
+    Ok(events::of_org(&app.store, &staff.org.id, &slug).await?.into())
 }
 
 /// Update an event of the organisation
@@ -69,7 +64,7 @@ async fn update_own_event(
     Path(slug): Path<String>,
     Json(body): Json<EventRequest>,
 ) -> Result<Data<Event>> {
-    let event = own(&app, &staff, &slug).await?;
+    let event = events::of_org(&app.store, &staff.org.id, &slug).await?;
     Ok(events::update(&app, staff.actor(), &event.id, body).await?.into())
 }
 
@@ -81,7 +76,7 @@ async fn delete_own_event(
     staff: Staff<can::Catalog>,
     Path(slug): Path<String>,
 ) -> Result<Data<Event>> {
-    let event = own(&app, &staff, &slug).await?;
+    let event = events::of_org(&app.store, &staff.org.id, &slug).await?;
     Ok(events::cancel(&app, staff.actor(), &event.id).await?.into())
 }
 
@@ -95,7 +90,7 @@ async fn create_own_show(
     key: IdempotencyKey,
     Json(body): Json<ShowRequest>,
 ) -> Result<Created<ShowView>> {
-    let event = own(&app, &staff, &slug).await?;
+    let event = events::of_org(&app.store, &staff.org.id, &slug).await?;
     let unique = key.command_id(&staff.user.id).unwrap_or_else(new_command_id);
     let owner = (&event, &staff.org);
     performances::create(&app, staff.actor(), Some(&*staff), owner, unique, body).await.map(Created)

@@ -95,7 +95,7 @@ async fn reserve(app: &App, staff: &Member, id: HoldId, body: &CounterSaleReques
     // The customer's id depends on the whole request, which reveals a reused key.
     let request = app.store.vault.index(&format!("counter sale\n{id}\n{}", to_json(body)));
     let customer = guests::id(&staff.org.id, ids::derive(&[&request]));
-    if bookings::exists(&app.store, id).await? {
+    if bookings::exists(&app.store.reader, id).await? {
         let is_retry = bookings::get(&app.store, id).await?.user_id == customer;
         return if is_retry { Ok(()) } else { Err(Error::key_reused()) };
     }

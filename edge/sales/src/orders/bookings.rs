@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use base::error::{Code, Error, Result};
-use base::store::{Step, Store, Write, Writes, fields, row, sql, text_enum};
+use base::store::{Executor, Step, Store, Write, Writes, fields, row, sql, text_enum};
 use base::time::Time;
 use client_sdk::ids::HoldId;
 use client_sdk::pb;
@@ -210,8 +210,8 @@ pub async fn count_active(store: &Store) -> Result<i64> {
     sql!(select, Time::now()).count(&store.reader).await
 }
 
-pub async fn exists(store: &Store, id: HoldId) -> Result<bool> {
-    Ok(sql!("SELECT COUNT(*) FROM bookings WHERE id = $1", id).count(&store.reader).await? > 0)
+pub async fn exists(db: impl Executor, id: HoldId) -> Result<bool> {
+    Ok(sql!("SELECT COUNT(*) FROM bookings WHERE id = $1", id).count(db).await? > 0)
 }
 
 static INSERT: Write = Write::new(Step::Condition, "bookings", "{insert} ON CONFLICT DO NOTHING");

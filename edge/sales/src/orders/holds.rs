@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use base::error::Result;
-use base::store::sql;
 use base::time::Time;
 use base::{crash, ids};
 use client_sdk::ids::{HoldId, TripId};
@@ -112,8 +111,7 @@ async fn confirm_together(app: &App, together: &[Paid]) -> Result<()> {
 pub(super) async fn unbundle(app: &App, booking: &mut Booking) -> Result<()> {
     if booking.is_bundled() {
         let hold = HoldId::from(ids::derive(&["unbundled", &booking.id.to_string()]));
-        let update = sql!("UPDATE bookings SET hold_id = $2 WHERE id = $1", booking.id, hold);
-        locked::update_row(app, booking, update).await?;
+        locked::set_hold(app, booking, hold).await?;
         booking.hold_id = Some(hold);
         crash::point("booking_unbundled");
     }

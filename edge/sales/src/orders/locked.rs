@@ -1,8 +1,9 @@
 //! An order under its row lock, for a change that also reads or writes other tables.
 
 use base::error::Result;
-use base::store::{Statement, Transaction};
+use base::store::{Statement, Transaction, sql};
 use base::time::Time;
+use client_sdk::ids::HoldId;
 
 use super::bookings::Booking;
 use super::change::Change;
@@ -37,6 +38,11 @@ impl<'a> Locked<'a> {
         effects::writes(app, &stored, change)?.1.run(&mut tx).await?;
         app.store.commit_jobs(tx).await
     }
+}
+
+pub(super) async fn set_hold(app: &App, booking: &Booking, hold: HoldId) -> Result<()> {
+    let update = sql!("UPDATE bookings SET hold_id = $2 WHERE id = $1", booking.id, hold);
+    update_row(app, booking, update).await
 }
 
 /// Updates columns of a booking that no change writes.

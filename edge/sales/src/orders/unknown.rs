@@ -128,7 +128,7 @@ async fn find(app: &App, activity: &Activity) -> Result<Vec<Unknown>> {
         let is_own = match (statement.intent.creator, statement.intent.order) {
             (Creator::ThisDeployment, _) => true,
             (Creator::EarlierRelease, Some(order)) => {
-                bookings::exists(&app.store, order.booking(0)).await?
+                bookings::exists(&app.store.reader, order.booking(0)).await?
             }
             (Creator::EarlierRelease, None) => false,
             (Creator::Other, _) => continue,

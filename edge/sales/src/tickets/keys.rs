@@ -1,12 +1,12 @@
 //! The keys that sign tickets. Unlike those of access tokens, they verify until they are revoked.
 
-use aws_lc_rs::signature::Ed25519KeyPair;
 use base::error::{Error, Result};
 use base::ids;
 use base::store::lists::{List, Lists};
 use base::store::{Sealed, Statement, Store, Table, row, sql};
 use identity::audit::{self, Actor};
-use jsonwebtoken::jwk::{Jwk, JwkSet, PublicKeyUse};
+use identity::auth::signing;
+use jsonwebtoken::jwk::{Jwk, JwkSet};
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
 use serde_json::json;
 
@@ -39,11 +39,7 @@ impl Key {
     }
 
     fn public(&self) -> Result<Jwk> {
-        let jwk = Jwk::from_encoding_key(&self.private, Algorithm::EdDSA);
-        let mut jwk = jwk.map_err(Error::internal)?;
-        jwk.common.key_id = Some(self.kid.clone());
-        jwk.common.public_key_use = Some(PublicKeyUse::Signature);
-        Ok(jwk)
+        signing::public_jwk(&self.kid, &self.private)
     }
 }
 
@@ -96,9 +92,7 @@ async fn last_generation(store: &Store) -> Result<i64> {
 }
 
 fn insert(store: &Store, generation: i64) -> Result<Statement> {
-    // jsonwebtoken derives a JWK only from PKCS#8 version 1.
-    let pkcs8 = Ed25519KeyPair::generate().and_then(|pair| pair.to_pkcs8v1());
-    let sealed = store.vault.seal(&hex::encode(pkcs8.map_err(Error::internal)?));
+    let sealed = store.vault.seal(&signing::generate_key()?);
     let insert = "INSERT INTO ticket_keys (generation, kid, pkcs8_hex) VALUES ($1, $2, $3)
         ON CONFLICT (generation) DO NOTHING";
     let kid = ids::secret()[..KID_CHARS].to_owned();

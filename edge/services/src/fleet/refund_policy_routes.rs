@@ -1,7 +1,7 @@
 //! Routes for the refund policies of organisations, events and schedules.
 
 use axum::extract::State;
-use base::error::{Error, Result};
+use base::error::Result;
 use base::http::{Data, Json, Path};
 use identity::orgs::{Member, Staff, can};
 use sales::catalog::events;
@@ -77,11 +77,6 @@ async fn applied(
     Ok(axum::Json(AppliedRefundPolicy { success: true, data, meta }))
 }
 
-async fn event_id(app: &App, staff: &Member, slug: &str) -> Result<String> {
-    let event = events::by_slug(&app.store, slug).await?;
-    if event.tenant_id == staff.org.id { Ok(event.id) } else { Err(Error::not_found("event")) }
-}
-
 /// Read an event's refund policy
 #[utoipa::path(get, path = "/api/v1/catalog/events/{slug}/refund-policy",
     security(("token" = ["staff:view"])), responses((status = 200, body = AppliedRefundPolicy)))]
@@ -90,7 +85,7 @@ async fn get_event_refund_policy(
     staff: Staff<can::View>,
     Path(slug): Path<String>,
 ) -> Result<axum::Json<AppliedRefundPolicy>> {
-    let owner = event_id(&app, &staff, &slug).await?;
+    let owner = events::of_org(&app.store, &staff.org.id, &slug).await?.id;
     applied(&app, &staff, &owner).await
 }
 
@@ -103,7 +98,7 @@ async fn set_event_refund_policy(
     Path(slug): Path<String>,
     Json(policy): Json<RefundPolicy>,
 ) -> Result<Data<RefundPolicy>> {
-    let owner = event_id(&app, &staff, &slug).await?;
+    let owner = events::of_org(&app.store, &staff.org.id, &slug).await?.id;
     refund_policy::set(&app, &staff, Some(&owner), Some(policy)).await?;
     Ok(policy.into())
 }
@@ -116,7 +111,7 @@ async fn remove_event_refund_policy(
     staff: Staff<can::Catalog>,
     Path(slug): Path<String>,
 ) -> Result<Data<RefundPolicy>> {
-    let owner = event_id(&app, &staff, &slug).await?;
+    let owner = events::of_org(&app.store, &staff.org.id, &slug).await?.id;
     refund_policy::set(&app, &staff, Some(&owner), None).await?;
     Ok(refund_policy::default_of(&app.store, &staff.org.id).await?.into())
 }

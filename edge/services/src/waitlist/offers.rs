@@ -63,7 +63,7 @@ async fn leave_wasted_class(
     match (offer.state(), entry.legs(show)) {
         (HoldState::Held, Some(legs)) => {
             if !wastes_class(app, show, legs, offer).await?
-                || bookings::exists(&app.store, entry.hold_id).await?
+                || bookings::exists(&app.store.reader, entry.hold_id).await?
             {
                 return Ok(false);
             }

@@ -113,7 +113,7 @@ pub(super) async fn close(
 /// Removes what the cluster has of an entry that has ended, and a booking made of it just before.
 async fn withdraw(app: &App, show: &Show, entry: &Entry) -> Result<()> {
     inventory::leave(app, show, entry.hold_id).await?;
-    if bookings::exists(&app.store, entry.hold_id).await? {
+    if bookings::exists(&app.store.reader, entry.hold_id).await? {
         cancellation::end_booking(app, entry.hold_id, "its waitlist entry had ended").await?;
     }
     Ok(())

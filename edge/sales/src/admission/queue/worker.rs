@@ -67,7 +67,7 @@ async fn attempt(app: &App, request: &Request) -> Option<Result<()>> {
     };
     // An earlier attempt may have been interrupted after its holds, or after placing the order.
     if request.attempts > 1 && error.code != Code::IDEMPOTENCY_MISMATCH {
-        if bookings::exists(&app.store, request.id).await.ok()? {
+        if bookings::exists(&app.store.reader, request.id).await.ok()? {
             return Some(Ok(()));
         }
         release(app, request, &trips).await.ok()?;

@@ -90,7 +90,7 @@ async fn release_without_show(
     while let Some(hold) = holds.try_next().await? {
         let id = HoldId::from_slice(&hold.hold_id)?;
         if refunded.contains(&id)
-            && !bookings::exists(&app.store, id).await?
+            && !bookings::exists(&app.store.reader, id).await?
             && bookings::by_hold(&app.store, &shows::id_of(&hold.trip_id), id).await?.is_none()
         {
             let trip: TripId = hold.trip_id.parse()?;

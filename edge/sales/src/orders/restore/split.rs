@@ -4,7 +4,6 @@
 //! these holds. After a crash, the next attempt freezes it again and confirms a hold that it finds.
 
 use base::error::Result;
-use base::store::sql;
 use base::{crash, ids};
 use client_sdk::ids::HoldId;
 use client_sdk::{HoldWith, TripView, pb};
@@ -103,9 +102,7 @@ impl LostRide {
         if held.as_ref().is_err_and(|error| NOT_ON_SALE.iter().any(|&code| error.is(code))) {
             // The cluster repeats its refusal for this id, so the next attempt needs another.
             let next = HoldId::from(ids::derive(&["split again", &id.to_string()]));
-            let update =
-                sql!("UPDATE bookings SET hold_id = $2 WHERE id = $1", self.booking.id, next);
-            locked::update_row(trip.app, &self.booking, update).await?;
+            locked::set_hold(trip.app, &self.booking, next).await?;
         }
         if unless_closed(refusal(held)?)?.is_none() {
             crash::point("split_held");
