@@ -1,8 +1,6 @@
-//! The HTTP facade, the web shop and the thin services behind them.
+//! The edge's server: the gateway and, with the feature `shop`, the shop.
 //!
-//! The edge is an ordinary SDK client. The cluster owns seats; SQL owns users and money. [`Server`]
-//! serves requests, and [`Operator`] and [`Database`] back the administrative commands. The default
-//! feature `shop` adds the shop to the gateway.
+//! Applications use it through `seatgrid-edge`.
 
 #![warn(missing_docs)]
 
