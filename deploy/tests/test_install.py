@@ -17,7 +17,8 @@ from testkit.processes import background
 from testkit.web import http
 
 INCLUDE = re.compile(
-    r'(?:include(?:_str|_bytes)?!\(\s*(?:concat!\(\s*)?|#\[path = )"([^"]+)"|#\[folder = "([^"]+)"'
+    r'(?:include(?:_str|_bytes)?!\(\s*(?:concat!\(\s*)?|#\[path = )"([^"]+)"'
+    r'|#\[(?:cfg_attr\(.*, )?folder = "([^"]+)"'
 )
 
 
