@@ -79,8 +79,6 @@ fn http_and_drivers_are_measured() {
 
 #[test]
 fn a_baseline_runs_the_nodes_of_its_own_row() {
-    use std::os::unix::fs::PermissionsExt as _;
-
     let folder = tempfile::tempdir().unwrap();
     let (script, binary) = (folder.path().join("other"), env!("CARGO_BIN_EXE_seatgrid"));
     let baseline = format!("--baseline={}", script.display());
