@@ -101,9 +101,14 @@ fn merge(reader: &mut Reader<'_>, options: &mut HoldOptions) -> Result<(), Decod
 
 #[cfg(test)]
 mod tests {
-    use super::super::wire::to_bytes;
     use super::*;
     use crate::seat_map::model::BundleMark;
+
+    fn encoded(options: &HoldOptions) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        put(&mut bytes, options);
+        bytes
+    }
 
     /// Each bit of `fields` sets one field.
     fn sample(fields: u32, text_bytes: usize) -> HoldOptions {
@@ -129,7 +134,7 @@ mod tests {
     #[test]
     fn every_combination_of_fields_has_the_bytes_of_prost() {
         for options in (1..1 << 12).flat_map(|fields| [sample(fields, 1), sample(fields, 64)]) {
-            let bytes = to_bytes(|out| put(out, &options));
+            let bytes = encoded(&options);
             assert_eq!(bytes, options.encode_length_delimited_to_vec());
             assert_eq!(from_bytes(&bytes, get), Ok(options));
         }
@@ -138,7 +143,7 @@ mod tests {
     #[test]
     fn damaged_bytes_are_accepted_only_if_prost_would_write_them() {
         for fields in (0..12).map(|bit| 1 << bit).chain([0xfff]) {
-            let bytes = to_bytes(|out| put(out, &sample(fields, 1)));
+            let bytes = encoded(&sample(fields, 1));
             for (at, byte) in (0..bytes.len()).flat_map(|at| (0..=255).map(move |byte| (at, byte)))
             {
                 let mut damaged = bytes.clone();
