@@ -95,7 +95,7 @@ pub fn write_record(read: &Read<'_>) -> Vec<u8> {
 pub fn entry(at: Timestamp, proposal: u64, commands: &[(TripId, Command)]) -> Vec<u8> {
     let mut writer = EntryWriter::with_capacity(0);
     for (trip, command) in commands {
-        writer.push(trip, command, Layouts::Inline);
+        writer.push(trip, &crate::seat_map::codec::encode_command(command, Layouts::Inline));
     }
     writer.seal(at, proposal, ClusterVersion::LATEST).into()
 }

@@ -16,9 +16,8 @@ use crate::wire::{Routed, TripParts};
 /// # Errors
 /// The outer error is a decoding failure, the inner one a validation failure.
 pub fn incoming(command: &[u8]) -> Result<Result<(TripId, Command), Problem>, DecodeError> {
-    let read = crate::wire::Incoming::read(command, |read| read)?;
-    Ok(match read.routed {
-        Ok(routed) => Ok((routed.trip, routed.command)),
+    crate::wire::Incoming::read(command, |read| match read.routed {
+        Ok(routed) => Ok((routed.trip.clone(), routed.command.to_command())),
         Err(crate::wire::Unrouted::Invalid(problem)) => Err(*problem),
         Err(crate::wire::Unrouted::Read(read)) => route(pipeline_command::Command::GetHold(*read)),
     })
@@ -89,7 +88,7 @@ pub fn order_fault(
     let faults = Faults::default();
     let ordered = faults.inject(order)?;
     for (trip, command) in commands {
-        let _ = faults.evaluate(&Routed { trip, command });
+        let _ = faults.evaluate(&Routed { trip, command }.borrowed());
     }
     assert_eq!(faults.end(ordered.fault_id), 1, "exactly one fault ends");
     Ok(ordered)

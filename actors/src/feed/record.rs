@@ -243,7 +243,7 @@ impl StoredChange {
             }
             if let Some(options) = &detail.options {
                 let nested = out.begin(delimited(14));
-                codec::write_options(out, options);
+                codec::write_options(out, &options.borrowed());
                 out.end(nested);
             }
             if let Some(rare) = &rare {

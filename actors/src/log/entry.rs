@@ -20,8 +20,8 @@ use crate::collections::prefetch::{fetch_to_read, fetch_to_write};
 use crate::feed::GroupCommand;
 use crate::ids::{Timestamp, TripId, text_of};
 pub use crate::log::history::History;
-use crate::seat_map::codec::{self, Layouts};
-use crate::seat_map::{ClusterVersion, Command, EntrySettings, gate};
+use crate::seat_map::codec;
+use crate::seat_map::{ClusterVersion, EntrySettings, gate};
 
 const FORMAT_V1: u8 = 1;
 const FORMAT_V2: u8 = 2;
@@ -80,21 +80,20 @@ impl EntryWriter {
         })
     }
 
-    /// Appends a command and returns its encoded size. `layouts` selects how a layout is encoded.
-    pub(crate) fn push(&mut self, trip: &TripId, command: &Command, layouts: Layouts) -> usize {
+    /// The bytes that [`EntryWriter::push`] appends.
+    pub(crate) fn size_of(trip: &TripId, command: &[u8]) -> usize {
+        size_of::<u16>() + trip.as_str().len() + size_of::<u32>() + command.len()
+    }
+
+    /// Appends an encoded command.
+    pub(crate) fn push(&mut self, trip: &TripId, command: &[u8]) {
         fetch_to_write(&self.bytes);
-        let before = self.bytes.len();
         let id = trip.as_str().as_bytes();
         self.bytes.put_u16_le(u16::try_from(id.len()).expect("a trip id is at most 128 bytes"));
         self.bytes.put_slice(id);
-        let length_at = self.bytes.len();
-        self.bytes.put_u32_le(0);
-        codec::encode_command_into(command, layouts, &mut self.bytes);
-        let length = self.bytes.len() - length_at - 4;
-        let length = u32::try_from(length).expect("a command is bounded by MAX_COMMAND_BYTES");
-        self.bytes[length_at..length_at + 4].copy_from_slice(&length.to_le_bytes());
+        self.bytes.put_u32_le(u32::try_from(command.len()).expect("a command's size is bounded"));
+        self.bytes.put_slice(command);
         self.commands += 1;
-        self.bytes.len() - before
     }
 
     pub(crate) fn commands(&self) -> usize {
@@ -108,12 +107,6 @@ impl EntryWriter {
     /// Upper bound on the size once it is sealed.
     pub(crate) fn sealed_bytes(&self) -> usize {
         self.bytes.len() + TRAILER_BYTES + self.group_commands.len() * GROUP_COMMAND_BYTES
-    }
-
-    /// Removes the command that was added last, which takes `bytes`.
-    pub(crate) fn pop(&mut self, bytes: usize) {
-        self.bytes.truncate(self.bytes.len() - bytes);
-        self.commands -= 1;
     }
 
     pub(crate) fn seal(

@@ -16,8 +16,7 @@ use crate::log::history::HistoryWriter;
 use crate::log::outage::Outage;
 use crate::log::rounds::Backlog;
 use crate::request::{Failure, Waiter};
-use crate::seat_map::codec::Layouts;
-use crate::seat_map::{ClusterVersion, Command, EntrySettings, gate};
+use crate::seat_map::{ClusterVersion, EntrySettings, gate};
 
 /// Consumer group commands per entry. At under 200 bytes each they fit its 64 KiB trailer.
 const MAX_GROUP_COMMANDS: usize = 256;
@@ -102,7 +101,7 @@ impl Sequencer {
         }
     }
 
-    /// Appends a command to the pending entry. `now_ms` is monotonic time.
+    /// Appends an encoded command to the pending entry. `now_ms` is monotonic time.
     ///
     /// # Errors
     /// Returns the waiter and the failure if the command needs a newer cluster version, a limit is
@@ -112,11 +111,10 @@ impl Sequencer {
         &mut self,
         (now_ms, max_wait_ms): (u64, u64),
         trip: &TripId,
-        command: &Command,
-        layouts: Layouts,
+        command: &[u8],
+        required: ClusterVersion,
         waiter: Option<Waiter>,
     ) -> Result<(), (Option<Waiter>, Failure)> {
-        let required = command.body.min_version();
         if required > self.version {
             return Err((waiter, Failure::VersionInactive { required }));
         }
@@ -127,18 +125,12 @@ impl Sequencer {
         {
             return Err((waiter, Failure::Overloaded));
         }
-        let limit = self.max_payload_bytes;
-        let mut pending = self.open_entry(now_ms, 0);
-        let bytes = pending.entry.push(trip, command, layouts);
-        if bytes > MAX_COMMAND_BYTES || bytes + FRAMING_BYTES > limit {
-            pending.entry.pop(bytes);
+        let bytes = EntryWriter::size_of(trip, command);
+        if bytes > MAX_COMMAND_BYTES || bytes + FRAMING_BYTES > self.max_payload_bytes {
             return Err((waiter, Failure::TooLarge));
         }
-        if pending.entry.sealed_bytes() > limit {
-            pending.entry.pop(bytes);
-            pending = self.open_entry(now_ms, bytes);
-            pending.entry.push(trip, command, layouts);
-        }
+        let pending = self.open_entry(now_ms, bytes);
+        pending.entry.push(trip, command);
         pending.waiters.push(waiter);
         fetch_to_write(&pending.waiters);
         self.waiting += 1;
@@ -332,10 +324,8 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::ids::CommandId;
     use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS, MIN_FOLLOWING_COMMANDS};
     use crate::request::{Answer, AnswerSink};
-    use crate::seat_map::CommandBody;
 
     struct NullSink;
 
@@ -352,11 +342,9 @@ mod tests {
         times: (u64, u64),
         has_waiter: bool,
     ) -> Result<(), Failure> {
-        let id = CommandId::from_u128(1).expect("one is not zero");
-        let command = Command { id, body: CommandBody::Expire };
         let trip = TripId::new("trip").expect("a word is a trip id");
         let waiter = has_waiter.then(|| Waiter { sink: Arc::new(NullSink), tag: 0 });
-        let pushed = sequencer.push(times, &trip, &command, Layouts::ByDigest, waiter);
+        let pushed = sequencer.push(times, &trip, &[1; 18], ClusterVersion::V1, waiter);
         pushed.map_err(|(_, failure)| failure)
     }
 

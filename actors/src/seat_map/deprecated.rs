@@ -43,7 +43,8 @@ impl<'a> LoggedHold<'a> {
     /// Returns `Some` if the bytes encode a hold in canonical form.
     pub fn find(command: &'a [u8]) -> Option<Self> {
         let body = decode_command(command, &|_| None).ok()?.body;
-        (matches!(body, CommandBody::Hold(_)) && is_canonical(&body)).then_some(Self(command))
+        (matches!(body, CommandBody::Hold(_)) && is_canonical(&body.borrowed()))
+            .then_some(Self(command))
     }
 
     /// Decodes the hold.
@@ -80,21 +81,21 @@ impl SeatMap {
     pub fn grant(&mut self, at: Timestamp, pos: LogPosition, plain: &PlainHold) -> bool {
         let at = at.max(self.clock);
         pos > self.position
-            && self.known(at, &plain.0).is_none()
-            && self.refuse(at, plain.0.id, &plain.0.body).is_ok()
+            && self.known(at, &plain.0.borrowed()).is_none()
+            && self.refuse(at, plain.0.id, &plain.0.body.borrowed()).is_ok()
             && self.apply(at, pos, &plain.0).is_ok()
     }
 
     /// Prefetches the tables that a command reads. Returns whether there are links to follow.
     #[deprecated(note = "the shard prefetches internally")]
     pub fn prefetch(&self, coming: Coming<'_>, at: Timestamp) -> bool {
-        self.prefetch_tables(coming.command(), at)
+        self.prefetch_tables(&coming.command().borrowed(), at)
     }
 
     /// Prefetches one more level of indirection.
     #[deprecated(note = "the shard prefetches internally")]
     pub fn prefetch_link(&self, link: Link, coming: Coming<'_>, at: Timestamp) {
-        self.prefetch_holds(link, coming.command(), at);
+        self.prefetch_holds(link, &coming.command().borrowed(), at);
     }
 }
 
@@ -102,7 +103,8 @@ impl Command {
     /// Whether this is a hold that is canonical except for its legs.
     #[deprecated(note = "use `SeatMap::canonical`")]
     pub fn is_complete_hold(&self) -> bool {
-        matches!(&self.body, CommandBody::Hold(hold) if is_numbered(&hold.seats) && hold.ttl_ms != 0)
+        matches!(&self.body, CommandBody::Hold(hold)
+            if is_numbered(&hold.seats.borrowed()) && hold.ttl_ms != 0)
     }
 
     /// Sets the legs of a hold that covers the whole trip.

@@ -6,17 +6,18 @@ use mutants::{Mutant, SplitMutant, planted};
 use tracing::warn;
 
 use super::Shard;
+use super::batch::{CommandBatch, Payload, Queued};
 use super::eviction::Shedding;
 use super::prefetch::{PREFETCH_WINDOW, find_trips};
-use crate::collections::prefetch::fetch_whole;
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::sequencer::Waiters;
-use crate::request::{Answer, CommandRequest, Failure, Waiter};
-use crate::seat_map::codec::Layouts;
+use crate::request::{Answer, Failure, Waiter};
+use crate::seat_map::codec::{self, Layouts};
 use crate::seat_map::{
-    Check, Command, CommandBody, Manage, Outcome, Refusal, Reply, ReplyStatus, SeatMap, gate,
+    Check, ClusterVersion, Command, CommandBody, CommandRef, Manage, Op, Outcome, Refusal, Reply,
+    ReplyStatus, SeatMap, gate,
 };
-use crate::telemetry::metrics::{UNKNOWN, kind};
+use crate::telemetry::metrics::UNKNOWN;
 use crate::telemetry::spans;
 
 /// The result of the pre-check.
@@ -38,7 +39,9 @@ impl From<Answer> for Response {
 }
 
 /// Values shared by all commands of a batch.
-struct AdmitContext {
+struct AdmitContext<'a> {
+    /// The buffer of the batch.
+    bytes: &'a [u8],
     /// The log time.
     now: Timestamp,
     /// The time against which client deadlines are checked.
@@ -60,18 +63,20 @@ impl Decision {
 }
 
 impl Shard {
-    pub(super) fn admit(&mut self, requests: Vec<CommandRequest>, since_ms: u64) {
+    pub(super) fn admit(&mut self, batch: CommandBatch, since_ms: u64) {
+        let CommandBatch { mut requests, waiters, bytes } = batch;
         let monotonic_ms = self.clock.monotonic_ms();
         self.mailbox.dequeued(requests.len(), monotonic_ms.saturating_sub(since_ms));
         let leadership = self.leadership();
         if !leadership.leads {
             let failure = Failure::NotLeader { leader: leadership.leader };
-            if spans::is_followed() {
-                requests.iter().for_each(|request| self.trace_admit(request, failure.code()));
+            for (request, waiter) in requests.iter().zip(waiters) {
+                let command = request.payload.command(&bytes);
+                if spans::is_followed() {
+                    self.trace_admit(&request.trip, &command, failure.code());
+                }
+                self.answer(command.body.kind() as usize, waiter, Answer::Failed(failure));
             }
-            requests.into_iter().for_each(|request| {
-                self.answer(kind(&request.command.body), request.waiter, Answer::Failed(failure));
-            });
             return;
         }
         let has_time = self.set_clock_for(leadership.term);
@@ -80,97 +85,90 @@ impl Shard {
             self.mailbox.hot.lock().clone_from(&self.load.hot);
         }
         let context = AdmitContext {
+            bytes: &bytes,
             shedding: self.shedding(),
             now: self.now(),
             monotonic_ms,
             may_answer: leadership.may_answer && has_time,
             traced: spans::is_followed(),
         };
-        let mut requests = requests.into_iter();
-        while !requests.as_slice().is_empty() {
-            let window = requests.as_slice().iter().take(PREFETCH_WINDOW);
-            let numbers =
-                find_trips(&self.directory, window.clone().map(|request| request.trip.as_str()));
-            self.fetch_trips(window.map(|request| &request.command), &numbers);
-            for number in numbers {
-                if let Some(request) = requests.as_slice().get(PREFETCH_WINDOW) {
-                    fetch_whole(request);
-                }
-                let Some(request) = requests.next() else { break };
-                self.admit_one(&context, request, number);
+        for request in &mut requests {
+            if let Payload::Unencoded(command) = &mut request.payload {
+                adapt(&mut command.body, self.sequencer.version(), &request.trip);
+            }
+        }
+        let (mut waiters, mut commands) = (waiters.into_iter(), Vec::new());
+        for window in requests.chunks(PREFETCH_WINDOW) {
+            let numbers = find_trips(&self.directory, window.iter().map(|it| it.trip.as_str()));
+            commands.clear();
+            commands.extend(window.iter().map(|request| request.payload.command(&bytes)));
+            self.fetch_trips(&commands, &numbers);
+            let found = window.iter().zip(&commands).zip(numbers);
+            for ((request, number), waiter) in found.zip(&mut waiters) {
+                self.admit_one(&context, request, number, waiter);
             }
         }
     }
 
     fn admit_one(
         &mut self,
-        context: &AdmitContext,
-        mut request: CommandRequest,
+        context: &AdmitContext<'_>,
+        (request, command): (&Queued, &CommandRef<'_>),
         number: Option<u32>,
+        waiter: Waiter,
     ) {
         if let Some(number) = number {
             self.hot_trips.count(number);
         }
-        let version = self.sequencer.version();
-        // Refusing the geometry would stop layout files that worked before the upgrade began.
-        if request.command.body.adapt_layout(version) && !version.has(gate::GEOMETRY) {
-            warn!(trip = %request.trip, "a layout's geometry is not stored below cluster version 4");
-        }
-        if let CommandBody::Manage(manage) = &mut request.command.body
-            && let Manage::Update(update) = &mut **manage
-            && !version.has(gate::KEPT_SELECTION_RULES)
-        {
-            // Older nodes ignore both, so callers need not know the cluster version.
-            (update.may_omit_selection_rules, update.keep_seats) = (false, None);
-        }
-        if !version.has(gate::BUNDLE_LINKS) {
-            request.command.body.replace_bundle_links(None);
-        }
         let decision = if request.wanted_until_ms <= context.monotonic_ms {
             Decision::Answer(Answer::Failed(Failure::Late).into())
         } else {
-            self.precheck(context, &request, number)
+            self.precheck(context, (request, command), number)
         };
+        let (trip, kind) = (&request.trip, command.body.kind() as usize);
         if context.traced {
-            self.trace_admit(&request, decision.code());
+            self.trace_admit(trip, command, decision.code());
         }
-        match decision {
-            Decision::Answer(answer) => {
-                self.metrics.before_log += 1;
-                self.answer(kind(&request.command.body), request.waiter, answer);
+        if let Decision::Answer(answer) = decision {
+            self.metrics.before_log += 1;
+            return self.answer(kind, waiter, answer);
+        }
+        let waiter = match self.answer_early(context.now, trip, command) {
+            Some(answer) => {
+                waiter.answer(answer);
+                None
             }
-            Decision::Propose => {
-                let times = (context.monotonic_ms, self.load.hot.max_wait_ms(&request));
-                let CommandRequest { ref trip, ref command, waiter, .. } = request;
-                let layouts = self.layouts_for(command);
-                let waiter = match self.answer_early(context.now, trip, command) {
-                    Some(answer) => {
-                        waiter.answer(answer);
-                        None
-                    }
-                    None => Some(waiter),
-                };
-                let pushed = self.sequencer.push(times, trip, command, layouts, waiter);
-                if pushed.is_ok() {
-                    let window_ms = self.sequencer.idempotency_window_ms;
-                    self.tenants.count(trip.as_str(), context.monotonic_ms, window_ms);
-                }
-                if let Err((Some(waiter), failure)) = pushed {
-                    self.answer(kind(&command.body), waiter, Answer::Failed(failure));
-                }
+            None => Some(waiter),
+        };
+        let bytes = match &request.payload {
+            Payload::Encoded(range) => &context.bytes[range.clone()],
+            Payload::Unencoded(owned) => &codec::encode_command(owned, self.layouts_for(owned)),
+        };
+        let times = (context.monotonic_ms, self.load.hot.max_wait_ms(request));
+        match self.sequencer.push(times, trip, bytes, command.body.min_version(), waiter) {
+            Ok(()) => {
+                let window_ms = self.sequencer.idempotency_window_ms;
+                self.tenants.count(trip.as_str(), context.monotonic_ms, window_ms);
             }
+            Err((Some(waiter), failure)) => self.answer(kind, waiter, Answer::Failed(failure)),
+            Err((None, _)) => {}
         }
     }
 
     /// Planted bug: replies with a hold's predicted outcome before it commits.
-    fn answer_early(&self, now: Timestamp, trip: &TripId, command: &Command) -> Option<Answer> {
-        if !planted(Mutant::AnswersBeforeTheLog) || !matches!(command.body, CommandBody::Hold(_)) {
+    fn answer_early(
+        &self,
+        now: Timestamp,
+        trip: &TripId,
+        command: &CommandRef<'_>,
+    ) -> Option<Answer> {
+        if !planted(Mutant::AnswersBeforeTheLog) || !matches!(command.body.op, Op::Hold(_)) {
             return None;
         }
         let number = self.directory.find(trip.as_str())?;
         let mut map = self.directory.active_trip(number)?.map().clone();
         let position = LogPosition::from_packed(map.position().packed() + (1 << 20));
-        let outcome = map.apply(now, position, command);
+        let outcome = map.apply_ref(now, position, command);
         Some(decided(&map, (position, false), command, outcome).answer)
     }
 
@@ -192,28 +190,27 @@ impl Shard {
     /// `may_answer`: a leader that may have been deposed must go through the log.
     fn precheck(
         &mut self,
-        context: &AdmitContext,
-        request: &CommandRequest,
+        context: &AdmitContext<'_>,
+        (request, command): (&Queued, &CommandRef<'_>),
         number: Option<u32>,
     ) -> Decision {
         let (now, may_answer) = (context.now, context.may_answer);
-        let command = &request.command;
         // A deletion may have been recorded by the shard rather than the trip.
         if let Some(Manage::Delete { .. }) = command.body.manage() {
             return Decision::Propose;
         }
         let Some(number) = number else {
-            if may_answer && command.body.opens().is_none() {
+            if may_answer && command.body.opening().is_none() {
                 return refused(LogPosition::default(), Refusal::TripNotFound);
             }
-            return propose_if_decodable(command);
+            return propose_if_decodable(request);
         };
         let tick = self.tick;
         let trip = match self.directory.activate(number) {
             Ok(Some(trip)) => trip,
             Ok(None) => return Decision::Answer(Answer::Failed(Failure::Fenced).into()),
             // Apply will hit the same corruption and stop the replica with the reason.
-            Err(_) => return propose_if_decodable(&request.command),
+            Err(_) => return propose_if_decodable(request),
         };
         trip.touched_at_tick = tick;
         let Ok(check) = trip.admit(now, self.sequencer.version(), command) else {
@@ -244,7 +241,7 @@ impl Shard {
                 self.metrics.shed_commands += 1;
                 Decision::Answer(Answer::Failed(Failure::Overloaded).into())
             }
-            _ => propose_if_decodable(command),
+            _ => propose_if_decodable(request),
         }
     }
 
@@ -319,16 +316,36 @@ impl Shard {
     }
 }
 
+/// Removes the optional parts of a command that the cluster version cannot store.
+fn adapt(body: &mut CommandBody, version: ClusterVersion, trip: &TripId) {
+    // Refusing the geometry would stop layout files that worked before the upgrade began.
+    if body.adapt_layout(version) && !version.has(gate::GEOMETRY) {
+        warn!(%trip, "a layout's geometry is not stored below cluster version 4");
+    }
+    if let CommandBody::Manage(manage) = body
+        && let Manage::Update(update) = &mut **manage
+        && !version.has(gate::KEPT_SELECTION_RULES)
+    {
+        // Older nodes ignore both, so callers need not know the cluster version.
+        (update.may_omit_selection_rules, update.keep_seats) = (false, None);
+    }
+    if !version.has(gate::BUNDLE_LINKS) {
+        body.replace_bundle_links(None);
+    }
+}
+
 /// Whether the outcome must be stored even if it is a refusal.
-fn must_store_outcome(request: &CommandRequest) -> bool {
+fn must_store_outcome(request: &Queued) -> bool {
     request.resent && !planted(Mutant::RefusesCopiesUnremembered)
 }
 
 /// Proposes a command, provided it can be decoded. An undecodable entry would stop every replica.
-fn propose_if_decodable(command: &Command) -> Decision {
-    match command.check_readable() {
-        Ok(()) => Decision::Propose,
-        Err(refusal) => refused(LogPosition::default(), refusal),
+fn propose_if_decodable(request: &Queued) -> Decision {
+    match &request.payload {
+        Payload::Unencoded(command) if let Err(refusal) = command.check_readable() => {
+            refused(LogPosition::default(), refusal)
+        }
+        _ => Decision::Propose,
     }
 }
 
@@ -340,11 +357,11 @@ fn refused(position: LogPosition, refusal: Refusal) -> Decision {
 pub(super) fn decided(
     map: &SeatMap,
     (position, replayed): (LogPosition, bool),
-    command: &Command,
+    command: &CommandRef<'_>,
     outcome: Outcome,
 ) -> Response {
     let names_seats = match &outcome {
-        Ok(Reply::Held(_)) => !matches!(command.body.base(), CommandBody::Hold(_)),
+        Ok(Reply::Held(_)) => !matches!(command.body.op, Op::Hold(_)),
         Ok(Reply::Batch(_)) => true,
         Ok(_) => false,
         Err(refusal) => !matches!(refusal, Refusal::UnknownHold | Refusal::IdReused),
@@ -354,7 +371,7 @@ pub(super) fn decided(
     let needs_status = replayed
         || match outcome {
             Ok(Reply::Held(_)) => {
-                let options = command.body.options();
+                let options = &command.body.options;
                 command.body.names_stops() || options.wants_class() || options.split_seats
             }
             Ok(Reply::Confirmed { hold, .. }) => map.may_have_moved(hold),
@@ -368,7 +385,7 @@ pub(super) fn decided(
             ) => true,
             _ => false,
         };
-    let status =
-        needs_status.then(|| Box::new(map.status(command, &outcome, replayed.then_some(position))));
+    let status = needs_status
+        .then(|| Box::new(map.status_ref(command, &outcome, replayed.then_some(position))));
     Response { answer: Answer::Decided { outcome, position, layout }, status }
 }

@@ -11,9 +11,8 @@ use crate::collections::prefetch::fetch_to_read;
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::entry::{EntryReader, Kind};
 use crate::request::{Answer, Failure, Waiter};
-use crate::seat_map::{Command, CommandBody, EntrySettings, Refusal, Reply, SeatMap, gate};
-use crate::telemetry::metrics::kind;
-use crate::telemetry::spans::{self, hold_of};
+use crate::seat_map::{CommandRef, EntrySettings, Op, Refusal, Reply, SeatMap, gate};
+use crate::telemetry::spans;
 use crate::trips::directory::{Load, Slot};
 use crate::trips::trip::{Recorded, Trip, guarded};
 
@@ -127,11 +126,10 @@ impl Shard {
         context: EntryContext,
         position: LogPosition,
         (trip, number): (&str, Option<u32>),
-        command: &Command,
+        command: &CommandRef<'_>,
         waiter: Option<Waiter>,
     ) -> Result<(), String> {
-        let kind = kind(&command.body);
-        let hold = if context.traced { hold_of(command) } else { None };
+        let hold = if context.traced { command.new_hold() } else { None };
         if let Some(hold) = hold {
             spans::shard_apply(self.id, position, trip, hold, context.own);
         }
@@ -154,7 +152,7 @@ impl Shard {
         }
         if let (Some(waiter), Some(answer)) = (waiter, answer) {
             self.metrics.through_log += 1;
-            self.answer(kind, waiter, answer);
+            self.answer(command.body.kind() as usize, waiter, answer);
         }
         Ok(())
     }
@@ -165,7 +163,7 @@ impl Shard {
         context: EntryContext,
         position: LogPosition,
         number: u32,
-        command: &Command,
+        command: &CommandRef<'_>,
         wanted: bool,
     ) -> Result<Option<Response>, String> {
         let tick = self.tick;
@@ -178,7 +176,7 @@ impl Shard {
         match trip.apply((context.at, context.settings), position, command, &mut self.journal) {
             Ok(None) => Ok(None),
             Ok(Some(outcome)) => {
-                if let CommandBody::Forget { before } = command.body {
+                if let Op::Forget { before } = command.body.op {
                     self.eviction.advance_cutoff(before);
                 }
                 if let Some(deadline) = trip.map().next_deadline() {
@@ -232,8 +230,9 @@ impl Shard {
         context: EntryContext,
         position: LogPosition,
         trip: &str,
-        command: &Command,
+        command: &CommandRef<'_>,
     ) -> Result<Option<Answer>, String> {
+        let command = &command.to_command();
         let Some((open, _)) = command.body.opens() else {
             let outcome = Err(Refusal::TripNotFound);
             return Ok(Some(Answer::Decided { outcome, position, layout: None }));

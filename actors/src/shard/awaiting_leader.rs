@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use tokio::task::AbortHandle;
 
-use super::{Shard, ShardMessage};
+use super::{CommandBatch, Shard, ShardMessage};
 use crate::limits::MAX_VACANCY_MS;
-use crate::request::CommandRequest;
 
 /// Whether a shard waits for a leader.
 #[derive(Default)]
@@ -20,7 +19,7 @@ pub(super) enum AwaitingLeader {
     /// Commands are buffered. They count towards the mailbox limit.
     Waiting {
         /// Batches and their arrival times, in order.
-        batches: Vec<(Vec<CommandRequest>, u64)>,
+        batches: Vec<(CommandBatch, u64)>,
         /// The task that watches for leader changes.
         watch_task: AbortHandle,
     },
@@ -30,7 +29,7 @@ pub(super) enum AwaitingLeader {
 
 impl Shard {
     /// Admits commands, or buffers them until a leader is known.
-    pub(super) fn receive(&mut self, requests: Vec<CommandRequest>, since_ms: u64) {
+    pub(super) fn receive(&mut self, requests: CommandBatch, since_ms: u64) {
         if self.leadership().is_settled() {
             self.end_leader_wait(AwaitingLeader::None);
             return self.admit(requests, since_ms);

@@ -10,7 +10,8 @@ use super::admit::Response;
 use crate::ids::{CommandId, LogPosition, Timestamp};
 use crate::request::Answer;
 use crate::seat_map::{
-    Command, Manage, Receipt, Refusal, Reply, ReplyStatus, RetiredIds, SpillStore as _, derived_id,
+    CommandRef, Manage, Receipt, Refusal, Reply, ReplyStatus, RetiredIds, SpillStore as _,
+    derived_id,
 };
 
 #[derive(prost::Message)]
@@ -32,7 +33,7 @@ impl Shard {
         &self,
         (at, position): (Timestamp, LogPosition),
         trip: &str,
-        command: &Command,
+        command: &CommandRef<'_>,
     ) -> Result<Option<Response>, String> {
         let Some(&Manage::Delete { archive, force }) = command.body.manage() else {
             return Ok(None);
@@ -72,7 +73,7 @@ impl Shard {
         &mut self,
         number: u32,
         (position, until): (LogPosition, Timestamp),
-        command: &Command,
+        command: &CommandRef<'_>,
         (receipt, retired): (Receipt, Option<RetiredIds>),
     ) {
         let trip = self.directory.cells()[number as usize].id.as_str();
@@ -95,7 +96,7 @@ impl Shard {
 }
 
 /// The top bit keeps it apart from the log positions under which trips spill.
-fn key(trip: &str, command: &Command) -> (u64, CommandId) {
+fn key(trip: &str, command: &CommandRef<'_>) -> (u64, CommandId) {
     (xxh3_64(trip.as_bytes()) | 1 << 63, command.id)
 }
 

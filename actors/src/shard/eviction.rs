@@ -10,7 +10,7 @@ use super::Shard;
 use crate::ids::Timestamp;
 use crate::limits::{FORGET_PAUSE_MS, FORGET_STEP_BYTES, FORGET_STEP_COMMANDS, FORGET_STEP_TRIPS};
 use crate::seat_map::limits::MIN_REMEMBER_MS;
-use crate::seat_map::{Check, CommandBody, gate};
+use crate::seat_map::{BodyRef, Check, CommandBody, Op, gate};
 use crate::storage::spill::SpillUsage;
 use crate::trips::directory::Slot;
 
@@ -26,13 +26,13 @@ pub(super) enum Shedding {
 
 impl Shedding {
     #[inline]
-    pub(super) fn rejects(self, body: &CommandBody, check: &Check) -> bool {
-        use CommandBody::{Cancel, Confirm, Release};
+    pub(super) fn rejects(self, body: &BodyRef<'_>, check: &Check) -> bool {
+        use Op::{Cancel, Confirm, Release};
         match (self, check) {
             (Self::Nothing, _) | (_, Check::Known(..)) => false,
             (Self::Holds, _) => body.creates_hold(),
             (Self::AllButCheckout, _) => {
-                !matches!((body, check), (Confirm(_) | Release(_) | Cancel(_), Check::Propose))
+                !matches!((&body.op, check), (Confirm(_) | Release(_) | Cancel(_), Check::Propose))
             }
         }
     }

@@ -7,10 +7,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::batch::Queued;
 use super::tenants::Tenants;
 use crate::ids::TripId;
 use crate::limits::{MAX_WAIT_AGAIN_MS, MAX_WAIT_MS, MAX_WAIT_QUIET_MS};
-use crate::request::CommandRequest;
 
 /// One command in this many is sampled. A prime avoids aliasing with clients that cycle over trips.
 const SAMPLE_STRIDE: usize = 17;
@@ -29,8 +29,8 @@ pub(super) struct HotSet {
 impl HotSet {
     /// The queueing delay at which `request` is shed.
     #[inline]
-    pub(super) fn max_wait_ms(&self, request: &CommandRequest) -> u64 {
-        if request.resent || request.command.body.is_checkout() {
+    pub(super) fn max_wait_ms(&self, request: &Queued) -> u64 {
+        if request.resent || request.is_checkout {
             MAX_WAIT_AGAIN_MS
         } else if self.trips.is_empty() && self.prefixes.is_empty() || self.has(&request.trip) {
             MAX_WAIT_MS
@@ -56,7 +56,7 @@ pub(super) struct LoadSampler {
 
 impl LoadSampler {
     /// Returns whether the hot set has changed.
-    pub(super) fn observe(&mut self, requests: &[CommandRequest], tenants: &Tenants) -> bool {
+    pub(super) fn observe(&mut self, requests: &[Queued], tenants: &Tenants) -> bool {
         let mut has_changed = false;
         while let Some(request) = requests.get(self.skip) {
             self.skip += SAMPLE_STRIDE;

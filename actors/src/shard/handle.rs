@@ -13,8 +13,8 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::read_queue::{PendingQuery, Read, ReadLimiter};
 use super::{
-    Counts, Mailbox, Page, Retention, Shard, ShardActor, ShardArgs, ShardMessage, ShardScheduler,
-    Signals, TenantLimits,
+    CommandBatch, Counts, Mailbox, Page, Retention, Shard, ShardActor, ShardArgs, ShardMessage,
+    ShardScheduler, Signals, TenantLimits,
 };
 use crate::ids::{ShardId, TripId};
 use crate::limits::{
@@ -22,7 +22,7 @@ use crate::limits::{
 };
 use crate::log::clock::Clock;
 use crate::log::machine::ShardMachine;
-use crate::request::{Answer, CommandRequest, Failure};
+use crate::request::{Answer, CommandRequest, Failure, Waiter};
 use crate::seat_map::SeatMap;
 use crate::telemetry::metrics::ShardMetrics;
 use crate::trips::audit::Audit;
@@ -163,37 +163,38 @@ impl ShardHandle {
     }
 
     /// Submits commands. Each gets a reply, immediately or later.
-    pub fn admit(&self, mut requests: Vec<CommandRequest>) {
-        if !self.mailbox.enter(requests.len(), MAX_WAIT_MS) {
-            requests = self.enter_with_priority(requests);
+    pub fn admit(&self, requests: Vec<CommandRequest>) {
+        self.admit_batch(requests.into_iter().collect());
+    }
+
+    #[doc(hidden)]
+    pub fn admit_batch(&self, mut batch: CommandBatch) {
+        if !self.mailbox.enter(batch.requests.len(), MAX_WAIT_MS) {
+            self.enter_with_priority(&mut batch);
         }
-        let count = requests.len();
+        let count = batch.requests.len();
         if count == 0 {
             return;
         }
-        let message = ShardMessage::Admit(requests, self.clock.monotonic_ms());
+        let message = ShardMessage::Admit(batch, self.clock.monotonic_ms());
         if let Err(stopped) = self.actor.cast(message) {
             self.mailbox.leave(count);
-            if let ractor::MessagingErr::SendErr(ShardMessage::Admit(requests, _)) = stopped {
-                refuse(requests, Failure::Stopped);
+            if let ractor::MessagingErr::SendErr(ShardMessage::Admit(batch, _)) = stopped {
+                batch.refuse(Failure::Stopped);
             }
         }
     }
 
-    /// Sheds commands, lowest priority first, and returns those that have entered the mailbox.
-    fn enter_with_priority(&self, mut requests: Vec<CommandRequest>) -> Vec<CommandRequest> {
+    /// Sheds commands, lowest priority first, and leaves those that have entered the mailbox.
+    fn enter_with_priority(&self, batch: &mut CommandBatch) {
         let hot = Arc::clone(&self.mailbox.hot.lock());
         for max_wait_ms in [MAX_WAIT_QUIET_MS, MAX_WAIT_AGAIN_MS] {
-            let shed;
-            (requests, shed) =
-                requests.into_iter().partition(|it| hot.max_wait_ms(it) >= max_wait_ms);
-            self.reject_overloaded(shed);
-            if self.mailbox.enter(requests.len(), max_wait_ms) {
-                return requests;
+            self.reject_overloaded(batch.remove(|it| hot.max_wait_ms(it) < max_wait_ms));
+            if self.mailbox.enter(batch.requests.len(), max_wait_ms) {
+                return;
             }
         }
-        self.reject_overloaded(requests);
-        Vec::new()
+        self.reject_overloaded(std::mem::take(batch).waiters);
     }
 
     /// While set, commands that create a hold get `OVERLOADED`. Retries of known ones do not.
@@ -346,9 +347,9 @@ impl ShardHandle {
         self.request(ShardMessage::Measure).await
     }
 
-    fn reject_overloaded(&self, requests: Vec<CommandRequest>) {
-        self.mailbox.refused(requests.len());
-        refuse(requests, Failure::Overloaded);
+    fn reject_overloaded(&self, waiters: Vec<Waiter>) {
+        self.mailbox.refused(waiters.len());
+        waiters.into_iter().for_each(|waiter| waiter.answer(Answer::Failed(Failure::Overloaded)));
     }
 
     /// Queues a read and awaits its result. Fails if the queue is full.
@@ -374,8 +375,4 @@ impl ShardHandle {
         self.tell(message(reply));
         answer.await.ok()
     }
-}
-
-fn refuse(requests: Vec<CommandRequest>, failure: Failure) {
-    requests.into_iter().for_each(|request| request.waiter.answer(Answer::Failed(failure)));
 }

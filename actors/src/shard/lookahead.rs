@@ -8,7 +8,7 @@
 use crate::ids::Timestamp;
 use crate::log::entry::EntryReader;
 use crate::seat_map::codec;
-use crate::seat_map::{Command, Link, SeatMap};
+use crate::seat_map::{CommandRef, Link, SeatMap};
 use crate::trips::directory::Directory;
 use crate::trips::trip::guarded;
 
@@ -45,7 +45,7 @@ pub(super) struct Upcoming<'a> {
     hash: u32,
     /// Whether there is more to prefetch than the trip's tables.
     has_links: bool,
-    pub(super) command: Command,
+    pub(super) command: CommandRef<'a>,
 }
 
 impl<'a> Lookahead<'a> {
@@ -85,7 +85,7 @@ impl<'a> Lookahead<'a> {
         *place = None;
         let Some((trip, bytes)) = self.reader.next().map_err(|bad| bad.0)? else { return Ok(()) };
         let hash = directory.prefetch(trip);
-        let command = codec::decode_command(bytes, &|digest| directory.layouts.get(digest));
+        let command = codec::get_command(bytes, &|digest| directory.layouts.get(digest));
         let command = command.map_err(|bad| bad.to_string())?;
         *place = Some(Upcoming { trip, number: None, hash, has_links: false, command });
         Ok(())

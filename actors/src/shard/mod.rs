@@ -9,6 +9,7 @@ mod admit;
 mod apply;
 mod audit;
 mod awaiting_leader;
+mod batch;
 mod deletion;
 mod eviction;
 mod expire;
@@ -43,6 +44,7 @@ use raft::snapshot::ShardSnapshots;
 use raft::{Committed, Leadership, MachineFailed, ProposeError, ShardLog};
 use tokio::sync::oneshot;
 
+pub use batch::CommandBatch;
 pub use handle::{ReadFailure, ShardHandle, ShardSettings};
 pub use read::Page;
 pub use retention::Retention;
@@ -68,7 +70,7 @@ use crate::log::entry::{EntryReader, History};
 use crate::log::machine::{ApplyPermit, Restored};
 use crate::log::rounds::Backlog;
 use crate::log::sequencer::Sequencer;
-use crate::request::{CommandRequest, Failure};
+use crate::request::Failure;
 use crate::seat_map::limits::REMEMBER_MS;
 use crate::seat_map::{ClusterVersion, Journal};
 use crate::shard::reply_batch::ReplyBatch;
@@ -86,7 +88,7 @@ pub(crate) enum ShardMessage {
     /// Takes the log away after the replica has stopped.
     Detach,
     /// Client commands and their enqueue time in monotonic milliseconds.
-    Admit(Vec<CommandRequest>, u64),
+    Admit(CommandBatch, u64),
     /// Committed entries and a permit that is held until they are applied.
     Apply(Vec<Committed>, ApplyPermit),
     /// Barrier: replies once all earlier entries are applied.

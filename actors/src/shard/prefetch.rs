@@ -6,7 +6,7 @@
 use super::Shard;
 use crate::collections::prefetch::fetch;
 use crate::ids::Timestamp;
-use crate::seat_map::{Command, Link};
+use crate::seat_map::{CommandRef, Link};
 use crate::trips::directory::Directory;
 use crate::trips::trip::{Trip, guarded};
 
@@ -45,11 +45,7 @@ impl Shard {
 
     /// Prefetches the state that the pre-check reads from active trips. Panics are ignored here so
     /// that one faulty trip cannot stop the shard.
-    pub(super) fn fetch_trips<'a>(
-        &self,
-        commands: impl Iterator<Item = &'a Command> + Clone,
-        numbers: &Numbers,
-    ) {
+    pub(super) fn fetch_trips(&self, commands: &[CommandRef<'_>], numbers: &Numbers) {
         let trips = numbers.map(|number| self.directory.active_trip(number?));
         // Request the first lines back to back to overlap their TLB misses.
         trips.into_iter().flatten().for_each(fetch);

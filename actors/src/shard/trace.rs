@@ -1,17 +1,17 @@
 //! Emits trace spans for the admission and proposal of holds.
 
 use super::Shard;
+use crate::ids::TripId;
 use crate::log::entry::EntryReader;
-use crate::request::CommandRequest;
-use crate::seat_map::codec;
-use crate::telemetry::spans::{self, hold_of};
+use crate::seat_map::{CommandRef, codec};
+use crate::telemetry::spans;
 
 impl Shard {
     /// Traces the result of the pre-check.
     #[cold]
-    pub(super) fn trace_admit(&self, request: &CommandRequest, outcome: &str) {
-        if let Some(hold) = hold_of(&request.command) {
-            spans::trip_admit(self.id, request.trip.as_str(), hold, outcome);
+    pub(super) fn trace_admit(&self, trip: &TripId, command: &CommandRef<'_>, outcome: &str) {
+        if let Some(hold) = command.new_hold() {
+            spans::trip_admit(self.id, trip.as_str(), hold, outcome);
         }
     }
 
@@ -22,8 +22,8 @@ impl Shard {
         let commands = reader.left();
         while let Ok(Some((trip, command))) = reader.next() {
             let layouts = &self.directory.layouts;
-            let command = codec::decode_command(command, &|digest| layouts.get(digest));
-            if let Some(hold) = command.ok().as_ref().and_then(hold_of) {
+            let command = codec::get_command(command, &|digest| layouts.get(digest));
+            if let Some(hold) = command.ok().and_then(|command| command.new_hold()) {
                 spans::log_propose(self.id, trip, hold, commands);
             }
         }

@@ -20,11 +20,6 @@ pub fn name(body: &CommandBody) -> &'static str {
 pub(crate) const UNKNOWN: usize = CommandKind::ALL.len();
 const KINDS: usize = UNKNOWN + 1;
 
-/// The number of a command's kind.
-pub(crate) fn kind(body: &CommandBody) -> usize {
-    body.kind() as usize
-}
-
 /// Number of outcome codes: success, refusals and failures.
 const OUTCOMES: usize = 1 + ALL_CODES.len() + Failure::ALL_CODES.len();
 

@@ -6,7 +6,7 @@ use proto::spans::{LOG_PROPOSE, SEAT_MAP_HOLD, SHARD_APPLY, TARGET, TRIP_ADMIT};
 use tracing::{Level, span_enabled, trace_span};
 
 use crate::ids::{HoldId, LogPosition, ShardId};
-use crate::seat_map::{Command, CommandBody};
+use crate::seat_map::Command;
 
 /// Whether hold tracing is enabled.
 #[inline]
@@ -18,12 +18,7 @@ pub fn is_followed() -> bool {
 /// The id of the hold that a command creates. Holds inside a batch are not traced.
 #[must_use]
 pub fn hold_of(command: &Command) -> Option<HoldId> {
-    match command.body.base() {
-        CommandBody::Hold(_) | CommandBody::HoldBest(_) | CommandBody::HoldQuantity(_) => {
-            Some(HoldId::from(command.id))
-        }
-        _ => None,
-    }
+    command.borrowed().new_hold()
 }
 
 /// `outcome`: the answer's code, or `PROPOSE` where the log has to decide.

@@ -15,8 +15,8 @@ use crate::collections::prefetch::{fetch, fetch_first};
 use crate::ids::{LogPosition, Timestamp};
 use crate::limits::LARGE_TRIP_PLACES;
 use crate::seat_map::{
-    Check, ClusterVersion, Command, CommandBody, EntrySettings, Journal, KeptPages, Manage,
-    Outcome, PagesToWrite, SeatMap, codec,
+    Check, ClusterVersion, CommandRef, EntrySettings, Journal, KeptPages, Manage, Op, Outcome,
+    PagesToWrite, SeatMap, codec,
 };
 use crate::trips::record::{self, BadRecord};
 use crate::trips::watch::Watchers;
@@ -119,10 +119,10 @@ impl Trip {
         &mut self,
         now: Timestamp,
         version: ClusterVersion,
-        command: &Command,
+        command: &CommandRef<'_>,
     ) -> Result<Check, Panicked> {
         self.map.configure(version.into());
-        guarded(|| self.map.check(now, command))
+        guarded(|| self.map.check_ref(now, command))
     }
 
     /// Applies a committed command. Returns `None` if the restored state already includes it.
@@ -130,7 +130,7 @@ impl Trip {
         &mut self,
         (at, settings): (Timestamp, EntrySettings),
         position: LogPosition,
-        command: &Command,
+        command: &CommandRef<'_>,
         journal: &mut Journal,
     ) -> Result<Option<Outcome>, Panicked> {
         if position <= self.map.position() && !planted(Mutant::AppliesTwice) {
@@ -142,7 +142,7 @@ impl Trip {
         self.map.with_journal(journal, |map| {
             guarded(|| {
                 assert!(!faulty, "a fault was injected");
-                Some(long_running_if(is_long, || map.apply(at, position, command)))
+                Some(long_running_if(is_long, || map.apply_ref(at, position, command)))
             })
         })
     }
@@ -177,12 +177,12 @@ impl Trip {
 
 /// Whether a command can visit every seat or record of its trip.
 #[inline]
-fn visits_all(command: &Command) -> bool {
+fn visits_all(command: &CommandRef<'_>) -> bool {
     match command.body.manage() {
         Some(Manage::Bundle(_) | Manage::Transfer(_)) => false,
         Some(Manage::JoinWaitlist(_) | Manage::LeaveWaitlist(_)) => false,
         Some(_) => true,
-        None => matches!(command.body, CommandBody::Expire | CommandBody::ExpireNow(_)),
+        None => matches!(command.body.op, Op::Expire | Op::ExpireNow(_)),
     }
 }
 

@@ -20,7 +20,7 @@ pub(crate) use rule::ChangeLeaders;
 use rule::Rule;
 pub(crate) use token::Token;
 
-use crate::wire::Routed;
+use crate::wire::RoutedRef;
 
 /// Maximum number of active faults.
 pub(crate) const MAX_ACTIVE_FAULTS: usize = 64;
@@ -131,12 +131,12 @@ impl Faults {
 
     /// Returns the effect of the first rule that matches the command.
     #[inline]
-    pub(crate) fn evaluate(&self, routed: &Routed) -> Option<Injection> {
+    pub(crate) fn evaluate(&self, routed: &RoutedRef<'_>) -> Option<Injection> {
         if self.any.load(Ordering::Relaxed) { self.evaluate_rules(routed) } else { None }
     }
 
     #[cold]
-    fn evaluate_rules(&self, routed: &Routed) -> Option<Injection> {
+    fn evaluate_rules(&self, routed: &RoutedRef<'_>) -> Option<Injection> {
         let mut rules = self.rules.lock();
         rules.remove_expired();
         self.any.store(!rules.list.is_empty(), Ordering::Relaxed);

@@ -5,12 +5,12 @@ use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
 use actors::ids::{BuyerId, HoldId, TripId};
-use actors::seat_map::{Command, CommandBody};
+use actors::seat_map::{BodyRef, CommandRef, Op};
 use actors::telemetry::metrics;
 use proto::pb::{self, Problem, order_fault_request::Effect as Wire};
 
 use super::Injection;
-use crate::wire::{self, Routed};
+use crate::wire::{self, RoutedRef};
 
 /// Allowed fault duration.
 const FOR_MS: RangeInclusive<u64> = 1..=600_000;
@@ -120,19 +120,22 @@ impl Rule {
     }
 
     /// Returns the rule's effect if it matches the command.
-    pub(super) fn evaluate(&mut self, Routed { trip, command }: &Routed) -> Option<Injection> {
+    pub(super) fn evaluate(
+        &mut self,
+        RoutedRef { trip, command }: &RoutedRef<'_>,
+    ) -> Option<Injection> {
         let Effect::Commands(injection) = self.effect else { return None };
         let fits = self.trip.as_ref().is_none_or(|wanted| wanted == trip)
             && self.matches_buyer(command)
-            && self.command.is_none_or(|wanted| wanted == metrics::name(&command.body));
+            && self.command.is_none_or(|wanted| wanted == command.body.kind().label());
         let chosen = || self.per_mille == ALL || rand::random_range(0..ALL) < self.per_mille;
         (fits && chosen()).then_some(injection)
     }
 
-    fn matches_buyer(&mut self, command: &Command) -> bool {
+    fn matches_buyer(&mut self, command: &CommandRef<'_>) -> bool {
         let Some(wanted) = &self.buyer else { return true };
-        if let Some(buyer) = buyer(&command.body) {
-            let is_theirs = buyer == wanted;
+        if let Some(buyer) = command.body.buyer() {
+            let is_theirs = buyer == wanted.borrowed();
             if is_theirs && self.holds.len() < MAX_TRACKED_HOLDS {
                 self.holds.insert(command.id.into());
             }
@@ -159,25 +162,15 @@ fn command_named(name: &str) -> Result<&'static str, Problem> {
     })
 }
 
-/// The buyer of a command that creates a hold.
-fn buyer(body: &CommandBody) -> Option<&BuyerId> {
-    match body.base() {
-        CommandBody::Hold(hold) => Some(&hold.buyer),
-        CommandBody::HoldBest(hold) => Some(&hold.buyer),
-        CommandBody::HoldQuantity(hold) => Some(&hold.buyer),
-        _ => None,
-    }
-}
-
 /// The existing hold that a command refers to.
-fn hold(body: &CommandBody) -> Option<HoldId> {
-    match body.base() {
-        CommandBody::Extend(about) => Some(about.hold),
-        CommandBody::BeginPayment(about) => Some(about.hold),
-        CommandBody::Confirm(about) => Some(about.hold),
-        CommandBody::Release(about) => Some(about.hold),
-        CommandBody::Cancel(about) => Some(about.hold),
-        CommandBody::Swap(about) => Some(about.hold),
+fn hold(body: &BodyRef<'_>) -> Option<HoldId> {
+    match &body.op {
+        Op::Extend(about) => Some(about.hold),
+        Op::BeginPayment(about) => Some(about.hold),
+        Op::Confirm(about) => Some(about.hold),
+        Op::Release(about) => Some(about.hold),
+        Op::Cancel(about) => Some(about.hold),
+        Op::Swap(about) => Some(about.hold),
         _ => None,
     }
 }
@@ -185,10 +178,11 @@ fn hold(body: &CommandBody) -> Option<HoldId> {
 #[cfg(test)]
 mod tests {
     use actors::ids::CommandId;
-    use actors::seat_map::{Confirm, HoldQuantity, Span, ZoneRef};
+    use actors::seat_map::{Command, CommandBody, Confirm, HoldQuantity, Span, ZoneRef};
     use proto::ids::ZoneNo;
 
     use super::*;
+    use crate::wire::Routed;
 
     fn rule(scope: pb::FaultScope) -> Rule {
         let effect = Some(Wire::LoseAnswers(pb::LoseAnswers {}));
@@ -225,17 +219,19 @@ mod tests {
             buyer_id: "ann".into(),
             per_mille: 0,
         });
-        assert_eq!(rule.evaluate(&held("t", "ann", 1)), None, "only confirms match");
-        assert_eq!(rule.evaluate(&held("t", "bob", 2)), None);
-        assert_eq!(rule.evaluate(&confirmed("t", 2)), None);
-        assert_eq!(rule.evaluate(&confirmed("u", 1)), None, "another trip");
-        assert_eq!(rule.evaluate(&confirmed("t", 1)), Some(Injection::Lost));
+        assert_eq!(rule.evaluate(&held("t", "ann", 1).borrowed()), None, "only confirms match");
+        assert_eq!(rule.evaluate(&held("t", "bob", 2).borrowed()), None);
+        assert_eq!(rule.evaluate(&confirmed("t", 2).borrowed()), None);
+        assert_eq!(rule.evaluate(&confirmed("u", 1).borrowed()), None, "another trip");
+        assert_eq!(rule.evaluate(&confirmed("t", 1).borrowed()), Some(Injection::Lost));
     }
 
     #[test]
     fn per_mille_sets_the_fraction_of_matches() {
         let mut rule = rule(pb::FaultScope { per_mille: 250, ..Default::default() });
-        let met = (1..=4_000).filter(|&n| rule.evaluate(&held("t", "ann", n)).is_some()).count();
+        let met = (1..=4_000)
+            .filter(|&n| rule.evaluate(&held("t", "ann", n).borrowed()).is_some())
+            .count();
         assert!((800..1_200).contains(&met), "{met}");
     }
 

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::limits::OVERLOAD_RETRY_MS;
-use actors::seat_map::CommandBody;
+use actors::seat_map::Op;
+use proto::commands::CommandKind;
 use proto::pb::{Code, Problem};
 use tls::HolderId;
 
@@ -13,7 +14,7 @@ use super::access::{Access, unix_ms};
 use super::directory::Tenant;
 use super::rate::Priority;
 use super::rules::{DISCOVER, MONITOR, Permissions, READ};
-use crate::wire::Routed;
+use crate::wire::RoutedRef;
 
 /// The longest retry delay that a throttled tenant is given.
 const MAX_RETRY_AFTER_MS: u64 = 1_000;
@@ -175,10 +176,14 @@ impl Grant<'_> {
 
     /// Checks a command's trip and role, and charges it to the tenant's rate.
     #[inline]
-    pub(crate) fn check_command(&self, routed: &Routed, resent: bool) -> Result<(), Problem> {
+    pub(crate) fn check_command(
+        &self,
+        routed: &RoutedRef<'_>,
+        resent: bool,
+    ) -> Result<(), Problem> {
         self.check_trip(routed.trip.as_str())?;
-        let commands = match &routed.command.body {
-            CommandBody::Batch(commands) => &commands[..],
+        let commands = match &routed.command.body.op {
+            Op::Batch(commands) => &commands[..],
             _ => std::slice::from_ref(&routed.command),
         };
         for command in commands {
@@ -216,8 +221,8 @@ impl Grant<'_> {
 
     /// The tenant, if `routed` opens a trip and the tenant has a limit on trips.
     #[inline]
-    pub(crate) fn trip_limit(&self, routed: &Routed) -> Option<Arc<Tenant>> {
+    pub(crate) fn trip_limit(&self, routed: &RoutedRef<'_>) -> Option<Arc<Tenant>> {
         let tenant = self.tenant.as_ref().filter(|tenant| tenant.settings.max_trips > 0)?;
-        routed.command.body.opens().map(|_| Arc::clone(tenant))
+        (routed.command.body.kind() == CommandKind::OpenTrip).then(|| Arc::clone(tenant))
     }
 }

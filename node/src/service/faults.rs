@@ -61,7 +61,7 @@ impl FaultsService {
         let waiter = Waiter { sink, tag: 0 };
         let request =
             CommandRequest { trip, command, waiter, resent: true, wanted_until_ms: NEVER };
-        self.node.shards.admit(shard, vec![request]);
+        self.node.shards.admit(shard, [request].into_iter().collect());
         let stopped = |_| Problem::new(Code::ShuttingDown, "the node is stopping");
         match answer.await.map_err(stopped)? {
             (Answer::Decided { outcome: Ok(Reply::Expired { count }), .. }, _) => {

@@ -4,8 +4,9 @@ use std::time::Instant;
 
 use actors::feed::{FeedError, TripState};
 use actors::ids::{ShardId, Timestamp};
-use actors::request::{CommandRequest, NEVER, Waiter};
+use actors::request::{NEVER, Waiter};
 use actors::seat_map::SeatMap;
+use actors::shard::CommandBatch;
 use actors::telemetry::spans::is_followed;
 use proto::pb::{self, Code, Problem};
 use tonic::{Response, Status};
@@ -28,7 +29,7 @@ impl NodeState {
         routed: Routed,
         resent: bool,
     ) -> Result<(ShardId, Answered), Problem> {
-        let arrived_at = Instant::now();
+        let (arrived_at, routed) = (Instant::now(), routed.borrowed());
         if let Some(caller) = scope::caller() {
             let grant = caller.grant()?;
             grant.check_command(&routed, resent)?;
@@ -52,11 +53,10 @@ impl NodeState {
         }
         let (sink, answer) = UnarySink::new();
         let waiter = Waiter { sink: traces::unary(sink, &routed, shard), tag: 0 };
-        let (trip, command) = (routed.trip, routed.command);
+        let mut batch = CommandBatch::with_capacity(1);
         // The gRPC deadline is enforced by dropping this future.
-        let wanted_until_ms = NEVER;
-        let request = CommandRequest { trip, command, waiter, resent, wanted_until_ms };
-        self.shards.admit(shard, vec![request]);
+        batch.push(routed.trip, &routed.command, waiter, resent, NEVER);
+        self.shards.admit(shard, batch);
         let why = "the node stopped while the command was in flight; retry with the same id";
         let answer = answer.await.map_err(|_| Problem::new(Code::UnknownOutcome, why))?;
         match injection {

@@ -7,7 +7,8 @@ use std::time::Instant;
 
 use actors::clock::Clock;
 use actors::limits::OVERLOAD_RETRY_MS;
-use actors::request::{Answer, AnswerSink, CommandRequest, Failure, NEVER, Waiter};
+use actors::request::{Answer, AnswerSink, Failure, NEVER, Waiter};
+use actors::shard::CommandBatch;
 use actors::telemetry::spans::is_followed;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
@@ -17,7 +18,7 @@ use proto::limits::PIPELINE_WINDOW;
 use proto::metadata::wants_exact_codes;
 use proto::pb::{self, Code, Problem, pipeline_reply::Reply};
 use proto::pipeline::replies::ReplyWriter;
-use proto::pipeline::{Commands, Replies};
+use proto::pipeline::{Commands, Envelope, Replies};
 use tokio::sync::mpsc;
 use tonic::{Request, Status, Streaming};
 use tracing::debug;
@@ -33,7 +34,7 @@ use crate::state::table::ShardTable;
 use crate::state::{NodeState, closed};
 use crate::telemetry::traces;
 use crate::telemetry::traffic::{OpenPipeline, Timed, Traffic};
-use crate::wire::{Incoming, Routed, Unrouted};
+use crate::wire::{Incoming, RoutedRef, Unrouted};
 
 /// Maximum number of replies in one message.
 const MAX_REPLIES_PER_MESSAGE: usize = 2_048;
@@ -141,7 +142,7 @@ struct Admission {
     /// Number of admitted commands and reads, added to the window in one step.
     count: usize,
     /// Admitted commands.
-    by_shard: BTreeMap<ShardId, Vec<CommandRequest>>,
+    by_shard: BTreeMap<ShardId, CommandBatch>,
     reads: Vec<Read>,
     /// Replies to rejected commands.
     refused: Vec<pb::PipelineReply>,
@@ -175,7 +176,11 @@ impl Reader {
 
     /// Dispatches commands to their shards and returns the rejections. If any part of the message
     /// fails to decode, none of its commands run.
-    fn admit(&self, commands: Commands, mut take: impl FnMut(Incoming, &mut Admission)) -> Refused {
+    fn admit(
+        &self,
+        commands: Commands,
+        mut take: impl FnMut(Incoming<'_>, &mut Admission),
+    ) -> Refused {
         let mut admission = self.admission(commands.usual_count());
         let read = commands.pieces().try_for_each(|command| {
             Incoming::read(command?, |command| take(command, &mut admission))
@@ -192,26 +197,28 @@ impl Reader {
     ) -> Refused {
         let (grant, mut opens) = (caller.grant().map_err(Problem::into_status)?, Vec::new());
         let mut refused = self.admit(commands, |command, admission| {
-            if let Ok(routed) = &command.routed {
-                if let Err(problem) = grant.check_command(routed, command.resent) {
-                    return admission.refuse(command.tag, problem.into());
+            let envelope = command.envelope;
+            if let Ok(routed) = command.routed {
+                if let Err(problem) = grant.check_command(routed, envelope.resent) {
+                    return admission.refuse(envelope.tag, problem.into());
                 }
                 if let Some(tenant) = grant.trip_limit(routed) {
-                    return opens.push((tenant, routed.trip.clone(), command));
+                    return opens.push((tenant, envelope, command.traceparent, routed.to_routed()));
                 }
             } else if let Err(Unrouted::Read(read)) = &command.routed
                 && let Err(problem) = grant.check_read(&read.trip_id)
             {
-                return admission.refuse(command.tag, pipeline_reads::refusal(problem));
+                return admission.refuse(envelope.tag, pipeline_reads::refusal(problem));
             }
             self.take(command, admission);
         })?;
-        for (tenant, trip, command) in opens {
-            let checked = forwarder.check_trip_limit(&tenant, &trip, command.resent).await;
+        for (tenant, envelope, traceparent, routed) in opens {
+            let checked = forwarder.check_trip_limit(&tenant, &routed.trip, envelope.resent).await;
             let mut admission = self.admission(1);
+            let command = Incoming { envelope, traceparent, routed: Ok(&routed.borrowed()) };
             match checked {
                 Ok(()) => self.take(command, &mut admission),
-                Err(problem) => admission.refuse(command.tag, problem.into()),
+                Err(problem) => admission.refuse(envelope.tag, problem.into()),
             }
             refused.extend(self.dispatch(admission));
         }
@@ -234,8 +241,8 @@ impl Reader {
 
     fn dispatch(&self, admission: Admission) -> Vec<pb::PipelineReply> {
         self.in_flight.enter(admission.count);
-        for (shard, asks) in admission.by_shard {
-            self.shards.admit(shard, asks);
+        for (shard, batch) in admission.by_shard {
+            self.shards.admit(shard, batch);
         }
         if !admission.reads.is_empty() {
             self.start_reads(admission.reads);
@@ -260,8 +267,9 @@ impl Reader {
     }
 
     /// Adds a command to its shard's batch, or rejects it.
-    fn take(&self, command: Incoming, admission: &mut Admission) {
-        let Incoming { tag, timeout_ms, resent, traceparent, routed } = command;
+    fn take(&self, command: Incoming<'_>, admission: &mut Admission) {
+        let Incoming { envelope: Envelope { tag, timeout_ms, resent }, traceparent, routed } =
+            command;
         let routed = match routed {
             Ok(routed) => routed,
             Err(Unrouted::Invalid(problem)) => return admission.refuse(tag, problem),
@@ -273,26 +281,18 @@ impl Reader {
                 return admission.reads.push(Read { tag, timeout_ms, request });
             }
         };
-        let (shard, mut waiter) = match self.try_admit(tag, &routed, admission) {
+        let (shard, mut waiter) = match self.try_admit(tag, routed, admission) {
             Ok(try_admit) => try_admit,
             Err(problem) => return admission.refuse(tag, problem),
         };
         if let Some(traceparent) = traceparent {
-            waiter.sink = traces::pipelined(waiter.sink, &routed, shard, &traceparent);
+            waiter.sink = traces::pipelined(waiter.sink, routed, shard, &traceparent);
         }
         let wanted_until_ms =
             if timeout_ms > 0 { admission.now_ms.saturating_add(timeout_ms.into()) } else { NEVER };
-        let asks = admission
-            .by_shard
-            .entry(shard)
-            .or_insert_with(|| Vec::with_capacity(admission.size_hint));
-        asks.push(CommandRequest {
-            trip: routed.trip,
-            command: routed.command,
-            waiter,
-            resent,
-            wanted_until_ms,
-        });
+        let new = || CommandBatch::with_capacity(admission.size_hint);
+        let batch = admission.by_shard.entry(shard).or_insert_with(new);
+        batch.push(routed.trip.clone(), &routed.command, waiter, resent, wanted_until_ms);
     }
 
     #[cold]
@@ -307,7 +307,7 @@ impl Reader {
     fn try_admit(
         &self,
         tag: u32,
-        routed: &Routed,
+        routed: &RoutedRef<'_>,
         admission: &mut Admission,
     ) -> Result<(ShardId, Waiter), Box<Problem>> {
         let hold = if admission.traced { spans::arrived(routed) } else { None };

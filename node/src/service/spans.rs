@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use actors::telemetry::spans::hold_of;
 use parking_lot::Mutex;
 use proto::ids::{HoldId, ShardId};
 use proto::spans::{NODE_HOLD, NODE_REPLY, SHARD_ROUTE, TARGET};
 use tracing::trace_span;
 
 use super::reply_sinks::Tagged;
-use crate::wire::Routed;
+use crate::wire::RoutedRef;
 
 /// A stream's in-flight holds by tag. Empty unless hold tracing is enabled.
 #[derive(Default)]
@@ -36,15 +35,15 @@ impl TracedHolds {
 
 /// If the command creates a hold, emits the arrival span and returns the hold id.
 #[cold]
-pub(super) fn arrived(routed: &Routed) -> Option<HoldId> {
-    let hold = hold_of(&routed.command)?;
+pub(super) fn arrived(routed: &RoutedRef<'_>) -> Option<HoldId> {
+    let hold = routed.command.new_hold()?;
     let _ = trace_span!(target: TARGET, NODE_HOLD, %hold, trip = %routed.trip);
     Some(hold)
 }
 
 /// Emits the routing span.
 #[cold]
-pub(super) fn routed(hold: HoldId, routed: &Routed, shard: ShardId) {
+pub(super) fn routed(hold: HoldId, routed: &RoutedRef<'_>, shard: ShardId) {
     let (trip, shard) = (&routed.trip, shard.get());
     let _ = trace_span!(target: TARGET, SHARD_ROUTE, %hold, %trip, shard);
 }

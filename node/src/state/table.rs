@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::limits::MAX_COMMAND_BYTES;
-use actors::request::{Answer, CommandRequest, Failure};
-use actors::shard::{Counts, ReadFailure};
+use actors::request::Failure;
+use actors::shard::{CommandBatch, Counts, ReadFailure};
 use actors::telemetry::metrics::ShardMetrics;
 use arc_swap::{ArcSwap, ArcSwapOption};
 use parking_lot::Mutex;
@@ -287,14 +287,11 @@ impl ShardTable {
     }
 
     /// Submits commands to a shard. If this node does not host it, each is redirected.
-    pub(crate) fn admit(&self, shard: ShardId, requests: Vec<CommandRequest>) {
+    pub(crate) fn admit(&self, shard: ShardId, batch: CommandBatch) {
         if let Some(local) = &*self.0.local[shard.get() as usize].load() {
-            return local.handle.admit(requests);
+            return local.handle.admit_batch(batch);
         }
-        let failure = Failure::NotLeader { leader: self.0.cache.leader(shard) };
-        for CommandRequest { waiter, .. } in requests {
-            waiter.sink.answer(waiter.tag, Answer::Failed(failure));
-        }
+        batch.refuse(Failure::NotLeader { leader: self.0.cache.leader(shard) });
     }
 
     /// The shard's leader, if it was alive a moment ago.

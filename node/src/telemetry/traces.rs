@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use actors::request::{Answer, AnswerSink, Failure};
 use actors::seat_map::ReplyStatus;
-use actors::telemetry::metrics::name;
 use parking_lot::Mutex;
 use proto::ids::ShardId;
 use proto::trace::{self, TARGET, TRACEPARENT};
@@ -15,7 +14,7 @@ use tonic::codegen::http::{Request, Uri};
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 
-use crate::wire::Routed;
+use crate::wire::RoutedRef;
 
 /// `[tracing]`
 #[derive(Clone, Debug, Default, Deserialize, PartialEq)]
@@ -68,7 +67,7 @@ fn server_span(traceparent: &str, method: &str) -> Span {
 #[inline]
 pub(crate) fn unary(
     sink: Arc<dyn AnswerSink>,
-    routed: &Routed,
+    routed: &RoutedRef<'_>,
     shard: ShardId,
 ) -> Arc<dyn AnswerSink> {
     match trace::current() {
@@ -81,7 +80,7 @@ pub(crate) fn unary(
 #[cold]
 pub(crate) fn pipelined(
     sink: Arc<dyn AnswerSink>,
-    routed: &Routed,
+    routed: &RoutedRef<'_>,
     shard: ShardId,
     traceparent: &str,
 ) -> Arc<dyn AnswerSink> {
@@ -100,10 +99,14 @@ struct TracedSink {
 
 impl TracedSink {
     #[cold]
-    fn wrap(sink: Arc<dyn AnswerSink>, routed: &Routed, shard: ShardId) -> Arc<dyn AnswerSink> {
+    fn wrap(
+        sink: Arc<dyn AnswerSink>,
+        routed: &RoutedRef<'_>,
+        shard: ShardId,
+    ) -> Arc<dyn AnswerSink> {
         let command = info_span!(
             target: TARGET, "shard",
-            otel.name = format_args!("shard.{}", name(&routed.command.body)),
+            otel.name = format_args!("shard.{}", routed.command.body.kind().label()),
             otel.status_code = Empty,
             seatgrid.trip = routed.trip.as_str(),
             seatgrid.shard = i64::from(shard.get()),

@@ -1,27 +1,23 @@
-//! Decodes pipeline commands.
+//! Decodes pipeline commands into their borrowed form.
 
-use actors::ids::{BuyerId, HoldId, SeatNo, TripId};
+use actors::ids::{CommandId, SeatNo, TripId};
 use actors::seat_map::limits::{MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND};
-use actors::seat_map::{Command, CommandBody, Hold, Seats};
+use actors::seat_map::{CommandRef, SeatNames};
 use prost::{DecodeError, Message as _};
 use proto::pb::pipeline_command::Command as Wire;
 use proto::pb::{GetHoldRequest, Legs, PipelineCommand, Problem};
 use proto::pipeline::Envelope;
 use proto::pipeline::hold_end::HoldEnd;
 use proto::pipeline::seat_hold::{OptionalFields, SeatHold};
-use smallvec::SmallVec;
 
-use super::request::{Routed, hold_end, legs, route, with_optional_fields};
+use super::request::{RoutedRef, hold_end, route, seat_hold, set_optional_fields};
 
 /// A decoded command with its pipeline envelope.
-pub(crate) struct Incoming {
-    pub(crate) tag: u32,
-    pub(crate) timeout_ms: u32,
-    pub(crate) resent: bool,
+pub(crate) struct Incoming<'a> {
+    pub(crate) envelope: Envelope,
     /// Set only if the command is sampled and tracing is on.
     pub(crate) traceparent: Option<Box<str>>,
-    /// The error is boxed because it is larger than a command and would make every move costlier.
-    pub(crate) routed: Result<Routed, Unrouted>,
+    pub(crate) routed: Result<&'a RoutedRef<'a>, Unrouted>,
 }
 
 /// An entry of the pipeline that does not go to a shard's log.
@@ -30,78 +26,66 @@ pub(crate) enum Unrouted {
     Read(Box<GetHoldRequest>),
 }
 
-impl Incoming {
-    /// Decodes a `PipelineCommand` and passes it to `take`, which avoids copying a return value.
-    pub(crate) fn read<T>(command: &[u8], take: impl FnOnce(Self) -> T) -> Result<T, DecodeError> {
-        let mut names = SmallVec::<[&str; 8]>::new();
-        let keep = |name| is_within_limits(names.len(), name).then(|| names.push(name));
-        if let Some((hold, rest)) = SeatHold::read_with_names(command, keep)
-            && let Some(routed) = seat_hold(&hold, &names, rest)
-        {
-            let SeatHold { tag, timeout_ms, resent, .. } = hold;
-            return Ok(take(Self {
-                tag,
-                timeout_ms,
-                resent,
-                traceparent: None,
-                routed: Ok(routed),
-            }));
+impl Incoming<'_> {
+    /// Decodes a `PipelineCommand` and lends it to `take`.
+    pub(crate) fn read<T>(
+        command: &[u8],
+        take: impl FnOnce(Incoming<'_>) -> T,
+    ) -> Result<T, DecodeError> {
+        match &read_in_place(command) {
+            &Some((envelope, ref routed)) => {
+                Ok(take(Incoming { envelope, traceparent: None, routed: Ok(routed) }))
+            }
+            None => decode(command, take),
         }
-        Self::decode(command).map(take)
-    }
-
-    #[inline(never)]
-    fn decode(command: &[u8]) -> Result<Self, DecodeError> {
-        // Invalid commands fall through to the general path, which reports the error.
-        if let Some((Envelope { tag, timeout_ms, resent }, end)) = HoldEnd::read(command)
-            && let Ok(trip) = TripId::new(end.trip_id)
-            && let Ok(command) = hold_end(&end)
-        {
-            return Ok(Self {
-                tag,
-                timeout_ms,
-                resent,
-                traceparent: None,
-                routed: Ok(Routed { trip, command }),
-            });
-        }
-        let PipelineCommand { tag, timeout_ms, resent, command, traceparent } =
-            PipelineCommand::decode(command)?;
-        let command = command.ok_or_else(|| Problem::invalid("command", "a command is required"));
-        let is_traced = !traceparent.is_empty() && proto::trace::is_enabled();
-        let traceparent = is_traced.then(|| traceparent.into());
-        let routed = match command {
-            Ok(Wire::GetHold(read)) => Err(Unrouted::Read(read.into())),
-            command => command.and_then(route).map_err(|problem| Unrouted::Invalid(problem.into())),
-        };
-        Ok(Self { tag, timeout_ms, resent, traceparent, routed })
     }
 }
 
-/// The general path normalises a name that is too long, and reports the limits.
+/// Reads a valid hold, confirm or release whose fields are in order, without copying them.
+fn read_in_place(command: &[u8]) -> Option<(Envelope, RoutedRef<'_>)> {
+    let mut names = SeatNames::new();
+    let keep = |name| is_within_limits(names.len(), name).then(|| names.push(name));
+    let Some((hold, rest)) = SeatHold::read_with_names(command, keep) else {
+        let (envelope, end) = HoldEnd::read(command)?;
+        let trip = TripId::new(end.trip_id).ok()?;
+        return Some((envelope, RoutedRef { trip, command: hold_end(&end).ok()? }));
+    };
+    let SeatHold { tag, timeout_ms, resent, .. } = hold;
+    let (trip, id) = (TripId::new(hold.trip_id).ok()?, CommandId::new(hold.hold_id).ok()?);
+    let seats = (names, hold.seats().map(SeatNo::new).collect());
+    let legs = hold.legs.map(|(from, to)| Legs { from, to });
+    let mut body = seat_hold(hold.buyer_id, seats, legs, hold.ttl_ms).ok()?;
+    if !rest.is_empty() {
+        set_optional_fields(&mut body, &OptionalFields::read(rest)?).ok()?;
+    }
+    Some((
+        Envelope { tag, timeout_ms, resent },
+        RoutedRef { trip, command: CommandRef { id, body } },
+    ))
+}
+
+/// [`decode`] normalises a name that is too long, and reports the limits.
 fn is_within_limits(index: usize, name: &str) -> bool {
     index < MAX_SEATS_PER_COMMAND && name.len() <= MAX_SEAT_NAME_BYTES
 }
 
-/// Fast path of [`route`]. Returns `None` for an invalid hold, which the general path reports.
-fn seat_hold(hold: &SeatHold<'_>, names: &[&str], rest: &[u8]) -> Option<Routed> {
-    let trip = TripId::new(hold.trip_id).ok()?;
-    let id = HoldId::new(hold.hold_id).ok()?;
-    let seats = match (names.is_empty(), hold.packed_seats.is_empty()) {
-        (true, false) => Seats::Numbers(hold.seats().map(SeatNo::new).collect()),
-        (false, true) => Seats::Names(names.iter().map(|&name| name.into()).collect()),
-        _ => return None,
+/// Reads any command with prost, and reports why it is invalid.
+#[inline(never)]
+fn decode<T>(command: &[u8], take: impl FnOnce(Incoming<'_>) -> T) -> Result<T, DecodeError> {
+    let PipelineCommand { tag, timeout_ms, resent, command, traceparent } =
+        PipelineCommand::decode(command)?;
+    let envelope = Envelope { tag, timeout_ms, resent };
+    let command = command.ok_or_else(|| Problem::invalid("command", "a command is required"));
+    let is_traced = !traceparent.is_empty() && proto::trace::is_enabled();
+    let traceparent = is_traced.then(|| traceparent.into());
+    let routed = match command {
+        Ok(Wire::GetHold(read)) => Err(Unrouted::Read(read.into())),
+        command => command.and_then(route).map_err(|problem| Unrouted::Invalid(problem.into())),
     };
-    let mut body = CommandBody::Hold(Hold {
-        buyer: BuyerId::new(hold.buyer_id).ok()?,
-        seats,
-        legs: legs(hold.legs.map(|(from, to)| Legs { from, to })).ok()?,
-        ttl_ms: hold.ttl_ms,
-    });
-    if !rest.is_empty() {
-        body = with_optional_fields(body, &OptionalFields::read(rest)?)?;
-    }
-    Some(Routed { trip, command: Command { id: id.into(), body } })
+    Ok(match routed {
+        Ok(routed) => take(Incoming { envelope, traceparent, routed: Ok(&routed.borrowed()) }),
+        Err(other) => take(Incoming { envelope, traceparent, routed: Err(other) }),
+    })
 }
 
 #[cfg(test)]
@@ -124,10 +108,10 @@ mod tests {
     }
 
     fn assert_both_paths_agree(bytes: &[u8]) {
-        let fields = |Incoming { tag, timeout_ms, resent, routed, .. }: Incoming| {
-            (tag, timeout_ms, resent, routed.ok().map(|it| (it.trip, it.command)))
+        let fields = |Incoming { envelope, routed, .. }: Incoming<'_>| {
+            (envelope, routed.ok().map(|it| (it.trip.clone(), it.command.to_command())))
         };
-        assert_eq!(Incoming::read(bytes, fields), Incoming::decode(bytes).map(fields), "{bytes:?}");
+        assert_eq!(Incoming::read(bytes, fields), decode(bytes, fields), "{bytes:?}");
     }
 
     #[test]
@@ -174,8 +158,7 @@ mod tests {
                 override_buyer_limit: true,
             }));
             let bytes = PipelineCommand { command, ..Default::default() }.encode_to_vec();
-            let (hold, rest) = SeatHold::read_with_names(&bytes, |_| Some(())).unwrap();
-            assert!(seat_hold(&hold, &["1A"], rest).is_some());
+            assert!(read_in_place(&bytes).is_some());
             assert_damage_is_read_alike(&bytes);
         }
     }

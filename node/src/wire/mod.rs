@@ -25,7 +25,9 @@ pub(crate) use incoming::{Incoming, Unrouted};
 pub(crate) use problem::{at_trip, decided_problem, not_leader, put_taken, refusal_problem};
 pub use problem::{failure_problem, read_problem};
 pub(crate) use reply::{Origin, reply};
-pub(crate) use request::{Routed, buyer_id, hold_id, legs, new_command_id, route, trip_id};
+pub(crate) use request::{
+    Routed, RoutedRef, buyer_id, hold_id, legs, new_command_id, route, trip_id,
+};
 pub(crate) use trip_parts::TripParts;
 pub use view::owners;
 pub(crate) use view::{change, explain, trip_view, with_owner};

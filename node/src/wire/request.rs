@@ -2,12 +2,13 @@
 
 use std::mem::take;
 
-use actors::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, TripId};
+use actors::ids::{BuyerId, BuyerRef, CommandId, Fence, HoldId, Legs, SeatNo, TripId};
 use actors::seat_map::limits::{MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND};
 use actors::seat_map::{
-    Adjacent, Attributes, BeginPayment, Block, Cancel, Command, CommandBody, Conditions, Confirm,
-    Extend, Hold, HoldBest, HoldOptions, HoldQuantity, InvalidOption, LatePolicy, Note, Part,
-    Release, SeatList, Seats, Span, Stock, Swap, Unblock, ZoneRef, derived_id,
+    Adjacent, Attributes, BeginPayment, Block, BodyRef, Cancel, Command, CommandBody, CommandRef,
+    Conditions, Confirm, Extend, HoldBest, HoldOptions, HoldQuantity, HoldRef, InvalidOption,
+    LatePolicy, Note, Op, OptionsRef, Part, Release, SeatList, SeatNames, Seats, SeatsRef, Span,
+    Stock, Swap, Unblock, ZoneRef, derived_id,
 };
 use proto::limits::{MAX_BATCH_COMMANDS, MAX_DECODED_LIST_BYTES};
 use proto::pb::{self, Code, Problem, pipeline_command::Command as Wire};
@@ -28,6 +29,24 @@ const _: () = {
 pub(crate) struct Routed {
     pub(crate) trip: TripId,
     pub(crate) command: Command,
+}
+
+/// A [`Routed`] command that borrows from its request.
+pub(crate) struct RoutedRef<'a> {
+    pub(crate) trip: TripId,
+    pub(crate) command: CommandRef<'a>,
+}
+
+impl Routed {
+    pub(crate) fn borrowed(&self) -> RoutedRef<'_> {
+        RoutedRef { trip: self.trip.clone(), command: self.command.borrowed() }
+    }
+}
+
+impl RoutedRef<'_> {
+    pub(crate) fn to_routed(&self) -> Routed {
+        Routed { trip: self.trip.clone(), command: self.command.to_command() }
+    }
 }
 
 /// Validates a request and extracts its trip and command.
@@ -62,8 +81,8 @@ fn command(wire: Wire) -> Result<Command, Problem> {
         }
         Wire::Extend(r) => extend(&r),
         Wire::BeginPayment(r) => begin_payment(&r),
-        Wire::Confirm(r) => hold_end(&HoldEnd::from(&r)),
-        Wire::Release(r) => hold_end(&HoldEnd::from(&r)),
+        Wire::Confirm(r) => Ok(hold_end(&HoldEnd::from(&r))?.to_command()),
+        Wire::Release(r) => Ok(hold_end(&HoldEnd::from(&r))?.to_command()),
         Wire::Cancel(r) => cancel(r),
         Wire::Swap(r) => swap(r),
         Wire::Block(r) => block(r),
@@ -93,11 +112,14 @@ impl NewHold {
 
 /// Takes the options that all kinds of hold request have.
 macro_rules! hold_options {
-    ($request:ident) => {{
-        let mut options = HoldOptions::default();
-        (options.reference, options.channel) = ($request.reference.into(), $request.channel.into());
+    ($request:ident) => {
+        hold_options!($request as HoldOptions)
+    };
+    ($request:ident as $options:ident) => {{
+        let mut options = $options::default();
+        (options.reference, options.channel) = ($request.reference, $request.channel);
         options.after_departure = $request.after_departure;
-        options.fare_class = $request.fare_class.into();
+        options.fare_class = $request.fare_class;
         options.cheapest_class = $request.cheapest_class;
         options.override_rules = $request.override_rules;
         options.after_close = $request.after_close;
@@ -107,34 +129,42 @@ macro_rules! hold_options {
 }
 
 pub(super) fn hold(r: pb::HoldRequest) -> Result<NewHold, Problem> {
-    let seats = match (r.seats.is_empty(), r.seat_numbers.is_empty()) {
-        (false, true) => names(r.seats),
-        (true, false) => {
-            let numbers: SeatList = r.seat_numbers.into_iter().map(SeatNo::new).collect();
-            Seats::Numbers(numbers)
-        }
-        (true, true) => return Err(Problem::invalid("seats", "at least one seat is required")),
-        (false, false) => {
-            return Err(Problem::invalid("seats", "set either seats or seat_numbers, not both"));
-        }
-    };
-    let body = Hold { buyer: buyer_id(&r.buyer_id)?, seats, legs: legs(r.legs)?, ttl_ms: r.ttl_ms };
+    let names: Vec<_> = r.seats.into_iter().map(shorten).collect();
+    let numbers = r.seat_numbers.into_iter().map(SeatNo::new).collect();
+    let seats = (names.iter().map(|name| &**name).collect(), numbers);
+    let body = seat_hold(&r.buyer_id, seats, r.legs, r.ttl_ms).map_err(|problem| *problem)?;
     let mut options = hold_options!(r);
     options.entitlements = r.entitlements;
-    Ok(NewHold { body: CommandBody::Hold(body), options, stops: stops(r.from_stop, r.to_stop) })
+    Ok(NewHold { body: body.to_body(), options, stops: stops(r.from_stop, r.to_stop) })
 }
 
-/// Attaches the fields that the fast reader has found to a hold. `None` if they are invalid.
-pub(super) fn with_optional_fields(
-    body: CommandBody,
-    r: &OptionalFields<'_>,
-) -> Option<CommandBody> {
-    let mut options = hold_options!(r);
+/// Validates the required fields of a hold. The error is boxed because it is larger than a command.
+#[inline]
+pub(super) fn seat_hold<'a>(
+    buyer: &'a str,
+    (names, numbers): (SeatNames<'a>, SeatList),
+    span: Option<pb::Legs>,
+    ttl_ms: u64,
+) -> Result<BodyRef<'a>, Box<Problem>> {
+    let invalid = |cause| Err(Problem::invalid("seats", cause).into());
+    let seats = match (names.is_empty(), numbers.is_empty()) {
+        (false, true) => SeatsRef::Names(names),
+        (true, false) => SeatsRef::Numbers(numbers),
+        (true, true) => return invalid("at least one seat is required"),
+        (false, false) => return invalid("set either seats or seat_numbers, not both"),
+    };
+    let buyer = BuyerRef::new(buyer).map_err(|e| Box::new(invalid_id(&e)))?;
+    Ok(Op::Hold(HoldRef { buyer, seats, legs: legs(span)?, ttl_ms }).into())
+}
+
+pub(super) fn set_optional_fields<'a>(
+    body: &mut BodyRef<'a>,
+    r: &OptionalFields<'a>,
+) -> Result<(), InvalidOption> {
+    let mut options = hold_options!(r as OptionsRef);
     options.entitlements = r.entitlements;
-    body.with_options(options)
-        .ok()?
-        .with_conditions(stops(r.from_stop.into(), r.to_stop.into()))
-        .ok()
+    body.set_options(options)?;
+    body.set_conditions(stops(r.from_stop.into(), r.to_stop.into()))
 }
 
 pub(super) fn hold_best(r: pb::HoldBestRequest) -> Result<NewHold, Problem> {
@@ -188,14 +218,16 @@ fn begin_payment(r: &pb::BeginPaymentRequest) -> Result<Command, Problem> {
 
 /// Converts a confirm or release.
 #[inline]
-pub(super) fn hold_end(end: &HoldEnd<'_>) -> Result<Command, Problem> {
+pub(super) fn hold_end(end: &HoldEnd<'_>) -> Result<CommandRef<'static>, Problem> {
     let hold = hold_id(end.hold_id)?;
-    let Ending::Confirm { fence: number, late } = end.ending else {
-        return with_id(end.command_id, CommandBody::Release(Release { hold }));
-    };
-    let policy = late_policy(pb::LatePolicy::try_from(late).unwrap_or_default())?;
-    let body = Confirm { hold, fence: fence(number), late: policy };
-    with_id(end.command_id, CommandBody::Confirm(body))
+    let body = BodyRef::from(match end.ending {
+        Ending::Confirm { fence: number, late } => {
+            let late = late_policy(pb::LatePolicy::try_from(late).unwrap_or_default())?;
+            Op::Confirm(Confirm { hold, fence: fence(number), late })
+        }
+        _ => Op::Release(Release { hold }),
+    });
+    Ok(CommandRef { id: id_or(end.command_id, || body.derived_id())?, body })
 }
 
 fn cancel(r: pb::CancelRequest) -> Result<Command, Problem> {
@@ -301,11 +333,12 @@ pub(crate) fn buyer_id(text: &str) -> Result<BuyerId, Problem> {
 }
 
 fn names(names: Vec<String>) -> Seats {
-    // The decomposed form of a valid name can exceed the length limit.
-    let shorten = |name: String| {
-        if name.len() > MAX_SEAT_NAME_BYTES { name.nfc().collect() } else { name.into_boxed_str() }
-    };
     Seats::Names(names.into_iter().map(shorten).collect())
+}
+
+/// The decomposed form of a valid seat name can exceed the length limit.
+fn shorten(name: String) -> Box<str> {
+    if name.len() > MAX_SEAT_NAME_BYTES { name.nfc().collect() } else { name.into_boxed_str() }
 }
 
 fn part(seats: Vec<String>, quantity: u32) -> Result<Part, Problem> {
@@ -355,6 +388,10 @@ pub(crate) fn new_command_id() -> CommandId {
 
 /// Uses the given id, or else derives one.
 pub(super) fn with_id(id: &[u8], body: CommandBody) -> Result<Command, Problem> {
-    let derived = if id.is_empty() { derived_id::of(&body) } else { None };
-    Ok(Command { id: derived.map_or_else(|| command_id(id), Ok)?, body })
+    Ok(Command { id: id_or(id, || derived_id::of(&body))?, body })
+}
+
+#[inline]
+fn id_or(id: &[u8], derive: impl FnOnce() -> Option<CommandId>) -> Result<CommandId, Problem> {
+    id.is_empty().then(derive).flatten().map_or_else(|| command_id(id), Ok)
 }

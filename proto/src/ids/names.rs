@@ -39,8 +39,13 @@ impl BuyerId {
     /// Validates `text` as a buyer id.
     #[inline]
     pub fn new(text: &str) -> Result<Self, InvalidId> {
-        check_text("buyer_id", text, MAX_BUYER_ID_BYTES)?;
-        Ok(Self(text.into()))
+        BuyerRef::new(text).map(BuyerRef::to_id)
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    pub fn borrowed(&self) -> BuyerRef<'_> {
+        BuyerRef(&self.0)
     }
 
     /// Like [`BuyerId::new`], but for raw bytes. Returns `None` if they are invalid.
@@ -65,6 +70,33 @@ impl BuyerId {
     /// Whether the id is empty.
     #[inline]
     pub fn is_anonymous(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+/// A borrowed [`BuyerId`].
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BuyerRef<'a>(&'a str);
+
+impl<'a> BuyerRef<'a> {
+    #[inline]
+    pub fn new(text: &'a str) -> Result<Self, InvalidId> {
+        check_text("buyer_id", text, MAX_BUYER_ID_BYTES).map(|()| Self(text))
+    }
+
+    #[inline]
+    pub fn to_id(self) -> BuyerId {
+        BuyerId(self.0.into())
+    }
+
+    #[inline]
+    pub fn as_str(self) -> &'a str {
+        self.0
+    }
+
+    #[inline]
+    pub fn is_anonymous(self) -> bool {
         self.0.is_empty()
     }
 }

@@ -10,7 +10,7 @@ pub(super) mod values;
 
 #[expect(deprecated)]
 pub use super::deprecated::LoggedHold;
-use super::model::{Command, Layout, LayoutDigest};
+use super::model::{Command, CommandRef, Layout, LayoutDigest};
 use super::state::SeatMap;
 use snapshot::{idempotency, state};
 use values::wire::Reader;
@@ -41,17 +41,29 @@ pub fn encode_command(command: &Command, layouts: Layouts) -> Vec<u8> {
 
 /// Like [`encode_command`], but appends to a buffer.
 pub fn encode_command_into(command: &Command, layouts: Layouts, out: &mut Vec<u8>) {
+    put_command(out, &command.borrowed(), layouts);
+}
+
+#[inline]
+pub(crate) fn put_command(out: &mut Vec<u8>, command: &CommandRef<'_>, layouts: Layouts) {
     out.push(COMMAND_VERSION);
     command::put(out, command, layouts);
 }
 
 /// Decodes a command of the log.
 pub fn decode_command(bytes: &[u8], resolver: Resolver<'_>) -> Result<Command, DecodeError> {
-    let mut reader = Reader::new(bytes);
-    reader.version(COMMAND_VERSION)?;
-    let command = command::get(&mut reader, resolver, true)?;
-    reader.end()?;
-    Ok(command)
+    get_command(bytes, resolver).map(|command| command.to_command())
+}
+
+#[inline]
+pub(crate) fn get_command<'a>(
+    bytes: &'a [u8],
+    resolver: Resolver<'_>,
+) -> Result<CommandRef<'a>, DecodeError> {
+    from_bytes(bytes, |reader| {
+        reader.version(COMMAND_VERSION)?;
+        command::get(reader, resolver, true)
+    })
 }
 
 /// Encodes a layout.

@@ -10,7 +10,7 @@ use super::channel::Access;
 use super::fares::Fares;
 use super::selection::Selection;
 use super::{entitlement, grant};
-use crate::seat_map::model::{Attributes, FareClass, HoldOptions, Refusal};
+use crate::seat_map::model::{Attributes, FareClass, HoldOptions, OptionsRef, Refusal};
 use crate::seat_map::state::SeatMap;
 
 /// The places that one seller can hold on some legs.
@@ -48,6 +48,7 @@ impl SeatMap {
         options: &HoldOptions,
     ) -> Result<Availability, Refusal> {
         grant::check_legs(self, legs)?;
+        let options = &options.borrowed();
         let seller = Seller::new(self, at, legs, options)?;
         let (fares, layout) = (Fares::of(self, at, options, legs)?, self.layout());
         let mut unavailable = vec![u8::MAX; layout.seats().len().div_ceil(8)];
@@ -81,7 +82,8 @@ impl SeatMap {
     /// The fare classes at `at` for general sale without entitlements, ordered by zone and then
     /// cheapest first. `legs` must exist.
     pub fn fare_classes(&self, at: Timestamp, legs: Legs) -> Vec<ClassStatus<'_>> {
-        self.fare_classes_for(at, legs, HoldOptions::NONE).expect("general sale always exists")
+        self.fare_classes_for(at, legs, &HoldOptions::default())
+            .expect("general sale always exists")
     }
 
     /// Like [`SeatMap::fare_classes`], for the channel and entitlements of the options.
@@ -91,7 +93,7 @@ impl SeatMap {
         legs: Legs,
         options: &HoldOptions,
     ) -> Result<Vec<ClassStatus<'_>>, Refusal> {
-        let seller = Seller::new(self, at, legs, options)?;
+        let seller = Seller::new(self, at, legs, &options.borrowed())?;
         if self.classes.is_empty() {
             return Ok(Vec::new());
         }
@@ -126,9 +128,9 @@ impl<'a> Seller<'a> {
         map: &'a SeatMap,
         at: Timestamp,
         legs: Legs,
-        options: &HoldOptions,
+        options: &OptionsRef<'_>,
     ) -> Result<Self, Refusal> {
-        let rules = Selection::new(map, Access::new(map, at, &options.channel)?, options, legs);
+        let rules = Selection::new(map, Access::new(map, at, options.channel)?, options, legs);
         Ok(Self { rules, missing: entitlement::missing(map, options.entitlements) })
     }
 

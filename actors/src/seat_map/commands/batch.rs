@@ -7,7 +7,7 @@ use super::{segments, selection};
 use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::limits::MAX_SEARCH_WORK;
 use crate::seat_map::model::{
-    BatchFault, Check, Command, CommandBody, Outcome, Refusal, RejectionCode, Reply, gate, hold_of,
+    BatchFault, Check, CommandRef, Op, Outcome, Refusal, RejectionCode, Reply, gate, hold_of,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -22,13 +22,13 @@ pub(super) fn apply(
     map: &mut SeatMap,
     ctx: ApplyContext,
     id: CommandId,
-    commands: &[Command],
+    commands: &[CommandRef<'_>],
 ) -> Outcome {
     check_batch_shape(id, commands)?;
     if let Some(place) = commands.iter().position(|part| map.variant_id(part) == Some(id)) {
         return Err(Refusal::BatchInvalid(BatchFault::DuplicateId { place: place as u16 }));
     }
-    if let Check::Refuse(refusal) = map.check(ctx.at, &commands[0]) {
+    if let Check::Refuse(refusal) = map.check_ref(ctx.at, &commands[0]) {
         return Err(Refusal::InBatch { place: 0, refusal: Box::new(refusal) });
     }
     let savepoint = map.savepoint(affected(map, commands));
@@ -65,15 +65,15 @@ pub(super) fn apply(
 }
 
 /// The records that the commands can create, change or end.
-fn affected(map: &SeatMap, commands: &[Command]) -> Vec<HoldId> {
+fn affected(map: &SeatMap, commands: &[CommandRef<'_>]) -> Vec<HoldId> {
     let (mut ids, mut expires_all) = (Vec::new(), false);
-    for Command { id, body } in commands {
+    for CommandRef { id, body } in commands {
         ids.extend(segments::later_ids(map, body));
-        if let CommandBody::ExpireNow(expire) = body {
+        if let Op::ExpireNow(expire) = &body.op {
             ids.extend(expire.hold);
             expires_all |= expire.hold.is_none();
         } else {
-            ids.push(hold_of(body.base()).unwrap_or((*id).into()));
+            ids.push(hold_of(body).unwrap_or((*id).into()));
         }
     }
     if expires_all {

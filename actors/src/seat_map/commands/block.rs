@@ -1,6 +1,6 @@
 //! Block and Unblock: take free places out of sale and put them back.
 
-use proto::ids::{BuyerId, HoldId, Timestamp};
+use proto::ids::{BuyerRef, HoldId, Timestamp};
 
 use super::channel::Access;
 use super::{cancel, conflicts, grant, hold_quantity};
@@ -44,7 +44,7 @@ pub(super) fn apply(map: &mut SeatMap, ctx: ApplyContext, id: HoldId, block: &Bl
     let count = places.count();
     let new = NewRecord {
         id,
-        buyer: &BuyerId::default(),
+        buyer: BuyerRef::default(),
         places: &places,
         legs: block.legs.legs(),
         state: HoldState::Blocked,

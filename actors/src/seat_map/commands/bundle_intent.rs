@@ -52,9 +52,11 @@ impl SeatMap {
     /// # Errors
     /// The refusal that it would get, or has got.
     pub fn dry_run(&self, command: &Command) -> Result<bool, Refusal> {
+        let command = &command.borrowed();
         if let Some((_, outcome)) = self.known(self.clock, command) {
             return outcome.map(|_| true);
         }
-        self.refuse(self.clock, command.id, &self.to_canonical(command)?.body).map(|()| false)
+        self.refuse(self.clock, command.id, self.to_canonical(&command.body, &mut None)?)?;
+        Ok(false)
     }
 }

@@ -9,9 +9,7 @@ use super::channel::Access;
 use super::grant::GrantRequest;
 use super::{bundle_intent, confirm, conflicts, entitlement, grant, hold, hold_quantity};
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
-use crate::seat_map::model::{
-    Command, CommandBody, IntentKind, JoiningPart, Lateness, Places, Refusal,
-};
+use crate::seat_map::model::{Command, IntentKind, JoiningPart, Lateness, Op, Places, Refusal};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 pub(super) fn apply(
@@ -21,17 +19,18 @@ pub(super) fn apply(
     part: &JoiningPart,
 ) -> Result<(), Refusal> {
     let command = Command { id: id.into(), body: part.hold() };
+    let (command, options) = (command.borrowed(), part.options.borrowed());
     if map.known(ctx.at, &command).is_some() {
         return Err(Refusal::IdReused);
     }
-    let command = map.to_canonical(&command)?;
-    let (request, places) = match &command.body {
-        CommandBody::Hold(hold) => {
-            (hold::request(hold, &part.options), Places::Seats(hold.seats.numbers().clone()))
+    let mut copy = None;
+    let (request, places) = match &map.to_canonical(&command.body, &mut copy)?.op {
+        Op::Hold(hold) => {
+            (hold::request(hold, &options), Places::Seats(hold.seats.numbers().clone()))
         }
-        CommandBody::HoldQuantity(hold) => {
+        Op::HoldQuantity(hold) => {
             let places = Places::Quantity { zone: hold.zone.number(), count: hold.quantity };
-            (hold_quantity::request(hold, &part.options), places)
+            (hold_quantity::request(hold, &options), places)
         }
         _ => unreachable!("a joining part has seats or a quantity"),
     };
@@ -55,7 +54,7 @@ fn check(
     }
     grant::check_stops(map, request.legs)?;
     grant::check_records(map)?;
-    let access = Access::or_general(map, ctx.at, &request.options.channel);
+    let access = Access::or_general(map, ctx.at, request.options.channel);
     match places {
         Places::Seats(seats) => {
             entitlement::check(map, request.into(), seats)?;

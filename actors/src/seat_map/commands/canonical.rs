@@ -8,7 +8,7 @@ use super::ride;
 use crate::seat_map::model::bounds::{check_seat_count, unknown_seat, unknown_zone};
 use crate::seat_map::model::limits::MAX_SEATS_PER_COMMAND;
 use crate::seat_map::model::{
-    Command, CommandBody, Hold, HoldBest, Layout, Open, Part, Refusal, Rules, SeatList, Seats,
+    BodyRef, Command, HoldBest, Layout, Op, Open, Part, Refusal, Rules, SeatList, Seats, SeatsRef,
     Span, Stock, ZoneRef, gate,
 };
 use crate::seat_map::state::SeatMap;
@@ -22,15 +22,27 @@ impl SeatMap {
 
     /// Turns a command into its canonical form, which is valid until the trip is updated.
     pub fn canonical(&self, command: &mut Command) -> Result<(), Refusal> {
-        ride::resolve_body(self.route(), &mut command.body)?;
-        self.canonical_under(&self.terms, &self.open, &mut command.body)
+        let body = self.to_canonical(&command.body.borrowed(), &mut None)?.to_body();
+        command.body = body;
+        Ok(())
     }
 
-    /// Like [`SeatMap::canonical`], without copying the seat names first.
+    /// The body itself if it is canonical, and otherwise its canonical form, stored in `copy`.
     #[inline]
-    pub(super) fn canonical_hold(&self, hold: &Hold) -> Result<Hold, Refusal> {
-        let (terms, rules) = (&self.terms, &self.open.rules);
-        Resolver { terms, rules, normalizes: self.has(gate::NORMALIZED_NAMES) }.canonical_hold(hold)
+    pub(super) fn to_canonical<'a, 'b>(
+        &self,
+        body: &'b BodyRef<'a>,
+        copy: &'b mut Option<BodyRef<'a>>,
+    ) -> Result<&'b BodyRef<'a>, Refusal> {
+        if is_canonical(body) {
+            return Ok(body);
+        }
+        let body = copy.insert(body.clone());
+        if body.names_stops() {
+            ride::resolve_body(self.route(), body)?;
+        }
+        self.canonical_under(&self.terms, &self.open, body)?;
+        Ok(body)
     }
 
     /// Like [`SeatMap::canonical`], for the request of a waitlist entry.
@@ -40,11 +52,11 @@ impl SeatMap {
     }
 
     /// The canonical form under the definition that was current at `position`.
-    pub(super) fn canonical_at(
+    pub(super) fn canonical_at<'a>(
         &self,
         position: LogPosition,
-        body: &CommandBody,
-    ) -> Option<CommandBody> {
+        body: &BodyRef<'a>,
+    ) -> Option<BodyRef<'a>> {
         let (open, mut body) = (self.definition_at(position), body.clone());
         self.canonical_under(&Terms::of(open), open, &mut body).ok().map(|()| body)
     }
@@ -53,7 +65,7 @@ impl SeatMap {
         &self,
         terms: &Terms,
         open: &Open,
-        body: &mut CommandBody,
+        body: &mut BodyRef<'_>,
     ) -> Result<(), Refusal> {
         Resolver { terms, rules: &open.rules, normalizes: self.has(gate::NORMALIZED_NAMES) }
             .canonical_body(body)
@@ -77,40 +89,43 @@ struct Resolver<'a> {
 }
 
 impl Resolver<'_> {
-    fn canonical_body(&self, body: &mut CommandBody) -> Result<(), Refusal> {
+    fn canonical_body(&self, body: &mut BodyRef<'_>) -> Result<(), Refusal> {
         let Self { terms, rules, .. } = self;
-        match body {
-            CommandBody::Hold(hold) => *hold = self.canonical_hold(hold)?,
-            CommandBody::HoldBest(best) => self.canonical_best(best)?,
-            CommandBody::HoldQuantity(hold) => {
+        match &mut body.op {
+            Op::Hold(hold) => {
+                hold.seats = SeatsRef::Numbers(self.numbers(&hold.seats)?);
+                self.resolve(&mut hold.legs);
+                default_to(&mut hold.ttl_ms, terms.ttl_default_ms);
+            }
+            Op::HoldBest(best) => self.canonical_best(best)?,
+            Op::HoldQuantity(hold) => {
                 self.number_zone(&mut hold.zone)?;
                 self.resolve(&mut hold.legs);
                 default_to(&mut hold.ttl_ms, terms.ttl_default_ms);
             }
-            CommandBody::Extend(extend) => default_to(&mut extend.ttl_ms, terms.ttl_default_ms),
-            CommandBody::BeginPayment(pay) => {
+            Op::Extend(extend) => default_to(&mut extend.ttl_ms, terms.ttl_default_ms),
+            Op::BeginPayment(pay) => {
                 default_to(&mut pay.window_ms, rules.payment_window_ms);
             }
-            CommandBody::Confirm(confirm) => {
+            Op::Confirm(confirm) => {
                 confirm.late.get_or_insert(terms.late);
             }
-            CommandBody::Cancel(cancel) => self.canonical_part(&mut cancel.part)?,
-            CommandBody::Swap(swap) => {
+            Op::Cancel(cancel) => self.canonical_part(&mut cancel.part)?,
+            Op::Swap(swap) => {
                 self.number_seats(&mut swap.give)?;
                 self.number_seats(&mut swap.take)?;
             }
-            CommandBody::Block(block) => {
+            Op::Block(block) => {
                 match &mut block.stock {
                     Stock::Seats(seats) => self.number_seats(seats)?,
                     Stock::Quantity { zone, .. } => self.number_zone(zone)?,
                 }
                 self.resolve(&mut block.legs);
             }
-            CommandBody::Unblock(unblock) => self.canonical_part(&mut unblock.part)?,
-            CommandBody::WithOptions(with) => self.canonical_body(&mut with.base)?,
-            CommandBody::Batch(commands) => {
+            Op::Unblock(unblock) => self.canonical_part(&mut unblock.part)?,
+            Op::Batch(commands) => {
                 for (place, command) in (0..).zip(commands) {
-                    if matches!(command.body, CommandBody::Batch(_)) {
+                    if matches!(command.body.op, Op::Batch(_)) {
                         continue;
                     }
                     self.canonical_body(&mut command.body).map_err(|refusal| Refusal::InBatch {
@@ -119,15 +134,15 @@ impl Resolver<'_> {
                     })?;
                 }
             }
-            CommandBody::Open(_)
-            | CommandBody::Manage(_)
-            | CommandBody::Release(_)
-            | CommandBody::Freeze
-            | CommandBody::Thaw
-            | CommandBody::CloseSales
-            | CommandBody::Expire
-            | CommandBody::Forget { .. }
-            | CommandBody::ExpireNow(_) => {}
+            Op::Open(_)
+            | Op::Manage(_)
+            | Op::Release(_)
+            | Op::Freeze
+            | Op::Thaw
+            | Op::CloseSales
+            | Op::Expire
+            | Op::Forget { .. }
+            | Op::ExpireNow(_) => {}
         }
         Ok(())
     }
@@ -141,15 +156,6 @@ impl Resolver<'_> {
         Ok(())
     }
 
-    #[inline]
-    fn canonical_hold(&self, hold: &Hold) -> Result<Hold, Refusal> {
-        let (mut legs, mut ttl_ms) = (hold.legs, hold.ttl_ms);
-        self.resolve(&mut legs);
-        default_to(&mut ttl_ms, self.terms.ttl_default_ms);
-        let seats = Seats::Numbers(self.numbers(&hold.seats)?);
-        Ok(Hold { buyer: hold.buyer.clone(), seats, legs, ttl_ms })
-    }
-
     fn canonical_part(&self, part: &mut Part) -> Result<(), Refusal> {
         let Part::Seats(seats) = part else { return Ok(()) };
         self.number_seats(seats)?;
@@ -160,18 +166,18 @@ impl Resolver<'_> {
     }
 
     fn number_seats(&self, seats: &mut Seats) -> Result<(), Refusal> {
-        *seats = Seats::Numbers(self.numbers(seats)?);
+        *seats = Seats::Numbers(self.numbers(&seats.borrowed())?);
         Ok(())
     }
 
     #[inline]
-    fn numbers(&self, seats: &Seats) -> Result<SeatList, Refusal> {
+    fn numbers(&self, seats: &SeatsRef<'_>) -> Result<SeatList, Refusal> {
         check_seat_count(seats)?;
         let mut numbers = SmallVec::<[SeatNo; 8]>::new();
         match seats {
-            Seats::Numbers(given) if is_ascending(given) => return Ok(given.clone()),
-            Seats::Numbers(given) => numbers.extend_from_slice(given),
-            Seats::Names(names) => {
+            SeatsRef::Numbers(given) if is_ascending(given) => return Ok(given.clone()),
+            SeatsRef::Numbers(given) => numbers.extend_from_slice(given),
+            SeatsRef::Names(names) => {
                 let find = if self.normalizes { Layout::find_seat } else { Layout::seat_named };
                 for name in names {
                     numbers.push(find(&self.terms.layout, name).ok_or_else(|| unknown_seat(name))?);
@@ -202,59 +208,55 @@ impl Resolver<'_> {
 
 /// Whether the body is already canonical. Does not allocate.
 #[inline]
-pub(crate) fn is_canonical(body: &CommandBody) -> bool {
-    match body {
-        CommandBody::Hold(hold) => {
-            is_numbered(&hold.seats) && hold.legs != Span::Whole && hold.ttl_ms != 0
-        }
-        CommandBody::HoldBest(best) => {
+pub(crate) fn is_canonical(body: &BodyRef<'_>) -> bool {
+    match &body.op {
+        _ if body.conditions().names_stops() => false,
+        Op::Hold(hold) => is_numbered(&hold.seats) && hold.legs != Span::Whole && hold.ttl_ms != 0,
+        Op::HoldBest(best) => {
             !matches!(best.zone, Some(ZoneRef::Name(_)))
                 && best.legs != Span::Whole
                 && best.ttl_ms != 0
         }
-        CommandBody::HoldQuantity(hold) => {
+        Op::HoldQuantity(hold) => {
             matches!(hold.zone, ZoneRef::Number(_)) && hold.legs != Span::Whole && hold.ttl_ms != 0
         }
-        CommandBody::Extend(extend) => extend.ttl_ms != 0,
-        CommandBody::BeginPayment(pay) => pay.window_ms != 0,
-        CommandBody::Confirm(confirm) => confirm.late.is_some(),
-        CommandBody::Cancel(cancel) => is_canonical_part(&cancel.part),
-        CommandBody::Swap(swap) => is_numbered(&swap.give) && is_numbered(&swap.take),
-        CommandBody::Block(block) => {
+        Op::Extend(extend) => extend.ttl_ms != 0,
+        Op::BeginPayment(pay) => pay.window_ms != 0,
+        Op::Confirm(confirm) => confirm.late.is_some(),
+        Op::Cancel(cancel) => is_canonical_part(&cancel.part),
+        Op::Swap(swap) => is_numbered(&swap.give.borrowed()) && is_numbered(&swap.take.borrowed()),
+        Op::Block(block) => {
             let numbered = match &block.stock {
-                Stock::Seats(seats) => is_numbered(seats),
+                Stock::Seats(seats) => is_numbered(&seats.borrowed()),
                 Stock::Quantity { zone, .. } => matches!(zone, ZoneRef::Number(_)),
             };
             numbered && block.legs != Span::Whole
         }
-        CommandBody::Unblock(unblock) => is_canonical_part(&unblock.part),
-        CommandBody::WithOptions(with) => {
-            !with.conditions.names_stops() && is_canonical(&with.base)
-        }
-        CommandBody::Batch(commands) => commands.iter().all(|command| {
-            matches!(command.body, CommandBody::Batch(_)) || is_canonical(&command.body)
-        }),
-        CommandBody::Open(_)
-        | CommandBody::Manage(_)
-        | CommandBody::Release(_)
-        | CommandBody::Freeze
-        | CommandBody::Thaw
-        | CommandBody::CloseSales
-        | CommandBody::Expire
-        | CommandBody::Forget { .. }
-        | CommandBody::ExpireNow(_) => true,
+        Op::Unblock(unblock) => is_canonical_part(&unblock.part),
+        Op::Batch(commands) => commands
+            .iter()
+            .all(|command| matches!(command.body.op, Op::Batch(_)) || is_canonical(&command.body)),
+        Op::Open(_)
+        | Op::Manage(_)
+        | Op::Release(_)
+        | Op::Freeze
+        | Op::Thaw
+        | Op::CloseSales
+        | Op::Expire
+        | Op::Forget { .. }
+        | Op::ExpireNow(_) => true,
     }
 }
 
 fn is_canonical_part(part: &Part) -> bool {
     match part {
-        Part::Seats(seats) => is_numbered(seats) && !seats.numbers().is_empty(),
+        Part::Seats(seats) => is_numbered(&seats.borrowed()) && !seats.numbers().is_empty(),
         Part::All | Part::Quantity(_) => true,
     }
 }
 
-pub(crate) fn is_numbered(seats: &Seats) -> bool {
-    matches!(seats, Seats::Numbers(numbers)
+pub(crate) fn is_numbered(seats: &SeatsRef<'_>) -> bool {
+    matches!(seats, SeatsRef::Numbers(numbers)
         if numbers.len() <= MAX_SEATS_PER_COMMAND && is_ascending(numbers))
 }
 

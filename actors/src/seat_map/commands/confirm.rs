@@ -119,7 +119,7 @@ fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(
     let swept = found.slot == NONE;
     let is_first = !record.is_continuation();
     if map.terms.max_seats_per_buyer != 0 && !record.buyer.is_anonymous() && swept && is_first {
-        grant::check_buyer(map, &record.buyer, record.places.count())?;
+        grant::check_buyer(map, record.buyer.borrowed(), record.places.count())?;
     }
     let winners = match &record.places {
         Places::Seats(seats) => conflicts::winners(map, at, seats, record.legs),

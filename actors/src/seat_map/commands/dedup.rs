@@ -13,7 +13,7 @@ use crate::seat_map::codec::values::history;
 use crate::seat_map::codec::values::stored_outcome::StoredOutcome;
 use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
 use crate::seat_map::model::{
-    Command, CommandBody, Manage, Open, Outcome, Record, Refusal, RejectionCode, Reply,
+    BodyRef, CommandRef, Manage, Op, Open, Outcome, Record, Refusal, RejectionCode, Reply,
     TripDetails, TripPolicy, derived_id, gate, hold_of, without_geometry, without_stage_ranks,
 };
 use crate::seat_map::state::registry::Stored;
@@ -34,7 +34,7 @@ impl SeatMap {
     pub(in crate::seat_map) fn known(
         &self,
         at: Timestamp,
-        command: &Command,
+        command: &CommandRef<'_>,
     ) -> Option<(LogPosition, Outcome)> {
         let known = self.known_as(at, command.id, &command.body);
         match self.variant_id(command) {
@@ -47,10 +47,9 @@ impl SeatMap {
     /// The derived id of a cancel or payment depends only on the hold. Such commands are recorded
     /// under an id that also covers their arguments.
     #[inline]
-    pub(super) fn variant_id(&self, command: &Command) -> Option<CommandId> {
-        let has_variants =
-            matches!(command.body.base(), CommandBody::Cancel(_) | CommandBody::BeginPayment(_));
-        (has_variants && self.has(gate::DERIVED_ID_VARIANTS) && derived_id::is_derived(command))
+    pub(super) fn variant_id(&self, command: &CommandRef<'_>) -> Option<CommandId> {
+        let has_variants = matches!(command.body.op, Op::Cancel(_) | Op::BeginPayment(_));
+        (has_variants && self.has(gate::DERIVED_ID_VARIANTS) && command.has_derived_id())
             .then(|| derived_id::variant(command.id, fingerprint::of(&command.body)))
     }
 
@@ -58,7 +57,7 @@ impl SeatMap {
         &self,
         at: Timestamp,
         id: CommandId,
-        body: &CommandBody,
+        body: &BodyRef<'_>,
     ) -> Option<(LogPosition, Outcome)> {
         let Some(stored) = self.registry.lookup(id, at).or_else(|| self.pinned(id, body)) else {
             // The id of a waiting party is reserved for its offer.
@@ -86,8 +85,8 @@ impl SeatMap {
     }
 
     /// A command that had no canonical form was fingerprinted as it was sent.
-    fn has_fingerprint(&self, body: &CommandBody, position: LogPosition, expected: u64) -> bool {
-        let matches = |body: &CommandBody| fingerprint::of(body) == expected;
+    fn has_fingerprint(&self, body: &BodyRef<'_>, position: LogPosition, expected: u64) -> bool {
+        let matches = |body: &BodyRef<'_>| fingerprint::of(body) == expected;
         matches(body)
             || !is_canonical(body)
                 && self.canonical_at(position, body).as_ref().is_some_and(matches)
@@ -95,14 +94,14 @@ impl SeatMap {
 
     /// Looks for the outcome in the histories of the live records that the command changes.
     #[inline]
-    fn pinned(&self, wanted: CommandId, body: &CommandBody) -> Option<Stored> {
+    fn pinned(&self, wanted: CommandId, body: &BodyRef<'_>) -> Option<Stored> {
         let slots = pin_targets(body).filter_map(|(_, hold)| self.registry.live_slot(hold));
         let mut histories = slots.map(|slot| self.registry.record(slot).history());
         histories.find_map(|history| history::find_outcome(history, wanted)).map(Stored::Finished)
     }
 
     /// The outcome of a command that has the id of `Open`, with the first or current definition.
-    fn opened_again(&self, body: &CommandBody) -> Outcome {
+    fn opened_again(&self, body: &BodyRef<'_>) -> Outcome {
         let opening = body.opening().ok_or(Refusal::IdReused)?;
         let (open, details) = (opening.open, opening.details_or_default());
         let given = |open: &Arc<Open>| definition_fingerprint(open, opening.policy, &details);
@@ -118,7 +117,12 @@ impl SeatMap {
     }
 
     /// Records an outcome, unless it can be derived from the hold or block that was created.
-    pub(super) fn remember(&mut self, ctx: ApplyContext, command: &Command, outcome: &Outcome) {
+    pub(super) fn remember(
+        &mut self,
+        ctx: ApplyContext,
+        command: &CommandRef<'_>,
+        outcome: &Outcome,
+    ) {
         let skip = match outcome {
             Ok(reply) => matches!(reply, Reply::Held(_) | Reply::Blocked { .. }),
             Err(refusal) if refusal.rejection_code() == Some(RejectionCode::Pinned) => true,
@@ -144,8 +148,8 @@ impl SeatMap {
     }
 
     /// Adds an outcome to the histories of the live records that the command changed.
-    fn pin(&mut self, body: &CommandBody, outcome: &Finished) {
-        let is_batch = matches!(body, CommandBody::Batch(_));
+    fn pin(&mut self, body: &BodyRef<'_>, outcome: &Finished) {
+        let is_batch = matches!(body.op, Op::Batch(_));
         let mut slots: SmallVec<[u32; 4]> = pin_targets(body)
             .filter(|(index, _)| {
                 !is_batch || self.report.replayed_parts().iter().all(|(part, _)| part != index)
@@ -167,14 +171,14 @@ impl SeatMap {
 /// The records that keep a command's outcome for as long as they are live. Extensions and payments
 /// only move a deadline, and there can be any number of them. Each comes with the index of its
 /// command in the batch.
-fn pin_targets(body: &CommandBody) -> impl Iterator<Item = (usize, HoldId)> {
-    let target = |body: &CommandBody| match body {
-        CommandBody::Extend(_) | CommandBody::BeginPayment(_) | CommandBody::Release(_) => None,
+fn pin_targets(body: &BodyRef<'_>) -> impl Iterator<Item = (usize, HoldId)> {
+    let target = |body: &BodyRef<'_>| match &body.op {
+        Op::Extend(_) | Op::BeginPayment(_) | Op::Release(_) => None,
         _ => hold_of(body),
     };
-    let parts = if let CommandBody::Batch(commands) = body { &commands[..] } else { &[] };
-    let in_batch = parts.iter().map(move |part| match part.body {
-        CommandBody::Block(_) => Some(part.id.into()),
+    let parts = if let Op::Batch(commands) = &body.op { &commands[..] } else { &[] };
+    let in_batch = parts.iter().map(move |part| match part.body.op {
+        Op::Block(_) => Some(part.id.into()),
         _ => target(&part.body),
     });
     in_batch.chain([target(body)]).enumerate().filter_map(|(index, hold)| Some((index, hold?)))
@@ -182,15 +186,15 @@ fn pin_targets(body: &CommandBody) -> impl Iterator<Item = (usize, HoldId)> {
 
 /// A caller without its own id cannot retry under a new one, so its refusals are not recorded. The
 /// exception is a confirm that came too late: the caller refunds, so a copy must not succeed.
-fn is_temporary(command: &Command, refusal: &Refusal) -> bool {
-    let is_refunded = matches!(command.body, CommandBody::Confirm(_))
+fn is_temporary(command: &CommandRef<'_>, refusal: &Refusal) -> bool {
+    let is_refunded = matches!(command.body.op, Op::Confirm(_))
         && matches!(
             refusal,
             Refusal::HoldExpired { .. }
                 | Refusal::HoldLost { .. }
                 | Refusal::MaxPerBuyerExceeded { .. }
         );
-    !is_refunded && derived_id::is_derived(command)
+    !is_refunded && command.has_derived_id()
 }
 
 /// Leaves out the geometry, which only newer clients send for the same layout file.
@@ -200,9 +204,8 @@ pub(super) fn definition_fingerprint(
     details: &TripDetails,
 ) -> u64 {
     let details = TripDetails::new(details.stops.clone(), String::new());
-    fingerprint::of(
-        &Manage::open(without_geometry(open), TripPolicy { source: 0, ..policy }, details).into(),
-    )
+    let policy = TripPolicy { source: 0, ..policy };
+    fingerprint::of_manage(Manage::open(without_geometry(open), policy, details))
 }
 
 /// The reply to opening a trip.

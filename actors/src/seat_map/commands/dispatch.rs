@@ -1,19 +1,17 @@
 //! Entry points: `check` before a command is proposed, and `apply` once it is committed.
 
-use std::borrow::Cow;
-
 use mutants::{Mutant, planted};
 use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
 
 use super::{
-    batch, block, bundle, cancel, canonical, channel, confirm, expire, extend, fare_class, hold,
-    hold_best, hold_quantity, lifecycle, offer, payment, release, sales, segments, swap, transfer,
-    update, waitlist,
+    batch, block, bundle, cancel, channel, confirm, expire, extend, fare_class, hold, hold_best,
+    hold_quantity, lifecycle, offer, payment, release, sales, segments, swap, transfer, update,
+    waitlist,
 };
 use crate::seat_map::codec::values::fingerprint;
 use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::{
-    Check, Command, CommandBody, Manage, Outcome, Receipt, Refusal, Reply,
+    BodyRef, Check, Command, CommandRef, Manage, Op, Outcome, Receipt, Refusal, Reply,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -24,6 +22,10 @@ impl SeatMap {
     /// state, except that its alternatives omit the seats of holds that are due. A confirm that lost
     /// its seats is always proposed: its refusal leads to a refund, so it must be logged.
     pub fn check(&self, at: Timestamp, command: &Command) -> Check {
+        self.check_ref(at, &command.borrowed())
+    }
+
+    pub(crate) fn check_ref(&self, at: Timestamp, command: &CommandRef<'_>) -> Check {
         if !command.body.is_deduplicated() {
             return Check::Propose;
         }
@@ -32,18 +34,12 @@ impl SeatMap {
         {
             return Check::Known(position, outcome);
         }
-        let checked = match command.body.seat_hold() {
-            Some((hold, options)) => self.canonical_hold(hold).and_then(|hold| {
-                hold::check(self, at, hold.seats.numbers(), &hold::request(&hold, options))
-                    .map(drop)
-            }),
-            None => self
-                .to_canonical(command)
-                .and_then(|command| self.refuse(at, command.id, &command.body)),
-        };
+        let checked = self
+            .to_canonical(&command.body, &mut None)
+            .and_then(|body| self.refuse(at, command.id, body));
         let Err(refusal) = checked else { return Check::Propose };
         let counts = refusal.rests_on_counts();
-        let lost_money = matches!(command.body, CommandBody::Confirm(_))
+        let lost_money = matches!(command.body.op, Op::Confirm(_))
             && (counts || matches!(refusal, Refusal::HoldLost { .. }));
         let due = self.next_deadline().is_some_and(|deadline| deadline <= at);
         // Offers that are about to be made can change any refusal.
@@ -56,6 +52,15 @@ impl SeatMap {
     /// # Panics
     /// If `pos` is not after [`SeatMap::position`]. The caller must skip commands already applied.
     pub fn apply(&mut self, at: Timestamp, pos: LogPosition, command: &Command) -> Outcome {
+        self.apply_ref(at, pos, &command.borrowed())
+    }
+
+    pub(crate) fn apply_ref(
+        &mut self,
+        at: Timestamp,
+        pos: LogPosition,
+        command: &CommandRef<'_>,
+    ) -> Outcome {
         let again = pos <= self.position && planted(Mutant::AppliesTwice);
         let follows = pos > self.position || again;
         assert!(follows, "{pos} was applied before: the trip is at {}", self.position);
@@ -70,8 +75,8 @@ impl SeatMap {
         let outcome = if !command.body.is_deduplicated() {
             self.decide(ctx, command.id.into(), &command.body)
         } else if again {
-            self.to_canonical(command)
-                .and_then(|command| self.decide(ctx, command.id.into(), &command.body))
+            self.to_canonical(&command.body, &mut None)
+                .and_then(|body| self.decide(ctx, command.id.into(), body))
         } else {
             self.run(at, pos, command)
         };
@@ -81,24 +86,12 @@ impl SeatMap {
         outcome
     }
 
-    #[inline]
-    pub(super) fn to_canonical<'a>(
-        &self,
-        command: &'a Command,
-    ) -> Result<Cow<'a, Command>, Refusal> {
-        let mut command = Cow::Borrowed(command);
-        if !canonical::is_canonical(&command.body) {
-            self.canonical(command.to_mut())?;
-        }
-        Ok(command)
-    }
-
     /// Runs a command's checks without applying it.
     pub(in crate::seat_map) fn refuse(
         &self,
         at: Timestamp,
         id: CommandId,
-        body: &CommandBody,
+        body: &BodyRef<'_>,
     ) -> Result<(), Refusal> {
         let later = self.later_segments(at, body)?;
         if later.is_empty() {
@@ -114,46 +107,41 @@ impl SeatMap {
     fn later_segments(
         &self,
         at: Timestamp,
-        body: &CommandBody,
-    ) -> Result<Vec<CommandBody>, Refusal> {
+        body: &BodyRef<'_>,
+    ) -> Result<Vec<BodyRef<'static>>, Refusal> {
         if self.has_splits { segments::later_commands(self, at, body) } else { Ok(Vec::new()) }
     }
 
     #[inline]
-    fn refuse_one(&self, at: Timestamp, id: CommandId, body: &CommandBody) -> Result<(), Refusal> {
-        let options = body.options();
-        match body.base() {
-            CommandBody::Open(_) => Err(Refusal::TripExists),
-            CommandBody::Hold(hold) => {
+    fn refuse_one(&self, at: Timestamp, id: CommandId, body: &BodyRef<'_>) -> Result<(), Refusal> {
+        let options = &body.options;
+        match &body.op {
+            Op::Open(_) => Err(Refusal::TripExists),
+            Op::Hold(hold) => {
                 hold::check(self, at, hold.seats.numbers(), &hold::request(hold, options)).map(drop)
             }
-            CommandBody::HoldBest(best) => {
+            Op::HoldBest(best) => {
                 hold_best::check(self, at, best, (options, body.conditions())).map(drop)
             }
-            CommandBody::HoldQuantity(hold) => {
-                hold_quantity::check(self, at, hold, options).map(drop)
-            }
-            CommandBody::Extend(extend) => extend::check(self, at, id, extend).map(drop),
-            CommandBody::BeginPayment(payment) => payment::check(self, at, id, payment).map(drop),
-            CommandBody::Confirm(confirm) => confirm::check(self, at, confirm).map(drop),
-            CommandBody::Release(release) => release::check(self, at, release).map(drop),
-            CommandBody::Cancel(cancel) => {
-                cancel::check(self, at, cancel, body.conditions()).map(drop)
-            }
-            CommandBody::Swap(swap) => swap::check(self, at, swap, options).map(drop),
-            CommandBody::Block(block) => block::check(self, at, block),
-            CommandBody::Unblock(unblock) => block::check_unblock(self, at, unblock).map(drop),
-            CommandBody::Freeze | CommandBody::Thaw | CommandBody::CloseSales => Ok(()),
-            CommandBody::Expire | CommandBody::Forget { .. } => Ok(()),
-            CommandBody::ExpireNow(expire) => expire::check(self, at, expire),
-            CommandBody::Batch(commands) => check_batch_shape(id, commands),
-            CommandBody::Manage(manage) => match &**manage {
+            Op::HoldQuantity(hold) => hold_quantity::check(self, at, hold, options).map(drop),
+            Op::Extend(extend) => extend::check(self, at, id, extend).map(drop),
+            Op::BeginPayment(payment) => payment::check(self, at, id, payment).map(drop),
+            Op::Confirm(confirm) => confirm::check(self, at, confirm).map(drop),
+            Op::Release(release) => release::check(self, at, release).map(drop),
+            Op::Cancel(cancel) => cancel::check(self, at, cancel, body.conditions()).map(drop),
+            Op::Swap(swap) => swap::check(self, at, swap, options).map(drop),
+            Op::Block(block) => block::check(self, at, block),
+            Op::Unblock(unblock) => block::check_unblock(self, at, unblock).map(drop),
+            Op::Freeze | Op::Thaw | Op::CloseSales => Ok(()),
+            Op::Expire | Op::Forget { .. } => Ok(()),
+            Op::ExpireNow(expire) => expire::check(self, at, expire),
+            Op::Batch(commands) => check_batch_shape(id, commands),
+            Op::Manage(manage) => match &***manage {
                 Manage::JoinWaitlist(join) => waitlist::check_join(self, at, id, join).map(drop),
                 Manage::LeaveWaitlist(hold) => waitlist::check_leave(self, at, *hold),
                 // The others are rare and can be costly, so only apply checks them.
                 _ => Ok(()),
             },
-            CommandBody::WithOptions(_) => unreachable!("options do not nest"),
         }
     }
 
@@ -162,33 +150,20 @@ impl SeatMap {
         &mut self,
         at: Timestamp,
         pos: LogPosition,
-        command: &Command,
+        command: &CommandRef<'_>,
     ) -> Outcome {
         if let Some(known) = self.known(at, command) {
             return self.again(known);
         }
-        // This avoids the copy of the seat names and options that the general path makes.
-        if let Some((hold, options)) = command.body.seat_hold()
-            && let Ok(hold) = self.canonical_hold(hold)
-        {
-            let fingerprint = fingerprint::of_seat_hold(&hold, options);
-            let ctx = ApplyContext { at, pos, fingerprint };
-            let outcome = hold::apply(self, ctx, command.id.into(), &hold, options);
-            self.remember(ctx, command, &outcome);
-            return outcome;
-        }
-        let canonical = self.to_canonical(command);
+        let mut copy = None;
+        let canonical = self.to_canonical(&command.body, &mut copy);
         // Earlier stop ids are not kept, so a retry could not be resolved like the original.
         let hashed = canonical.as_deref().ok().filter(|_| !command.body.names_stops());
-        let fingerprint = fingerprint::of(&hashed.unwrap_or(command).body);
+        let fingerprint = fingerprint::of(hashed.unwrap_or(&command.body));
         let ctx = ApplyContext { at, pos, fingerprint };
         let outcome = canonical.and_then(|canonical| {
-            let is_batch = matches!(command.body, CommandBody::Batch(_));
-            self.decide(
-                ctx,
-                command.id.into(),
-                if is_batch { &command.body } else { &canonical.body },
-            )
+            let is_batch = matches!(command.body.op, Op::Batch(_));
+            self.decide(ctx, command.id.into(), if is_batch { &command.body } else { canonical })
         });
         self.remember(ctx, command, &outcome);
         outcome
@@ -196,7 +171,7 @@ impl SeatMap {
 
     /// Runs a new command, on every segment if it is for a split booking.
     #[inline]
-    fn decide(&mut self, ctx: ApplyContext, id: HoldId, body: &CommandBody) -> Outcome {
+    fn decide(&mut self, ctx: ApplyContext, id: HoldId, body: &BodyRef<'_>) -> Outcome {
         let later = self.later_segments(ctx.at, body)?;
         if !later.is_empty() {
             self.refuse(ctx.at, id.into(), body)?;
@@ -213,37 +188,36 @@ impl SeatMap {
     }
 
     /// Dispatches a command to its handler.
-    fn decide_one(&mut self, ctx: ApplyContext, id: HoldId, body: &CommandBody) -> Outcome {
-        let options = body.options();
-        match body.base() {
-            CommandBody::Open(_) => Err(Refusal::TripExists),
-            CommandBody::Hold(hold) => hold::apply(self, ctx, id, hold, options),
-            CommandBody::HoldBest(best) => {
+    fn decide_one(&mut self, ctx: ApplyContext, id: HoldId, body: &BodyRef<'_>) -> Outcome {
+        let options = &body.options;
+        match &body.op {
+            Op::Open(_) => Err(Refusal::TripExists),
+            Op::Hold(hold) => hold::apply(self, ctx, id, hold, options),
+            Op::HoldBest(best) => {
                 hold_best::apply(self, ctx, id, best, (options, body.conditions()))
             }
-            CommandBody::HoldQuantity(hold) => hold_quantity::apply(self, ctx, id, hold, options),
-            CommandBody::Extend(extend) => extend::apply(self, ctx, id.into(), extend),
-            CommandBody::BeginPayment(payment) => payment::apply(self, ctx, id.into(), payment),
-            CommandBody::Confirm(confirm) => confirm::apply(self, ctx, confirm),
-            CommandBody::Release(release) => release::apply(self, ctx, release),
-            CommandBody::Cancel(cancel) => cancel::apply(self, ctx, cancel, body.conditions()),
-            CommandBody::Swap(swap) => swap::apply(self, ctx, swap, options),
-            CommandBody::Block(block) => block::apply(self, ctx, id, block),
-            CommandBody::Unblock(unblock) => block::apply_unblock(self, ctx, unblock),
-            CommandBody::Freeze => sales::freeze(self, ctx),
-            CommandBody::Thaw => sales::thaw(self, ctx),
-            CommandBody::CloseSales => sales::close(self, ctx),
-            CommandBody::Expire => Ok(Reply::Expired { count: self.swept }),
-            CommandBody::Forget { before } => expire::forget(self, *before),
-            CommandBody::ExpireNow(expire) => expire::apply(self, ctx, expire),
-            CommandBody::Batch(commands) => batch::apply(self, ctx, id.into(), commands),
-            CommandBody::Manage(manage) => {
+            Op::HoldQuantity(hold) => hold_quantity::apply(self, ctx, id, hold, options),
+            Op::Extend(extend) => extend::apply(self, ctx, id.into(), extend),
+            Op::BeginPayment(payment) => payment::apply(self, ctx, id.into(), payment),
+            Op::Confirm(confirm) => confirm::apply(self, ctx, confirm),
+            Op::Release(release) => release::apply(self, ctx, release),
+            Op::Cancel(cancel) => cancel::apply(self, ctx, cancel, body.conditions()),
+            Op::Swap(swap) => swap::apply(self, ctx, swap, options),
+            Op::Block(block) => block::apply(self, ctx, id, block),
+            Op::Unblock(unblock) => block::apply_unblock(self, ctx, unblock),
+            Op::Freeze => sales::freeze(self, ctx),
+            Op::Thaw => sales::thaw(self, ctx),
+            Op::CloseSales => sales::close(self, ctx),
+            Op::Expire => Ok(Reply::Expired { count: self.swept }),
+            Op::Forget { before } => expire::forget(self, *before),
+            Op::ExpireNow(expire) => expire::apply(self, ctx, expire),
+            Op::Batch(commands) => batch::apply(self, ctx, id.into(), commands),
+            Op::Manage(manage) => {
                 let receipt = self.manage(ctx, id.into(), manage)?;
                 // The receipt's version includes the offers that the command led to.
                 offer::scan_if_due(self, ctx);
                 Ok(Reply::Managed(Receipt { version: self.version, ..receipt }))
             }
-            CommandBody::WithOptions(_) => unreachable!("options do not nest"),
         }
     }
 

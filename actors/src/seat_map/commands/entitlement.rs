@@ -2,7 +2,7 @@
 
 use std::cell::OnceCell;
 
-use proto::ids::{BuyerId, HoldId, Legs, SeatNo};
+use proto::ids::{BuyerRef, HoldId, Legs, SeatNo};
 use smallvec::SmallVec;
 
 use super::grant::GrantRequest;
@@ -13,7 +13,7 @@ use crate::seat_map::state::steps::step;
 /// The party that is to occupy some seats.
 #[derive(Clone, Copy)]
 pub(super) struct Party<'a> {
-    pub(super) buyer: &'a BuyerId,
+    pub(super) buyer: BuyerRef<'a>,
     pub(super) entitlements: u32,
     pub(super) legs: Legs,
     /// The hold whose seats are being replaced.
@@ -47,7 +47,12 @@ pub(super) fn check_record(
         .fold(record.options().map_or(0, |options| options.entitlements), |all, bits| all | bits);
     check(
         map,
-        Party { buyer: &record.buyer, entitlements, legs: record.legs, hold: Some(record.id) },
+        Party {
+            buyer: record.buyer.borrowed(),
+            entitlements,
+            legs: record.legs,
+            hold: Some(record.id),
+        },
         seats,
     )
 }
@@ -114,7 +119,7 @@ impl<'a> Companions<'a> {
     fn has_one_of(&self, accessible: &[SeatNo]) -> bool {
         let Self { map, party, seats, .. } = self;
         let is_buyers = |record: &Record| {
-            record.buyer == *party.buyer
+            record.buyer.borrowed() == party.buyer
                 && !party.buyer.is_anonymous()
                 && Some(record.id) != party.hold
                 && record.legs.from() <= party.legs.from()

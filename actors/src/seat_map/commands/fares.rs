@@ -4,7 +4,7 @@ use mutants::InventoryMutant;
 use proto::ids::{Legs, Timestamp, ZoneNo};
 
 use crate::seat_map::model::{
-    FareClass, HoldOptions, Places, Record, Refusal, Rejection, RejectionCode,
+    FareClass, OptionsRef, Places, Record, Refusal, Rejection, RejectionCode,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::channels::by_zone;
@@ -37,10 +37,10 @@ impl<'a> Fares<'a> {
     pub(super) fn of(
         map: &'a SeatMap,
         at: Timestamp,
-        options: &'a HoldOptions,
+        options: &'a OptionsRef<'a>,
         legs: Legs,
     ) -> Result<Option<Self>, Refusal> {
-        let name = options.fare_class.as_str();
+        let name = options.fare_class;
         if options.cheapest_class {
             Ok(Some(Self::new(map, Some(at), None, legs)))
         } else if name.is_empty() || options.override_rules {

@@ -1,13 +1,13 @@
 //! Checks and grant logic shared by the three hold commands.
 
 use mutants::{Mutant, planted};
-use proto::ids::{BuyerId, HoldId, Legs, Timestamp};
+use proto::ids::{BuyerRef, HoldId, Legs, Timestamp};
 
 use super::fares::Fares;
 use crate::seat_map::model::limits::{MAX_RECORDS, MAX_SEATS_PER_HOLD};
 use crate::seat_map::model::{
-    ChangeKind, Extra, Grant, HoldOptions, HoldState, Outcome, Places, Refusal, RejectionCode,
-    Reply, gate,
+    ChangeKind, Extra, Grant, HoldState, KeptOptions, OptionsRef, Outcome, Places, Refusal,
+    RejectionCode, Reply, gate,
 };
 use crate::seat_map::state::mutations::NewRecord;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -15,7 +15,7 @@ use crate::seat_map::state::{ApplyContext, SeatMap};
 /// Parameters common to all hold commands.
 pub(super) struct GrantRequest<'a> {
     /// The buyer.
-    pub(super) buyer: &'a BuyerId,
+    pub(super) buyer: BuyerRef<'a>,
     /// Number of places.
     pub(super) quantity: u32,
     /// The legs covered.
@@ -23,7 +23,7 @@ pub(super) struct GrantRequest<'a> {
     /// TTL in milliseconds.
     pub(super) ttl_ms: u64,
     /// Reference, channel and entitlements.
-    pub(super) options: &'a HoldOptions,
+    pub(super) options: &'a OptionsRef<'a>,
 }
 
 /// Refuses a quantity that is out of range.
@@ -71,7 +71,12 @@ pub(super) fn check(
 
 /// Whether the sale of a ride has ended for good.
 #[inline]
-pub(super) fn is_closed(map: &SeatMap, at: Timestamp, legs: Legs, options: &HoldOptions) -> bool {
+pub(super) fn is_closed(
+    map: &SeatMap,
+    at: Timestamp,
+    legs: Legs,
+    options: &OptionsRef<'_>,
+) -> bool {
     map.closed && (map.cancelled || !options.after_close)
         || map.terms.sale_closes_at <= at
         || map.policy.close_at_departure && !options.after_departure && has_departed(map, at, legs)
@@ -130,7 +135,7 @@ pub(super) fn check_ttl(map: &SeatMap, ttl_ms: u64) -> Result<(), Refusal> {
 
 /// Refuses more places than one buyer may have.
 #[inline]
-pub(super) fn check_buyer(map: &SeatMap, buyer: &BuyerId, more: u32) -> Result<(), Refusal> {
+pub(super) fn check_buyer(map: &SeatMap, buyer: BuyerRef<'_>, more: u32) -> Result<(), Refusal> {
     let max = map.terms.max_seats_per_buyer;
     if max == 0 {
         return Ok(());
@@ -138,7 +143,7 @@ pub(super) fn check_buyer(map: &SeatMap, buyer: &BuyerId, more: u32) -> Result<(
     if buyer.is_anonymous() {
         return Err(Refusal::BuyerRequired);
     }
-    let has = map.buyers.count(buyer);
+    let has = map.buyers.count(&buyer.to_id());
     if has.saturating_add(more) > max && !planted(Mutant::IgnoresTheBuyerLimit) {
         return Err(Refusal::MaxPerBuyerExceeded { has, requested: more, max });
     }
@@ -181,10 +186,10 @@ pub(super) fn cheapest_class(
 }
 
 /// The options that a hold keeps: its class, and not how it was chosen.
-pub(super) fn kept_options(request: &GrantRequest<'_>, class: Option<String>) -> HoldOptions {
-    let mut options = request.options.clone();
+pub(super) fn kept_options(request: &GrantRequest<'_>, class: Option<String>) -> KeptOptions {
+    let mut options: KeptOptions = request.options.convert();
     if let Some(class) = class {
-        options.fare_class = class;
+        options.fare_class = class.into();
     }
     (options.cheapest_class, options.override_rules, options.split_seats) = (false, false, false);
     (options.after_close, options.override_buyer_limit) = (false, false);

@@ -8,7 +8,7 @@ use super::grant::GrantRequest;
 use super::selection::Selection;
 use super::{conflicts, entitlement, grant};
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
-use crate::seat_map::model::{Hold, HoldOptions, Outcome, Places, Refusal, SeatList};
+use crate::seat_map::model::{HoldRef, OptionsRef, Outcome, Places, Refusal, SeatList};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Checks the seats, quantity, common hold rules, availability, selection rules and fare class.
@@ -23,7 +23,7 @@ pub(super) fn check(
     conflicts::check_known(map, seats)?;
     grant::check_quantity(request.quantity, MAX_SEATS_PER_HOLD)?;
     grant::check(map, at, request)?;
-    let access = Access::new(map, at, &request.options.channel)?;
+    let access = Access::new(map, at, request.options.channel)?;
     let fares = Fares::of(map, at, request.options, request.legs)?;
     entitlement::check(map, request.into(), seats)?;
     conflicts::check_free(map, access, seats, request.legs)?;
@@ -39,8 +39,8 @@ pub(super) fn apply(
     map: &mut SeatMap,
     ctx: ApplyContext,
     id: HoldId,
-    hold: &Hold,
-    options: &HoldOptions,
+    hold: &HoldRef<'_>,
+    options: &OptionsRef<'_>,
 ) -> Outcome {
     let request = request(hold, options);
     let class = check(map, ctx.at, hold.seats.numbers(), &request)?;
@@ -49,10 +49,10 @@ pub(super) fn apply(
 }
 
 #[inline]
-pub(super) fn request<'a>(hold: &'a Hold, options: &'a HoldOptions) -> GrantRequest<'a> {
+pub(super) fn request<'a>(hold: &'a HoldRef<'a>, options: &'a OptionsRef<'a>) -> GrantRequest<'a> {
     let quantity = u32::try_from(hold.seats.numbers().len()).unwrap_or(u32::MAX);
     GrantRequest {
-        buyer: &hold.buyer,
+        buyer: hold.buyer,
         quantity,
         legs: hold.legs.legs(),
         ttl_ms: hold.ttl_ms,

@@ -11,7 +11,7 @@ use super::selection::Selection;
 use super::{entitlement, grant, segments, split_ride, together};
 use crate::seat_map::model::limits::MAX_BEST_QUANTITY;
 use crate::seat_map::model::{
-    Conditions, HoldBest, HoldOptions, Outcome, Places, Refusal, RejectionCode, SeatList,
+    Conditions, HoldBest, OptionsRef, Outcome, Places, Refusal, RejectionCode, SeatList,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -25,7 +25,7 @@ pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
     best: &HoldBest,
-    (options, conditions): (&HoldOptions, &Conditions),
+    (options, conditions): (&OptionsRef<'_>, &Conditions),
 ) -> Result<Choice, Refusal> {
     let zone = best.zone.as_ref().map(|zone| zone.number());
     if let Some(zone) = zone {
@@ -40,7 +40,7 @@ pub(super) fn check(
     }
     let request = request(best, options);
     grant::check(map, at, &request)?;
-    let access = Access::new(map, at, &options.channel)?;
+    let access = Access::new(map, at, options.channel)?;
     let fares = Fares::of(map, at, options, request.legs)?;
     let missing = entitlement::missing(map, options.entitlements);
     if !best.required.shared_with(missing).is_empty() {
@@ -104,7 +104,7 @@ pub(super) fn apply(
     ctx: ApplyContext,
     id: HoldId,
     best: &HoldBest,
-    (options, conditions): (&HoldOptions, &Conditions),
+    (options, conditions): (&OptionsRef<'_>, &Conditions),
 ) -> Outcome {
     let mut choice = check(map, ctx.at, best, (options, conditions))?;
     if choice.len() > 1 {
@@ -118,7 +118,7 @@ pub(super) fn hold(
     map: &mut SeatMap,
     ctx: ApplyContext,
     id: HoldId,
-    (best, options): (&HoldBest, &HoldOptions),
+    (best, options): (&HoldBest, &OptionsRef<'_>),
     places: Places,
 ) -> Outcome {
     let zone = best.zone.as_ref().map(|zone| zone.number());
@@ -128,9 +128,9 @@ pub(super) fn hold(
     grant::hold(map, ctx, id, &request, (places, class))
 }
 
-pub(super) fn request<'a>(best: &'a HoldBest, options: &'a HoldOptions) -> GrantRequest<'a> {
+pub(super) fn request<'a>(best: &'a HoldBest, options: &'a OptionsRef<'a>) -> GrantRequest<'a> {
     GrantRequest {
-        buyer: &best.buyer,
+        buyer: best.buyer.borrowed(),
         quantity: best.quantity,
         legs: best.legs.legs(),
         ttl_ms: best.ttl_ms,

@@ -7,7 +7,7 @@ use super::fares::Fares;
 use super::grant;
 use super::grant::GrantRequest;
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
-use crate::seat_map::model::{HoldOptions, HoldQuantity, Outcome, Places, Refusal, ZoneKind};
+use crate::seat_map::model::{HoldQuantity, OptionsRef, Outcome, Places, Refusal, ZoneKind};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 /// Checks the zone, quantity, common hold rules and availability. Also returns the class, if the
@@ -16,14 +16,14 @@ pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
     hold: &HoldQuantity,
-    options: &HoldOptions,
+    options: &OptionsRef<'_>,
 ) -> Result<(Places, Option<String>), Refusal> {
     let zone = hold.zone.number();
     let request = request(hold, options);
     check_kind(map, zone)?;
     grant::check_quantity(request.quantity, MAX_SEATS_PER_HOLD)?;
     grant::check(map, at, &request)?;
-    let access = Access::new(map, at, &options.channel)?;
+    let access = Access::new(map, at, options.channel)?;
     let fares = Fares::of(map, at, options, request.legs)?;
     access.check_quantity(zone, request.legs, request.quantity)?;
     let places = Places::Quantity { zone, count: hold.quantity };
@@ -37,7 +37,7 @@ pub(super) fn apply(
     ctx: ApplyContext,
     id: HoldId,
     hold: &HoldQuantity,
-    options: &HoldOptions,
+    options: &OptionsRef<'_>,
 ) -> Outcome {
     let checked = check(map, ctx.at, hold, options)?;
     grant::hold(map, ctx, id, &request(hold, options), checked)
@@ -52,9 +52,9 @@ pub(super) fn check_kind(map: &SeatMap, zone: ZoneNo) -> Result<(), Refusal> {
     }
 }
 
-pub(super) fn request<'a>(hold: &'a HoldQuantity, options: &'a HoldOptions) -> GrantRequest<'a> {
+pub(super) fn request<'a>(hold: &'a HoldQuantity, options: &'a OptionsRef<'a>) -> GrantRequest<'a> {
     GrantRequest {
-        buyer: &hold.buyer,
+        buyer: hold.buyer.borrowed(),
         quantity: hold.quantity,
         legs: hold.legs.legs(),
         ttl_ms: hold.ttl_ms,

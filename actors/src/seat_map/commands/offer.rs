@@ -71,7 +71,8 @@ fn index(map: &SeatMap, at: Timestamp, waitlist: &Waitlist, queue: &mut Queue) -
     for entry in waitlist.entries() {
         step();
         let group = demand.insert(entry);
-        let request = hold_best::request(&entry.join.request, &entry.join.options);
+        let options = entry.join.options.borrowed();
+        let request = hold_best::request(&entry.join.request, &options);
         if grant::check(map, at, &request).is_err_and(|refusal| !may_pass(&refusal)) {
             group.ready.remove(&entry.position);
             queue.push(Reverse((entry.position, None)));
@@ -114,7 +115,7 @@ impl Scan {
             let request = &entry.join.request;
             let mut shortage = self.shortage(map, ctx.at, demand, key);
             if shortage.is_none() {
-                if grant::check_buyer(map, &request.buyer, request.quantity).is_err() {
+                if grant::check_buyer(map, request.buyer.borrowed(), request.quantity).is_err() {
                     demand.suspend(key, entry);
                 } else if self.offer(map, ctx, key, entry) {
                     ended.push(index);
@@ -174,7 +175,7 @@ impl Scan {
         self.failed.clear();
         self.accessible_buyers = None;
         make(map, ctx, entry, places);
-        if entry.join.options.wants_class() {
+        if entry.join.options.borrowed().wants_class() {
             self.classes.refresh(map, request.legs.legs());
         }
         true
@@ -209,6 +210,7 @@ pub(super) fn find_places(map: &SeatMap, at: Timestamp, join: &Join) -> Result<P
     let general_admission = request.zone.as_ref().filter(|zone| {
         map.layout().zone(zone.number()).is_some_and(|zone| zone.kind != ZoneKind::Numbered)
     });
+    let options = &options.borrowed();
     let Some(zone) = general_admission else {
         let mut choice = hold_best::check(map, at, request, (options, Conditions::NONE))?;
         return Ok(Places::Seats(choice.remove(0).1));
@@ -228,7 +230,7 @@ pub(super) fn make(map: &mut SeatMap, ctx: ApplyContext, entry: &WaitlistEntry, 
     let Join { hold, request, options, .. } = &entry.join;
     map.record_waitlist_change(ctx, ChangeKind::WaitlistOffered, &entry.join);
     let ctx = ApplyContext { fingerprint: entry.fingerprint, ..ctx };
-    hold_best::hold(map, ctx, *hold, (request, options), places)
+    hold_best::hold(map, ctx, *hold, (request, &options.borrowed()), places)
         .expect("the places have passed every check");
 }
 

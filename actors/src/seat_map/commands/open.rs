@@ -32,7 +32,7 @@ impl SeatMap {
 
     /// Like [`SeatMap::open`], for any command that opens a trip. Others get `TripNotFound`.
     pub fn open_by(at: Timestamp, pos: LogPosition, command: &Command) -> Result<Self, Refusal> {
-        apply(at, pos, command.id, command.body.opening().ok_or(Refusal::TripNotFound)?)
+        apply(at, pos, command.id, command.body.borrowed().opening().ok_or(Refusal::TripNotFound)?)
     }
 
     /// The reply to the `Open` command.

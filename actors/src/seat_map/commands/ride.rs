@@ -4,25 +4,20 @@ use proto::ids::Legs;
 use unicode_normalization::UnicodeNormalization as _;
 
 use crate::seat_map::model::{
-    CommandBody, Conditions, Hold, HoldBest, HoldQuantity, Refusal, RejectionCode, Route, Span,
+    BodyRef, Conditions, HoldBest, HoldQuantity, HoldRef, Op, Refusal, RejectionCode, Route, Span,
 };
 
 /// Replaces named stops with legs, also in a batch.
-pub(super) fn resolve_body(route: Route<'_>, body: &mut CommandBody) -> Result<(), Refusal> {
-    match body {
-        CommandBody::WithOptions(with) => {
-            if let CommandBody::Hold(Hold { legs, .. })
-            | CommandBody::HoldBest(HoldBest { legs, .. })
-            | CommandBody::HoldQuantity(HoldQuantity { legs, .. }) = &mut with.base
-            {
-                resolve(route, &mut with.conditions, legs)?;
-                if with.options.is_empty() && with.conditions.unavailable.is_empty() {
-                    *body = with.base.clone();
-                }
-            }
+pub(super) fn resolve_body(route: Route<'_>, body: &mut BodyRef<'_>) -> Result<(), Refusal> {
+    match &mut body.op {
+        Op::Hold(HoldRef { legs, .. })
+        | Op::HoldBest(HoldBest { legs, .. })
+        | Op::HoldQuantity(HoldQuantity { legs, .. }) => {
+            body.conditions.as_mut().map_or(Ok(()), |it| resolve(route, it, legs))?;
+            body.conditions.take_if(|it| it.is_empty());
             Ok(())
         }
-        CommandBody::Batch(commands) => (0..).zip(commands).try_for_each(|(place, command)| {
+        Op::Batch(commands) => (0..).zip(commands).try_for_each(|(place, command)| {
             resolve_body(route, &mut command.body)
                 .map_err(|refusal| Refusal::InBatch { place, refusal: Box::new(refusal) })
         }),

@@ -1,5 +1,6 @@
 //! Keeps the segments of a split booking in step: they are granted, changed and ended together.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use mutants::InventoryMutant;
@@ -10,7 +11,7 @@ use super::hold_best::Choice;
 use super::reseat::Placed;
 use super::together;
 use crate::seat_map::model::{
-    BeginPayment, Cancel, CommandBody, Confirm, ExpireNow, Extend, HoldOptions, Manage, Outcome,
+    BeginPayment, BodyRef, Cancel, Confirm, ExpireNow, Extend, Manage, Op, OptionsRef, Outcome,
     Part, Places, Refusal, RejectionCode, Release, Split, Transfer, derived_id, hold_of,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -37,8 +38,8 @@ pub(super) fn hold(
     map.has_splits = true;
     let mut replies = Vec::with_capacity(count);
     for (index, ((legs, seats), segment)) in choice.into_iter().zip(ids).enumerate() {
-        let split = Some(Box::new(Split::new(id, index, count)));
-        let options = &HoldOptions { split, ..shared.clone() };
+        let split = Some(Split::new(id, index, count).into());
+        let options = &OptionsRef { split, ..shared.convert() };
         together::count_search(map, Some(map.layout().zone_of(seats[0])), &seats);
         let request = GrantRequest { legs, options, ..*request };
         replies.push(grant::hold(map, ctx, segment, &request, (Places::Seats(seats), None)));
@@ -46,16 +47,16 @@ pub(super) fn hold(
     replies.swap_remove(0)
 }
 
-fn target(body: &CommandBody) -> Option<HoldId> {
-    match (body, body.manage()) {
-        (CommandBody::ExpireNow(expire), _) => expire.hold,
+fn target(body: &BodyRef<'_>) -> Option<HoldId> {
+    match (&body.op, body.manage()) {
+        (Op::ExpireNow(expire), _) => expire.hold,
         (_, Some(Manage::LeaveWaitlist(hold))) => Some(*hold),
         _ => hold_of(body),
     }
 }
 
 /// The records other than its own target that a command changes.
-pub(super) fn later_ids(map: &SeatMap, body: &CommandBody) -> Vec<HoldId> {
+pub(super) fn later_ids(map: &SeatMap, body: &BodyRef<'_>) -> Vec<HoldId> {
     let hold = target(body).filter(|_| map.has_splits);
     let found = hold.and_then(|hold| map.registry.find_hold(hold, map.clock));
     found.and_then(|found| Some(found.record.split()?.ids().skip(1).collect())).unwrap_or_default()
@@ -65,8 +66,8 @@ pub(super) fn later_ids(map: &SeatMap, body: &CommandBody) -> Vec<HoldId> {
 pub(super) fn later_commands(
     map: &SeatMap,
     at: Timestamp,
-    body: &CommandBody,
-) -> Result<Vec<CommandBody>, Refusal> {
+    body: &BodyRef<'_>,
+) -> Result<Vec<BodyRef<'static>>, Refusal> {
     let found = target(body).and_then(|hold| map.registry.find_hold(hold, at));
     let Some(split) = found.as_ref().and_then(|found| found.record.split()) else {
         return Ok(Vec::new());
@@ -77,27 +78,24 @@ pub(super) fn later_commands(
     }
     let mut ids: Vec<_> = split.ids().skip(1).collect();
     ids.pop_if(|_| InventoryMutant::SkipsLastSegment.is_planted());
-    ids.into_iter().map(|hold| for_segment(body, hold)).collect()
+    ids.into_iter().map(|hold| for_segment(body, hold).map(BodyRef::from)).collect()
 }
 
 /// The first segment checks the fence for all.
-fn for_segment(body: &CommandBody, hold: HoldId) -> Result<CommandBody, Refusal> {
-    Ok(match (body.base(), body.manage()) {
-        (CommandBody::Extend(extend), _) => CommandBody::Extend(Extend { hold, ..*extend }),
-        (CommandBody::BeginPayment(payment), _) => {
-            CommandBody::BeginPayment(BeginPayment { hold, ..*payment })
+fn for_segment(body: &BodyRef<'_>, hold: HoldId) -> Result<Op<'static>, Refusal> {
+    Ok(match (&body.op, body.manage()) {
+        (Op::Extend(extend), _) => Op::Extend(Extend { hold, ..*extend }),
+        (Op::BeginPayment(payment), _) => Op::BeginPayment(BeginPayment { hold, ..*payment }),
+        (Op::Confirm(confirm), _) => Op::Confirm(Confirm { hold, fence: None, late: confirm.late }),
+        (Op::Release(_), _) => Op::Release(Release { hold }),
+        (Op::Cancel(Cancel { part: Part::All, .. }), _) => {
+            Op::Cancel(Cancel { hold, part: Part::All })
         }
-        (CommandBody::Confirm(confirm), _) => {
-            CommandBody::Confirm(Confirm { hold, fence: None, late: confirm.late })
-        }
-        (CommandBody::Release(_), _) => CommandBody::Release(Release { hold }),
-        (CommandBody::Cancel(Cancel { part: Part::All, .. }), _) => {
-            CommandBody::Cancel(Cancel { hold, part: Part::All })
-        }
-        (CommandBody::ExpireNow(_), _) => CommandBody::ExpireNow(ExpireNow { hold: Some(hold) }),
-        (CommandBody::Unblock(_), _) => return Err(Refusal::UnknownBlock),
+        (Op::ExpireNow(_), _) => Op::ExpireNow(ExpireNow { hold: Some(hold) }),
+        (Op::Unblock(_), _) => return Err(Refusal::UnknownBlock),
         (_, Some(Manage::Transfer(transfer))) => {
-            Manage::Transfer(Transfer { hold, fence: None, ..transfer.clone() }).into()
+            let transfer = Transfer { hold, fence: None, ..transfer.clone() };
+            Op::Manage(Cow::Owned(Manage::Transfer(transfer).into()))
         }
         _ => {
             let cause = "a booking with seat changes can only be changed or ended as a whole";

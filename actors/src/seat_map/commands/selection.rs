@@ -8,7 +8,7 @@ use proto::ids::{Legs, SeatNo, ZoneNo};
 use super::channel::Access;
 use crate::seat_map::model::limits::MAX_UNIT_SEATS;
 use crate::seat_map::model::{
-    Attributes, CommandBody, HoldOptions, Refusal, Rejection, RejectionCode, Reply,
+    Attributes, BodyRef, Op, OptionsRef, Refusal, Rejection, RejectionCode, Reply,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -33,7 +33,7 @@ impl<'a> Selection<'a> {
     pub(super) fn new(
         map: &'a SeatMap,
         access: Access<'a>,
-        options: &HoldOptions,
+        options: &OptionsRef<'_>,
         legs: Legs,
     ) -> Self {
         let follows_lead = || options.bundle.as_ref().is_some_and(|mark| mark.follows_lead);
@@ -99,11 +99,11 @@ impl<'a> Selection<'a> {
 /// The work of the rules' searches for a command that has just got this reply. It decides outcomes,
 /// so it is a fixed estimate: all seats that were searched for a unit, or in vain for a choice that
 /// leaves no gap.
-pub(super) fn search_work(map: &SeatMap, body: &CommandBody, reply: &Reply) -> u32 {
+pub(super) fn search_work(map: &SeatMap, body: &BodyRef<'_>, reply: &Reply) -> u32 {
     let (Reply::Held(grant) | Reply::Swapped(grant)) = reply else { return 0 };
     let (layout, seats) = (map.layout(), grant.places.seats());
     let access = Access::or_general(map, map.clock, "");
-    let rules = Selection::new(map, access, body.options(), grant.legs);
+    let rules = Selection::new(map, access, &body.options, grant.legs);
     let mut zones: Vec<ZoneNo> = seats
         .iter()
         .filter(|&&seat| {
@@ -114,8 +114,8 @@ pub(super) fn search_work(map: &SeatMap, body: &CommandBody, reply: &Reply) -> u
     zones.sort_unstable();
     zones.dedup();
     let for_gaps: u32 = zones.into_iter().map(|zone| layout.capacity(zone)).sum();
-    let for_units = match (body.base(), seats.iter().find(|&&seat| rules.is_in_unit(seat))) {
-        (CommandBody::HoldBest(best), Some(&seat)) => match best.zone {
+    let for_units = match (&body.op, seats.iter().find(|&&seat| rules.is_in_unit(seat))) {
+        (Op::HoldBest(best), Some(&seat)) => match best.zone {
             Some(_) => layout.capacity(layout.zone_of(seat)),
             None => layout.seats().len() as u32,
         },

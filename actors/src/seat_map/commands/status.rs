@@ -6,7 +6,7 @@ use proto::ids::{HoldId, LogPosition};
 
 use crate::seat_map::codec::values::history::{self, Item};
 use crate::seat_map::model::{
-    ChangeKind, Command, CommandBody, HoldPlaces, Manage, Outcome, Record, Refusal, Reply,
+    ChangeKind, Command, CommandRef, HoldPlaces, Manage, Op, Outcome, Record, Refusal, Reply,
     ReplyStatus, hold_of,
 };
 use crate::seat_map::state::SeatMap;
@@ -17,6 +17,15 @@ impl SeatMap {
     pub fn status(
         &self,
         command: &Command,
+        outcome: &Outcome,
+        original: Option<LogPosition>,
+    ) -> ReplyStatus {
+        self.status_ref(&command.borrowed(), outcome, original)
+    }
+
+    pub(crate) fn status_ref(
+        &self,
+        command: &CommandRef<'_>,
         outcome: &Outcome,
         original: Option<LogPosition>,
     ) -> ReplyStatus {
@@ -52,12 +61,12 @@ impl SeatMap {
 
     fn reply_status(
         &self,
-        command: &Command,
+        command: &CommandRef<'_>,
         reply: &Reply,
         original: Option<LogPosition>,
     ) -> ReplyStatus {
         let mut status = ReplyStatus { replayed: original.is_some(), ..ReplyStatus::default() };
-        if let (CommandBody::Batch(commands), Reply::Batch(replies)) = (&command.body, reply) {
+        if let (Op::Batch(commands), Reply::Batch(replies)) = (&command.body.op, reply) {
             for (index, (command, reply)) in commands.iter().zip(replies).enumerate() {
                 let part = self.report.replayed_parts().iter().find(|(part, _)| *part == index);
                 status.parts.push(self.reply_status(

@@ -9,7 +9,7 @@ use super::selection::Selection;
 use super::{bundle, cancel, confirm, conflicts, entitlement, fares, lookup, transfer};
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
 use crate::seat_map::model::{
-    ChangeKind, HoldOptions, HoldState, Outcome, Part, Places, Refusal, Reply, SeatList, Swap,
+    ChangeKind, HoldState, OptionsRef, Outcome, Part, Places, Refusal, Reply, SeatList, Swap,
 };
 use crate::seat_map::state::registry::Found;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -19,7 +19,7 @@ pub(super) fn check(
     map: &SeatMap,
     at: Timestamp,
     swap: &Swap,
-    options: &HoldOptions,
+    options: &OptionsRef<'_>,
 ) -> Result<u32, Refusal> {
     let (give, take) = (swap.give.numbers(), swap.take.numbers());
     conflicts::check_known(map, take)?;
@@ -61,7 +61,7 @@ pub(super) fn apply(
     map: &mut SeatMap,
     ctx: ApplyContext,
     swap: &Swap,
-    options: &HoldOptions,
+    options: &OptionsRef<'_>,
 ) -> Outcome {
     let slot = check(map, ctx.at, swap, options)?;
     let (give, take) = (swap.give.numbers(), swap.take.numbers());

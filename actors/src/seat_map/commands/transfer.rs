@@ -41,10 +41,10 @@ pub(super) fn check(map: &SeatMap, at: Timestamp, transfer: &Transfer) -> Result
     confirm::check_fence(&record, transfer.fence)?;
     check_history(&record)?;
     if transfer.buyer != record.buyer && !record.is_continuation() {
-        grant::check_buyer(map, &transfer.buyer, record.places.count())?;
+        grant::check_buyer(map, transfer.buyer.borrowed(), record.places.count())?;
     }
     let party = Party {
-        buyer: &transfer.buyer,
+        buyer: transfer.buyer.borrowed(),
         entitlements: transfer.entitlements.bits(),
         legs: record.legs,
         hold: Some(record.id),

@@ -112,7 +112,7 @@ fn has_joined(map: &SeatMap, at: Timestamp, id: CommandId, join: &Join) -> Resul
     let offered = || Some(map.registry.find_hold(join.hold, at)?.record.fingerprint);
     let hold: CommandId = join.hold.into();
     match waiting.or_else(offered) {
-        Some(known) if known == fingerprint::of(&Manage::JoinWaitlist(join.clone()).into()) => {
+        Some(known) if known == fingerprint::of_manage(Manage::JoinWaitlist(join.clone())) => {
             Ok(true)
         }
         None if hold != id && hold != map.opened_by && map.registry.lookup(hold, at).is_none() => {
@@ -141,7 +141,7 @@ fn check_buyer(map: &SeatMap, request: &HoldBest) -> Result<(), Refusal> {
         return Ok(());
     }
     let waiting = map.waitlist.as_ref().map_or(0, |waitlist| waitlist.places_of(&request.buyer));
-    grant::check_buyer(map, &request.buyer, waiting.saturating_add(request.quantity))
+    grant::check_buyer(map, request.buyer.borrowed(), waiting.saturating_add(request.quantity))
 }
 
 fn check_room(map: &SeatMap, request: &HoldBest) -> Result<(), Refusal> {

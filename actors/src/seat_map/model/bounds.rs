@@ -5,8 +5,9 @@
 
 use proto::ids::CommandId;
 
-use super::arguments::{Part, Seats, Stock, ZoneRef};
-use super::command::{Command, CommandBody};
+use super::arguments::{Part, Stock, ZoneRef};
+use super::borrowed::{BodyRef, CommandRef, Op, SeatsRef};
+use super::command::Command;
 use super::details::check_details;
 use super::limits::{
     MAX_BATCH, MAX_CHANNEL_NAME_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND,
@@ -25,36 +26,44 @@ impl Command {
     /// # Errors
     /// The refusal that a trip would return for the oversized name, seat list or batch.
     pub fn check_readable(&self) -> Result<(), Refusal> {
+        self.borrowed().check_readable()
+    }
+}
+
+impl CommandRef<'_> {
+    #[inline]
+    pub(crate) fn check_readable(&self) -> Result<(), Refusal> {
         check_body(self.id, &self.body)
     }
 }
 
-fn check_body(id: CommandId, body: &CommandBody) -> Result<(), Refusal> {
-    match body {
-        CommandBody::Open(open) => Opening::plain(open).check(),
-        CommandBody::Hold(hold) => check_seats(&hold.seats),
-        CommandBody::HoldBest(best) => best.zone.as_ref().map_or(Ok(()), check_zone),
-        CommandBody::HoldQuantity(hold) => check_zone(&hold.zone),
-        CommandBody::Cancel(cancel) => check_part(&cancel.part),
-        CommandBody::Unblock(unblock) => check_part(&unblock.part),
-        CommandBody::Swap(swap) => check_seats(&swap.give).and_then(|()| check_seats(&swap.take)),
-        CommandBody::Block(block) => match &block.stock {
-            Stock::Seats(seats) => check_seats(seats),
+fn check_body(id: CommandId, body: &BodyRef<'_>) -> Result<(), Refusal> {
+    match &body.op {
+        Op::Open(open) => Opening::plain(open).check(),
+        Op::Hold(hold) => check_seats(&hold.seats),
+        Op::HoldBest(best) => best.zone.as_ref().map_or(Ok(()), check_zone),
+        Op::HoldQuantity(hold) => check_zone(&hold.zone),
+        Op::Cancel(cancel) => check_part(&cancel.part),
+        Op::Unblock(unblock) => check_part(&unblock.part),
+        Op::Swap(swap) => {
+            check_seats(&swap.give.borrowed()).and_then(|()| check_seats(&swap.take.borrowed()))
+        }
+        Op::Block(block) => match &block.stock {
+            Stock::Seats(seats) => check_seats(&seats.borrowed()),
             Stock::Quantity { zone, .. } => check_zone(zone),
         },
-        CommandBody::Manage(manage) => manage.check_readable(),
-        CommandBody::Batch(commands) => check_batch(id, commands),
-        CommandBody::WithOptions(with) => check_body(id, &with.base),
-        CommandBody::Extend(_)
-        | CommandBody::BeginPayment(_)
-        | CommandBody::Confirm(_)
-        | CommandBody::Release(_)
-        | CommandBody::Freeze
-        | CommandBody::Thaw
-        | CommandBody::CloseSales
-        | CommandBody::Expire
-        | CommandBody::Forget { .. }
-        | CommandBody::ExpireNow(_) => Ok(()),
+        Op::Manage(manage) => manage.check_readable(),
+        Op::Batch(commands) => check_batch(id, commands),
+        Op::Extend(_)
+        | Op::BeginPayment(_)
+        | Op::Confirm(_)
+        | Op::Release(_)
+        | Op::Freeze
+        | Op::Thaw
+        | Op::CloseSales
+        | Op::Expire
+        | Op::Forget { .. }
+        | Op::ExpireNow(_) => Ok(()),
     }
 }
 
@@ -98,7 +107,7 @@ pub(crate) fn check_channel(channel: &Channel) -> Result<(), Refusal> {
     Err(RejectionCode::InvalidArgument.because(format!("a channel must have {needs}")))
 }
 
-fn check_batch(id: CommandId, commands: &[Command]) -> Result<(), Refusal> {
+fn check_batch(id: CommandId, commands: &[CommandRef<'_>]) -> Result<(), Refusal> {
     check_batch_shape(id, commands)?;
     for (place, command) in (0..).zip(commands) {
         let in_batch = |refusal| Refusal::InBatch { place, refusal: Box::new(refusal) };
@@ -109,14 +118,14 @@ fn check_batch(id: CommandId, commands: &[Command]) -> Result<(), Refusal> {
 
 fn check_part(part: &Part) -> Result<(), Refusal> {
     match part {
-        Part::Seats(seats) => check_seats(seats),
+        Part::Seats(seats) => check_seats(&seats.borrowed()),
         Part::All | Part::Quantity(_) => Ok(()),
     }
 }
 
-fn check_seats(seats: &Seats) -> Result<(), Refusal> {
+fn check_seats(seats: &SeatsRef<'_>) -> Result<(), Refusal> {
     check_seat_count(seats)?;
-    let Seats::Names(names) = seats else { return Ok(()) };
+    let SeatsRef::Names(names) = seats else { return Ok(()) };
     match names.iter().find(|name| name.len() > MAX_SEAT_NAME_BYTES) {
         Some(name) => Err(unknown_seat(name)),
         None => Ok(()),
@@ -132,20 +141,17 @@ pub(super) fn check_zone(zone: &ZoneRef) -> Result<(), Refusal> {
 
 /// Checks a batch's size, command kinds and ids. The commands depend on each other, so their own
 /// checks run at apply time.
-pub(crate) fn check_batch_shape(id: CommandId, commands: &[Command]) -> Result<(), Refusal> {
+pub(crate) fn check_batch_shape(id: CommandId, commands: &[CommandRef<'_>]) -> Result<(), Refusal> {
     if commands.is_empty() || commands.len() > MAX_BATCH {
         let commands = u32::try_from(commands.len()).unwrap_or(u32::MAX);
         return Err(Refusal::BatchInvalid(BatchFault::Size { commands }));
     }
     for (place, command) in (0..).zip(commands) {
-        let whole = matches!(
-            command.body,
-            CommandBody::Open(_) | CommandBody::Batch(_) | CommandBody::Manage(_)
-        );
+        let whole = matches!(command.body.op, Op::Open(_) | Op::Batch(_) | Op::Manage(_));
         if whole || command.body.is_upkeep() {
             return Err(Refusal::BatchInvalid(BatchFault::NotAllowed { place }));
         }
-        let options = command.body.options();
+        let options = &command.body.options;
         if options.split_seats || options.bundle.is_some() {
             let cause = "a batch cannot ask for split seats or hold a part of a bundle";
             let refusal = Box::new(RejectionCode::NotSupported.because(cause));
@@ -160,10 +166,10 @@ pub(crate) fn check_batch_shape(id: CommandId, commands: &[Command]) -> Result<(
 }
 
 /// Refuses more seats than a command may name.
-pub(crate) fn check_seat_count(seats: &Seats) -> Result<(), Refusal> {
+pub(crate) fn check_seat_count(seats: &SeatsRef<'_>) -> Result<(), Refusal> {
     let count = match seats {
-        Seats::Numbers(numbers) => numbers.len(),
-        Seats::Names(names) => names.len(),
+        SeatsRef::Numbers(numbers) => numbers.len(),
+        SeatsRef::Names(names) => names.len(),
     };
     if count <= MAX_SEATS_PER_COMMAND {
         return Ok(());

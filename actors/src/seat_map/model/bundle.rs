@@ -3,6 +3,7 @@
 use proto::ids::{HoldId, TripId};
 use proto::limits::MAX_BUNDLE_TRIPS;
 
+use super::borrowed::BodyRef;
 use super::bundle_links::{BundleIntent, BundleLinks, JoiningPart};
 use super::command::CommandBody;
 use super::limits::{MAX_BUNDLE_FAILURE_BYTES, MAX_INTENTS};
@@ -165,15 +166,18 @@ impl CommandBody {
         let Self::WithOptions(with) = self else { return None };
         std::mem::replace(&mut with.options.bundle.as_mut()?.links, links)
     }
+}
 
+impl BodyRef<'_> {
     /// Whether it is a step or a hold that uses the links or intents of a bundle.
-    pub(super) fn needs_bundle_links(&self) -> bool {
+    #[inline]
+    pub(crate) fn needs_bundle_links(&self) -> bool {
         use BundleAction::{Abort, Commit, Confirm, Pin};
         match self.manage() {
             Some(Manage::Bundle(step)) => {
                 !matches!(step.action, Pin(_) | Commit | Confirm | Abort { .. })
             }
-            _ => self.options().bundle.as_ref().is_some_and(|mark| mark.links.is_some()),
+            _ => self.options.bundle.as_ref().is_some_and(|mark| mark.links.is_some()),
         }
     }
 }

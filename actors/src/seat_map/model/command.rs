@@ -1,8 +1,8 @@
-//! Seat map commands.
+//! Seat map commands, as programs build them. They run in the form of `borrowed.rs`.
 
 use std::sync::Arc;
 
-use proto::commands::{CommandKind, Retry};
+use proto::commands::CommandKind;
 use proto::ids::{BuyerId, CommandId, Fence, HoldId, Timestamp};
 
 use super::arguments::{Adjacent, Note, Part, Seats, Span, Stock, ZoneRef};
@@ -89,19 +89,10 @@ impl CommandBody {
         if options.is_empty() {
             return Ok(self);
         }
-        let applies = match self {
-            Self::Hold(_) | Self::HoldBest(_) | Self::HoldQuantity(_) => true,
-            Self::Swap(_) => HoldOptions { override_rules: false, ..options.clone() }.is_empty(),
-            _ => false,
-        };
-        if !applies {
-            return Err(InvalidOption { field: "options", reason: "apply only to holds".into() });
+        if matches!(self, Self::WithOptions(_)) {
+            return Err(InvalidOption::not_a_hold());
         }
-        if options.split_seats && !matches!(self, Self::HoldBest(_)) {
-            let reason = "applies only to best-available holds".into();
-            return Err(InvalidOption { field: "split_seats", reason });
-        }
-        options.validate_request()?;
+        options.borrowed().validate_for(self.kind())?;
         let conditions = Conditions::default();
         Ok(Self::WithOptions(Box::new(WithOptions { base: self, options, conditions })))
     }
@@ -109,20 +100,10 @@ impl CommandBody {
     /// Attaches stops to a hold, after its options, or a fence to a cancel. Empty conditions leave
     /// the command unchanged.
     pub fn with_conditions(self, conditions: Conditions) -> Result<Self, InvalidOption> {
-        match self.base() {
-            _ if conditions.is_empty() => return Ok(self),
-            Self::HoldBest(_) => conditions.validate_stops()?,
-            _ if !conditions.unavailable.is_empty() => {
-                let reason = "applies only to best-available holds".into();
-                return Err(InvalidOption { field: "unavailable", reason });
-            }
-            Self::Hold(_) | Self::HoldQuantity(_) => conditions.validate_stops()?,
-            Self::Cancel(_) if !conditions.names_stops() => {}
-            _ => {
-                let reason = "do not apply to this command".into();
-                return Err(InvalidOption { field: "conditions", reason });
-            }
+        if conditions.is_empty() {
+            return Ok(self);
         }
+        conditions.validate_for(self.kind())?;
         Ok(Self::WithOptions(Box::new(match self {
             Self::WithOptions(with) => WithOptions { conditions, ..*with },
             base => WithOptions { base, options: HoldOptions::default(), conditions },
@@ -134,31 +115,9 @@ impl CommandBody {
         if let Self::WithOptions(with) = self { &with.conditions } else { Conditions::NONE }
     }
 
-    /// Whether it is a hold that names its stops, or a batch with one.
-    pub(crate) fn names_stops(&self) -> bool {
-        match self {
-            Self::Batch(commands) => commands.iter().any(|command| command.body.names_stops()),
-            _ => self.conditions().names_stops(),
-        }
-    }
-
     /// The command without its options.
     pub fn base(&self) -> &Self {
         if let Self::WithOptions(with) = self { &with.base } else { self }
-    }
-
-    /// The options of a hold or swap; empty for other commands.
-    pub(crate) fn options(&self) -> &HoldOptions {
-        if let Self::WithOptions(with) = self { &with.options } else { HoldOptions::NONE }
-    }
-
-    /// The parts of a hold of named seats without conditions, which is the most frequent command.
-    #[inline]
-    pub(crate) fn seat_hold(&self) -> Option<(&Hold, &HoldOptions)> {
-        match self.base() {
-            Self::Hold(hold) if self.conditions().is_empty() => Some((hold, self.options())),
-            _ => None,
-        }
     }
 
     /// The management command, if this is one.
@@ -166,72 +125,29 @@ impl CommandBody {
         if let Self::Manage(manage) = self { Some(manage) } else { None }
     }
 
-    /// Whether the command creates a hold: alone, in a batch or by way of the waitlist.
-    pub(crate) fn creates_hold(&self) -> bool {
-        match self.base() {
-            Self::Batch(commands) => commands.iter().any(|command| command.body.creates_hold()),
-            Self::Manage(manage) => matches!(**manage, Manage::JoinWaitlist(_)),
-            base => matches!(base, Self::Hold(_) | Self::HoldBest(_) | Self::HoldQuantity(_)),
-        }
-    }
-
     /// Whether the command pays for or ends a hold or booking. These go first under overload.
     #[must_use]
     pub fn is_checkout(&self) -> bool {
-        matches!(
-            self.base(),
-            Self::BeginPayment(_) | Self::Confirm(_) | Self::Release(_) | Self::Cancel(_)
-        ) || matches!(self.manage(), Some(Manage::Bundle(_)))
+        self.borrowed().is_checkout()
     }
 
     /// Its row in the command table.
     #[doc(hidden)]
     #[inline]
     pub fn kind(&self) -> CommandKind {
-        match self.base() {
-            Self::Open(_) => CommandKind::OpenTrip,
-            Self::Hold(_) => CommandKind::Hold,
-            Self::HoldBest(_) => CommandKind::HoldBest,
-            Self::HoldQuantity(_) => CommandKind::HoldQuantity,
-            Self::Extend(_) => CommandKind::Extend,
-            Self::BeginPayment(_) => CommandKind::BeginPayment,
-            Self::Confirm(_) => CommandKind::Confirm,
-            Self::Release(_) => CommandKind::Release,
-            Self::Cancel(_) => CommandKind::Cancel,
-            Self::Swap(_) => CommandKind::Swap,
-            Self::Block(_) => CommandKind::Block,
-            Self::Unblock(_) => CommandKind::Unblock,
-            Self::Freeze => CommandKind::Freeze,
-            Self::Thaw => CommandKind::Thaw,
-            Self::CloseSales => CommandKind::CloseSales,
-            Self::Expire => CommandKind::Expire,
-            Self::Forget { .. } => CommandKind::Forget,
-            Self::ExpireNow(_) => CommandKind::ExpireNow,
-            Self::Batch(_) => CommandKind::Batch,
-            Self::Manage(manage) => manage.kind(),
-            Self::WithOptions(_) => unreachable!("options do not nest"),
-        }
+        self.borrowed().kind()
     }
 
     /// Whether this is shard maintenance, which has no waiting client and is not deduplicated.
     #[inline]
     pub fn is_upkeep(&self) -> bool {
-        self.retry() == Retry::Never
+        self.borrowed().is_upkeep()
     }
 
     /// Whether a retry gets the first outcome. Other commands may safely run again.
     #[inline]
     pub fn is_deduplicated(&self) -> bool {
-        self.retry() == Retry::Replay
-    }
-
-    #[inline]
-    fn retry(&self) -> Retry {
-        match self.base() {
-            // A constant for the most frequent command.
-            Self::Hold(_) => CommandKind::Hold.retry(),
-            other => other.kind().retry(),
-        }
+        self.borrowed().is_deduplicated()
     }
 }
 
@@ -369,22 +285,4 @@ pub struct Unblock {
     pub block: HoldId,
     /// Which of its seats.
     pub part: Part,
-}
-
-/// The hold or block that a command is about.
-pub(crate) fn hold_of(body: &CommandBody) -> Option<HoldId> {
-    match body.base() {
-        CommandBody::Extend(extend) => Some(extend.hold),
-        CommandBody::BeginPayment(payment) => Some(payment.hold),
-        CommandBody::Confirm(confirm) => Some(confirm.hold),
-        CommandBody::Release(release) => Some(release.hold),
-        CommandBody::Cancel(cancel) => Some(cancel.hold),
-        CommandBody::Swap(swap) => Some(swap.hold),
-        CommandBody::Unblock(unblock) => Some(unblock.block),
-        CommandBody::Manage(manage) => match &**manage {
-            Manage::Transfer(transfer) => Some(transfer.hold),
-            _ => None,
-        },
-        _ => None,
-    }
 }

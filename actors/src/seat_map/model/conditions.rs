@@ -1,5 +1,6 @@
 //! Optional fields that are checked when a command runs, and are not kept with its hold.
 
+use proto::commands::CommandKind;
 use proto::ids::SeatNo;
 
 use super::limits::{MAX_SEATS, MAX_STOP_NAME_BYTES};
@@ -46,6 +47,20 @@ impl Conditions {
 
     pub(crate) fn names_stops(&self) -> bool {
         !self.from_stop.is_empty() || !self.to_stop.is_empty()
+    }
+
+    /// Checks conditions that are not empty for a kind of command.
+    pub(super) fn validate_for(&self, kind: CommandKind) -> Result<(), InvalidOption> {
+        let (field, reason) = match kind {
+            CommandKind::HoldBest => return self.validate_stops(),
+            _ if !self.unavailable.is_empty() => {
+                ("unavailable", "applies only to best-available holds")
+            }
+            CommandKind::Hold | CommandKind::HoldQuantity => return self.validate_stops(),
+            CommandKind::Cancel if !self.names_stops() => return Ok(()),
+            _ => ("conditions", "do not apply to this command"),
+        };
+        Err(InvalidOption { field, reason: reason.into() })
     }
 
     /// Checks the conditions of a hold or waitlist entry.

@@ -3,6 +3,7 @@
 use proto::ids::{CommandId, Fence, HoldId};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
+use super::borrowed::{BodyRef, CommandRef, Op};
 use super::command::{Command, CommandBody};
 use super::open::LatePolicy;
 
@@ -38,13 +39,7 @@ pub fn of_segment(booking: HoldId, index: u32) -> HoldId {
 
 /// The id of a payment, confirm, release or cancel. Other commands need their own.
 pub fn of(body: &CommandBody) -> Option<CommandId> {
-    Some(match body.base() {
-        CommandBody::BeginPayment(pay) => hash(pay.hold.as_bytes(), Seed::BeginPayment),
-        CommandBody::Confirm(confirm) => of_confirm(confirm.hold, confirm.fence, confirm.late),
-        CommandBody::Release(release) => hash(release.hold.as_bytes(), Seed::Release),
-        CommandBody::Cancel(cancel) => hash(cancel.hold.as_bytes(), Seed::Cancel),
-        _ => return None,
-    })
+    body.borrowed().derived_id()
 }
 
 /// An id for one of several commands that would otherwise share `id`.
@@ -54,10 +49,29 @@ pub fn variant(id: CommandId, discriminator: u64) -> CommandId {
 
 /// Whether the caller left the id out.
 pub fn is_derived(command: &Command) -> bool {
-    // The canonical form of a confirm has a late policy that the request may not have had.
-    of(&command.body) == Some(command.id)
-        || matches!(&command.body, CommandBody::Confirm(confirm)
-            if of_confirm(confirm.hold, confirm.fence, None) == command.id)
+    command.borrowed().has_derived_id()
+}
+
+impl BodyRef<'_> {
+    /// See [`of`].
+    pub fn derived_id(&self) -> Option<CommandId> {
+        Some(match &self.op {
+            Op::BeginPayment(pay) => hash(pay.hold.as_bytes(), Seed::BeginPayment),
+            Op::Confirm(confirm) => of_confirm(confirm.hold, confirm.fence, confirm.late),
+            Op::Release(release) => hash(release.hold.as_bytes(), Seed::Release),
+            Op::Cancel(cancel) => hash(cancel.hold.as_bytes(), Seed::Cancel),
+            _ => return None,
+        })
+    }
+}
+
+impl CommandRef<'_> {
+    pub(crate) fn has_derived_id(&self) -> bool {
+        // The canonical form of a confirm has a late policy that the request may not have had.
+        self.body.derived_id() == Some(self.id)
+            || matches!(&self.body.op, Op::Confirm(confirm)
+            if of_confirm(confirm.hold, confirm.fence, None) == self.id)
+    }
 }
 
 /// A confirm with another fence or late policy is another command.

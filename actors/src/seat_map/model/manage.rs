@@ -94,6 +94,7 @@ impl Manage {
             Self::SetChannel(channel) => check_channel(channel),
             Self::JoinWaitlist(join) => {
                 join.options
+                    .borrowed()
                     .validate()
                     .and(join.conditions.validate_stops())
                     .map_err(invalid_option)?;

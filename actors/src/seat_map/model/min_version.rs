@@ -1,5 +1,6 @@
 //! The cluster version that a command needs: that of its row, or a later one for newer fields.
 
+use super::borrowed::{BodyRef, Op};
 use super::command::CommandBody;
 use super::gate;
 use super::manage::{Manage, Update};
@@ -9,19 +10,23 @@ use super::version::ClusterVersion;
 impl CommandBody {
     /// The lowest cluster version at which the command may be logged.
     pub fn min_version(&self) -> ClusterVersion {
-        let fields = match self {
-            Self::WithOptions(_) | Self::Manage(_) if self.needs_bundle_links() => {
-                gate::BUNDLE_LINKS
-            }
-            Self::WithOptions(with) if matches!(with.base, Self::Swap(_)) => gate::SWAP_RULES,
-            Self::WithOptions(with) if with.conditions.is_empty() => with.options.min_version(),
-            Self::WithOptions(with) => with.options.min_version().max(gate::CONDITIONS),
-            Self::Open(open) => of_opening(Opening::plain(open)),
-            Self::Manage(manage) => of_manage(manage),
-            Self::Batch(commands) => {
+        self.borrowed().min_version()
+    }
+}
+
+impl BodyRef<'_> {
+    pub(crate) fn min_version(&self) -> ClusterVersion {
+        let fields = match &self.op {
+            _ if self.needs_bundle_links() => gate::BUNDLE_LINKS,
+            Op::Open(open) => of_opening(Opening::plain(open)),
+            Op::Manage(manage) => of_manage(manage),
+            Op::Batch(commands) => {
                 commands.iter().map(|command| command.body.min_version()).max().unwrap_or_default()
             }
-            _ => ClusterVersion::V1,
+            _ if self.is_plain() => ClusterVersion::V1,
+            Op::Swap(_) => gate::SWAP_RULES,
+            _ if self.conditions.is_none() => self.options.min_version(),
+            _ => self.options.min_version().max(gate::CONDITIONS),
         };
         fields.max(ClusterVersion::of(self.kind()))
     }
@@ -50,7 +55,9 @@ fn of_manage(manage: &Manage) -> ClusterVersion {
         Manage::Update(update) if update.needs_plans() => gate::UPDATE_PLANS,
         Manage::CancelTripIf(_) => gate::CONDITIONS,
         Manage::JoinWaitlist(join) if !join.conditions.is_empty() => gate::CONDITIONS,
-        Manage::JoinWaitlist(join) if join.options.min_version() == ClusterVersion::V4 => {
+        Manage::JoinWaitlist(join)
+            if join.options.borrowed().min_version() == ClusterVersion::V4 =>
+        {
             ClusterVersion::V4
         }
         _ => ClusterVersion::V1,

@@ -1,7 +1,9 @@
 //! Value types: commands, replies, refusals, layouts and sale rules.
 
+mod adapters;
 mod arguments;
 mod attributes;
+mod borrowed;
 pub(super) mod bounds;
 mod bundle;
 mod bundle_links;
@@ -38,11 +40,12 @@ mod waitlist;
 
 pub use arguments::{Adjacent, Note, Part, SeatList, Seats, Span, Stock, ZoneRef};
 pub use attributes::Attributes;
+pub(super) use borrowed::hold_of;
+pub use borrowed::{BodyRef, CommandRef, HoldRef, Op, SeatNames, SeatsRef};
 pub use bundle::{BundleAction, BundleMark, BundleStage, BundleStep};
 pub use bundle_links::{BundleIntent, BundleLinks, IntentKind, JoiningPart};
 pub use change::{Change, ChangeKind, OwnerState};
 pub(crate) use change::{ChangeDetail, Replaced};
-pub(super) use command::hold_of;
 pub use command::{
     BeginPayment, Block, Cancel, Command, CommandBody, Confirm, ExpireNow, Extend, Hold, HoldBest,
     HoldQuantity, Release, Swap, Unblock, WithOptions,
@@ -61,7 +64,8 @@ pub(super) use layout_match::{LayoutMatch, SeatMatch};
 pub use manage::*;
 pub use open::{LatePolicy, Open, Rules, Stop, TripFault};
 pub(super) use opening::Opening;
-pub use options::{HoldOptions, InvalidOption};
+pub(crate) use options::KeptOptions;
+pub use options::{HoldOptions, InvalidOption, Options, OptionsRef};
 pub use record::HoldState;
 pub(super) use record::{Extra, NONE, Record};
 pub(crate) use refusal::ALL_CODES;

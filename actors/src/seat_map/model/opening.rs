@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::borrowed::{BodyRef, Op};
 use super::command::CommandBody;
 use super::details::TripDetails;
 use super::manage::{Manage, TripPolicy};
@@ -45,13 +46,18 @@ impl CommandBody {
 
     /// The definition, if the command opens a trip.
     pub fn opens(&self) -> Option<(&Arc<Open>, TripPolicy)> {
-        self.opening().map(|opening| (opening.open, opening.policy))
+        match self {
+            Self::Open(open) => Some((open, TripPolicy::default())),
+            _ => self.manage()?.opening().map(|opening| (opening.open, opening.policy)),
+        }
     }
+}
 
+impl BodyRef<'_> {
     #[inline]
     pub(crate) fn opening(&self) -> Option<Opening<'_>> {
-        match self {
-            Self::Open(open) => Some(Opening::plain(open)),
+        match &self.op {
+            Op::Open(open) => Some(Opening::plain(open)),
             _ => self.manage()?.opening(),
         }
     }

@@ -4,8 +4,12 @@
 //! Tags are never reused, and each release that adds fields needs a new [`ClusterVersion`].
 
 use std::fmt;
+use std::ops::Deref;
+use std::sync::Arc;
 
+use proto::commands::CommandKind;
 use proto::ids::HoldId;
+use smol_str::SmolStr;
 
 use super::bundle::BundleMark;
 use super::limits::{MAX_CHANNEL_NAME_BYTES, MAX_CLASS_NAME_BYTES};
@@ -58,57 +62,132 @@ pub struct HoldOptions {
 }
 
 impl HoldOptions {
-    pub(crate) const NONE: &Self = &Self {
-        reference: String::new(),
-        channel: String::new(),
-        entitlements: 0,
-        after_departure: false,
-        fare_class: String::new(),
-        cheapest_class: false,
-        override_rules: false,
-        split_seats: false,
-        bundle: None,
-        split: None,
-        after_close: false,
-        override_buyer_limit: false,
-    };
-
     /// Whether no field is set.
     #[inline]
     pub fn is_empty(&self) -> bool {
+        self.borrowed().is_empty()
+    }
+
+    /// For a later segment of a split booking, the id of the booking.
+    pub fn split_of(&self) -> Option<HoldId> {
+        self.split.as_ref().filter(|split| split.index > 0).map(|split| split.booking())
+    }
+
+    /// Checks the lengths and characters of the texts, and that the fields agree.
+    pub fn validate(&self) -> Result<(), InvalidOption> {
+        self.borrowed().validate()
+    }
+
+    #[inline]
+    pub(crate) fn borrowed(&self) -> OptionsRef<'_> {
+        Options {
+            reference: &self.reference,
+            channel: &self.channel,
+            fare_class: &self.fare_class,
+            entitlements: self.entitlements,
+            after_departure: self.after_departure,
+            cheapest_class: self.cheapest_class,
+            override_rules: self.override_rules,
+            split_seats: self.split_seats,
+            after_close: self.after_close,
+            override_buyer_limit: self.override_buyer_limit,
+            bundle: self.bundle.clone().map(Arc::from),
+            split: self.split.clone().map(Arc::from),
+        }
+    }
+}
+
+/// The fields of [`HoldOptions`], with texts of type `T`.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Options<T> {
+    pub reference: T,
+    pub channel: T,
+    pub fare_class: T,
+    pub entitlements: u32,
+    pub after_departure: bool,
+    pub cheapest_class: bool,
+    pub override_rules: bool,
+    pub split_seats: bool,
+    pub after_close: bool,
+    pub override_buyer_limit: bool,
+    pub(crate) bundle: Option<Arc<BundleMark>>,
+    pub(crate) split: Option<Arc<Split>>,
+}
+
+/// The options of a command. Their texts stay in the request or log entry.
+#[doc(hidden)]
+pub type OptionsRef<'a> = Options<&'a str>;
+
+/// The options of a record. Short texts are inline.
+pub(crate) type KeptOptions = Options<SmolStr>;
+
+impl<T: Deref<Target = str>> Options<T> {
+    /// The same options with another type of text.
+    #[inline]
+    pub(crate) fn convert<'a, U: From<&'a str>>(&'a self) -> Options<U> {
+        Options {
+            reference: U::from(&self.reference),
+            channel: U::from(&self.channel),
+            fare_class: U::from(&self.fare_class),
+            entitlements: self.entitlements,
+            after_departure: self.after_departure,
+            cheapest_class: self.cheapest_class,
+            override_rules: self.override_rules,
+            split_seats: self.split_seats,
+            after_close: self.after_close,
+            override_buyer_limit: self.override_buyer_limit,
+            bundle: self.bundle.clone(),
+            split: self.split.clone(),
+        }
+    }
+
+    pub(crate) fn to_hold_options(&self) -> HoldOptions {
+        HoldOptions {
+            reference: self.reference.to_owned(),
+            channel: self.channel.to_owned(),
+            fare_class: self.fare_class.to_owned(),
+            entitlements: self.entitlements,
+            after_departure: self.after_departure,
+            cheapest_class: self.cheapest_class,
+            override_rules: self.override_rules,
+            split_seats: self.split_seats,
+            after_close: self.after_close,
+            override_buyer_limit: self.override_buyer_limit,
+            bundle: self.bundle.as_deref().cloned().map(Box::new),
+            split: self.split.as_deref().cloned().map(Box::new),
+        }
+    }
+
+    /// Whether no field is set.
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
         let Self {
             reference,
             channel,
+            fare_class,
             entitlements,
             after_departure,
-            fare_class,
             cheapest_class,
             override_rules,
             split_seats,
-            bundle,
-            split,
             after_close,
             override_buyer_limit,
+            bundle,
+            split,
         } = self;
-        fare_class.is_empty()
-            && reference.is_empty()
-            && channel.is_empty()
-            && *entitlements == 0
-            && !(*after_departure || *cheapest_class || *override_rules || *split_seats)
-            && bundle.is_none()
-            && split.is_none()
-            && !(*after_close || *override_buyer_limit)
+        // Without short-circuiting, this compiles to one branch.
+        (reference.len() | channel.len() | fare_class.len() | *entitlements as usize == 0)
+            & !(after_departure | cheapest_class | override_rules | split_seats)
+            & !(after_close | override_buyer_limit)
+            & bundle.is_none()
+            & split.is_none()
     }
 
     /// Whether it names a fare class or asks for the cheapest.
     #[inline]
     pub(crate) fn wants_class(&self) -> bool {
         self.cheapest_class || !self.fare_class.is_empty()
-    }
-
-    /// For a later segment of a split booking, the id of the booking.
-    pub fn split_of(&self) -> Option<HoldId> {
-        self.split.as_ref().filter(|split| split.index > 0).map(|split| split.booking())
     }
 
     /// The lowest cluster version that knows every field that is set.
@@ -140,7 +219,7 @@ impl HoldOptions {
     }
 
     /// Checks the lengths and characters of the texts, and that the fields agree.
-    pub fn validate(&self) -> Result<(), InvalidOption> {
+    pub(crate) fn validate(&self) -> Result<(), InvalidOption> {
         InvalidOption::check_text("reference", &self.reference, MAX_REFERENCE_BYTES)?;
         InvalidOption::check_text("channel", &self.channel, MAX_CHANNEL_NAME_BYTES)?;
         InvalidOption::check_text("fare_class", &self.fare_class, MAX_CLASS_NAME_BYTES)?;
@@ -154,13 +233,31 @@ impl HoldOptions {
         self.bundle.as_ref().map_or(Ok(()), |mark| mark.validate())
     }
 
-    /// Like [`HoldOptions::validate`], and refuses the fields that only the seat map sets.
+    /// Like [`Options::validate`], and refuses the fields that only the seat map sets.
     pub(crate) fn validate_request(&self) -> Result<(), InvalidOption> {
         if self.split.is_some() || self.bundle.as_ref().is_some_and(|mark| !mark.is_new()) {
             let reason = "contain the state of an existing hold".into();
             return Err(InvalidOption { field: "options", reason });
         }
         self.validate()
+    }
+
+    /// Checks options that are not empty for a kind of command.
+    #[inline]
+    pub(super) fn validate_for(&self, kind: CommandKind) -> Result<(), InvalidOption> {
+        let applies = match kind {
+            CommandKind::Hold | CommandKind::HoldBest | CommandKind::HoldQuantity => true,
+            CommandKind::Swap => OptionsRef { override_rules: false, ..self.convert() }.is_empty(),
+            _ => false,
+        };
+        if !applies {
+            return Err(InvalidOption::not_a_hold());
+        }
+        if self.split_seats && kind != CommandKind::HoldBest {
+            let reason = "applies only to best-available holds".into();
+            return Err(InvalidOption { field: "split_seats", reason });
+        }
+        self.validate_request()
     }
 }
 
@@ -175,6 +272,10 @@ pub struct InvalidOption {
 }
 
 impl InvalidOption {
+    pub(super) fn not_a_hold() -> Self {
+        Self { field: "options", reason: "apply only to holds".into() }
+    }
+
     pub(super) fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), Self> {
         let is_printable_ascii = text.bytes().all(|byte| (b' '..=b'~').contains(&byte));
         if text.len() > max || !is_printable_ascii && text.contains(char::is_control) {

@@ -8,7 +8,7 @@ use super::arguments::Note;
 use super::bundle::{BundleMark, BundleStage};
 use super::bundle_links::BundleIntent;
 use super::limits::PIN_CHECK_MS;
-use super::options::HoldOptions;
+use super::options::{KeptOptions, OptionsRef};
 use super::refusal::Class;
 use super::reply::{Grant, Places, Reply};
 use super::split::Split;
@@ -53,8 +53,8 @@ pub(crate) struct Extra {
     pub(crate) first: Option<Box<Grant>>,
     /// Why it is blocked.
     pub(crate) note: Note,
-    /// The optional fields of the hold, which its changes share.
-    pub(crate) options: Option<Arc<HoldOptions>>,
+    /// The optional fields of the hold.
+    pub(crate) options: Option<Box<KeptOptions>>,
     /// Outage time added to its deadline and cap.
     pub(crate) outage_ms: u32,
     /// Its later changes and their commands' outcomes; see `codec/values/history.rs`.
@@ -161,7 +161,7 @@ impl Record {
     #[inline]
     pub(crate) fn bundle_mut(&mut self) -> Option<&mut BundleMark> {
         self.bundle()?;
-        self.options_mut().bundle.as_deref_mut()
+        self.options_mut().bundle.as_mut().map(Arc::make_mut)
     }
 
     /// This can change [`Record::timer`].
@@ -260,28 +260,26 @@ impl Record {
     }
 
     #[inline]
-    fn stored_options(&self) -> Option<&Arc<HoldOptions>> {
-        self.extra.as_ref()?.options.as_ref()
+    fn stored_options(&self) -> Option<&KeptOptions> {
+        self.extra.as_ref()?.options.as_deref()
     }
 
-    pub(crate) fn options_mut(&mut self) -> &mut HoldOptions {
-        Arc::make_mut(self.extra_mut().options.get_or_insert_default())
+    pub(crate) fn options_mut(&mut self) -> &mut KeptOptions {
+        self.extra_mut().options.get_or_insert_default()
     }
 
     /// The optional fields, if any is set.
-    pub(crate) fn options(&self) -> Option<&HoldOptions> {
-        self.stored_options().map(|options| &**options).filter(|options| !options.is_empty())
+    #[inline]
+    pub(crate) fn options(&self) -> Option<OptionsRef<'_>> {
+        self.stored_options().map(KeptOptions::convert).filter(|it: &OptionsRef<'_>| !it.is_empty())
     }
 
     /// The optional fields for a change record. Of a bundle they name only the lead trip.
     #[inline]
-    pub(crate) fn reported_options(&self) -> Option<Arc<HoldOptions>> {
-        let mut options = Arc::clone(self.stored_options().filter(|options| !options.is_empty())?);
-        if options.bundle.is_some()
-            && let Some(mark) = &mut Arc::make_mut(&mut options).bundle
-        {
-            let lead_trip = std::mem::take(&mut mark.lead_trip);
-            **mark = BundleMark { lead_trip, ..BundleMark::default() };
+    pub(crate) fn reported_options(&self) -> Option<OptionsRef<'_>> {
+        let mut options = self.options()?;
+        if let Some(mark) = &mut options.bundle {
+            *mark = BundleMark { lead_trip: mark.lead_trip.clone(), ..Default::default() }.into();
         }
         Some(options)
     }

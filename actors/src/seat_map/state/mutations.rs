@@ -1,8 +1,10 @@
 //! Ownership mutations. All go through this module, which keeps occupancy, counters, deadlines,
 //! buyer counts and the journal consistent.
 
+use std::sync::Arc;
+
 use mutants::{Mutant, planted};
-use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp};
+use proto::ids::{BuyerId, BuyerRef, HoldId, Legs, LogPosition, Timestamp};
 
 use super::counters::Counters;
 use super::journal::NOWHERE;
@@ -16,7 +18,7 @@ use crate::seat_map::model::{
 /// A hold or block to create.
 pub(in crate::seat_map) struct NewRecord<'a> {
     pub(in crate::seat_map) id: HoldId,
-    pub(in crate::seat_map) buyer: &'a BuyerId,
+    pub(in crate::seat_map) buyer: BuyerRef<'a>,
     pub(in crate::seat_map) places: &'a Places,
     pub(in crate::seat_map) legs: Legs,
     pub(in crate::seat_map) state: HoldState,
@@ -40,7 +42,7 @@ impl SeatMap {
         let revision = self.revision();
         let slot = self.registry.insert(Record {
             id,
-            buyer: buyer.clone(),
+            buyer: buyer.to_id(),
             places: places.clone(),
             legs,
             state,
@@ -184,7 +186,7 @@ impl SeatMap {
         for id in split.ids().take(split.index as usize) {
             let slot = self.registry.live_slot(id).expect("segments are live together");
             let own = &mut self.registry.record_mut(slot).options_mut().split;
-            own.iter_mut().for_each(|own| own.count = split.index);
+            own.iter_mut().for_each(|own| Arc::make_mut(own).count = split.index);
             own.take_if(|own| own.count == 1);
         }
     }
@@ -218,7 +220,7 @@ impl SeatMap {
         let (hold, buyer, legs) = (Some(record.id), record.buyer.clone(), Some(record.legs));
         let detail = ChangeDetail {
             before: record.state.class(),
-            options: record.reported_options(),
+            options: record.reported_options().map(|it| it.to_hold_options().into()),
             owner: self.has(gate::SELF_CONTAINED_CHANGES).then(|| owner_state(record, kind)),
             ..ChangeDetail::default()
         };

@@ -8,7 +8,7 @@ use proto::ids::{Legs, SeatNo, Timestamp};
 
 use super::map::SeatMap;
 use crate::collections::prefetch::fetch_whole;
-use crate::seat_map::model::{Command, CommandBody, Hold, Seats, Span, hold_of};
+use crate::seat_map::model::{CommandRef, HoldRef, Op, SeatsRef, Span, hold_of};
 
 /// Prefetch stages, in order, for the holds that a command targets or expires. Each stage also
 /// prefetches one more claim on each requested seat.
@@ -29,12 +29,12 @@ impl SeatMap {
     /// Prefetches the table entries for a command applied at `at`. The hot prefix should already be
     /// cached. Returns whether the [`Link`] stages are needed.
     #[inline]
-    pub(crate) fn prefetch_tables(&self, command: &Command, at: Timestamp) -> bool {
+    pub(crate) fn prefetch_tables(&self, command: &CommandRef<'_>, at: Timestamp) -> bool {
         self.registry.prefetch(command.id);
         let target = hold_of(&command.body);
         if let Some(hold) = target {
             self.registry.prefetch(hold.into());
-        } else if let CommandBody::Hold(hold) = command.body.base() {
+        } else if let Op::Hold(hold) = &command.body.op {
             self.prefetch_seats(&hold.seats, &hold.legs);
             self.deadlines.prefetch();
         }
@@ -54,7 +54,7 @@ impl SeatMap {
 
     /// Runs one prefetch stage.
     #[inline]
-    pub(crate) fn prefetch_holds(&self, link: Link, command: &Command, at: Timestamp) {
+    pub(crate) fn prefetch_holds(&self, link: Link, command: &CommandRef<'_>, at: Timestamp) {
         if let Some(slot) =
             hold_of(&command.body).and_then(|hold| self.registry.probable_record(hold))
         {
@@ -63,7 +63,7 @@ impl SeatMap {
         if self.has_due(at) {
             self.deadlines.first_due(at).for_each(|slot| self.prefetch_hold(link, slot));
         }
-        if let CommandBody::Hold(Hold { seats: Seats::Numbers(seats), .. }) = command.body.base()
+        if let Op::Hold(HoldRef { seats: SeatsRef::Numbers(seats), .. }) = &command.body.op
             && self.occupancy.has_lists()
         {
             let known = seats.iter().filter(|&&seat| self.has_seat(seat));
@@ -97,16 +97,16 @@ impl SeatMap {
     }
 
     #[inline]
-    fn prefetch_seats(&self, seats: &Seats, legs: &Span) {
+    fn prefetch_seats(&self, seats: &SeatsRef<'_>, legs: &Span) {
         let legs = match legs {
             Span::Legs(legs) => *legs,
             Span::Whole => self.terms.whole(),
         };
         match seats {
-            Seats::Numbers(numbers) => {
+            SeatsRef::Numbers(numbers) => {
                 numbers.iter().for_each(|&seat| self.prefetch_seat(seat, legs));
             }
-            Seats::Names(names) => {
+            SeatsRef::Names(names) => {
                 let numbers = names.iter().filter_map(|name| self.terms.layout.seat_named(name));
                 numbers.for_each(|seat| self.prefetch_seat(seat, legs));
             }

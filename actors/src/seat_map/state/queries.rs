@@ -111,7 +111,7 @@ impl SeatMap {
     pub(in crate::seat_map) fn details(&self, record: &Record) -> HoldDetails<'_> {
         HoldDetails {
             hold: hold_view(record),
-            options: record.options().cloned().unwrap_or_default(),
+            options: record.options().map(|it| it.to_hold_options()).unwrap_or_default(),
             layout: &self.definition_of(record).layout,
             segments: self.segments_of(record),
         }

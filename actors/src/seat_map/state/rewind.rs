@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use proto::ids::{BuyerId, HoldId, Legs};
+use proto::ids::{BuyerRef, HoldId, Legs};
 
 use super::map::{ApplyContext, SeatMap};
 use super::mutations::NewRecord;
@@ -93,7 +93,7 @@ impl Rewind {
             };
             let new = NewRecord {
                 id,
-                buyer: &BuyerId::default(),
+                buyer: BuyerRef::default(),
                 places,
                 legs: *legs,
                 state,

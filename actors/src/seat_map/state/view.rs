@@ -200,7 +200,7 @@ impl<'a> View<'a> {
     /// The optional fields of a hold; empty if it has none or is unknown.
     pub fn hold_options(&self, id: HoldId) -> HoldOptions {
         let found = self.0.registry.find_hold(id, self.0.clock);
-        found.and_then(|found| found.record.options().cloned()).unwrap_or_default()
+        found.and_then(|found| Some(found.record.options()?.to_hold_options())).unwrap_or_default()
     }
 
     /// All live holds, bookings and blocks, in order of their grants.

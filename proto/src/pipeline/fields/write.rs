@@ -164,7 +164,12 @@ impl Writer<'_> {
         if key < 0x80 && number < 0x80 {
             return self.encoded(&[key as u8, number as u8]);
         }
-        self.varint(key);
+        // The key is a constant, so only one of these remains.
+        match key {
+            ..0x80 => self.encoded(&[key as u8]),
+            0x80..0x4000 => self.encoded(&two_byte_varint(key)),
+            _ => self.varint(key),
+        }
         self.varint(number);
     }
 

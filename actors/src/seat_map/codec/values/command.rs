@@ -2,6 +2,7 @@
 //!
 //! Patterns list every field, so that adding one without encoding it is a compile error.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use super::error::DecodeError;
@@ -12,9 +13,9 @@ use crate::seat_map::model::limits::{
     MAX_BATCH, MAX_NOTE_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND, MAX_ZONE_NAME_BYTES,
 };
 use crate::seat_map::model::{
-    Adjacent, Attributes, BeginPayment, Block, Cancel, Command, CommandBody, Conditions, Confirm,
-    ExpireNow, Extend, Hold, HoldBest, HoldQuantity, Note, Part, Release, Seats, Span, Stock, Swap,
-    Unblock, WithOptions, ZoneRef,
+    Adjacent, Attributes, BeginPayment, Block, BodyRef, Cancel, CommandRef, Conditions, Confirm,
+    ExpireNow, Extend, HoldBest, HoldQuantity, HoldRef, Note, Op, Part, Release, SeatNames,
+    SeatsRef, Span, Stock, Swap, Unblock, ZoneRef,
 };
 use proto::ids::Fence;
 
@@ -25,100 +26,96 @@ const WITH_OPTIONS: u8 = 21;
 const WITH_CONDITIONS: u8 = 23;
 
 /// Writes a command: its id, its tag, its fields.
-pub(crate) fn put(out: &mut Vec<u8>, command: &Command, layouts: Layouts) {
-    let Command { id, body } = command;
+pub(crate) fn put(out: &mut Vec<u8>, command: &CommandRef<'_>, layouts: Layouts) {
+    let CommandRef { id, body: BodyRef { op, options, conditions } } = command;
     out.extend_from_slice(id.as_bytes());
-    put_body(out, body, layouts);
+    if let Some(conditions) = conditions {
+        out.push(WITH_CONDITIONS);
+        put_message(out, conditions);
+    }
+    if !options.is_empty() {
+        out.push(WITH_OPTIONS);
+        options::put(out, options);
+    }
+    put_op(out, op, layouts);
 }
 
-fn put_body(out: &mut Vec<u8>, body: &CommandBody, layouts: Layouts) {
-    match body {
-        CommandBody::Open(open) => {
+fn put_op(out: &mut Vec<u8>, op: &Op<'_>, layouts: Layouts) {
+    match op {
+        Op::Open(open) => {
             out.push(1);
             open::put(out, open, layouts);
         }
-        CommandBody::Hold(Hold { buyer, seats, legs, ttl_ms }) => {
+        Op::Hold(HoldRef { buyer, seats, legs, ttl_ms }) => {
             out.push(2);
             put_text(out, buyer.as_str());
             put_seat_names(out, seats);
             put_span(out, *legs);
             put_number(out, *ttl_ms);
         }
-        CommandBody::HoldBest(best) => {
+        Op::HoldBest(best) => {
             out.push(3);
             put_best(out, best);
         }
-        CommandBody::HoldQuantity(hold) => put_quantity(out, hold),
-        CommandBody::Extend(Extend { hold, ttl_ms }) => {
+        Op::HoldQuantity(hold) => put_quantity(out, hold),
+        Op::Extend(Extend { hold, ttl_ms }) => {
             out.push(5);
             out.extend_from_slice(hold.as_bytes());
             put_number(out, *ttl_ms);
         }
-        CommandBody::BeginPayment(BeginPayment { hold, window_ms }) => {
+        Op::BeginPayment(BeginPayment { hold, window_ms }) => {
             out.push(6);
             out.extend_from_slice(hold.as_bytes());
             put_number(out, *window_ms);
         }
-        CommandBody::Confirm(Confirm { hold, fence, late }) => {
+        Op::Confirm(Confirm { hold, fence, late }) => {
             out.push(7);
             out.extend_from_slice(hold.as_bytes());
             put_fence(out, *fence);
             out.push(late.map_or(0, put_late));
         }
-        CommandBody::Release(Release { hold }) => {
+        Op::Release(Release { hold }) => {
             out.push(8);
             out.extend_from_slice(hold.as_bytes());
         }
-        CommandBody::Cancel(Cancel { hold, part }) => {
+        Op::Cancel(Cancel { hold, part }) => {
             out.push(9);
             out.extend_from_slice(hold.as_bytes());
             put_part(out, part);
         }
-        CommandBody::Swap(Swap { hold, fence, give, take }) => {
+        Op::Swap(Swap { hold, fence, give, take }) => {
             out.push(10);
             out.extend_from_slice(hold.as_bytes());
             put_fence(out, *fence);
-            put_seat_names(out, give);
-            put_seat_names(out, take);
+            put_seat_names(out, &give.borrowed());
+            put_seat_names(out, &take.borrowed());
         }
-        CommandBody::Block(block) => put_block(out, block),
-        CommandBody::Unblock(Unblock { block, part }) => {
+        Op::Block(block) => put_block(out, block),
+        Op::Unblock(Unblock { block, part }) => {
             out.push(12);
             out.extend_from_slice(block.as_bytes());
             put_part(out, part);
         }
-        CommandBody::Manage(command) => {
+        Op::Manage(command) => {
             out.push(22);
             manage::put(out, command, layouts);
         }
-        CommandBody::Freeze => out.push(13),
-        CommandBody::Thaw => out.push(14),
-        CommandBody::CloseSales => out.push(15),
-        CommandBody::Expire => out.push(16),
-        CommandBody::Forget { before } => {
+        Op::Freeze => out.push(13),
+        Op::Thaw => out.push(14),
+        Op::CloseSales => out.push(15),
+        Op::Expire => out.push(16),
+        Op::Forget { before } => {
             out.push(19);
             put_number(out, before.as_unix_ms());
         }
-        CommandBody::ExpireNow(ExpireNow { hold }) => {
+        Op::ExpireNow(ExpireNow { hold }) => {
             out.push(18);
             out.push(u8::from(hold.is_some()));
             if let Some(hold) = *hold {
                 out.extend_from_slice(hold.as_bytes());
             }
         }
-        CommandBody::WithOptions(with) => {
-            let WithOptions { base, options, conditions } = &**with;
-            if !conditions.is_empty() {
-                out.push(WITH_CONDITIONS);
-                put_message(out, conditions);
-            }
-            if !options.is_empty() {
-                out.push(WITH_OPTIONS);
-                options::put(out, options);
-            }
-            put_body(out, base, layouts);
-        }
-        CommandBody::Batch(commands) => {
+        Op::Batch(commands) => {
             out.push(17);
             put_number(out, commands.len() as u64);
             for command in commands {
@@ -129,69 +126,58 @@ fn put_body(out: &mut Vec<u8>, body: &CommandBody, layouts: Layouts) {
 }
 
 /// Reads a command. Only an outer one may be a batch, so that reading does not nest.
-pub(crate) fn get(
-    reader: &mut Reader<'_>,
+pub(crate) fn get<'a>(
+    reader: &mut Reader<'a>,
     resolver: Resolver<'_>,
     outer: bool,
-) -> Result<Command, DecodeError> {
-    let id = reader.command_id()?;
-    let body = match reader.byte()? {
-        WITH_CONDITIONS => {
-            let (conditions, tag) = (reader.message::<Conditions>()?, reader.byte()?);
-            let body = get_with_options(reader, tag, resolver, outer)?;
-            if conditions.is_empty() {
-                return invalid("set of conditions");
-            }
-            body.with_conditions(conditions).or_else(|error| invalid(error.field))?
+) -> Result<CommandRef<'a>, DecodeError> {
+    let (id, mut tag) = (reader.command_id()?, reader.byte()?);
+    let (mut options, mut conditions) = (None, None);
+    if tag == WITH_CONDITIONS {
+        (conditions, tag) = (Some(reader.message::<Box<Conditions>>()?), reader.byte()?);
+    }
+    if tag == WITH_OPTIONS {
+        (options, tag) = (Some(options::get(reader)?), reader.byte()?);
+    }
+    let mut body = BodyRef::from(get_op(reader, tag, resolver, outer)?);
+    if let Some(options) = options {
+        body.set_options(options).or_else(|error| invalid(error.field))?;
+    }
+    if let Some(conditions) = conditions {
+        if conditions.is_empty() {
+            return invalid("set of conditions");
         }
-        tag => get_with_options(reader, tag, resolver, outer)?,
-    };
-    Ok(Command { id, body })
+        body.set_conditions(*conditions).or_else(|error| invalid(error.field))?;
+    }
+    Ok(CommandRef { id, body })
 }
 
 #[inline]
-fn get_with_options(
-    reader: &mut Reader<'_>,
+fn get_op<'a>(
+    reader: &mut Reader<'a>,
     tag: u8,
     resolver: Resolver<'_>,
     outer: bool,
-) -> Result<CommandBody, DecodeError> {
-    if tag != WITH_OPTIONS {
-        return get_body(reader, tag, resolver, outer);
-    }
-    let (options, tag) = (options::get(reader)?, reader.byte()?);
-    let body = get_body(reader, tag, resolver, outer)?;
-    body.with_options(options).or_else(|error| invalid(error.field))
-}
-
-fn get_body(
-    reader: &mut Reader<'_>,
-    tag: u8,
-    resolver: Resolver<'_>,
-    outer: bool,
-) -> Result<CommandBody, DecodeError> {
-    let body = match tag {
-        1 => CommandBody::Open(Arc::new(open::get(reader, resolver)?)),
-        2 => CommandBody::Hold(Hold {
-            buyer: reader.buyer()?,
+) -> Result<Op<'a>, DecodeError> {
+    let op = match tag {
+        1 => Op::Open(Arc::new(open::get(reader, resolver)?)),
+        2 => Op::Hold(HoldRef {
+            buyer: reader.buyer_ref()?,
             seats: get_seat_names(reader)?,
             legs: get_span(reader)?,
             ttl_ms: reader.number()?,
         }),
-        3 => CommandBody::HoldBest(get_best(reader)?),
-        4 => CommandBody::HoldQuantity(HoldQuantity {
+        3 => Op::HoldBest(get_best(reader)?),
+        4 => Op::HoldQuantity(HoldQuantity {
             buyer: reader.buyer()?,
             zone: get_zone(reader)?,
             quantity: reader.small("quantity")?,
             legs: get_span(reader)?,
             ttl_ms: reader.number()?,
         }),
-        5 => CommandBody::Extend(Extend { hold: reader.hold()?, ttl_ms: reader.number()? }),
-        6 => CommandBody::BeginPayment(BeginPayment {
-            hold: reader.hold()?,
-            window_ms: reader.number()?,
-        }),
-        7 => CommandBody::Confirm(Confirm {
+        5 => Op::Extend(Extend { hold: reader.hold()?, ttl_ms: reader.number()? }),
+        6 => Op::BeginPayment(BeginPayment { hold: reader.hold()?, window_ms: reader.number()? }),
+        7 => Op::Confirm(Confirm {
             hold: reader.hold()?,
             fence: get_fence(reader)?,
             late: match reader.byte()? {
@@ -199,34 +185,34 @@ fn get_body(
                 late => Some(get_late(late)?),
             },
         }),
-        8 => CommandBody::Release(Release { hold: reader.hold()? }),
-        9 => CommandBody::Cancel(Cancel { hold: reader.hold()?, part: get_part(reader)? }),
-        10 => CommandBody::Swap(Swap {
+        8 => Op::Release(Release { hold: reader.hold()? }),
+        9 => Op::Cancel(Cancel { hold: reader.hold()?, part: get_part(reader)? }),
+        10 => Op::Swap(Swap {
             hold: reader.hold()?,
             fence: get_fence(reader)?,
-            give: get_seat_names(reader)?,
-            take: get_seat_names(reader)?,
+            give: get_seat_names(reader)?.to_seats(),
+            take: get_seat_names(reader)?.to_seats(),
         }),
-        11 => CommandBody::Block(get_block(reader)?),
-        12 => CommandBody::Unblock(Unblock { block: reader.hold()?, part: get_part(reader)? }),
-        13 => CommandBody::Freeze,
-        14 => CommandBody::Thaw,
-        15 => CommandBody::CloseSales,
-        16 => CommandBody::Expire,
+        11 => Op::Block(get_block(reader)?),
+        12 => Op::Unblock(Unblock { block: reader.hold()?, part: get_part(reader)? }),
+        13 => Op::Freeze,
+        14 => Op::Thaw,
+        15 => Op::CloseSales,
+        16 => Op::Expire,
         17 if outer => {
             let count = reader.count(MAX_BATCH, "number of commands")?;
             let commands = (0..count).map(|_| get(reader, resolver, false));
-            CommandBody::Batch(commands.collect::<Result<_, _>>()?)
+            Op::Batch(commands.collect::<Result<_, _>>()?)
         }
-        18 => CommandBody::ExpireNow(ExpireNow {
+        18 => Op::ExpireNow(ExpireNow {
             hold: if reader.flag("hold")? { Some(reader.hold()?) } else { None },
         }),
-        19 => CommandBody::Forget { before: reader.timestamp()? },
-        22 if outer => manage::get(reader, resolver)?.into(),
-        20 if outer => CommandBody::Hold(legacy::get_fixed_width_hold(reader)?),
+        19 => Op::Forget { before: reader.timestamp()? },
+        22 if outer => Op::Manage(Cow::Owned(manage::get(reader, resolver)?.into())),
+        20 if outer => Op::Hold(legacy::get_fixed_width_hold(reader)?),
         _ => return invalid("command"),
     };
-    Ok(body)
+    Ok(op)
 }
 
 fn put_quantity(out: &mut Vec<u8>, hold: &HoldQuantity) {
@@ -276,7 +262,7 @@ fn put_block(out: &mut Vec<u8>, block: &Block) {
     match stock {
         Stock::Seats(seats) => {
             out.push(0);
-            put_seat_names(out, seats);
+            put_seat_names(out, &seats.borrowed());
         }
         Stock::Quantity { zone, count } => {
             out.push(1);
@@ -292,20 +278,20 @@ fn get_block(reader: &mut Reader<'_>) -> Result<Block, DecodeError> {
     let stock = if reader.flag("stock")? {
         Stock::Quantity { zone: get_zone(reader)?, count: reader.small("count")? }
     } else {
-        Stock::Seats(get_seat_names(reader)?)
+        Stock::Seats(get_seat_names(reader)?.to_seats())
     };
     let legs = get_span(reader)?;
     let note = Note::new(reader.text(MAX_NOTE_BYTES, "note")?);
     Ok(Block { stock, legs, note })
 }
 
-fn put_seat_names(out: &mut Vec<u8>, seats: &Seats) {
+fn put_seat_names(out: &mut Vec<u8>, seats: &SeatsRef<'_>) {
     match seats {
-        Seats::Numbers(numbers) => {
+        SeatsRef::Numbers(numbers) => {
             out.push(0);
             put_seats(out, numbers);
         }
-        Seats::Names(names) => {
+        SeatsRef::Names(names) => {
             out.push(1);
             put_number(out, names.len() as u64);
             for name in names {
@@ -316,17 +302,16 @@ fn put_seat_names(out: &mut Vec<u8>, seats: &Seats) {
 }
 
 #[inline]
-fn get_seat_names(reader: &mut Reader<'_>) -> Result<Seats, DecodeError> {
+fn get_seat_names<'a>(reader: &mut Reader<'a>) -> Result<SeatsRef<'a>, DecodeError> {
     if !reader.flag("seats")? {
-        return reader.seats().map(Seats::Numbers);
+        return reader.seats().map(SeatsRef::Numbers);
     }
     let count = reader.count(MAX_SEATS_PER_COMMAND, "seats")?;
-    // Collecting results would allocate twice, because their count is unknown.
-    let mut names = Vec::with_capacity(count);
+    let mut names = SeatNames::new();
     for _ in 0..count {
-        names.push(reader.text(MAX_SEAT_NAME_BYTES, "seat name")?.into());
+        names.push(reader.text(MAX_SEAT_NAME_BYTES, "seat name")?);
     }
-    Ok(Seats::Names(names.into()))
+    Ok(SeatsRef::Names(names))
 }
 
 fn put_zone(out: &mut Vec<u8>, zone: &ZoneRef) {
@@ -380,7 +365,7 @@ fn put_part(out: &mut Vec<u8>, part: &Part) {
         Part::All => out.push(0),
         Part::Seats(seats) => {
             out.push(1);
-            put_seat_names(out, seats);
+            put_seat_names(out, &seats.borrowed());
         }
         Part::Quantity(count) => {
             out.push(2);
@@ -392,7 +377,7 @@ fn put_part(out: &mut Vec<u8>, part: &Part) {
 fn get_part(reader: &mut Reader<'_>) -> Result<Part, DecodeError> {
     match reader.byte()? {
         0 => Ok(Part::All),
-        1 => get_seat_names(reader).map(Part::Seats),
+        1 => Ok(Part::Seats(get_seat_names(reader)?.to_seats())),
         2 => reader.small("count").map(Part::Quantity),
         _ => invalid("part"),
     }

@@ -5,6 +5,8 @@
 //!
 //! Patterns list every field, so that adding one without hashing it is a compile error.
 
+use std::borrow::Cow;
+
 use prost::Message as _;
 use proto::ids::{Fence, HoldId, Legs};
 use proto::pipeline::fields;
@@ -14,24 +16,46 @@ use super::open::Layouts;
 use super::wire::to_bytes;
 use super::{manage, open, options};
 use crate::seat_map::model::{
-    Adjacent, BeginPayment, Block, BundleMark, Cancel, Command, CommandBody, Conditions, Confirm,
-    ExpireNow, Extend, Hold, HoldBest, HoldOptions, HoldQuantity, LatePolicy, Part, Release, Seats,
-    Span, Stock, Swap, Unblock, WithOptions, ZoneRef,
+    Adjacent, BeginPayment, Block, BodyRef, BundleMark, Cancel, CommandRef, Conditions, Confirm,
+    ExpireNow, Extend, HoldBest, HoldQuantity, HoldRef, LatePolicy, Manage, Op, OptionsRef, Part,
+    Release, SeatsRef, Span, Stock, Swap, Unblock, ZoneRef,
 };
 
 /// The fingerprint of a body, best taken over its canonical form.
-pub(crate) fn of(body: &CommandBody) -> u64 {
+pub(crate) fn of(body: &BodyRef<'_>) -> u64 {
+    let BodyRef { op, options, conditions } = body;
+    let base = of_op(op);
+    if body.is_plain() {
+        return base;
+    }
     let mut hasher = Fingerprinter::NEW;
-    match body {
-        CommandBody::Open(open) => {
+    hasher.options(base, options);
+    if let Some(Conditions { from_stop, to_stop, fence, unavailable: _ }) = conditions.as_deref() {
+        let (from_stop, to_stop) = (from_stop.clone(), to_stop.clone());
+        let hashed = Conditions { from_stop, to_stop, fence: *fence, unavailable: Vec::new() };
+        if !hashed.is_empty() {
+            hasher.word(xxh3_64(&hashed.encode_to_vec()));
+        }
+    }
+    hasher.0
+}
+
+pub(crate) fn of_manage(manage: Manage) -> u64 {
+    of_op(&Op::Manage(Cow::Owned(manage.into())))
+}
+
+fn of_op(op: &Op<'_>) -> u64 {
+    let mut hasher = Fingerprinter::NEW;
+    match op {
+        Op::Open(open) => {
             hasher.word(1);
             let mut bytes = Vec::new();
             open::put(&mut bytes, open, Layouts::ByDigest);
             hasher.word(xxh3_64(&bytes));
         }
-        CommandBody::Hold(hold) => hasher.hold(hold),
-        CommandBody::HoldBest(best) => hasher.best(best),
-        CommandBody::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms }) => {
+        Op::Hold(hold) => hasher.hold(hold),
+        Op::HoldBest(best) => hasher.best(best),
+        Op::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms }) => {
             hasher.word(4);
             hasher.text(buyer.as_str());
             hasher.zone(zone);
@@ -39,73 +63,48 @@ pub(crate) fn of(body: &CommandBody) -> u64 {
             hasher.span(*legs);
             hasher.word(*ttl_ms);
         }
-        CommandBody::Extend(Extend { hold, ttl_ms }) => hasher.about(5, hold.as_u128(), *ttl_ms),
-        CommandBody::BeginPayment(BeginPayment { hold, window_ms }) => {
+        Op::Extend(Extend { hold, ttl_ms }) => hasher.about(5, hold.as_u128(), *ttl_ms),
+        Op::BeginPayment(BeginPayment { hold, window_ms }) => {
             hasher.about(6, hold.as_u128(), *window_ms)
         }
-        CommandBody::Confirm(Confirm { hold, fence, late }) => {
+        Op::Confirm(Confirm { hold, fence, late }) => {
             hasher.about(7, hold.as_u128(), late_tag(*late));
             hasher.fence(*fence);
         }
-        CommandBody::Release(Release { hold }) => hasher.about(8, hold.as_u128(), 0),
-        CommandBody::Cancel(Cancel { hold, part }) => {
+        Op::Release(Release { hold }) => hasher.about(8, hold.as_u128(), 0),
+        Op::Cancel(Cancel { hold, part }) => {
             hasher.about(9, hold.as_u128(), 0);
             hasher.part(part);
         }
-        CommandBody::Swap(Swap { hold, fence, give, take }) => {
+        Op::Swap(Swap { hold, fence, give, take }) => {
             hasher.about(10, hold.as_u128(), 0);
             hasher.fence(*fence);
-            hasher.seats(give);
-            hasher.seats(take);
+            hasher.seats(&give.borrowed());
+            hasher.seats(&take.borrowed());
         }
-        CommandBody::Block(block) => hasher.block(block),
-        CommandBody::Unblock(Unblock { block, part }) => {
+        Op::Block(block) => hasher.block(block),
+        Op::Unblock(Unblock { block, part }) => {
             hasher.about(12, block.as_u128(), 0);
             hasher.part(part);
         }
-        CommandBody::Manage(command) => {
+        Op::Manage(command) => {
             hasher.word(22);
             hasher.word(xxh3_64(&to_bytes(|out| manage::put_for_fingerprint(out, command))));
         }
-        CommandBody::Freeze => hasher.word(13),
-        CommandBody::Thaw => hasher.word(14),
-        CommandBody::CloseSales => hasher.word(15),
-        CommandBody::Expire => hasher.word(16),
-        CommandBody::Forget { before } => hasher.about(20, before.as_unix_ms().into(), 0),
-        CommandBody::ExpireNow(ExpireNow { hold }) => {
+        Op::Freeze => hasher.word(13),
+        Op::Thaw => hasher.word(14),
+        Op::CloseSales => hasher.word(15),
+        Op::Expire => hasher.word(16),
+        Op::Forget { before } => hasher.about(20, before.as_unix_ms().into(), 0),
+        Op::ExpireNow(ExpireNow { hold }) => {
             hasher.about(19, hold.map_or(0, HoldId::as_u128), 0);
         }
-        CommandBody::WithOptions(with) => {
-            let WithOptions { base, options, conditions } = &**with;
-            hasher.options(of(base), options);
-            let conditions = Conditions {
-                from_stop: conditions.from_stop.clone(),
-                to_stop: conditions.to_stop.clone(),
-                fence: conditions.fence,
-                unavailable: Vec::new(),
-            };
-            if !conditions.is_empty() {
-                hasher.word(xxh3_64(&conditions.encode_to_vec()));
-            }
-        }
-        CommandBody::Batch(commands) => {
+        Op::Batch(commands) => {
             hasher.word(17);
-            for Command { id, body } in commands {
+            for CommandRef { id, body } in commands {
                 hasher.about(18, id.as_u128(), of(body));
             }
         }
-    }
-    hasher.0
-}
-
-/// Like [`of`], for the parts of [`CommandBody::seat_hold`].
-#[inline]
-pub(crate) fn of_seat_hold(hold: &Hold, options: &HoldOptions) -> u64 {
-    let mut hasher = Fingerprinter::NEW;
-    hasher.hold(hold);
-    if !options.is_empty() {
-        let base = std::mem::replace(&mut hasher, Fingerprinter::NEW);
-        hasher.options(base.0, options);
     }
     hasher.0
 }
@@ -132,7 +131,7 @@ impl Fingerprinter {
     }
 
     #[inline]
-    fn hold(&mut self, Hold { buyer, seats, legs, ttl_ms }: &Hold) {
+    fn hold(&mut self, HoldRef { buyer, seats, legs, ttl_ms }: &HoldRef<'_>) {
         self.word(2);
         self.text(buyer.as_str());
         self.seats(seats);
@@ -140,11 +139,11 @@ impl Fingerprinter {
         self.word(*ttl_ms);
     }
 
-    fn options(&mut self, base: u64, options: &HoldOptions) {
+    fn options(&mut self, base: u64, options: &OptionsRef<'_>) {
         if let Some(mark) = options.bundle.as_deref().filter(|mark| mark.links.is_some()) {
             // A retry must match a hold from before cluster version 5, which had no links.
-            let bundle = Some(Box::new(BundleMark { links: None, ..mark.clone() }));
-            return self.options(base, &HoldOptions { bundle, ..options.clone() });
+            let bundle = Some(BundleMark { links: None, ..mark.clone() }.into());
+            return self.options(base, &OptionsRef { bundle, ..options.clone() });
         }
         let mut bytes = Vec::with_capacity(fields::ROOM_BYTES);
         fields::append(&mut bytes, |out| options::write(out, options));
@@ -179,7 +178,7 @@ impl Fingerprinter {
         let Block { stock, legs, note } = block;
         self.word(11);
         match stock {
-            Stock::Seats(seats) => self.seats(seats),
+            Stock::Seats(seats) => self.seats(&seats.borrowed()),
             Stock::Quantity { zone, count } => {
                 // Larger than any seat count, so it cannot be mistaken for one.
                 self.word(1 << 32);
@@ -196,15 +195,15 @@ impl Fingerprinter {
         self.word(xxh3_64(text.as_bytes()));
     }
 
-    fn seats(&mut self, seats: &Seats) {
+    fn seats(&mut self, seats: &SeatsRef<'_>) {
         match seats {
-            Seats::Numbers(numbers) => {
+            SeatsRef::Numbers(numbers) => {
                 self.word(numbers.len() as u64);
                 for seat in numbers {
                     self.word(u64::from(seat.get()));
                 }
             }
-            Seats::Names(names) => {
+            SeatsRef::Names(names) => {
                 self.word(!(names.len() as u64));
                 for name in names {
                     self.text(name);
@@ -241,7 +240,7 @@ impl Fingerprinter {
             Part::All => self.word(1),
             Part::Seats(seats) => {
                 self.word(2);
-                self.seats(seats);
+                self.seats(&seats.borrowed());
             }
             Part::Quantity(count) => {
                 self.word(3);
@@ -256,8 +255,11 @@ mod tests {
     use proto::ids::{BuyerId, SeatNo, Timestamp, ZoneNo};
 
     use super::*;
-    use crate::seat_map::model::Attributes;
-    use crate::seat_map::model::Note;
+    use crate::seat_map::model::{Attributes, Command, CommandBody, Hold, Note, Seats};
+
+    fn of(body: &CommandBody) -> u64 {
+        super::of(&body.borrowed())
+    }
 
     fn hold_id(number: u128) -> HoldId {
         HoldId::from_u128(number).expect("it is not zero")

@@ -1,16 +1,18 @@
 //! Encodings that are read but no longer written.
 
-use proto::ids::{BuyerId, Legs, SeatNo};
+use proto::ids::{BuyerRef, Legs, SeatNo, text_of};
 
 use super::error::DecodeError;
 use super::wire::{Reader, invalid};
-use crate::seat_map::model::{Hold, SeatList, Seats, Span};
+use crate::seat_map::model::{HoldRef, SeatList, SeatsRef, Span};
 
 /// Maximum number of seats in a fixed-width hold.
 const MAX_SEATS: u8 = 5;
 
 /// Reads the body of a fixed-width hold. Integers are little-endian.
-pub(crate) fn get_fixed_width_hold(reader: &mut Reader<'_>) -> Result<Hold, DecodeError> {
+pub(crate) fn get_fixed_width_hold<'a>(
+    reader: &mut Reader<'a>,
+) -> Result<HoldRef<'a>, DecodeError> {
     let [seat_count, buyer_bytes] = reader.array()?;
     let from = u16::from_le_bytes(reader.array()?);
     let to = u16::from_le_bytes(reader.array()?);
@@ -23,8 +25,8 @@ pub(crate) fn get_fixed_width_hold(reader: &mut Reader<'_>) -> Result<Hold, Deco
     if seat_count > MAX_SEATS || !seats.is_sorted_by(|a, b| a < b) {
         return invalid("seats");
     }
-    let Some(buyer) = BuyerId::from_utf8(reader.take(buyer_bytes.into())?) else {
+    let Some(Ok(buyer)) = text_of(reader.take(buyer_bytes.into())?).map(BuyerRef::new) else {
         return invalid("buyer");
     };
-    Ok(Hold { buyer, seats: Seats::Numbers(seats), legs: Span::Legs(legs), ttl_ms })
+    Ok(HoldRef { buyer, seats: SeatsRef::Numbers(seats), legs: Span::Legs(legs), ttl_ms })
 }

@@ -167,6 +167,7 @@ impl StoredJoin {
         }
         let conditions = self.conditions.unwrap_or_default();
         self.options
+            .borrowed()
             .validate()
             .and(conditions.validate_stops())
             .or_else(|error| invalid(error.field))?;

@@ -3,17 +3,19 @@
 //! Every replica decodes, fingerprints and publishes them. The writer and the tests list every
 //! field, so that adding one without encoding it is a compile error.
 
+use std::sync::Arc;
+
 use prost::Message;
 use proto::pipeline::fields::{self, Writer, delimited, varint};
 
 use super::error::DecodeError;
 use super::wire::{Reader, from_bytes, invalid};
-use crate::seat_map::model::HoldOptions;
+use crate::seat_map::model::OptionsRef;
 
 const WHAT: &str = "set of tagged fields";
 
 /// Writes the options with their length.
-pub(crate) fn put(out: &mut Vec<u8>, options: &HoldOptions) {
+pub(crate) fn put(out: &mut Vec<u8>, options: &OptionsRef<'_>) {
     fields::append(out, |out| {
         let message = out.begin_delimited();
         write(out, options);
@@ -22,8 +24,8 @@ pub(crate) fn put(out: &mut Vec<u8>, options: &HoldOptions) {
 }
 
 /// Writes the fields.
-pub(crate) fn write(out: &mut Writer<'_>, options: &HoldOptions) {
-    let HoldOptions {
+pub(crate) fn write(out: &mut Writer<'_>, options: &OptionsRef<'_>) {
+    let OptionsRef {
         reference,
         channel,
         entitlements,
@@ -57,17 +59,17 @@ pub(crate) fn write(out: &mut Writer<'_>, options: &HoldOptions) {
 
 /// Reads non-empty options, exactly as [`put`] writes them. The caller validates their values.
 #[inline]
-pub(crate) fn get(reader: &mut Reader<'_>) -> Result<HoldOptions, DecodeError> {
+pub(crate) fn get<'a>(reader: &mut Reader<'a>) -> Result<OptionsRef<'a>, DecodeError> {
     let len = reader.count(usize::MAX, "message length")?;
     if len == 0 {
         return invalid("set of options");
     }
-    let mut options = HoldOptions::default();
+    let mut options = OptionsRef::default();
     from_bytes(reader.take(len)?, |reader| merge(reader, &mut options)).or(invalid(WHAT))?;
     Ok(options)
 }
 
-fn merge(reader: &mut Reader<'_>, options: &mut HoldOptions) -> Result<(), DecodeError> {
+fn merge<'a>(reader: &mut Reader<'a>, options: &mut OptionsRef<'a>) -> Result<(), DecodeError> {
     const VARINT: u64 = 0;
     const BYTES: u64 = 2;
     let mut last_tag = 0;
@@ -81,16 +83,16 @@ fn merge(reader: &mut Reader<'_>, options: &mut HoldOptions) -> Result<(), Decod
         }
         last_tag = tag;
         match (tag, key & 7) {
-            (1, BYTES) => options.reference = reader.text(usize::MAX, WHAT)?.into(),
-            (2, BYTES) => options.channel = reader.text(usize::MAX, WHAT)?.into(),
+            (1, BYTES) => options.reference = reader.text(usize::MAX, WHAT)?,
+            (2, BYTES) => options.channel = reader.text(usize::MAX, WHAT)?,
             (3, VARINT) => options.entitlements = reader.small(WHAT)?,
             (4, VARINT) => options.after_departure = reader.flag(WHAT)?,
-            (5, BYTES) => options.fare_class = reader.text(usize::MAX, WHAT)?.into(),
+            (5, BYTES) => options.fare_class = reader.text(usize::MAX, WHAT)?,
             (6, VARINT) => options.cheapest_class = reader.flag(WHAT)?,
             (7, VARINT) => options.override_rules = reader.flag(WHAT)?,
             (8, VARINT) => options.split_seats = reader.flag(WHAT)?,
-            (9, BYTES) => options.bundle = Some(reader.message()?),
-            (10, BYTES) => options.split = Some(reader.message()?),
+            (9, BYTES) => options.bundle = Some(Arc::new(reader.message()?)),
+            (10, BYTES) => options.split = Some(Arc::new(reader.message()?)),
             (11, VARINT) => options.after_close = reader.flag(WHAT)?,
             (12, VARINT) => options.override_buyer_limit = reader.flag(WHAT)?,
             _ => return invalid(WHAT),
@@ -102,11 +104,11 @@ fn merge(reader: &mut Reader<'_>, options: &mut HoldOptions) -> Result<(), Decod
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::seat_map::model::BundleMark;
+    use crate::seat_map::model::{BundleMark, HoldOptions};
 
     fn encoded(options: &HoldOptions) -> Vec<u8> {
         let mut bytes = Vec::new();
-        put(&mut bytes, options);
+        put(&mut bytes, &options.borrowed());
         bytes
     }
 
@@ -136,7 +138,7 @@ mod tests {
         for options in (1..1 << 12).flat_map(|fields| [sample(fields, 1), sample(fields, 64)]) {
             let bytes = encoded(&options);
             assert_eq!(bytes, options.encode_length_delimited_to_vec());
-            assert_eq!(from_bytes(&bytes, get), Ok(options));
+            assert_eq!(from_bytes(&bytes, get), Ok(options.borrowed()));
         }
     }
 
@@ -150,7 +152,8 @@ mod tests {
                 damaged[at] = byte;
                 let expected = Reader::new(&damaged).message::<HoldOptions>().ok();
                 let expected = expected.filter(|options| !options.is_empty());
-                assert_eq!(get(&mut Reader::new(&damaged)).ok(), expected, "{damaged:?}");
+                let found = get(&mut Reader::new(&damaged)).ok();
+                assert_eq!(found.map(|it| it.to_hold_options()), expected, "{damaged:?}");
             }
         }
     }

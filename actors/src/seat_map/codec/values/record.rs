@@ -1,7 +1,5 @@
 //! Encoding of a hold, booking or block.
 
-use std::sync::Arc;
-
 use super::error::DecodeError;
 use super::wire::{
     Reader, invalid, put_grant, put_legs, put_message, put_number, put_places, put_text,
@@ -60,7 +58,7 @@ pub(crate) fn put_record(out: &mut Vec<u8>, record: &Record) {
         put_text(out, note);
     }
     if let Some(options) = record.options() {
-        options::put(out, options);
+        options::put(out, &options);
     }
     if has_ext {
         put_message(out, &ext);
@@ -85,10 +83,11 @@ pub(crate) fn get_record(reader: &mut Reader<'_>) -> Result<Record, DecodeError>
     if tag & 2 != 0 && note.is_empty() {
         return invalid("record");
     }
-    let options = if tag & HAS_OPTIONS != 0 { Some(Arc::new(options::get(reader)?)) } else { None };
+    let options = if tag & HAS_OPTIONS != 0 { Some(options::get(reader)?) } else { None };
     if options.as_ref().is_some_and(|options| options.validate().is_err()) {
         return invalid("set of options");
     }
+    let options = options.map(|options| Box::new(options.convert()));
     let ext: RecordExt = if tag & HAS_EXT != 0 { reader.message()? } else { RecordExt::default() };
     if tag & HAS_EXT != 0 && ext == RecordExt::default() {
         return invalid("record");

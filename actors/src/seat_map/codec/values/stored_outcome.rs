@@ -3,7 +3,7 @@
 use proto::ids::{Fence, Timestamp};
 
 use super::outcome;
-use crate::seat_map::model::{CommandBody, Lateness, Outcome, Reply, hold_of};
+use crate::seat_map::model::{BodyRef, Lateness, Outcome, Reply, hold_of};
 
 /// A stored outcome. Omits the fields that a retry's body supplies.
 #[derive(Clone, Debug, PartialEq)]
@@ -51,7 +51,7 @@ impl StoredOutcome {
     }
 
     /// Reconstructs the outcome from the command body.
-    pub(crate) fn outcome(&self, body: &CommandBody) -> Outcome {
+    pub(crate) fn outcome(&self, body: &BodyRef<'_>) -> Outcome {
         let hold = || hold_of(body).expect("only a command about a hold has such an answer");
         let confirmed = |fence, late| Reply::Confirmed { hold: hold(), fence, late };
         Ok(match self {

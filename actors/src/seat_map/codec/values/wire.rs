@@ -1,7 +1,9 @@
 //! The primitives of the encoding.
 
 use prost::Message;
-use proto::ids::{BuyerId, CommandId, Fence, HoldId, Legs, SeatNo, Timestamp, ZoneNo, text_of};
+use proto::ids::{
+    BuyerId, BuyerRef, CommandId, Fence, HoldId, Legs, SeatNo, Timestamp, ZoneNo, text_of,
+};
 use proto::pipeline::fields::put_varint;
 
 use super::error::DecodeError;
@@ -82,9 +84,9 @@ pub(crate) fn to_bytes(write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
 }
 
 /// Decodes a value that must take all of `bytes`.
-pub(crate) fn from_bytes<T>(
-    bytes: &[u8],
-    read: impl FnOnce(&mut Reader<'_>) -> Result<T, DecodeError>,
+pub(crate) fn from_bytes<'a, T>(
+    bytes: &'a [u8],
+    read: impl FnOnce(&mut Reader<'a>) -> Result<T, DecodeError>,
 ) -> Result<T, DecodeError> {
     let mut reader = Reader::new(bytes);
     let value = read(&mut reader)?;
@@ -236,8 +238,12 @@ impl<'a> Reader<'a> {
 
     #[inline]
     pub(crate) fn buyer(&mut self) -> Result<BuyerId, DecodeError> {
-        let len = self.count(proto::ids::MAX_BUYER_ID_BYTES, "buyer")?;
-        BuyerId::from_utf8(self.take(len)?).ok_or(DecodeError::Invalid { what: "buyer" })
+        self.buyer_ref().map(BuyerRef::to_id)
+    }
+
+    #[inline]
+    pub(crate) fn buyer_ref(&mut self) -> Result<BuyerRef<'a>, DecodeError> {
+        BuyerRef::new(self.text(proto::ids::MAX_BUYER_ID_BYTES, "buyer")?).or(invalid("buyer"))
     }
 
     pub(crate) fn timestamp(&mut self) -> Result<Timestamp, DecodeError> {
