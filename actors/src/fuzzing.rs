@@ -4,7 +4,7 @@ use crate::feed::Feed;
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::entry::{BadEntry, EntryReader, EntryWriter, Kind, audit_mark};
 use crate::seat_map::codec::{Layouts, PageStore, Resolver};
-use crate::seat_map::{ClusterVersion, Command, EntrySettings, Journal, Layout, SeatMap};
+use crate::seat_map::{ClusterVersion, Command, EntrySettings, Layout, SeatMap};
 use crate::storage::page_log::PageRef;
 use crate::trips::record::{self, TripRecord};
 
@@ -133,13 +133,12 @@ pub fn read_feed_page(page: &[u8]) -> Option<Vec<crate::feed::FeedChange>> {
 /// Applies commands to a copy of a trip and returns the first feed page of their changes.
 #[must_use]
 pub fn feed_page(trip: &TripId, map: &SeatMap, commands: &[Command]) -> Vec<u8> {
-    let (mut map, mut journal, mut feed) = (map.clone(), Journal::with_feed(1), Feed::default());
+    let (mut map, mut feed) = (map.clone(), Feed::default());
     for command in commands {
         let position = LogPosition::from_packed(map.position().packed() + 1);
-        let _ = map.with_journal(&mut journal, |map| map.apply(map.clock(), position, command));
-        let changes = journal.unsent().expect("the journal has a feed");
-        feed.append(trip.as_str(), changes, &map);
-        changes.clear();
+        let journal = feed.journal.for_trip(trip.as_str());
+        let _ = map.with_journal(journal, |map| map.apply(map.clock(), position, command));
+        feed.append(trip.as_str());
     }
     feed.take_records(&mut Vec::new());
     match feed.pages.locate(0) {

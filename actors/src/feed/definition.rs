@@ -1,9 +1,9 @@
 //! The definition that the feed stores with the opening and with each update of a trip.
 
 use crate::ids::LogPosition;
-use crate::seat_map::codec::{self, Layouts, Resolver};
+use crate::seat_map::codec::{self, Resolver, StoredDefinition};
 use crate::seat_map::{
-    ChangeDetail, Channel, FareClass, Open, SeatMap, TripDetails, TripPolicy, ZoneMapping,
+    ChangeDetail, Channel, FareClass, Open, TripDetails, TripPolicy, ZoneMapping,
 };
 
 /// A trip after it was opened or updated.
@@ -30,35 +30,7 @@ pub struct Definition {
     pub classes: Vec<FareClass>,
 }
 
-/// The layout is stored by digest. A shard keeps every layout.
-#[derive(Clone, PartialEq, prost::Message)]
-pub(super) struct StoredDefinition {
-    #[prost(bytes = "vec", tag = "1")]
-    open: Vec<u8>,
-    #[prost(message, required, tag = "2")]
-    policy: TripPolicy,
-    #[prost(message, required, tag = "3")]
-    details: TripDetails,
-    #[prost(uint64, tag = "4")]
-    opened_at: u64,
-    #[prost(message, repeated, tag = "5")]
-    channels: Vec<Channel>,
-    #[prost(message, repeated, tag = "6")]
-    classes: Vec<FareClass>,
-}
-
 impl StoredDefinition {
-    pub(super) fn of(map: &SeatMap, channels: Vec<Channel>) -> Self {
-        Self {
-            open: codec::to_bytes(|out| codec::put_open(out, map.trip(), Layouts::ByDigest)),
-            policy: map.policy(),
-            details: map.trip_details().clone(),
-            opened_at: map.opened_at().packed(),
-            channels,
-            classes: map.class_specs(),
-        }
-    }
-
     pub(super) fn load(self, detail: ChangeDetail, layouts: Resolver<'_>) -> Option<Definition> {
         let open = codec::from_bytes(&self.open, |reader| codec::get_open(reader, layouts)).ok()?;
         let (is_layout_replaced, mut stop_mapping, zone_mapping) = detail

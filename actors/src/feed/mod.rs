@@ -20,8 +20,6 @@ pub use record::FeedChange;
 pub(crate) use record::decode_page;
 pub(crate) use writer::{Feed, KEY_PREFIX};
 
-use prost::Message as _;
-
 use crate::ids::TripId;
 use crate::seat_map::{Change, Journal, SeatMap};
 
@@ -45,20 +43,15 @@ pub fn record_feed<T>(
     work: impl FnOnce(&mut SeatMap) -> T,
 ) -> (T, Vec<FeedChange>) {
     let (mut journal, old_layout) = (Journal::with_feed(1), map.trip().layout.clone());
-    map.hand_over_changes(&mut journal);
+    map.hand_over_changes(journal.for_trip(trip.as_str()));
     let result = map.with_journal(&mut journal, work);
-    let changes = journal.unsent().map(std::mem::take).unwrap_or_default();
-    let mut earlier = record::replaced_layout(&changes);
     let layouts = [old_layout, map.trip().layout.clone()];
     let find = |digest| layouts.iter().find(|layout| layout.digest() == digest).cloned();
-    let deliver = |change| {
-        let mut page = Vec::new();
-        record::StoredChange::append(&mut page, trip.as_str(), &change, map, &mut earlier);
-        let stored = record::StoredChange::decode_length_delimited(&page[..]).ok()?;
-        let mut delivered = stored.load(0)?;
+    let deliver = |number| {
+        let mut delivered = FeedChange::new(0, journal.pinned(number).stored())?;
         delivered.load_definition(&find).map(|()| delivered)
     };
-    let changes: Option<_> = changes.into_iter().map(deliver).collect();
+    let changes: Option<_> = (0..journal.next_number()).map(deliver).collect();
     (result, changes.expect("the changes were just stored"))
 }
 

@@ -1,13 +1,16 @@
 //! Appends changes to pages, applies retention and selects pages for readers.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use prost::Message as _;
 
 use super::gaps::{Gap, Gaps};
 use super::reader::{Cursor, FeedError, Selection};
-use super::record::{PageHeader, StoredChange, replaced_layout};
+use super::record::PageHeader;
 use crate::ids::{Timestamp, TripId};
-use crate::seat_map::{Change, ChangeDetail, SeatMap};
+use crate::limits::MAX_JOURNAL_CHANGES;
+use crate::seat_map::Journal;
 use crate::shard::Changed;
 use crate::storage::page_log::{PageLog, PageRef};
 
@@ -23,9 +26,12 @@ const BATCH_PAGES: usize = 16;
 
 pub(crate) struct Feed {
     pub(crate) pages: PageLog<PageHeader>,
-    /// The page being filled.
+    /// The last changes of all trips.
+    pub(crate) journal: Journal,
+    /// The page being filled: its header, its changes in the journal, and their size.
     header: PageHeader,
-    open: Vec<u8>,
+    open: Range<u64>,
+    open_bytes: usize,
     /// Every change after this time is retained.
     pub(crate) complete_after: Timestamp,
     pub(crate) gaps: Gaps,
@@ -36,7 +42,9 @@ impl Default for Feed {
         Self {
             pages: PageLog::new([KEY_PREFIX, 0]),
             header: PageHeader::new(0),
-            open: Vec::new(),
+            journal: Journal::with_feed(MAX_JOURNAL_CHANGES),
+            open: 0..0,
+            open_bytes: 0,
             complete_after: Timestamp::default(),
             gaps: Gaps::default(),
         }
@@ -53,21 +61,38 @@ impl Feed {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.pages.bytes() + self.open.len()
+        self.pages.bytes() + self.open_bytes
     }
 
-    /// Takes the changes of one command. `map` is the trip after it.
-    pub(crate) fn append(&mut self, trip: &str, changes: &[(Change, ChangeDetail)], map: &SeatMap) {
-        let mut earlier = replaced_layout(changes);
-        for detailed @ (change, _) in changes {
-            StoredChange::append(&mut self.open, trip, detailed, map, &mut earlier);
+    /// The number of changes in the journal that were neither appended nor discarded.
+    pub(crate) fn pending(&self) -> u64 {
+        self.journal.next_number() - self.open.end
+    }
+
+    /// Takes the pending changes, which are those of one command.
+    pub(crate) fn append(&mut self, trip: &str) {
+        for number in self.open.end..self.journal.next_number() {
+            let change = self.journal.pinned(number);
+            self.open.end += 1;
+            self.open_bytes += change.bytes.len();
             self.header.add_trip(trip);
             self.header.end_offset += 1;
-            self.header.last_at_ms = change.at.as_unix_ms();
-            if self.open.len() >= PAGE_BYTES {
+            self.header.last_at_ms = change.at().as_unix_ms();
+            if self.open_bytes >= PAGE_BYTES {
                 self.seal();
             }
         }
+    }
+
+    /// Leaves the pending changes to watchers.
+    pub(crate) fn discard(&mut self) {
+        self.seal();
+        self.open_at(self.journal.next_number());
+    }
+
+    fn open_at(&mut self, number: u64) {
+        (self.open, self.open_bytes) = (number..number, 0);
+        self.journal.unpin_before(number);
     }
 
     /// Continues at `offset` without retaining anything before it.
@@ -176,7 +201,10 @@ impl Feed {
     }
 
     fn encode_open(&self) -> Bytes {
-        [&self.header.encode_length_delimited_to_vec()[..], &self.open].concat().into()
+        let mut page = self.header.encode_length_delimited_to_vec();
+        page.reserve_exact(self.open_bytes);
+        self.journal.copy_to(self.open.clone(), &mut page);
+        page.into()
     }
 
     fn seal(&mut self) {
@@ -185,6 +213,6 @@ impl Feed {
         }
         let (content, next) = (self.encode_open(), PageHeader::new(self.end_offset()));
         self.pages.push(std::mem::replace(&mut self.header, next), content);
-        self.open.clear();
+        self.open_at(self.open.end);
     }
 }

@@ -103,22 +103,22 @@ impl Shard {
 
     /// Moves the changes of the last command to the feed.
     fn emit_changes(&mut self, context: EntryContext, number: u32) {
-        let Some(changes) = self.journal.unsent().filter(|changes| !changes.is_empty()) else {
+        let (cell, changes) = (&self.directory.cells()[number as usize], self.feed.pending());
+        if changes == 0 {
             return;
-        };
-        let cell = &self.directory.cells()[number as usize];
-        if let Slot::Active(trip) = &cell.slot
+        }
+        if matches!(cell.slot, Slot::Active(_))
             && (!context.is_covered || planted(Mutant::RepeatsFeedOnReplay))
         {
             if !context.settings.version.has(gate::CHANGE_FEED) {
                 self.feed.skip_to(self.feed.end_offset(), context.at);
             } else if self.retention.feed_bytes == 0 {
-                self.feed.skip_to(self.feed.end_offset() + changes.len() as u64, context.at);
+                self.feed.skip_to(self.feed.end_offset() + changes, context.at);
             } else {
-                self.feed.append(cell.id.as_str(), changes, trip.map());
+                return self.feed.append(cell.id.as_str());
             }
         }
-        changes.clear();
+        self.feed.discard();
     }
 
     fn apply_command(
@@ -135,6 +135,7 @@ impl Shard {
         }
         let wanted = waiter.is_some() || hold.is_some();
         let repeated = self.replay_deletion((context.at, position), trip, command)?;
+        self.feed.journal.for_trip(trip);
         // The trip may have been opened by this entry, after the lookahead missed it.
         let answer = match number.or_else(|| self.directory.find(trip)) {
             _ if repeated.is_some() => repeated,
@@ -173,7 +174,8 @@ impl Shard {
         };
         trip.touched_at_tick = tick;
         let had = Load::of(trip.map());
-        match trip.apply((context.at, context.settings), position, command, &mut self.journal) {
+        match trip.apply((context.at, context.settings), position, command, &mut self.feed.journal)
+        {
             Ok(None) => Ok(None),
             Ok(Some(outcome)) => {
                 if let Op::Forget { before } = command.body.op {
@@ -183,7 +185,7 @@ impl Shard {
                     self.expiry.register(number, &mut trip.registered, deadline);
                 }
                 if !trip.watchers.is_empty() {
-                    trip.send_to_watchers(&mut self.journal);
+                    trip.send_to_watchers(&mut self.feed.journal);
                 }
                 self.metrics.expired_holds +=
                     u64::from(trip.map().swept()) * u64::from(context.own);
@@ -256,7 +258,7 @@ impl Shard {
                     map.inherit(ids);
                 }
                 map.share_layout(layout);
-                map.hand_over_changes(&mut self.journal);
+                map.hand_over_changes(&mut self.feed.journal);
                 let outcome = Ok(map.opened());
                 let answer = Answer::Decided { outcome, position, layout: None };
                 let mut trip = Trip::new(map);

@@ -64,15 +64,14 @@ use self::scheduler::{Member, Proposal, run_other_tasks};
 use self::snapshot::SnapshotThrottle;
 use crate::feed::{Feed, GroupCommand, Groups};
 use crate::ids::{LogPosition, ShardId, Timestamp, TripId};
-use crate::limits::MAX_JOURNAL_CHANGES;
 use crate::log::clock::{Clock, LogClock};
 use crate::log::entry::{EntryReader, History};
 use crate::log::machine::{ApplyPermit, Restored};
 use crate::log::rounds::Backlog;
 use crate::log::sequencer::Sequencer;
 use crate::request::Failure;
+use crate::seat_map::ClusterVersion;
 use crate::seat_map::limits::REMEMBER_MS;
-use crate::seat_map::{ClusterVersion, Journal};
 use crate::shard::reply_batch::ReplyBatch;
 use crate::telemetry::hot_trips::HotTrips;
 use crate::telemetry::metrics::ShardMetrics;
@@ -236,8 +235,6 @@ pub(crate) struct Shard {
     eviction: Eviction,
     tenants: tenants::Tenants,
     load: fairness::LoadSampler,
-    /// The last changes of all trips.
-    journal: Journal,
     feed: Feed,
     groups: Groups,
     /// Callers of proposed group commands, by token.
@@ -326,7 +323,6 @@ impl Actor for ShardActor {
             eviction: Eviction::new(args.remember_bytes),
             tenants: Default::default(),
             load: Default::default(),
-            journal: Journal::with_feed(MAX_JOURNAL_CHANGES),
             audits: Audits::default(),
             tick: 0,
             passivation_from: 0,

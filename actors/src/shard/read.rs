@@ -38,7 +38,7 @@ impl Shard {
                 // A preview depends on the apply rules, which a loaded trip does not have yet.
                 trip.map_mut().configure(self.version.into());
                 // A panic drops the reply channel, so the caller sees a stopped replica.
-                let _ = trip.query(&mut self.journal, |map| guarded(|| query.run(Ok(map))));
+                let _ = trip.query(&mut self.feed.journal, |map| guarded(|| query.run(Ok(map))));
                 self.directory.spill.clear_failure();
             }
             Ok(None) => query.run(Err(ReadFailure::Fenced)),
@@ -59,7 +59,7 @@ impl Shard {
         if !trip.watchers.add(queue, has) {
             return Err(ReadFailure::TooManyWatchers);
         }
-        trip.send_to_watchers(&mut self.journal);
+        trip.send_to_watchers(&mut self.feed.journal);
         if !self.watched.contains(&number) {
             self.watched.push(number);
         }

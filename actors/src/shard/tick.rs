@@ -75,7 +75,7 @@ impl Shard {
     }
 
     fn catch_watchers_up(&mut self) {
-        let (directory, journal) = (&mut self.directory, &mut self.journal);
+        let (directory, journal) = (&mut self.directory, &mut self.feed.journal);
         self.watched.retain(|&number| match &mut directory.cell_mut(number).slot {
             Slot::Active(trip) => {
                 trip.send_to_watchers(journal);

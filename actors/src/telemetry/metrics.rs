@@ -217,7 +217,7 @@ mod tests {
         ];
         for answer in answers {
             let mut metrics = ShardMetrics::default();
-            metrics.answered(kind(&CommandBody::Batch(Vec::new())), &answer);
+            metrics.answered(CommandBody::Batch(Vec::new()).kind() as usize, &answer);
             let counted: Vec<_> = metrics.answers().collect();
             assert_eq!(counted, [("batch", answer.code(), 1)]);
         }

@@ -17,11 +17,11 @@ use values::wire::Reader;
 use values::{command, layout};
 
 pub use snapshot::idempotency::{PageStore, Pages};
+pub(crate) use values::change::{StoredChange, StoredDefinition};
 pub use values::error::DecodeError;
+pub(crate) use values::open::get as get_open;
 pub use values::open::{Layouts, Resolver};
-pub(crate) use values::open::{get as get_open, get_replaced, put as put_open, put_replaced};
-pub(crate) use values::options::write as write_options;
-pub(crate) use values::wire::{decode_message, from_bytes, to_bytes};
+pub(crate) use values::wire::{decode_message, from_bytes};
 
 /// The version of commands in the log.
 const COMMAND_VERSION: u8 = 1;

@@ -7,9 +7,8 @@ use proto::ids::{BuyerId, Fence, HoldId, Legs, LogPosition, Timestamp};
 use super::arguments::Note;
 use super::details::TripDetails;
 use super::layout_match::{LayoutMatch, SeatMatch, ZoneMapping};
-use super::manage::{Channel, TripPolicy};
+use super::manage::TripPolicy;
 use super::open::Open;
-use super::options::HoldOptions;
 use super::refusal::Class;
 use super::reply::Places;
 
@@ -140,17 +139,13 @@ pub struct OwnerState {
     pub note: Option<Box<Note>>,
 }
 
-/// What the change feed stores beside a [`Change`].
-#[derive(Clone, Debug, Default)]
+/// What it takes to undo a [`Change`].
+#[derive(Clone, Debug)]
 pub(crate) struct ChangeDetail {
     /// The class of the hold before the change.
     pub(crate) before: Option<Class>,
-    pub(crate) options: Option<Arc<HoldOptions>>,
     /// The definition that an update replaced.
     pub(crate) replaced: Option<Box<Replaced>>,
-    /// The channels that an update set. One without places was removed.
-    pub(crate) channels: Box<[Channel]>,
-    pub(crate) owner: Option<OwnerState>,
 }
 
 /// A trip's definition before an update.

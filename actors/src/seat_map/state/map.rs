@@ -17,8 +17,7 @@ use super::revisions::Revision;
 use super::terms::Terms;
 use super::waitlist::Waitlist;
 use crate::seat_map::model::{
-    Change, ClusterVersion, EntrySettings, Layout, Open, OwnerState, Route, TripDetails,
-    TripPolicy, gate,
+    ClusterVersion, EntrySettings, Layout, Open, Route, TripDetails, TripPolicy, gate,
 };
 
 /// The state of one trip. Fields used by every hold come first, to reduce cache misses.
@@ -286,49 +285,6 @@ impl SeatMap {
     /// The trip definition.
     pub fn trip(&self) -> &Arc<Open> {
         &self.open
-    }
-
-    /// Runs `work` with `journal` in place of the trip's own. Every call for a trip must pass the
-    /// same journal.
-    #[inline]
-    pub fn with_journal<T>(
-        &mut self,
-        journal: &mut Journal,
-        work: impl FnOnce(&mut Self) -> T,
-    ) -> T {
-        std::mem::swap(&mut self.journal, journal);
-        let done = work(self);
-        std::mem::swap(&mut self.journal, journal);
-        done
-    }
-
-    /// Moves the changes of the trip's own journal to one that will be lent to it from now on.
-    pub fn hand_over_changes(&mut self, journal: &mut Journal) {
-        let own = std::mem::take(&mut self.journal);
-        let changes = own.changes().cloned();
-        self.last_change =
-            changes.fold(NOWHERE, |last, change| journal.push(last, change, Default::default()));
-    }
-
-    /// The changes after `version`, oldest first. Returns `None` if some were evicted or `version`
-    /// is in the future; the caller must then reload the view.
-    pub fn changes_since(&self, version: u64) -> Option<impl Iterator<Item = &Change>> {
-        Some(self.entries_since(version)?.map(|(change, _)| change))
-    }
-
-    /// Like [`SeatMap::changes_since`], with the state of each change's owner.
-    pub(crate) fn entries_since(
-        &self,
-        version: u64,
-    ) -> Option<impl Iterator<Item = (&Change, Option<&OwnerState>)>> {
-        let behind = usize::try_from(self.version.checked_sub(version)?).ok()?;
-        let entries: Vec<_> = self.journal.chain(self.last_change).take(behind).collect();
-        (entries.len() == behind).then(|| entries.into_iter().rev())
-    }
-
-    /// The trip's changes that the journal has, newest first.
-    pub(in crate::seat_map) fn changes(&self) -> impl Iterator<Item = &Change> {
-        self.journal.chain(self.last_change).map(|(change, _)| change)
     }
 }
 

@@ -1,6 +1,7 @@
 //! The state of a trip, its indexes, and the mutations that keep them consistent.
 
 mod buyers;
+mod changes;
 pub(super) mod channels;
 pub(super) mod classes;
 mod counters;

@@ -4,16 +4,11 @@
 use std::sync::Arc;
 
 use mutants::{Mutant, planted};
-use proto::ids::{BuyerId, BuyerRef, HoldId, Legs, LogPosition, Timestamp};
+use proto::ids::{BuyerRef, HoldId, Legs, LogPosition, Timestamp};
 
 use super::counters::Counters;
-use super::journal::NOWHERE;
 use super::map::{ApplyContext, SeatMap};
-use crate::seat_map::codec::values::history::{self, Item};
-use crate::seat_map::model::{
-    Change, ChangeDetail, ChangeKind, Channel, Class, Extra, HoldState, Join, Note, OwnerState,
-    Places, Record, Replaced, gate,
-};
+use crate::seat_map::model::{ChangeKind, Class, Extra, HoldState, Places, Record, gate};
 
 /// A hold or block to create.
 pub(in crate::seat_map) struct NewRecord<'a> {
@@ -207,115 +202,6 @@ impl SeatMap {
         }
     }
 
-    /// Writes a change record about a hold, booking or block. Call it before changing its state.
-    pub(in crate::seat_map) fn record_change(
-        &mut self,
-        at: Timestamp,
-        pos: LogPosition,
-        kind: ChangeKind,
-        slot: u32,
-        places: Places,
-    ) {
-        let record = self.registry.record(slot);
-        let (hold, buyer, legs) = (Some(record.id), record.buyer.clone(), Some(record.legs));
-        let detail = ChangeDetail {
-            before: record.state.class(),
-            options: record.reported_options().map(|it| it.to_hold_options().into()),
-            owner: self.has(gate::SELF_CONTAINED_CHANGES).then(|| owner_state(record, kind)),
-            ..ChangeDetail::default()
-        };
-        self.version += 1;
-        let change = Change { version: self.version, pos, at, kind, hold, buyer, legs, places };
-        // The grant is derived from the record, and extensions are unbounded in number.
-        let is_history = match kind {
-            ChangeKind::Held
-            | ChangeKind::Blocked
-            | ChangeKind::Extended
-            | ChangeKind::Released
-            | ChangeKind::Expired => false,
-            ChangeKind::Paying => record.state == HoldState::Held,
-            _ => true,
-        };
-        if is_history && self.has(gate::HOLD_HISTORY) {
-            let record = self.registry.record_mut(slot);
-            let legs = record.legs;
-            history::put_step(&mut record.extra_mut().history, &change, legs);
-        }
-        if !(planted(Mutant::DropsAChange) && self.version.is_multiple_of(7)) {
-            self.last_change = self.journal.push(self.last_change, change, detail);
-        }
-    }
-
-    /// Writes a change record about a party on the waitlist. Its request must be canonical.
-    pub(in crate::seat_map) fn record_waitlist_change(
-        &mut self,
-        ctx: ApplyContext,
-        kind: ChangeKind,
-        join: &Join,
-    ) {
-        self.version += 1;
-        let change = Change {
-            version: self.version,
-            pos: ctx.pos,
-            at: ctx.at,
-            kind,
-            hold: Some(join.hold),
-            buyer: join.request.buyer.clone(),
-            legs: Some(join.request.legs.legs()),
-            places: Places::none(),
-        };
-        let options = (!join.options.is_empty()).then(|| join.options.clone().into());
-        let detail = ChangeDetail { options, ..ChangeDetail::default() };
-        self.last_change = self.journal.push(self.last_change, change, detail);
-    }
-
-    /// Writes a change record about the whole trip.
-    pub(in crate::seat_map) fn record_trip_change(
-        &mut self,
-        at: Timestamp,
-        pos: LogPosition,
-        kind: ChangeKind,
-    ) {
-        self.push_trip_change((at, pos), kind, ChangeDetail::default());
-    }
-
-    /// Records an update. Watchers cannot apply one, so the chain ends and they get a snapshot.
-    pub(in crate::seat_map) fn record_update(
-        &mut self,
-        ctx: ApplyContext,
-        replaced: Option<Replaced>,
-        channels: Vec<Channel>,
-    ) {
-        let detail = ChangeDetail {
-            replaced: replaced.map(Box::new),
-            channels: channels.into(),
-            ..ChangeDetail::default()
-        };
-        self.push_trip_change((ctx.at, ctx.pos), ChangeKind::Updated, detail);
-        self.last_change = NOWHERE;
-    }
-
-    fn push_trip_change(
-        &mut self,
-        (at, pos): (Timestamp, LogPosition),
-        kind: ChangeKind,
-        detail: ChangeDetail,
-    ) {
-        self.schedule_waitlist_scan();
-        self.version += 1;
-        let change = Change {
-            version: self.version,
-            pos,
-            at,
-            kind,
-            hold: None,
-            buyer: BuyerId::default(),
-            legs: None,
-            places: Places::none(),
-        };
-        self.last_change = self.journal.push(self.last_change, change, detail);
-    }
-
     /// Whether the trip counts a record towards its buyer's limit.
     #[inline]
     pub(in crate::seat_map) fn counts(&self, record: &Record) -> bool {
@@ -323,32 +209,6 @@ impl SeatMap {
             && !record.buyer.is_anonymous()
             && record.state.counts_for_buyer()
             && !record.is_continuation()
-    }
-}
-
-/// The state of a record once the change is complete.
-#[inline]
-fn owner_state(record: &Record, kind: ChangeKind) -> OwnerState {
-    use ChangeKind::*;
-    let state = match kind {
-        Paying => HoldState::Paying,
-        Confirmed => HoldState::Sold,
-        _ => record.state,
-    };
-    let frees = matches!(kind, Released | Expired | Cancelled | Unblocked | SwappedOut);
-    let previous_buyer = || {
-        let buyers = history::items(record.history()).filter_map(|item| match item {
-            Item::BuyerReplaced(buyer) => Some(buyer),
-            Item::Step(_) | Item::Outcome(_) => None,
-        });
-        buyers.last().filter(|buyer| !buyer.is_anonymous()).map(Box::new)
-    };
-    OwnerState {
-        class: state.class().filter(|_| !frees),
-        fence: record.fence,
-        expires_at: state.can_expire().then_some(record.deadline),
-        previous_buyer: if kind == Transferred { previous_buyer() } else { None },
-        note: (!record.note().is_empty()).then(|| Box::new(Note::new(record.note()))),
     }
 }
 

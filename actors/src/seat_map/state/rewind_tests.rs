@@ -115,14 +115,20 @@ fn check(steps: &[(u8, u32)], version: ClusterVersion) {
     let mut map = SeatMap::empty(Arc::new(definition(5)), id(1).into());
     map.configure(version.into());
     map.journal = Journal::with_feed(4);
-    let mut states = Vec::new();
+    let (mut states, mut layouts) = (Vec::new(), Vec::new());
     for (index, &(kind, n)) in (2..).zip(steps) {
+        layouts.push(Arc::clone(&map.open.layout));
         states.push((map.version, shown(&map)));
         let command = Command { id: id(index).into(), body: body(&map, index, kind, n) };
         let at = Timestamp::from_unix_ms(index * 1000);
         let _ = map.apply(at, LogPosition::new(LogIndex::new(index), 0), &command);
     }
-    let changes = std::mem::take(map.journal.unsent().expect("the journal has a feed"));
+    let find = |digest| layouts.iter().find(|layout| layout.digest() == digest).cloned();
+    let changes = Vec::from_iter((0..map.journal.next_number()).map(|number| {
+        let stored = map.journal.pinned(number).stored();
+        let detail = ChangeDetail::load(stored.class_before(), &stored.replaced, &find);
+        (stored.load().unwrap().0, detail.unwrap())
+    }));
     for (version, expected) in states {
         let mut rewind = Rewind::new(&map);
         for (change, detail) in changes[version as usize..].iter().rev() {

@@ -6,7 +6,7 @@ use proto::ids::{BuyerId, CommandId, Legs, LogPosition, Timestamp};
 use super::error::DecodeError;
 use super::finished::{self, Finished};
 use super::wire::{Reader, invalid, put_legs, put_number, put_places, put_text};
-use crate::seat_map::model::{Change, ChangeKind, Places};
+use crate::seat_map::model::{ChangeKind, Places};
 
 /// Fits a confirm and its outcome, which is all that most bookings have.
 const FIRST_BYTES: usize = 80;
@@ -28,15 +28,14 @@ pub(crate) struct Step {
     pub(crate) places: Places,
 }
 
-pub(crate) fn put_step(out: &mut Vec<u8>, change: &Change, legs: Legs) {
+pub(crate) fn put_step(out: &mut Vec<u8>, step: &Step) {
     out.reserve(FIRST_BYTES.saturating_sub(out.len()));
     out.push(0);
-    for number in [change.version, change.pos.packed(), change.at.as_unix_ms(), change.kind as u64]
-    {
+    for number in [step.version, step.pos.packed(), step.at.as_unix_ms(), step.kind as u64] {
         put_number(out, number);
     }
-    put_legs(out, legs);
-    put_places(out, &change.places);
+    put_legs(out, step.legs);
+    put_places(out, &step.places);
 }
 
 pub(crate) fn put_replaced_buyer(out: &mut Vec<u8>, buyer: &BuyerId) {

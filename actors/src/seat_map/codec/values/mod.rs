@@ -1,5 +1,6 @@
 //! Encodings of model types.
 
+pub(crate) mod change;
 pub(crate) mod command;
 pub(crate) mod error;
 pub(crate) mod fingerprint;

@@ -1,0 +1,264 @@
+//! Encoding of a change, for watchers and the feed: protobuf with a length.
+
+use prost::Message as _;
+use proto::ids::{BuyerId, BuyerRef, Fence, HoldId, Legs, LogPosition, SeatNo, Timestamp, ZoneNo};
+use proto::pipeline::fields::{self, Writer, delimited, varint};
+
+use super::open::{Resolver, get_replaced, put_replaced};
+use super::options;
+use super::wire::from_bytes;
+use crate::seat_map::model::{
+    Change, ChangeDetail, ChangeKind, Channel, Class, FareClass, HoldOptions, Layout, Note,
+    OptionsRef, OwnerState, Places, Replaced, TripDetails, TripPolicy,
+};
+
+/// By discriminant.
+const CLASSES: [Class; 4] = [Class::Held, Class::Paying, Class::Sold, Class::Blocked];
+
+/// A [`Change`] to write, with what the feed stores beside it. It borrows from the trip.
+pub(crate) struct NewChange<'a> {
+    pub(crate) version: u64,
+    pub(crate) pos: LogPosition,
+    pub(crate) at: Timestamp,
+    pub(crate) kind: ChangeKind,
+    pub(crate) hold: Option<HoldId>,
+    pub(crate) buyer: BuyerRef<'a>,
+    pub(crate) legs: Option<Legs>,
+    pub(crate) places: &'a Places,
+    /// The class of the hold before the change.
+    pub(crate) before: Option<Class>,
+    pub(crate) owner: Option<OwnerState>,
+    pub(crate) options: Option<OptionsRef<'a>>,
+    /// See [`encode_definitions`].
+    pub(crate) definitions: &'a [u8],
+}
+
+impl<'a> From<&'a Change> for NewChange<'a> {
+    fn from(change: &'a Change) -> Self {
+        let &Change { version, pos, at, kind, hold, ref buyer, legs, ref places } = change;
+        let (buyer, (before, owner, options, definitions)) = (buyer.borrowed(), Default::default());
+        Self {
+            version,
+            pos,
+            at,
+            kind,
+            hold,
+            buyer,
+            legs,
+            places,
+            before,
+            owner,
+            options,
+            definitions,
+        }
+    }
+}
+
+/// Appends a change without building the message. `layout` names its places.
+#[inline]
+pub(crate) fn put(out: &mut Vec<u8>, trip: &str, change: &NewChange<'_>, layout: &Layout) {
+    fields::append(out, |out| {
+        let message = out.begin_delimited();
+        out.bytes(delimited(1), trip.as_bytes());
+        out.number(varint(2), change.version);
+        out.number(varint(3), change.pos.packed());
+        out.number(varint(4), change.at.as_unix_ms());
+        out.number(varint(5), change.kind as u64);
+        if let Some(hold) = &change.hold {
+            out.element(delimited(6), hold.as_bytes());
+        }
+        out.bytes(delimited(7), change.buyer.as_str().as_bytes());
+        if let Some(legs) = change.legs {
+            out.number(varint(8), legs.from().into());
+            out.number(varint(9), legs.to().into());
+        }
+        // A change that is handed over to another journal can be older than the layout.
+        for seat in change.places.seats() {
+            out.head(varint(10), seat.get().into());
+            let name = layout.seats().get(seat.index()).map_or("", |seat| &seat.name);
+            out.element(delimited(11), name.as_bytes());
+        }
+        if let &Places::Quantity { zone, count } = change.places {
+            out.head(varint(10), zone.get().into());
+            out.element(delimited(11), layout.zone(zone).map_or("", |zone| &zone.name).as_bytes());
+            out.number(varint(12), count.into());
+        }
+        out.number(varint(13), change.before.unwrap_or_default() as u64);
+        if let Some(owner) = &change.owner {
+            let nested = out.begin(delimited(16));
+            StoredOwner::write(out, owner, change);
+            out.end(nested);
+        }
+        if let Some(set) = &change.options {
+            let nested = out.begin(delimited(14));
+            options::write(out, set);
+            out.end(nested);
+        }
+        if !change.definitions.is_empty() {
+            out.encoded(change.definitions);
+        }
+        out.end(message);
+    });
+}
+
+/// The fields for the definitions of a trip before and after a change.
+pub(crate) fn encode_definitions(old: Option<&Replaced>, new: Option<StoredDefinition>) -> Vec<u8> {
+    let mut fields = StoredChange { definition: new.map(Box::new), ..StoredChange::default() };
+    if let Some(old) = old {
+        put_replaced(&mut fields.replaced, old);
+    }
+    fields.encode_to_vec()
+}
+
+/// The layout is stored by digest. A shard keeps every layout.
+#[derive(Clone, PartialEq, prost::Message)]
+pub(crate) struct StoredDefinition {
+    #[prost(bytes = "vec", tag = "1")]
+    pub(crate) open: Vec<u8>,
+    #[prost(message, required, tag = "2")]
+    pub(crate) policy: TripPolicy,
+    #[prost(message, required, tag = "3")]
+    pub(crate) details: TripDetails,
+    #[prost(uint64, tag = "4")]
+    pub(crate) opened_at: u64,
+    #[prost(message, repeated, tag = "5")]
+    pub(crate) channels: Vec<Channel>,
+    #[prost(message, repeated, tag = "6")]
+    pub(crate) classes: Vec<FareClass>,
+}
+
+#[derive(prost::Message)]
+pub(crate) struct StoredChange {
+    #[prost(string, tag = "1")]
+    pub(crate) trip: String,
+    #[prost(uint64, tag = "2")]
+    version: u64,
+    #[prost(uint64, tag = "3")]
+    position: u64,
+    #[prost(uint64, tag = "4")]
+    at_ms: u64,
+    #[prost(uint32, tag = "5")]
+    kind: u32,
+    #[prost(bytes = "vec", tag = "6")]
+    hold: Vec<u8>,
+    #[prost(string, tag = "7")]
+    buyer: String,
+    #[prost(uint32, tag = "8")]
+    from: u32,
+    #[prost(uint32, tag = "9")]
+    to: u32,
+    #[prost(uint32, repeated, tag = "10")]
+    numbers: Vec<u32>,
+    #[prost(string, repeated, tag = "11")]
+    pub(crate) names: Vec<String>,
+    #[prost(uint32, tag = "12")]
+    quantity: u32,
+    #[prost(uint32, tag = "13")]
+    before: u32,
+    #[prost(message, optional, boxed, tag = "14")]
+    pub(crate) options: Option<Box<HoldOptions>>,
+    #[prost(bytes = "vec", tag = "15")]
+    pub(crate) replaced: Vec<u8>,
+    #[prost(message, optional, tag = "16")]
+    owner: Option<StoredOwner>,
+    #[prost(message, optional, boxed, tag = "17")]
+    pub(crate) definition: Option<Box<StoredDefinition>>,
+}
+
+/// The fence and the deadline are relative to the change, which makes them short.
+#[derive(prost::Message)]
+struct StoredOwner {
+    #[prost(uint32, optional, tag = "1")]
+    class: Option<u32>,
+    #[prost(uint64, tag = "2")]
+    fence_age: u64,
+    #[prost(sint64, optional, tag = "3")]
+    expires_in_ms: Option<i64>,
+    #[prost(string, optional, tag = "4")]
+    previous_buyer: Option<String>,
+    #[prost(string, optional, tag = "5")]
+    note: Option<String>,
+}
+
+impl StoredOwner {
+    #[inline]
+    fn write(out: &mut Writer<'_>, owner: &OwnerState, change: &NewChange<'_>) {
+        let OwnerState { class, fence, expires_at, previous_buyer, note } = owner;
+        if let Some(class) = class {
+            out.head(varint(1), *class as u64);
+        }
+        out.number(varint(2), change.pos.packed().wrapping_sub(fence.get()));
+        if let Some(at) = expires_at {
+            let ms = at.as_unix_ms().wrapping_sub(change.at.as_unix_ms()).cast_signed();
+            out.head(varint(3), (ms << 1 ^ ms >> 63).cast_unsigned());
+        }
+        if let Some(buyer) = previous_buyer {
+            out.element(delimited(4), buyer.as_str().as_bytes());
+        }
+        if let Some(note) = note {
+            out.element(delimited(5), note.as_str().as_bytes());
+        }
+    }
+
+    fn load(&self, change: &Change) -> OwnerState {
+        let at = |ms| Timestamp::from_unix_ms(change.at.as_unix_ms().wrapping_add_signed(ms));
+        OwnerState {
+            class: self.class.and_then(|class| CLASSES.get(class as usize).copied()),
+            fence: Fence::new(change.pos.packed().wrapping_sub(self.fence_age)),
+            expires_at: self.expires_in_ms.map(at),
+            previous_buyer: self
+                .previous_buyer
+                .as_ref()
+                .and_then(|id| id.parse().ok())
+                .map(Box::new),
+            note: self.note.as_ref().map(|text| Box::new(Note::new(text))),
+        }
+    }
+}
+
+impl StoredChange {
+    /// The first field of every change of the trip.
+    pub(crate) fn prefix_of(trip: &str) -> Vec<u8> {
+        Self { trip: trip.into(), ..Self::default() }.encode_to_vec()
+    }
+
+    /// The class of the hold before the change.
+    pub(crate) fn class_before(&self) -> Option<Class> {
+        CLASSES.get(self.before as usize).copied()
+    }
+
+    pub(crate) fn load(&self) -> Option<(Change, Option<OwnerState>)> {
+        let places = match self.quantity {
+            0 => Places::Seats(self.numbers.iter().copied().map(SeatNo::new).collect()),
+            count => Places::Quantity {
+                zone: ZoneNo::new((*self.numbers.first()?).try_into().ok()?),
+                count,
+            },
+        };
+        let change = Change {
+            version: self.version,
+            pos: LogPosition::from_packed(self.position),
+            at: Timestamp::from_unix_ms(self.at_ms),
+            kind: ChangeKind::from_number(self.kind)?,
+            hold: HoldId::from_slice(&self.hold).ok(),
+            buyer: BuyerId::new(&self.buyer).ok()?,
+            legs: Legs::new(self.from.try_into().ok()?, self.to.try_into().ok()?).ok(),
+            places,
+        };
+        let owner = self.owner.as_ref().map(|owner| owner.load(&change));
+        Some((change, owner))
+    }
+}
+
+impl ChangeDetail {
+    /// Decodes these fields of a [`StoredChange`].
+    pub(crate) fn load(
+        before: Option<Class>,
+        replaced: &[u8],
+        layouts: Resolver<'_>,
+    ) -> Option<Self> {
+        let replaced =
+            (!replaced.is_empty()).then(|| from_bytes(replaced, |it| get_replaced(it, layouts)));
+        Some(Self { before, replaced: replaced.transpose().ok()?.map(Box::new) })
+    }
+}
