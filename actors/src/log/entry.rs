@@ -89,9 +89,11 @@ impl EntryWriter {
     pub(crate) fn push(&mut self, trip: &TripId, command: &[u8]) {
         fetch_to_write(&self.bytes);
         let id = trip.as_str().as_bytes();
-        self.bytes.put_u16_le(u16::try_from(id.len()).expect("a trip id is at most 128 bytes"));
+        let length = u16::try_from(id.len()).expect("a trip id is at most 128 bytes");
+        self.bytes.extend_from_slice(&length.to_le_bytes());
         self.bytes.put_slice(id);
-        self.bytes.put_u32_le(u32::try_from(command.len()).expect("a command's size is bounded"));
+        let length = u32::try_from(command.len()).expect("a command's size is bounded");
+        self.bytes.extend_from_slice(&length.to_le_bytes());
         self.bytes.put_slice(command);
         self.commands += 1;
     }

@@ -71,7 +71,8 @@ impl Shard {
         if !leadership.leads {
             let failure = Failure::NotLeader { leader: leadership.leader };
             for (request, waiter) in requests.iter().zip(waiters) {
-                let command = request.payload.command(&bytes);
+                let mut command = CommandRef::default();
+                request.payload.read(&bytes, &mut command);
                 if spans::is_followed() {
                     self.trace_admit(&request.trip, &command, failure.code());
                 }
@@ -100,8 +101,8 @@ impl Shard {
         let (mut waiters, mut commands) = (waiters.into_iter(), Vec::new());
         for window in requests.chunks(PREFETCH_WINDOW) {
             let numbers = find_trips(&self.directory, window.iter().map(|it| it.trip.as_str()));
-            commands.clear();
-            commands.extend(window.iter().map(|request| request.payload.command(&bytes)));
+            commands.resize_with(window.len(), CommandRef::default);
+            window.iter().zip(&mut commands).for_each(|(it, into)| it.payload.read(&bytes, into));
             self.fetch_trips(&commands, &numbers);
             let found = window.iter().zip(&commands).zip(numbers);
             for ((request, number), waiter) in found.zip(&mut waiters) {

@@ -110,11 +110,11 @@ impl FromIterator<CommandRequest> for CommandBatch {
 impl Payload {
     /// `bytes` is the buffer of its batch.
     #[inline]
-    pub(super) fn command<'a>(&'a self, bytes: &'a [u8]) -> CommandRef<'a> {
+    pub(super) fn read<'a>(&'a self, bytes: &'a [u8], into: &mut CommandRef<'a>) {
         match self {
-            Self::Encoded(range) => codec::get_command(&bytes[range.clone()], &|_| None)
+            Self::Encoded(range) => codec::read_command(&bytes[range.clone()], &|_| None, into)
                 .expect("only readable commands are encoded"),
-            Self::Unencoded(command) => command.borrowed(),
+            Self::Unencoded(command) => *into = command.borrowed(),
         }
     }
 }

@@ -29,13 +29,14 @@ pub(super) struct Lookahead<'a> {
     reader: EntryReader<'a>,
     /// The log time at which they are applied.
     at: Timestamp,
-    /// The commands decoded in recent steps; `None` outside the entry.
+    /// The commands decoded in recent steps; `None` outside the entry. Slots are reused.
     ring: [Option<Upcoming<'a>>; RING_SLOTS],
     /// Steps so far.
     steps: usize,
 }
 
 /// A decoded command.
+#[derive(Default)]
 pub(super) struct Upcoming<'a> {
     /// The trip id.
     pub(super) trip: &'a str,
@@ -82,13 +83,15 @@ impl<'a> Lookahead<'a> {
     #[inline]
     fn read(&mut self, directory: &Directory) -> Result<(), String> {
         let place = &mut self.ring[self.place(0)];
-        *place = None;
-        let Some((trip, bytes)) = self.reader.next().map_err(|bad| bad.0)? else { return Ok(()) };
-        let hash = directory.prefetch(trip);
-        let command = codec::get_command(bytes, &|digest| directory.layouts.get(digest));
-        let command = command.map_err(|bad| bad.to_string())?;
-        *place = Some(Upcoming { trip, number: None, hash, has_links: false, command });
-        Ok(())
+        let Some((trip, bytes)) = self.reader.next().map_err(|bad| bad.0)? else {
+            *place = None;
+            return Ok(());
+        };
+        let one = place.get_or_insert_default();
+        (one.trip, one.hash) = (trip, directory.prefetch(trip));
+        (one.number, one.has_links) = (None, false);
+        codec::read_command(bytes, &|digest| directory.layouts.get(digest), &mut one.command)
+            .map_err(|bad| bad.to_string())
     }
 
     /// Looks up the trips of the newest commands in two steps, and prefetches them.

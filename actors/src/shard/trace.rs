@@ -22,8 +22,8 @@ impl Shard {
         let commands = reader.left();
         while let Ok(Some((trip, command))) = reader.next() {
             let layouts = &self.directory.layouts;
-            let command = codec::get_command(command, &|digest| layouts.get(digest));
-            if let Some(hold) = command.ok().and_then(|command| command.new_hold()) {
+            let command = codec::decode_command(command, &|digest| layouts.get(digest));
+            if let Some(hold) = command.ok().as_ref().and_then(spans::hold_of) {
                 spans::log_propose(self.id, trip, hold, commands);
             }
         }

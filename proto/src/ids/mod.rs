@@ -12,7 +12,7 @@ use std::error::Error;
 use std::fmt;
 
 pub use extent::{Legs, Timestamp};
-pub use names::{BuyerId, BuyerRef, TripId, text_of};
+pub use names::{BuyerId, BuyerRef, TripId, is_ascii_from, text_of};
 pub use numbers::{Fence, LogIndex, LogPosition, NodeId, SeatNo, ShardId, ZoneNo};
 pub use uuid::{CommandId, HoldId};
 

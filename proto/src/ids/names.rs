@@ -121,11 +121,27 @@ fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), Invalid
         let reason = InvalidReason::TooLong { bytes: text.len(), max };
         return Err(InvalidId { field, reason });
     }
-    // Without an early exit, the loop is vectorised.
-    if text.bytes().fold(true, |all, byte| all & byte.is_ascii_graphic()) {
+    if is_ascii_from(b'!', text) {
         return Ok(());
     }
     check_characters(field, text)
+}
+
+/// Whether every byte is between `first`, which must be ASCII, and `~`. Tests eight bytes at a time.
+#[doc(hidden)]
+#[inline]
+pub fn is_ascii_from(first: u8, text: &str) -> bool {
+    const ONES: u64 = u64::MAX / 0xff;
+    let Some(last) = text.as_bytes().last_chunk() else {
+        return text.bytes().all(|byte| (first..=b'~').contains(&byte));
+    };
+    // The lowest byte out of range gets its top bit set. Only such a byte causes a carry.
+    let is_in_range = |bytes: &[u8; 8]| {
+        let word = u64::from_le_bytes(*bytes);
+        let tops = word | word.wrapping_add(ONES) | word.wrapping_sub(ONES * u64::from(first));
+        tops & ONES << 7 == 0
+    };
+    is_in_range(last) && text.as_bytes().as_chunks().0.iter().all(is_in_range)
 }
 
 #[cold]
@@ -174,6 +190,20 @@ mod tests {
     use std::hash::{BuildHasher as _, RandomState};
 
     use super::*;
+
+    #[test]
+    fn the_range_check_finds_any_character_at_any_place() {
+        for (length, at) in (0..20).flat_map(|length| (0..=length).map(move |at| (length, at))) {
+            for (first, filler) in [(b' ', " "), (b'!', "!"), (b'!', "~")] {
+                for character in ('\0'..='\u{100}').chain([char::MAX]) {
+                    let mut text = filler.repeat(length);
+                    text.insert(at, character);
+                    let expected = (first.into()..='~').contains(&character);
+                    assert_eq!(is_ascii_from(first, &text), expected, "{text:?}");
+                }
+            }
+        }
+    }
 
     #[test]
     fn inline_and_heap_ids_sort_and_hash_like_str() {

@@ -52,17 +52,20 @@ pub(crate) fn put_command(out: &mut Vec<u8>, command: &CommandRef<'_>, layouts: 
 
 /// Decodes a command of the log.
 pub fn decode_command(bytes: &[u8], resolver: Resolver<'_>) -> Result<Command, DecodeError> {
-    get_command(bytes, resolver).map(|command| command.to_command())
+    let mut command = CommandRef::default();
+    read_command(bytes, resolver, &mut command).map(|()| command.to_command())
 }
 
+/// Decodes in place, because moving a command costs about as much as reading it.
 #[inline]
-pub(crate) fn get_command<'a>(
+pub(crate) fn read_command<'a>(
     bytes: &'a [u8],
     resolver: Resolver<'_>,
-) -> Result<CommandRef<'a>, DecodeError> {
+    into: &mut CommandRef<'a>,
+) -> Result<(), DecodeError> {
     from_bytes(bytes, |reader| {
         reader.version(COMMAND_VERSION)?;
-        command::get(reader, resolver, true)
+        command::get(reader, resolver, true, into)
     })
 }
 

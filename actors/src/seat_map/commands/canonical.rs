@@ -8,8 +8,8 @@ use super::ride;
 use crate::seat_map::model::bounds::{check_seat_count, unknown_seat, unknown_zone};
 use crate::seat_map::model::limits::MAX_SEATS_PER_COMMAND;
 use crate::seat_map::model::{
-    BodyRef, Command, HoldBest, Layout, Op, Open, Part, Refusal, Rules, SeatList, Seats, SeatsRef,
-    Span, Stock, ZoneRef, gate,
+    BodyRef, Command, HoldBest, HoldRef, Layout, Op, Open, Part, Refusal, Rules, SeatList, Seats,
+    SeatsRef, Span, Stock, ZoneRef, gate,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::terms::Terms;
@@ -37,18 +37,19 @@ impl SeatMap {
         if is_canonical(body) {
             return Ok(body);
         }
-        let body = copy.insert(body.clone());
+        let mut body = body;
+        let mut with_legs;
         if body.names_stops() {
-            ride::resolve_body(self.route(), body)?;
+            with_legs = body.clone();
+            ride::resolve_body(self.route(), &mut with_legs)?;
+            body = &with_legs;
         }
-        self.canonical_under(&self.terms, &self.open, body)?;
-        Ok(body)
+        Ok(copy.insert(self.resolver(&self.terms, &self.open).canonical_body(body)?))
     }
 
     /// Like [`SeatMap::canonical`], for the request of a waitlist entry.
     pub(super) fn canonical_best(&self, best: &mut HoldBest) -> Result<(), Refusal> {
-        let (terms, rules) = (&self.terms, &self.open.rules);
-        Resolver { terms, rules, normalizes: self.has(gate::NORMALIZED_NAMES) }.canonical_best(best)
+        self.resolver(&self.terms, &self.open).canonical_best(best)
     }
 
     /// The canonical form under the definition that was current at `position`.
@@ -57,18 +58,13 @@ impl SeatMap {
         position: LogPosition,
         body: &BodyRef<'a>,
     ) -> Option<BodyRef<'a>> {
-        let (open, mut body) = (self.definition_at(position), body.clone());
-        self.canonical_under(&Terms::of(open), open, &mut body).ok().map(|()| body)
+        let open = self.definition_at(position);
+        self.resolver(&Terms::of(open), open).canonical_body(body).ok()
     }
 
-    fn canonical_under(
-        &self,
-        terms: &Terms,
-        open: &Open,
-        body: &mut BodyRef<'_>,
-    ) -> Result<(), Refusal> {
+    #[inline]
+    fn resolver<'a>(&self, terms: &'a Terms, open: &'a Open) -> Resolver<'a> {
         Resolver { terms, rules: &open.rules, normalizes: self.has(gate::NORMALIZED_NAMES) }
-            .canonical_body(body)
     }
 
     /// Refuses a zone that the layout does not have.
@@ -89,14 +85,30 @@ struct Resolver<'a> {
 }
 
 impl Resolver<'_> {
-    fn canonical_body(&self, body: &mut BodyRef<'_>) -> Result<(), Refusal> {
-        let Self { terms, rules, .. } = self;
-        match &mut body.op {
-            Op::Hold(hold) => {
-                hold.seats = SeatsRef::Numbers(self.numbers(&hold.seats)?);
-                self.resolve(&mut hold.legs);
-                default_to(&mut hold.ttl_ms, terms.ttl_default_ms);
+    #[inline(always)]
+    fn canonical_body<'a>(&self, body: &BodyRef<'a>) -> Result<BodyRef<'a>, Refusal> {
+        let op = match &body.op {
+            Op::Hold(hold) => Op::Hold(self.canonical_hold(hold)?),
+            other => {
+                let mut op = other.clone();
+                self.canonical_op(&mut op).map(|()| op)?
             }
+        };
+        Ok(BodyRef { op, options: body.options.clone(), conditions: body.conditions.clone() })
+    }
+
+    #[inline(always)]
+    fn canonical_hold<'a>(&self, hold: &HoldRef<'a>) -> Result<HoldRef<'a>, Refusal> {
+        let mut hold = HoldRef { seats: SeatsRef::Numbers(self.numbers(&hold.seats)?), ..*hold };
+        self.resolve(&mut hold.legs);
+        default_to(&mut hold.ttl_ms, self.terms.ttl_default_ms);
+        Ok(hold)
+    }
+
+    fn canonical_op(&self, op: &mut Op<'_>) -> Result<(), Refusal> {
+        let Self { terms, rules, .. } = self;
+        match op {
+            Op::Hold(hold) => *hold = self.canonical_hold(hold)?,
             Op::HoldBest(best) => self.canonical_best(best)?,
             Op::HoldQuantity(hold) => {
                 self.number_zone(&mut hold.zone)?;
@@ -128,9 +140,8 @@ impl Resolver<'_> {
                     if matches!(command.body.op, Op::Batch(_)) {
                         continue;
                     }
-                    self.canonical_body(&mut command.body).map_err(|refusal| Refusal::InBatch {
-                        place,
-                        refusal: Box::new(refusal),
+                    self.canonical_op(&mut command.body.op).map_err(|refusal| {
+                        Refusal::InBatch { place, refusal: Box::new(refusal) }
                     })?;
                 }
             }
@@ -173,17 +184,22 @@ impl Resolver<'_> {
     #[inline]
     fn numbers(&self, seats: &SeatsRef<'_>) -> Result<SeatList, Refusal> {
         check_seat_count(seats)?;
-        let mut numbers = SmallVec::<[SeatNo; 8]>::new();
+        let mut given = SeatList::new();
         match seats {
-            SeatsRef::Numbers(given) if is_ascending(given) => return Ok(given.clone()),
-            SeatsRef::Numbers(given) => numbers.extend_from_slice(given),
+            SeatsRef::Numbers(numbers) => given = numbers.clone(),
             SeatsRef::Names(names) => {
-                let find = if self.normalizes { Layout::find_seat } else { Layout::seat_named };
+                let layout = &self.terms.layout;
                 for name in names {
-                    numbers.push(find(&self.terms.layout, name).ok_or_else(|| unknown_seat(name))?);
+                    let equivalent = || layout.find_seat(name).filter(|_| self.normalizes);
+                    let seat = layout.seat_named(name).or_else(equivalent);
+                    given.push(seat.ok_or_else(|| unknown_seat(name))?);
                 }
             }
         }
+        if is_ascending(&given) {
+            return Ok(given);
+        }
+        let mut numbers = SmallVec::<[SeatNo; 8]>::from_slice(&given);
         numbers.sort_unstable();
         if let Some(twice) = numbers.windows(2).find(|pair| pair[0] == pair[1]) {
             return Err(Refusal::DuplicateSeat { seat: twice[0] });

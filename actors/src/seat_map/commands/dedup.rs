@@ -36,12 +36,10 @@ impl SeatMap {
         at: Timestamp,
         command: &CommandRef<'_>,
     ) -> Option<(LogPosition, Outcome)> {
-        let known = self.known_as(at, command.id, &command.body);
-        match self.variant_id(command) {
-            // A success under the plain id was recorded before cluster version 3.
-            Some(id) if !matches!(known, Some((_, Ok(_)))) => self.known_as(at, id, &command.body),
-            _ => known,
-        }
+        let known = |id| self.known_as(at, id, &command.body);
+        let Some(variant) = self.variant_id(command) else { return known(command.id) };
+        // A success under the plain id was recorded before cluster version 3.
+        known(command.id).filter(|(_, outcome)| outcome.is_ok()).or_else(|| known(variant))
     }
 
     /// The derived id of a cancel or payment depends only on the hold. Such commands are recorded
@@ -92,9 +90,13 @@ impl SeatMap {
                 && self.canonical_at(position, body).as_ref().is_some_and(matches)
     }
 
-    /// Looks for the outcome in the histories of the live records that the command changes.
+    /// Looks for the outcome in the histories of the live records that the command changes. A new
+    /// hold changes none.
     #[inline]
     fn pinned(&self, wanted: CommandId, body: &BodyRef<'_>) -> Option<Stored> {
+        if body.buyer().is_some() {
+            return None;
+        }
         let slots = pin_targets(body).filter_map(|(_, hold)| self.registry.live_slot(hold));
         let mut histories = slots.map(|slot| self.registry.record(slot).history());
         histories.find_map(|history| history::find_outcome(history, wanted)).map(Stored::Finished)

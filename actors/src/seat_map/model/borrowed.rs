@@ -98,6 +98,13 @@ impl SeatsRef<'_> {
     }
 }
 
+/// A value to decode into.
+impl Default for CommandRef<'_> {
+    fn default() -> Self {
+        Self { id: CommandId::from_u128(1).expect("one is not zero"), body: Op::Expire.into() }
+    }
+}
+
 impl CommandRef<'_> {
     /// The id of the hold that the command creates, unless it is a batch.
     #[inline]

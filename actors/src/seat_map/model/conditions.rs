@@ -50,7 +50,7 @@ impl Conditions {
     }
 
     /// Checks conditions that are not empty for a kind of command.
-    pub(super) fn validate_for(&self, kind: CommandKind) -> Result<(), InvalidOption> {
+    pub(crate) fn validate_for(&self, kind: CommandKind) -> Result<(), InvalidOption> {
         let (field, reason) = match kind {
             CommandKind::HoldBest => return self.validate_stops(),
             _ if !self.unavailable.is_empty() => {

@@ -8,7 +8,7 @@ use hashbrown::HashTable;
 use proto::fields::put_varint;
 use proto::ids::{SeatNo, ZoneNo};
 use unicode_normalization::{UnicodeNormalization as _, is_nfc};
-use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+use xxhash_rust::xxh3::xxh3_128;
 
 use super::attributes::Attributes;
 use super::geometry::Geometry;
@@ -16,6 +16,7 @@ use super::layout_check;
 use super::layout_check::LayoutFault;
 use super::options::InvalidOption;
 use super::units::Units;
+use crate::collections::name_key::NameKey;
 
 /// An unvalidated layout, the input to [`Layout::new`].
 #[derive(Clone, Debug, PartialEq, Default)]
@@ -130,7 +131,7 @@ pub struct Layout {
     /// Each seat's zone, stored densely because it is the most frequently read property.
     zone_of: Box<[ZoneNo]>,
     zones: Box<[ZoneIndex]>,
-    by_name: HashTable<u32>,
+    by_name: HashTable<(NameKey, u32)>,
     /// Seats whose names are not in Unicode NFC, by their normalized names.
     by_nfc: BTreeMap<String, SeatNo>,
     zones_by_name: BTreeMap<Box<str>, ZoneNo>,
@@ -410,8 +411,11 @@ impl Layout {
 
     /// The seat of this name.
     pub fn seat_named(&self, name: &str) -> Option<SeatNo> {
-        let same = |&seat: &u32| &*self.spec.seats[seat as usize].name == name;
-        self.by_name.find(xxh3_64(name.as_bytes()), same).map(|&seat| SeatNo::new(seat))
+        let key = NameKey::of(name);
+        let same = |&(other, seat): &(NameKey, u32)| {
+            key.matches(other, || *self.spec.seats[seat as usize].name == *name)
+        };
+        self.by_name.find(key.hash(), same).map(|&(_, seat)| SeatNo::new(seat))
     }
 
     /// The seat of this name, or else of a canonically equivalent one.

@@ -4,13 +4,13 @@ use std::fmt;
 
 use hashbrown::HashTable;
 use proto::ids::{SeatNo, ZoneNo};
-use xxhash_rust::xxh3::xxh3_64;
 
 use super::layout::{LayoutSpec, Place, Segment, ZoneIndex, ZoneKind, rank_cost};
 use super::limits::{
     MAX_PLACES, MAX_ROWS, MAX_SEAT_NAME_BYTES, MAX_SEATS, MAX_ZONE_CAPACITY, MAX_ZONE_NAME_BYTES,
     MAX_ZONES,
 };
+use crate::collections::name_key::NameKey;
 
 /// Why a layout cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -113,9 +113,8 @@ pub(crate) fn check_zones(spec: &LayoutSpec) -> Result<(), LayoutFault> {
 }
 
 /// Validates the seats and indexes them by name.
-pub(crate) fn index_names(spec: &LayoutSpec) -> Result<HashTable<u32>, LayoutFault> {
-    let hash = |&seat: &u32| xxh3_64(spec.seats[seat as usize].name.as_bytes());
-    let mut by_name: HashTable<u32> = HashTable::with_capacity(spec.seats.len());
+pub(crate) fn index_names(spec: &LayoutSpec) -> Result<HashTable<(NameKey, u32)>, LayoutFault> {
+    let mut by_name = HashTable::with_capacity(spec.seats.len());
     let mut twice: Vec<u32> = Vec::new();
     for (at, seat) in spec.seats.iter().enumerate() {
         let number = u32::try_from(at).expect("seats are counted above");
@@ -124,12 +123,12 @@ pub(crate) fn index_names(spec: &LayoutSpec) -> Result<HashTable<u32>, LayoutFau
         if !named || zone.is_none_or(|zone| zone.kind != ZoneKind::Numbered) {
             return Err(LayoutFault::BadSeat { seat: SeatNo::new(number) });
         }
-        let key = hash(&number);
-        let same = |&other: &u32| spec.seats[other as usize].name == seat.name;
-        match by_name.find(key, same) {
-            Some(&first) => twice.push(first),
+        let key = NameKey::of(&seat.name);
+        let same = |&(_, other): &(NameKey, u32)| spec.seats[other as usize].name == seat.name;
+        match by_name.find(key.hash(), same) {
+            Some(&(_, first)) => twice.push(first),
             None => {
-                by_name.insert_unique(key, number, hash);
+                by_name.insert_unique(key.hash(), (key, number), |(key, _)| key.hash());
             }
         }
     }

@@ -8,7 +8,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use proto::commands::CommandKind;
-use proto::ids::HoldId;
+use proto::ids::{HoldId, is_ascii_from};
 use smol_str::SmolStr;
 
 use super::bundle::BundleMark;
@@ -244,7 +244,7 @@ impl<T: Deref<Target = str>> Options<T> {
 
     /// Checks options that are not empty for a kind of command.
     #[inline]
-    pub(super) fn validate_for(&self, kind: CommandKind) -> Result<(), InvalidOption> {
+    pub(crate) fn validate_for(&self, kind: CommandKind) -> Result<(), InvalidOption> {
         let applies = match kind {
             CommandKind::Hold | CommandKind::HoldBest | CommandKind::HoldQuantity => true,
             CommandKind::Swap => OptionsRef { override_rules: false, ..self.convert() }.is_empty(),
@@ -276,9 +276,17 @@ impl InvalidOption {
         Self { field: "options", reason: "apply only to holds".into() }
     }
 
+    #[inline]
     pub(super) fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), Self> {
-        let is_printable_ascii = text.bytes().all(|byte| (b' '..=b'~').contains(&byte));
-        if text.len() > max || !is_printable_ascii && text.contains(char::is_control) {
+        match text.len() <= max && is_ascii_from(b' ', text) {
+            true => Ok(()),
+            false => Self::check_characters(field, text, max),
+        }
+    }
+
+    #[cold]
+    fn check_characters(field: &'static str, text: &str, max: usize) -> Result<(), Self> {
+        if text.len() > max || text.contains(char::is_control) {
             let reason = format!("must be at most {max} bytes, without control characters");
             return Err(Self { field, reason });
         }

@@ -159,18 +159,15 @@ impl Writer<'_> {
     }
 
     /// Writes a key followed by a value or length.
-    #[inline]
+    #[inline(always)]
     pub fn head(&mut self, key: u64, number: u64) {
-        if key < 0x80 && number < 0x80 {
-            return self.encoded(&[key as u8, number as u8]);
-        }
         // The key is a constant, so only one of these remains.
         match key {
             ..0x80 => self.encoded(&[key as u8]),
             0x80..0x4000 => self.encoded(&two_byte_varint(key)),
             _ => self.varint(key),
         }
-        self.varint(number);
+        if number < 0x80 { self.encoded(&[number as u8]) } else { self.varint(number) }
     }
 
     #[inline]

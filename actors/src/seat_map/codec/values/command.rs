@@ -13,9 +13,9 @@ use crate::seat_map::model::limits::{
     MAX_BATCH, MAX_NOTE_BYTES, MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND, MAX_ZONE_NAME_BYTES,
 };
 use crate::seat_map::model::{
-    Adjacent, Attributes, BeginPayment, Block, BodyRef, Cancel, CommandRef, Conditions, Confirm,
-    ExpireNow, Extend, HoldBest, HoldQuantity, HoldRef, Note, Op, Part, Release, SeatNames,
-    SeatsRef, Span, Stock, Swap, Unblock, ZoneRef,
+    Adjacent, Attributes, BeginPayment, Block, BodyRef, Cancel, CommandRef, Confirm, ExpireNow,
+    Extend, HoldBest, HoldQuantity, HoldRef, Note, Op, Part, Release, SeatNames, SeatsRef, Span,
+    Stock, Swap, Unblock, ZoneRef,
 };
 use proto::ids::Fence;
 
@@ -130,26 +130,28 @@ pub(crate) fn get<'a>(
     reader: &mut Reader<'a>,
     resolver: Resolver<'_>,
     outer: bool,
-) -> Result<CommandRef<'a>, DecodeError> {
-    let (id, mut tag) = (reader.command_id()?, reader.byte()?);
-    let (mut options, mut conditions) = (None, None);
+    CommandRef { id, body }: &mut CommandRef<'a>,
+) -> Result<(), DecodeError> {
+    *id = reader.command_id()?;
+    let mut tag = reader.byte()?;
+    (body.options, body.conditions) = Default::default();
     if tag == WITH_CONDITIONS {
-        (conditions, tag) = (Some(reader.message::<Box<Conditions>>()?), reader.byte()?);
+        (body.conditions, tag) = (Some(reader.message()?), reader.byte()?);
     }
-    if tag == WITH_OPTIONS {
-        (options, tag) = (Some(options::get(reader)?), reader.byte()?);
+    let has_options = tag == WITH_OPTIONS;
+    if has_options {
+        options::read(reader, &mut body.options)?;
+        tag = reader.byte()?;
     }
-    let mut body = BodyRef::from(get_op(reader, tag, resolver, outer)?);
-    if let Some(options) = options {
-        body.set_options(options).or_else(|error| invalid(error.field))?;
+    body.op = get_op(reader, tag, resolver, outer)?;
+    if has_options {
+        body.options.validate_for(body.kind()).or_else(|error| invalid(error.field))?;
     }
-    if let Some(conditions) = conditions {
-        if conditions.is_empty() {
-            return invalid("set of conditions");
-        }
-        body.set_conditions(*conditions).or_else(|error| invalid(error.field))?;
+    match &body.conditions {
+        Some(conditions) if conditions.is_empty() => invalid("set of conditions"),
+        Some(set) => set.validate_for(body.kind()).or_else(|error| invalid(error.field)),
+        None => Ok(()),
     }
-    Ok(CommandRef { id, body })
 }
 
 #[inline]
@@ -201,8 +203,11 @@ fn get_op<'a>(
         16 => Op::Expire,
         17 if outer => {
             let count = reader.count(MAX_BATCH, "number of commands")?;
-            let commands = (0..count).map(|_| get(reader, resolver, false));
-            Op::Batch(commands.collect::<Result<_, _>>()?)
+            let mut commands = Vec::new();
+            for _ in 0..count {
+                get(reader, resolver, false, commands.push_mut(CommandRef::default()))?;
+            }
+            Op::Batch(commands)
         }
         18 => Op::ExpireNow(ExpireNow {
             hold: if reader.flag("hold")? { Some(reader.hold()?) } else { None },
@@ -301,7 +306,7 @@ fn put_seat_names(out: &mut Vec<u8>, seats: &SeatsRef<'_>) {
     }
 }
 
-#[inline]
+#[inline(always)]
 fn get_seat_names<'a>(reader: &mut Reader<'a>) -> Result<SeatsRef<'a>, DecodeError> {
     if !reader.flag("seats")? {
         return reader.seats().map(SeatsRef::Numbers);
@@ -344,7 +349,7 @@ fn put_span(out: &mut Vec<u8>, span: Span) {
     }
 }
 
-#[inline]
+#[inline(always)]
 fn get_span(reader: &mut Reader<'_>) -> Result<Span, DecodeError> {
     if reader.flag("legs")? { reader.legs().map(Span::Legs) } else { Ok(Span::Whole) }
 }

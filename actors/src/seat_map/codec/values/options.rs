@@ -58,15 +58,22 @@ pub(crate) fn write(out: &mut Writer<'_>, options: &OptionsRef<'_>) {
 }
 
 /// Reads non-empty options, exactly as [`put`] writes them. The caller validates their values.
-#[inline]
 pub(crate) fn get<'a>(reader: &mut Reader<'a>) -> Result<OptionsRef<'a>, DecodeError> {
+    let mut options = OptionsRef::default();
+    read(reader, &mut options).map(|()| options)
+}
+
+/// Like [`get`], into empty options.
+#[inline]
+pub(super) fn read<'a>(
+    reader: &mut Reader<'a>,
+    options: &mut OptionsRef<'a>,
+) -> Result<(), DecodeError> {
     let len = reader.count(usize::MAX, "message length")?;
     if len == 0 {
         return invalid("set of options");
     }
-    let mut options = OptionsRef::default();
-    from_bytes(reader.take(len)?, |reader| merge(reader, &mut options)).or(invalid(WHAT))?;
-    Ok(options)
+    from_bytes(reader.take(len)?, |reader| merge(reader, options)).or(invalid(WHAT))
 }
 
 fn merge<'a>(reader: &mut Reader<'a>, options: &mut OptionsRef<'a>) -> Result<(), DecodeError> {
@@ -74,7 +81,8 @@ fn merge<'a>(reader: &mut Reader<'a>, options: &mut OptionsRef<'a>) -> Result<()
     const BYTES: u64 = 2;
     let mut last_tag = 0;
     while !reader.is_at_end() {
-        let key = reader.number()?;
+        // Every known key takes one byte.
+        let key = u64::from(reader.byte()?);
         let tag = key >> 3;
         // Only a message is written when it is empty.
         let is_default = reader.rest().first() == Some(&0) && !matches!(tag, 9 | 10);

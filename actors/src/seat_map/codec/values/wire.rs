@@ -159,7 +159,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a number; refuses one that could have been written in fewer bytes.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn number(&mut self) -> Result<u64, DecodeError> {
         match self.rest {
             [byte @ ..0x80, rest @ ..] => {
@@ -187,13 +187,13 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a number that fits a smaller type.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn small<T: TryFrom<u64>>(&mut self, what: &'static str) -> Result<T, DecodeError> {
         T::try_from(self.number()?).map_err(|_| DecodeError::Invalid { what })
     }
 
     /// Reads the length of a list whose items take at least one byte each.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn count(&mut self, max: usize, what: &'static str) -> Result<usize, DecodeError> {
         let count: usize = self.small(what)?;
         if count > max {
@@ -206,7 +206,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a text of at most `max` bytes.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn text(&mut self, max: usize, what: &'static str) -> Result<&'a str, DecodeError> {
         let len = self.count(max, what)?;
         text_of(self.take(len)?).ok_or(DecodeError::Invalid { what })
