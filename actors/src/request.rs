@@ -58,7 +58,26 @@ pub trait AnswerSink: Send + Sync + 'static {
     fn answer_all(&self, answers: &mut dyn Iterator<Item = (u32, Answer)>) {
         answers.for_each(|(tag, answer)| self.answer(tag, answer));
     }
+
+    /// Like [`AnswerSink::answer_all`], for replies that may have a status.
+    #[doc(hidden)]
+    fn answer_batch(&self, answers: &mut dyn Iterator<Item = (u32, Answered)>) {
+        let mut answers = answers.peekable();
+        while let Some((tag, (answer, status))) = answers.next() {
+            if let Some(status) = status {
+                self.answer_with_status(tag, answer, status);
+                continue;
+            }
+            let plain = std::iter::from_fn(|| answers.next_if(|(_, (_, status))| status.is_none()));
+            let plain = plain.map(|(tag, (answer, _))| (tag, answer));
+            self.answer_all(&mut std::iter::once((tag, answer)).chain(plain));
+        }
+    }
 }
+
+/// An answer and, unless the answer implies it, its status.
+#[doc(hidden)]
+pub type Answered = (Answer, Option<Box<ReplyStatus>>);
 
 /// The result of a command.
 #[derive(Clone, Debug)]

@@ -178,13 +178,7 @@ impl Shard {
     pub(super) fn answer(&mut self, kind: usize, waiter: Waiter, response: impl Into<Response>) {
         let Response { answer, status } = response.into();
         self.metrics.answered(kind, &answer);
-        match status {
-            None => self.replies.put(waiter, answer),
-            Some(status) => {
-                self.replies.send();
-                waiter.sink.answer_with_status(waiter.tag, answer, status);
-            }
-        }
+        self.replies.put(waiter, (answer, status));
     }
 
     /// The pre-check can only refuse or replay a stored outcome. It relies on trip state only while

@@ -7,20 +7,20 @@
 use std::sync::Arc;
 
 use crate::limits::MAX_BATCHED_REPLIES;
-use crate::request::{Answer, Waiter};
+use crate::request::{Answered, Waiter};
 
 /// Unsent replies, in order.
 #[derive(Default)]
 pub(crate) struct ReplyBatch {
     waiters: Vec<Waiter>,
     /// One for each of the waiters.
-    answers: Vec<Answer>,
+    answers: Vec<Answered>,
 }
 
 impl ReplyBatch {
     /// Buffers a reply until [`ReplyBatch::send`] or until there are [`MAX_BATCHED_REPLIES`].
     #[inline]
-    pub(crate) fn put(&mut self, waiter: Waiter, answer: Answer) {
+    pub(crate) fn put(&mut self, waiter: Waiter, answer: Answered) {
         self.waiters.push(waiter);
         self.answers.push(answer);
         if self.waiters.len() == MAX_BATCHED_REPLIES {
@@ -33,7 +33,7 @@ impl ReplyBatch {
         let mut answers = self.answers.drain(..);
         for alike in self.waiters.chunk_by(|a, b| Arc::ptr_eq(&a.sink, &b.sink)) {
             let tags = alike.iter().map(|waiter| waiter.tag);
-            alike[0].sink.answer_all(&mut tags.zip(&mut answers));
+            alike[0].sink.answer_batch(&mut tags.zip(&mut answers));
         }
         self.waiters.clear();
     }
@@ -44,7 +44,7 @@ mod tests {
     use parking_lot::Mutex;
 
     use super::*;
-    use crate::request::{AnswerSink, Failure};
+    use crate::request::{Answer, AnswerSink, Failure};
 
     /// Records the tags of each call. Each answer carries its tag as the leader id.
     #[derive(Default)]
@@ -72,7 +72,7 @@ mod tests {
     }
 
     fn put(replies: &mut ReplyBatch, sink: &Arc<Calls>, tag: u32) {
-        replies.put(Waiter { sink: sink.clone(), tag }, Answer::Failed(of(tag)));
+        replies.put(Waiter { sink: sink.clone(), tag }, (Answer::Failed(of(tag)), None));
     }
 
     #[test]
@@ -85,6 +85,17 @@ mod tests {
         assert_eq!(*a.0.lock(), [vec![0, 1], vec![3]]);
         assert_eq!(*b.0.lock(), [vec![2], vec![4, 5]]);
         assert_eq!(Arc::strong_count(&a), 1, "the sink is released");
+    }
+
+    #[test]
+    fn a_reply_with_a_status_keeps_its_place() {
+        let (mut replies, sink) = (ReplyBatch::default(), Arc::<Calls>::default());
+        for tag in 0..5 {
+            let answer = (Answer::Failed(of(tag)), (tag == 2).then(Box::default));
+            replies.put(Waiter { sink: sink.clone(), tag }, answer);
+        }
+        replies.send();
+        assert_eq!(*sink.0.lock(), [vec![0, 1], vec![2], vec![3, 4]]);
     }
 
     #[test]

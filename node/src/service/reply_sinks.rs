@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+pub(super) use actors::request::Answered;
 use actors::request::{Answer, AnswerSink};
 use actors::seat_map::{self, HoldState, Lateness, Refusal, ReplyStatus};
 use parking_lot::Mutex;
@@ -14,9 +15,6 @@ use super::legacy_codes::downgrade;
 use super::spans::TracedHolds;
 use crate::state::table::ShardTable;
 use crate::wire::{self, Origin};
-
-/// An answer and, unless the answer implies it, its status.
-pub(super) type Answered = (Answer, Option<Box<ReplyStatus>>);
 
 /// The sink of a unary call.
 pub(super) struct UnarySink(Mutex<Option<oneshot::Sender<Answered>>>);
@@ -112,20 +110,15 @@ impl Queue {
 
 impl AnswerSink for StreamSink {
     fn answer(&self, tag: u32, answer: Answer) {
-        self.answer_all(&mut std::iter::once((tag, answer)));
-    }
-
-    fn answer_all(&self, answers: &mut dyn Iterator<Item = (u32, Answer)>) {
-        self.queue(answers.map(|(tag, answer)| (self.shard, tag, (answer, None))));
+        self.answer_batch(&mut std::iter::once((tag, (answer, None))));
     }
 
     fn answer_with_status(&self, tag: u32, answer: Answer, status: Box<ReplyStatus>) {
-        self.queue(std::iter::once((self.shard, tag, (answer, Some(status)))));
+        self.answer_batch(&mut std::iter::once((tag, (answer, Some(status)))));
     }
-}
 
-impl StreamSink {
-    fn queue(&self, tagged: impl Iterator<Item = Tagged>) {
+    fn answer_batch(&self, answers: &mut dyn Iterator<Item = (u32, Answered)>) {
+        let tagged = answers.map(|(tag, answer)| (self.shard, tag, answer));
         let first = self.queue.waiting.lock().add(tagged);
         if first {
             self.queue.filled.notify_one();

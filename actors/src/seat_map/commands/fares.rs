@@ -1,5 +1,7 @@
 //! The limits that fare classes put on every command that takes places.
 
+use std::cell::OnceCell;
+
 use mutants::InventoryMutant;
 use proto::ids::{Legs, Timestamp, ZoneNo};
 
@@ -8,7 +10,7 @@ use crate::seat_map::model::{
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::channels::by_zone;
-use crate::seat_map::state::classes::{ByClass, ClassState};
+use crate::seat_map::state::classes::{ByClass, ClassState, is_named};
 
 /// What the fare classes can sell to one request.
 pub(super) struct Fares<'a> {
@@ -18,7 +20,7 @@ pub(super) struct Fares<'a> {
     legs: Legs,
     /// `None` asks for the cheapest class.
     name: Option<&'a str>,
-    remaining: ByClass<u32>,
+    remaining: OnceCell<ByClass<u32>>,
 }
 
 /// Why a class cannot sell some places.
@@ -61,12 +63,13 @@ impl<'a> Fares<'a> {
         if InventoryMutant::ChecksClassOnFirstLeg.is_planted() {
             legs = Legs::new(legs.from(), legs.from() + 1).unwrap_or(legs);
         }
-        Self { map, at, legs, name, remaining: map.classes.remaining(legs) }
+        Self { map, at, legs, name, remaining: OnceCell::new() }
     }
 
     fn entries(&self) -> impl Iterator<Item = (&'a ClassState, u32)> {
         let classes: &'a [ClassState] = &self.map.classes;
-        classes.iter().zip(self.remaining.iter().copied())
+        let remaining = self.remaining.get_or_init(|| self.map.classes.remaining(self.legs));
+        classes.iter().zip(remaining.iter().copied())
     }
 
     /// Each entry with the places that it can sell.
@@ -120,6 +123,18 @@ impl<'a> Fares<'a> {
 
     /// Like [`Fares::check`]. Returns the class only if the request is for the cheapest.
     pub(super) fn choose(&self, places: &Places) -> Result<Option<String>, Refusal> {
+        let (classes, count) = (&self.map.classes, places.count());
+        // Most holds name an open class that is far from its limit.
+        if let Some(is_own) = self.name.map(is_named)
+            && let Some(class) = classes
+                .iter()
+                .find(|class| is_own(class) && class.share_of(self.map.layout(), places) == count)
+            && self.refuses(class, count, count).is_none()
+            && classes.has_own_room(class, self.legs, count)
+        {
+            debug_assert!(self.check(places).is_ok());
+            return Ok(None);
+        }
         let class = self.check(places)?;
         Ok(self.name.is_none().then(|| class.to_owned()))
     }
@@ -231,7 +246,7 @@ impl<'a> Fares<'a> {
 }
 
 fn has_class(map: &SeatMap, name: &str) -> bool {
-    map.classes.iter().any(|class| class.spec.name == name)
+    map.classes.iter().any(is_named(name))
 }
 
 /// Checks that an existing hold may take places in exchange for `given`. Sale windows and

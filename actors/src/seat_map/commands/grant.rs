@@ -186,6 +186,7 @@ pub(super) fn cheapest_class(
 }
 
 /// The options that a hold keeps: its class, and not how it was chosen.
+#[inline]
 pub(super) fn kept_options(request: &GrantRequest<'_>, class: Option<String>) -> KeptOptions {
     let mut options: KeptOptions = request.options.convert();
     if let Some(class) = class {

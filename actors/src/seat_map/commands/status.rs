@@ -40,11 +40,15 @@ impl SeatMap {
 
     /// False if a live hold is certain to have exactly the places and legs of its grant.
     pub(crate) fn may_have_moved(&self, hold: HoldId) -> bool {
-        self.registry.live_slot(hold).map(|slot| self.registry.record(slot)).is_some_and(|record| {
-            record.extra.as_ref().is_some_and(|extra| extra.first.is_some())
-                || record.split().is_some()
-                || self.revisions.last().is_some_and(|old| old.until_position > record.decided_at())
-        })
+        self.registry
+            .live_slot(hold)
+            .is_some_and(|slot| self.may_differ(self.registry.record(slot)))
+    }
+
+    fn may_differ(&self, record: &Record) -> bool {
+        record.extra.as_ref().is_some_and(|extra| extra.first.is_some())
+            || record.split().is_some()
+            || self.revisions.last().is_some_and(|old| old.until_position > record.decided_at())
     }
 
     fn present_places(&self, record: &Record) -> Option<HoldPlaces> {
@@ -90,8 +94,10 @@ impl SeatMap {
         status.fare_class = found.as_ref().map_or("", |found| found.record.fare_class()).to_owned();
         // The two most frequent replies leave out what their caller already knows.
         let is_frequent = matches!(reply, Reply::Held(_) | Reply::Confirmed { .. });
-        if !is_frequent || command.body.names_stops() || self.may_have_moved(hold) {
-            status.places = found.as_ref().and_then(|found| self.present_places(&found.record));
+        if let Some(record) = found.as_ref().map(|found| &*found.record)
+            && (!is_frequent || command.body.names_stops() || self.may_differ(record))
+        {
+            status.places = self.present_places(record);
         }
         let ended_it = matches!(
             reply,

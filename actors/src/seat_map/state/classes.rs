@@ -7,6 +7,7 @@ use smallvec::SmallVec;
 
 use super::channels::by_zone;
 use super::map::SeatMap;
+use crate::collections::name_key::NameKey;
 use crate::seat_map::model::limits::{MAX_CLASS_NAME_BYTES, MAX_CLASSES};
 use crate::seat_map::model::{FareClass, Layout, Open, Places, Record};
 
@@ -24,6 +25,7 @@ struct List(Vec<ClassState>);
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct ClassState {
     pub(crate) spec: FareClass,
+    name: NameKey,
     /// `None` for all zones.
     zone: Option<ZoneNo>,
     legs: Box<[LegCount]>,
@@ -55,8 +57,8 @@ impl Classes {
     #[inline]
     pub(super) fn count(&mut self, layout: &Layout, record: &Record, places: &Places, sign: i32) {
         let Some(list) = &mut self.0 else { return };
-        let (name, legs) = (record.fare_class(), record.legs);
-        for class in list.0.iter_mut().filter(|class| class.spec.name == name) {
+        let (is_own, legs) = (is_named(record.fare_class()), record.legs);
+        for class in list.0.iter_mut().filter(|class| is_own(class)) {
             let change = sign * class.share_of(layout, places) as i32;
             for leg in &mut class.legs[legs.from().into()..legs.to().into()] {
                 leg.used = leg.used.checked_add_signed(change).expect("counts match the records");
@@ -101,6 +103,16 @@ impl Classes {
         remaining
     }
 
+    /// Whether the limits certainly leave `class` that many places: it has them itself, and no
+    /// entry has sold more than its limit. Cheaper than [`Classes::remaining`].
+    #[inline]
+    pub(crate) fn has_own_room(&self, class: &ClassState, legs: Legs, places: u32) -> bool {
+        (usize::from(legs.from())..usize::from(legs.to())).all(|leg| {
+            self.iter().all(|any| any.legs[leg].used <= any.legs[leg].limit)
+                && class.legs[leg].limit - class.legs[leg].used >= places
+        })
+    }
+
     /// Bytes on the heap, without texts.
     pub(super) fn heap_bytes(&self) -> usize {
         self.iter().map(|class| size_of::<ClassState>() + size_of_val(&*class.legs)).sum()
@@ -111,7 +123,7 @@ impl ClassState {
     fn new(spec: FareClass, open: &Open) -> Self {
         let count = |leg| LegCount { limit: spec.limit_on(leg).unwrap_or(u32::MAX), used: 0 };
         let legs = (0..open.leg_count()).map(count).collect();
-        Self { zone: open.layout.zone_named(&spec.zone), spec, legs }
+        Self { name: NameKey::of(&spec.name), zone: open.layout.zone_named(&spec.zone), spec, legs }
     }
 
     /// `None` for all zones.
@@ -137,6 +149,13 @@ impl ClassState {
         let Some(own) = self.zone else { return places.count() };
         by_zone(layout, places).filter(|(zone, _)| *zone == own).map(|(_, count)| count).sum()
     }
+}
+
+/// A test for the entries of a class.
+#[inline]
+pub(crate) fn is_named(name: &str) -> impl Fn(&ClassState) -> bool {
+    let key = NameKey::of(name);
+    move |class| key.matches(class.name, || class.spec.name == name)
 }
 
 /// The order of a trip's entries.

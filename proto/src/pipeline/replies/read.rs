@@ -61,6 +61,7 @@ fn held(reply: &[u8]) -> Option<HoldResponse> {
     let expires_at_ms = fields.number(key::EXPIRES_AT_MS)?;
     let position = fields.pair(key::HELD_POSITION)?.map(position);
     let state = fields.number(key::HELD_STATE)? as i32;
+    let fare_class = fields.text(key::FARE_CLASS)?;
     fields.end().map(|()| HoldResponse {
         fence,
         expires_at_ms,
@@ -70,7 +71,7 @@ fn held(reply: &[u8]) -> Option<HoldResponse> {
         replayed: false,
         superseded: false,
         places: None,
-        fare_class: String::new(),
+        fare_class: fare_class.into(),
     })
 }
 
