@@ -172,7 +172,8 @@ pub const SNAPSHOT_STEP_TRIPS: usize = 2_048;
 /// Queue capacity per watcher. A watcher that falls too far behind gets a snapshot.
 pub const WATCH_QUEUE: usize = 256;
 
-/// Changes retained per shard, about 2 MiB. A watcher that needs an older one gets a snapshot.
+/// Changes retained per shard: about 2 MiB, or fewer changes if they exceed 8 MiB. A watcher that
+/// needs an older one gets a snapshot.
 pub const MAX_JOURNAL_CHANGES: usize = 16_384;
 
 /// Maximum watchers per trip and replica.

@@ -14,8 +14,8 @@ use crate::log::sequencer::Waiters;
 use crate::request::{Answer, Failure, Waiter};
 use crate::seat_map::codec::{self, Layouts};
 use crate::seat_map::{
-    Check, ClusterVersion, Command, CommandBody, CommandRef, Manage, Op, Outcome, Refusal, Reply,
-    ReplyStatus, SeatMap, gate,
+    Check, ClusterVersion, Command, CommandBody, CommandRef, Manage, OpRef, Outcome, Refusal,
+    Reply, ReplyStatus, SeatMap, gate,
 };
 use crate::telemetry::metrics::UNKNOWN;
 use crate::telemetry::spans;
@@ -163,7 +163,8 @@ impl Shard {
         trip: &TripId,
         command: &CommandRef<'_>,
     ) -> Option<Answer> {
-        if !planted(Mutant::AnswersBeforeTheLog) || !matches!(command.body.op, Op::Hold(_)) {
+        let is_hold = || matches!(command.body.op, OpRef::Hold(_)) && command.body.is_plain();
+        if !planted(Mutant::AnswersBeforeTheLog) || !is_hold() {
             return None;
         }
         let number = self.directory.find(trip.as_str())?;
@@ -335,6 +336,7 @@ fn must_store_outcome(request: &Queued) -> bool {
 }
 
 /// Proposes a command, provided it can be decoded. An undecodable entry would stop every replica.
+/// Encoded commands were checked by their batch.
 fn propose_if_decodable(request: &Queued) -> Decision {
     match &request.payload {
         Payload::Unencoded(command) if let Err(refusal) = command.check_readable() => {
@@ -356,7 +358,7 @@ pub(super) fn decided(
     outcome: Outcome,
 ) -> Response {
     let names_seats = match &outcome {
-        Ok(Reply::Held(_)) => !matches!(command.body.op, Op::Hold(_)),
+        Ok(Reply::Held(_)) => !matches!(command.body.op, OpRef::Hold(_)),
         Ok(Reply::Batch(_)) => true,
         Ok(_) => false,
         Err(refusal) => !matches!(refusal, Refusal::UnknownHold | Refusal::IdReused),

@@ -11,7 +11,7 @@ use crate::collections::prefetch::fetch_to_read;
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::entry::{EntryReader, Kind};
 use crate::request::{Answer, Failure, Waiter};
-use crate::seat_map::{CommandRef, EntrySettings, Op, Refusal, Reply, SeatMap, gate};
+use crate::seat_map::{CommandRef, EntrySettings, OpRef, Refusal, Reply, SeatMap, gate};
 use crate::telemetry::spans;
 use crate::trips::directory::{Load, Slot};
 use crate::trips::trip::{Recorded, Trip, guarded};
@@ -178,7 +178,7 @@ impl Shard {
         {
             Ok(None) => Ok(None),
             Ok(Some(outcome)) => {
-                if let Op::Forget { before } = command.body.op {
+                if let OpRef::Forget { before } = command.body.op {
                     self.eviction.advance_cutoff(before);
                 }
                 if let Some(deadline) = trip.map().next_deadline() {

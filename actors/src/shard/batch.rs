@@ -8,7 +8,7 @@ use std::ops::Range;
 use crate::ids::TripId;
 use crate::request::{Answer, CommandRequest, Failure, Waiter};
 use crate::seat_map::codec::{self, Layouts};
-use crate::seat_map::{Command, CommandRef, Op};
+use crate::seat_map::{Command, CommandRef, OpRef};
 
 /// Encoded size of a typical hold, for preallocation.
 const USUAL_COMMAND_BYTES: usize = 64;
@@ -59,7 +59,7 @@ impl CommandBatch {
     ) {
         let (body, start) = (&command.body, self.bytes.len());
         let depends_on_shard =
-            matches!(body.op, Op::Open(_) | Op::Manage(_)) || body.needs_bundle_links();
+            matches!(body.op, OpRef::Open(_) | OpRef::Manage(_)) || body.needs_bundle_links();
         let payload = if depends_on_shard || command.check_readable().is_err() {
             Payload::Unencoded(command.to_command().into())
         } else {

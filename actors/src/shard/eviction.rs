@@ -10,7 +10,7 @@ use super::Shard;
 use crate::ids::Timestamp;
 use crate::limits::{FORGET_PAUSE_MS, FORGET_STEP_BYTES, FORGET_STEP_COMMANDS, FORGET_STEP_TRIPS};
 use crate::seat_map::limits::MIN_REMEMBER_MS;
-use crate::seat_map::{BodyRef, Check, CommandBody, Op, gate};
+use crate::seat_map::{BodyRef, Check, CommandBody, OpRef, gate};
 use crate::storage::spill::SpillUsage;
 use crate::trips::directory::Slot;
 
@@ -27,7 +27,7 @@ pub(super) enum Shedding {
 impl Shedding {
     #[inline]
     pub(super) fn rejects(self, body: &BodyRef<'_>, check: &Check) -> bool {
-        use Op::{Cancel, Confirm, Release};
+        use OpRef::{Cancel, Confirm, Release};
         match (self, check) {
             (Self::Nothing, _) | (_, Check::Known(..)) => false,
             (Self::Holds, _) => body.creates_hold(),
@@ -155,5 +155,21 @@ impl Shard {
             self.propose_upkeep(number, CommandBody::Forget { before });
             bytes
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ids::HoldId;
+    use crate::seat_map::{Cancel, Conditions, Part};
+
+    #[test]
+    fn a_cancel_is_not_shed_for_having_a_fence() {
+        let cancel = Cancel { hold: HoldId::from_u128(1).unwrap(), part: Part::All };
+        let mut body = BodyRef::from(OpRef::Cancel(cancel));
+        body.set_conditions(Conditions { fence: Some(7), ..Conditions::default() }).unwrap();
+        assert!(!Shedding::AllButCheckout.rejects(&body, &Check::Propose));
+        assert!(Shedding::AllButCheckout.rejects(&OpRef::Freeze.into(), &Check::Propose));
     }
 }

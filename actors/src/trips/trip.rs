@@ -15,7 +15,7 @@ use crate::collections::prefetch::{fetch, fetch_first};
 use crate::ids::{LogPosition, Timestamp};
 use crate::limits::LARGE_TRIP_PLACES;
 use crate::seat_map::{
-    Check, ClusterVersion, CommandRef, EntrySettings, Journal, KeptPages, Manage, Op, Outcome,
+    Check, ClusterVersion, CommandRef, EntrySettings, Journal, KeptPages, Manage, OpRef, Outcome,
     PagesToWrite, SeatMap, codec,
 };
 use crate::trips::record::{self, BadRecord};
@@ -182,7 +182,7 @@ fn visits_all(command: &CommandRef<'_>) -> bool {
         Some(Manage::Bundle(_) | Manage::Transfer(_)) => false,
         Some(Manage::JoinWaitlist(_) | Manage::LeaveWaitlist(_)) => false,
         Some(_) => true,
-        None => matches!(command.body.op, Op::Expire | Op::ExpireNow(_)),
+        None => matches!(command.body.op, OpRef::Expire | OpRef::ExpireNow(_)),
     }
 }
 

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
 use actors::ids::{BuyerId, HoldId, TripId};
-use actors::seat_map::{BodyRef, CommandRef, Op};
+use actors::seat_map::{BodyRef, CommandRef, OpRef};
 use actors::telemetry::metrics;
 use proto::pb::{self, Problem, order_fault_request::Effect as Wire};
 
@@ -165,12 +165,12 @@ fn command_named(name: &str) -> Result<&'static str, Problem> {
 /// The existing hold that a command refers to.
 fn hold(body: &BodyRef<'_>) -> Option<HoldId> {
     match &body.op {
-        Op::Extend(about) => Some(about.hold),
-        Op::BeginPayment(about) => Some(about.hold),
-        Op::Confirm(about) => Some(about.hold),
-        Op::Release(about) => Some(about.hold),
-        Op::Cancel(about) => Some(about.hold),
-        Op::Swap(about) => Some(about.hold),
+        OpRef::Extend(about) => Some(about.hold),
+        OpRef::BeginPayment(about) => Some(about.hold),
+        OpRef::Confirm(about) => Some(about.hold),
+        OpRef::Release(about) => Some(about.hold),
+        OpRef::Cancel(about) => Some(about.hold),
+        OpRef::Swap(about) => Some(about.hold),
         _ => None,
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::limits::OVERLOAD_RETRY_MS;
-use actors::seat_map::Op;
+use actors::seat_map::OpRef;
 use proto::commands::CommandKind;
 use proto::pb::{Code, Problem};
 use tls::HolderId;
@@ -183,7 +183,7 @@ impl Grant<'_> {
     ) -> Result<(), Problem> {
         self.check_trip(routed.trip.as_str())?;
         let commands = match &routed.command.body.op {
-            Op::Batch(commands) => &commands[..],
+            OpRef::Batch(commands) => &commands[..],
             _ => std::slice::from_ref(&routed.command),
         };
         for command in commands {

@@ -7,7 +7,7 @@ use actors::seat_map::limits::{MAX_SEAT_NAME_BYTES, MAX_SEATS_PER_COMMAND};
 use actors::seat_map::{
     Adjacent, Attributes, BeginPayment, Block, BodyRef, Cancel, Command, CommandBody, CommandRef,
     Conditions, Confirm, Extend, HoldBest, HoldOptions, HoldQuantity, HoldRef, InvalidOption,
-    LatePolicy, Note, Op, OptionsRef, Part, Release, SeatList, SeatNames, Seats, SeatsRef, Span,
+    LatePolicy, Note, OpRef, OptionsRef, Part, Release, SeatList, SeatNames, Seats, SeatsRef, Span,
     Stock, Swap, Unblock, ZoneRef, derived_id,
 };
 use proto::limits::{MAX_BATCH_COMMANDS, MAX_DECODED_LIST_BYTES};
@@ -154,7 +154,7 @@ pub(super) fn seat_hold<'a>(
         (false, false) => return invalid("set either seats or seat_numbers, not both"),
     };
     let buyer = BuyerRef::new(buyer).map_err(|e| Box::new(invalid_id(&e)))?;
-    Ok(Op::Hold(HoldRef { buyer, seats, legs: legs(span)?, ttl_ms }).into())
+    Ok(OpRef::Hold(HoldRef { buyer, seats, legs: legs(span)?, ttl_ms }).into())
 }
 
 pub(super) fn set_optional_fields<'a>(
@@ -223,9 +223,9 @@ pub(super) fn hold_end(end: &HoldEnd<'_>) -> Result<CommandRef<'static>, Problem
     let body = BodyRef::from(match end.ending {
         Ending::Confirm { fence: number, late } => {
             let late = late_policy(pb::LatePolicy::try_from(late).unwrap_or_default())?;
-            Op::Confirm(Confirm { hold, fence: fence(number), late })
+            OpRef::Confirm(Confirm { hold, fence: fence(number), late })
         }
-        _ => Op::Release(Release { hold }),
+        _ => OpRef::Release(Release { hold }),
     });
     Ok(CommandRef { id: id_or(end.command_id, || body.derived_id())?, body })
 }

@@ -7,7 +7,7 @@ use super::{segments, selection};
 use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::limits::MAX_SEARCH_WORK;
 use crate::seat_map::model::{
-    BatchFault, Check, CommandRef, Op, Outcome, Refusal, RejectionCode, Reply, gate, hold_of,
+    BatchFault, Check, CommandRef, OpRef, Outcome, Refusal, RejectionCode, Reply, gate, hold_of,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -69,7 +69,7 @@ fn affected(map: &SeatMap, commands: &[CommandRef<'_>]) -> Vec<HoldId> {
     let (mut ids, mut expires_all) = (Vec::new(), false);
     for CommandRef { id, body } in commands {
         ids.extend(segments::later_ids(map, body));
-        if let Op::ExpireNow(expire) = &body.op {
+        if let OpRef::ExpireNow(expire) = &body.op {
             ids.extend(expire.hold);
             expires_all |= expire.hold.is_none();
         } else {

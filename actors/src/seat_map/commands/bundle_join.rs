@@ -9,7 +9,7 @@ use super::channel::Access;
 use super::grant::GrantRequest;
 use super::{bundle_intent, confirm, conflicts, entitlement, grant, hold, hold_quantity};
 use crate::seat_map::model::limits::MAX_SEATS_PER_HOLD;
-use crate::seat_map::model::{Command, IntentKind, JoiningPart, Lateness, Op, Places, Refusal};
+use crate::seat_map::model::{Command, IntentKind, JoiningPart, Lateness, OpRef, Places, Refusal};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
 pub(super) fn apply(
@@ -25,10 +25,10 @@ pub(super) fn apply(
     }
     let mut copy = None;
     let (request, places) = match &map.to_canonical(&command.body, &mut copy)?.op {
-        Op::Hold(hold) => {
+        OpRef::Hold(hold) => {
             (hold::request(hold, &options), Places::Seats(hold.seats.numbers().clone()))
         }
-        Op::HoldQuantity(hold) => {
+        OpRef::HoldQuantity(hold) => {
             let places = Places::Quantity { zone: hold.zone.number(), count: hold.quantity };
             (hold_quantity::request(hold, &options), places)
         }

@@ -8,8 +8,8 @@ use super::ride;
 use crate::seat_map::model::bounds::{check_seat_count, unknown_seat, unknown_zone};
 use crate::seat_map::model::limits::MAX_SEATS_PER_COMMAND;
 use crate::seat_map::model::{
-    BodyRef, Command, HoldBest, HoldRef, Layout, Op, Open, Part, Refusal, Rules, SeatList, Seats,
-    SeatsRef, Span, Stock, ZoneRef, gate,
+    BodyRef, Command, HoldBest, HoldRef, Layout, OpRef, Open, Part, Refusal, Rules, SeatList,
+    Seats, SeatsRef, Span, Stock, ZoneRef, gate,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::terms::Terms;
@@ -88,7 +88,7 @@ impl Resolver<'_> {
     #[inline(always)]
     fn canonical_body<'a>(&self, body: &BodyRef<'a>) -> Result<BodyRef<'a>, Refusal> {
         let op = match &body.op {
-            Op::Hold(hold) => Op::Hold(self.canonical_hold(hold)?),
+            OpRef::Hold(hold) => OpRef::Hold(self.canonical_hold(hold)?),
             other => {
                 let mut op = other.clone();
                 self.canonical_op(&mut op).map(|()| op)?
@@ -105,39 +105,39 @@ impl Resolver<'_> {
         Ok(hold)
     }
 
-    fn canonical_op(&self, op: &mut Op<'_>) -> Result<(), Refusal> {
+    fn canonical_op(&self, op: &mut OpRef<'_>) -> Result<(), Refusal> {
         let Self { terms, rules, .. } = self;
         match op {
-            Op::Hold(hold) => *hold = self.canonical_hold(hold)?,
-            Op::HoldBest(best) => self.canonical_best(best)?,
-            Op::HoldQuantity(hold) => {
+            OpRef::Hold(hold) => *hold = self.canonical_hold(hold)?,
+            OpRef::HoldBest(best) => self.canonical_best(best)?,
+            OpRef::HoldQuantity(hold) => {
                 self.number_zone(&mut hold.zone)?;
                 self.resolve(&mut hold.legs);
                 default_to(&mut hold.ttl_ms, terms.ttl_default_ms);
             }
-            Op::Extend(extend) => default_to(&mut extend.ttl_ms, terms.ttl_default_ms),
-            Op::BeginPayment(pay) => {
+            OpRef::Extend(extend) => default_to(&mut extend.ttl_ms, terms.ttl_default_ms),
+            OpRef::BeginPayment(pay) => {
                 default_to(&mut pay.window_ms, rules.payment_window_ms);
             }
-            Op::Confirm(confirm) => {
+            OpRef::Confirm(confirm) => {
                 confirm.late.get_or_insert(terms.late);
             }
-            Op::Cancel(cancel) => self.canonical_part(&mut cancel.part)?,
-            Op::Swap(swap) => {
+            OpRef::Cancel(cancel) => self.canonical_part(&mut cancel.part)?,
+            OpRef::Swap(swap) => {
                 self.number_seats(&mut swap.give)?;
                 self.number_seats(&mut swap.take)?;
             }
-            Op::Block(block) => {
+            OpRef::Block(block) => {
                 match &mut block.stock {
                     Stock::Seats(seats) => self.number_seats(seats)?,
                     Stock::Quantity { zone, .. } => self.number_zone(zone)?,
                 }
                 self.resolve(&mut block.legs);
             }
-            Op::Unblock(unblock) => self.canonical_part(&mut unblock.part)?,
-            Op::Batch(commands) => {
+            OpRef::Unblock(unblock) => self.canonical_part(&mut unblock.part)?,
+            OpRef::Batch(commands) => {
                 for (place, command) in (0..).zip(commands) {
-                    if matches!(command.body.op, Op::Batch(_)) {
+                    if matches!(command.body.op, OpRef::Batch(_)) {
                         continue;
                     }
                     self.canonical_op(&mut command.body.op).map_err(|refusal| {
@@ -145,15 +145,15 @@ impl Resolver<'_> {
                     })?;
                 }
             }
-            Op::Open(_)
-            | Op::Manage(_)
-            | Op::Release(_)
-            | Op::Freeze
-            | Op::Thaw
-            | Op::CloseSales
-            | Op::Expire
-            | Op::Forget { .. }
-            | Op::ExpireNow(_) => {}
+            OpRef::Open(_)
+            | OpRef::Manage(_)
+            | OpRef::Release(_)
+            | OpRef::Freeze
+            | OpRef::Thaw
+            | OpRef::CloseSales
+            | OpRef::Expire
+            | OpRef::Forget { .. }
+            | OpRef::ExpireNow(_) => {}
         }
         Ok(())
     }
@@ -227,40 +227,44 @@ impl Resolver<'_> {
 pub(crate) fn is_canonical(body: &BodyRef<'_>) -> bool {
     match &body.op {
         _ if body.conditions().names_stops() => false,
-        Op::Hold(hold) => is_numbered(&hold.seats) && hold.legs != Span::Whole && hold.ttl_ms != 0,
-        Op::HoldBest(best) => {
+        OpRef::Hold(hold) => {
+            is_numbered(&hold.seats) && hold.legs != Span::Whole && hold.ttl_ms != 0
+        }
+        OpRef::HoldBest(best) => {
             !matches!(best.zone, Some(ZoneRef::Name(_)))
                 && best.legs != Span::Whole
                 && best.ttl_ms != 0
         }
-        Op::HoldQuantity(hold) => {
+        OpRef::HoldQuantity(hold) => {
             matches!(hold.zone, ZoneRef::Number(_)) && hold.legs != Span::Whole && hold.ttl_ms != 0
         }
-        Op::Extend(extend) => extend.ttl_ms != 0,
-        Op::BeginPayment(pay) => pay.window_ms != 0,
-        Op::Confirm(confirm) => confirm.late.is_some(),
-        Op::Cancel(cancel) => is_canonical_part(&cancel.part),
-        Op::Swap(swap) => is_numbered(&swap.give.borrowed()) && is_numbered(&swap.take.borrowed()),
-        Op::Block(block) => {
+        OpRef::Extend(extend) => extend.ttl_ms != 0,
+        OpRef::BeginPayment(pay) => pay.window_ms != 0,
+        OpRef::Confirm(confirm) => confirm.late.is_some(),
+        OpRef::Cancel(cancel) => is_canonical_part(&cancel.part),
+        OpRef::Swap(swap) => {
+            is_numbered(&swap.give.borrowed()) && is_numbered(&swap.take.borrowed())
+        }
+        OpRef::Block(block) => {
             let numbered = match &block.stock {
                 Stock::Seats(seats) => is_numbered(&seats.borrowed()),
                 Stock::Quantity { zone, .. } => matches!(zone, ZoneRef::Number(_)),
             };
             numbered && block.legs != Span::Whole
         }
-        Op::Unblock(unblock) => is_canonical_part(&unblock.part),
-        Op::Batch(commands) => commands
-            .iter()
-            .all(|command| matches!(command.body.op, Op::Batch(_)) || is_canonical(&command.body)),
-        Op::Open(_)
-        | Op::Manage(_)
-        | Op::Release(_)
-        | Op::Freeze
-        | Op::Thaw
-        | Op::CloseSales
-        | Op::Expire
-        | Op::Forget { .. }
-        | Op::ExpireNow(_) => true,
+        OpRef::Unblock(unblock) => is_canonical_part(&unblock.part),
+        OpRef::Batch(commands) => commands.iter().all(|command| {
+            matches!(command.body.op, OpRef::Batch(_)) || is_canonical(&command.body)
+        }),
+        OpRef::Open(_)
+        | OpRef::Manage(_)
+        | OpRef::Release(_)
+        | OpRef::Freeze
+        | OpRef::Thaw
+        | OpRef::CloseSales
+        | OpRef::Expire
+        | OpRef::Forget { .. }
+        | OpRef::ExpireNow(_) => true,
     }
 }
 

@@ -13,7 +13,7 @@ use crate::seat_map::codec::values::history;
 use crate::seat_map::codec::values::stored_outcome::StoredOutcome;
 use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
 use crate::seat_map::model::{
-    BodyRef, CommandRef, Manage, Op, Open, Outcome, Record, Refusal, RejectionCode, Reply,
+    BodyRef, CommandRef, Manage, OpRef, Open, Outcome, Record, Refusal, RejectionCode, Reply,
     TripDetails, TripPolicy, derived_id, gate, hold_of, without_geometry, without_stage_ranks,
 };
 use crate::seat_map::state::registry::Stored;
@@ -46,7 +46,7 @@ impl SeatMap {
     /// under an id that also covers their arguments.
     #[inline]
     pub(super) fn variant_id(&self, command: &CommandRef<'_>) -> Option<CommandId> {
-        let has_variants = matches!(command.body.op, Op::Cancel(_) | Op::BeginPayment(_));
+        let has_variants = matches!(command.body.op, OpRef::Cancel(_) | OpRef::BeginPayment(_));
         (has_variants && self.has(gate::DERIVED_ID_VARIANTS) && command.has_derived_id())
             .then(|| derived_id::variant(command.id, fingerprint::of(&command.body)))
     }
@@ -151,7 +151,7 @@ impl SeatMap {
 
     /// Adds an outcome to the histories of the live records that the command changed.
     fn pin(&mut self, body: &BodyRef<'_>, outcome: &Finished) {
-        let is_batch = matches!(body.op, Op::Batch(_));
+        let is_batch = matches!(body.op, OpRef::Batch(_));
         let mut slots: SmallVec<[u32; 4]> = pin_targets(body)
             .filter(|(index, _)| {
                 !is_batch || self.report.replayed_parts().iter().all(|(part, _)| part != index)
@@ -175,12 +175,12 @@ impl SeatMap {
 /// command in the batch.
 fn pin_targets(body: &BodyRef<'_>) -> impl Iterator<Item = (usize, HoldId)> {
     let target = |body: &BodyRef<'_>| match &body.op {
-        Op::Extend(_) | Op::BeginPayment(_) | Op::Release(_) => None,
+        OpRef::Extend(_) | OpRef::BeginPayment(_) | OpRef::Release(_) => None,
         _ => hold_of(body),
     };
-    let parts = if let Op::Batch(commands) = &body.op { &commands[..] } else { &[] };
+    let parts = if let OpRef::Batch(commands) = &body.op { &commands[..] } else { &[] };
     let in_batch = parts.iter().map(move |part| match part.body.op {
-        Op::Block(_) => Some(part.id.into()),
+        OpRef::Block(_) => Some(part.id.into()),
         _ => target(&part.body),
     });
     in_batch.chain([target(body)]).enumerate().filter_map(|(index, hold)| Some((index, hold?)))
@@ -189,7 +189,7 @@ fn pin_targets(body: &BodyRef<'_>) -> impl Iterator<Item = (usize, HoldId)> {
 /// A caller without its own id cannot retry under a new one, so its refusals are not recorded. The
 /// exception is a confirm that came too late: the caller refunds, so a copy must not succeed.
 fn is_temporary(command: &CommandRef<'_>, refusal: &Refusal) -> bool {
-    let is_refunded = matches!(command.body.op, Op::Confirm(_))
+    let is_refunded = matches!(command.body.op, OpRef::Confirm(_))
         && matches!(
             refusal,
             Refusal::HoldExpired { .. }

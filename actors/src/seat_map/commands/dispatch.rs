@@ -11,7 +11,7 @@ use super::{
 use crate::seat_map::codec::values::fingerprint;
 use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::{
-    BodyRef, Check, Command, CommandRef, Manage, Op, Outcome, Receipt, Refusal, Reply,
+    BodyRef, Check, Command, CommandRef, Manage, OpRef, Outcome, Receipt, Refusal, Reply,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -39,7 +39,7 @@ impl SeatMap {
             .and_then(|body| self.refuse(at, command.id, body));
         let Err(refusal) = checked else { return Check::Propose };
         let counts = refusal.rests_on_counts();
-        let lost_money = matches!(command.body.op, Op::Confirm(_))
+        let lost_money = matches!(command.body.op, OpRef::Confirm(_))
             && (counts || matches!(refusal, Refusal::HoldLost { .. }));
         let due = self.next_deadline().is_some_and(|deadline| deadline <= at);
         // Offers that are about to be made can change any refusal.
@@ -116,27 +116,27 @@ impl SeatMap {
     fn refuse_one(&self, at: Timestamp, id: CommandId, body: &BodyRef<'_>) -> Result<(), Refusal> {
         let options = &body.options;
         match &body.op {
-            Op::Open(_) => Err(Refusal::TripExists),
-            Op::Hold(hold) => {
+            OpRef::Open(_) => Err(Refusal::TripExists),
+            OpRef::Hold(hold) => {
                 hold::check(self, at, hold.seats.numbers(), &hold::request(hold, options)).map(drop)
             }
-            Op::HoldBest(best) => {
+            OpRef::HoldBest(best) => {
                 hold_best::check(self, at, best, (options, body.conditions())).map(drop)
             }
-            Op::HoldQuantity(hold) => hold_quantity::check(self, at, hold, options).map(drop),
-            Op::Extend(extend) => extend::check(self, at, id, extend).map(drop),
-            Op::BeginPayment(payment) => payment::check(self, at, id, payment).map(drop),
-            Op::Confirm(confirm) => confirm::check(self, at, confirm).map(drop),
-            Op::Release(release) => release::check(self, at, release).map(drop),
-            Op::Cancel(cancel) => cancel::check(self, at, cancel, body.conditions()).map(drop),
-            Op::Swap(swap) => swap::check(self, at, swap, options).map(drop),
-            Op::Block(block) => block::check(self, at, block),
-            Op::Unblock(unblock) => block::check_unblock(self, at, unblock).map(drop),
-            Op::Freeze | Op::Thaw | Op::CloseSales => Ok(()),
-            Op::Expire | Op::Forget { .. } => Ok(()),
-            Op::ExpireNow(expire) => expire::check(self, at, expire),
-            Op::Batch(commands) => check_batch_shape(id, commands),
-            Op::Manage(manage) => match &***manage {
+            OpRef::HoldQuantity(hold) => hold_quantity::check(self, at, hold, options).map(drop),
+            OpRef::Extend(extend) => extend::check(self, at, id, extend).map(drop),
+            OpRef::BeginPayment(payment) => payment::check(self, at, id, payment).map(drop),
+            OpRef::Confirm(confirm) => confirm::check(self, at, confirm).map(drop),
+            OpRef::Release(release) => release::check(self, at, release).map(drop),
+            OpRef::Cancel(cancel) => cancel::check(self, at, cancel, body.conditions()).map(drop),
+            OpRef::Swap(swap) => swap::check(self, at, swap, options).map(drop),
+            OpRef::Block(block) => block::check(self, at, block),
+            OpRef::Unblock(unblock) => block::check_unblock(self, at, unblock).map(drop),
+            OpRef::Freeze | OpRef::Thaw | OpRef::CloseSales => Ok(()),
+            OpRef::Expire | OpRef::Forget { .. } => Ok(()),
+            OpRef::ExpireNow(expire) => expire::check(self, at, expire),
+            OpRef::Batch(commands) => check_batch_shape(id, commands),
+            OpRef::Manage(manage) => match &***manage {
                 Manage::JoinWaitlist(join) => waitlist::check_join(self, at, id, join).map(drop),
                 Manage::LeaveWaitlist(hold) => waitlist::check_leave(self, at, *hold),
                 // The others are rare and can be costly, so only apply checks them.
@@ -162,7 +162,7 @@ impl SeatMap {
         let fingerprint = fingerprint::of(hashed.unwrap_or(&command.body));
         let ctx = ApplyContext { at, pos, fingerprint };
         let outcome = canonical.and_then(|canonical| {
-            let is_batch = matches!(command.body.op, Op::Batch(_));
+            let is_batch = matches!(command.body.op, OpRef::Batch(_));
             self.decide(ctx, command.id.into(), if is_batch { &command.body } else { canonical })
         });
         self.remember(ctx, command, &outcome);
@@ -191,28 +191,28 @@ impl SeatMap {
     fn decide_one(&mut self, ctx: ApplyContext, id: HoldId, body: &BodyRef<'_>) -> Outcome {
         let options = &body.options;
         match &body.op {
-            Op::Open(_) => Err(Refusal::TripExists),
-            Op::Hold(hold) => hold::apply(self, ctx, id, hold, options),
-            Op::HoldBest(best) => {
+            OpRef::Open(_) => Err(Refusal::TripExists),
+            OpRef::Hold(hold) => hold::apply(self, ctx, id, hold, options),
+            OpRef::HoldBest(best) => {
                 hold_best::apply(self, ctx, id, best, (options, body.conditions()))
             }
-            Op::HoldQuantity(hold) => hold_quantity::apply(self, ctx, id, hold, options),
-            Op::Extend(extend) => extend::apply(self, ctx, id.into(), extend),
-            Op::BeginPayment(payment) => payment::apply(self, ctx, id.into(), payment),
-            Op::Confirm(confirm) => confirm::apply(self, ctx, confirm),
-            Op::Release(release) => release::apply(self, ctx, release),
-            Op::Cancel(cancel) => cancel::apply(self, ctx, cancel, body.conditions()),
-            Op::Swap(swap) => swap::apply(self, ctx, swap, options),
-            Op::Block(block) => block::apply(self, ctx, id, block),
-            Op::Unblock(unblock) => block::apply_unblock(self, ctx, unblock),
-            Op::Freeze => sales::freeze(self, ctx),
-            Op::Thaw => sales::thaw(self, ctx),
-            Op::CloseSales => sales::close(self, ctx),
-            Op::Expire => Ok(Reply::Expired { count: self.swept }),
-            Op::Forget { before } => expire::forget(self, *before),
-            Op::ExpireNow(expire) => expire::apply(self, ctx, expire),
-            Op::Batch(commands) => batch::apply(self, ctx, id.into(), commands),
-            Op::Manage(manage) => {
+            OpRef::HoldQuantity(hold) => hold_quantity::apply(self, ctx, id, hold, options),
+            OpRef::Extend(extend) => extend::apply(self, ctx, id.into(), extend),
+            OpRef::BeginPayment(payment) => payment::apply(self, ctx, id.into(), payment),
+            OpRef::Confirm(confirm) => confirm::apply(self, ctx, confirm),
+            OpRef::Release(release) => release::apply(self, ctx, release),
+            OpRef::Cancel(cancel) => cancel::apply(self, ctx, cancel, body.conditions()),
+            OpRef::Swap(swap) => swap::apply(self, ctx, swap, options),
+            OpRef::Block(block) => block::apply(self, ctx, id, block),
+            OpRef::Unblock(unblock) => block::apply_unblock(self, ctx, unblock),
+            OpRef::Freeze => sales::freeze(self, ctx),
+            OpRef::Thaw => sales::thaw(self, ctx),
+            OpRef::CloseSales => sales::close(self, ctx),
+            OpRef::Expire => Ok(Reply::Expired { count: self.swept }),
+            OpRef::Forget { before } => expire::forget(self, *before),
+            OpRef::ExpireNow(expire) => expire::apply(self, ctx, expire),
+            OpRef::Batch(commands) => batch::apply(self, ctx, id.into(), commands),
+            OpRef::Manage(manage) => {
                 let receipt = self.manage(ctx, id.into(), manage)?;
                 // The receipt's version includes the offers that the command led to.
                 offer::scan_if_due(self, ctx);

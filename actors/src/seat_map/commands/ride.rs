@@ -4,20 +4,21 @@ use proto::ids::Legs;
 use unicode_normalization::UnicodeNormalization as _;
 
 use crate::seat_map::model::{
-    BodyRef, Conditions, HoldBest, HoldQuantity, HoldRef, Op, Refusal, RejectionCode, Route, Span,
+    BodyRef, Conditions, HoldBest, HoldQuantity, HoldRef, OpRef, Refusal, RejectionCode, Route,
+    Span,
 };
 
 /// Replaces named stops with legs, also in a batch.
 pub(super) fn resolve_body(route: Route<'_>, body: &mut BodyRef<'_>) -> Result<(), Refusal> {
     match &mut body.op {
-        Op::Hold(HoldRef { legs, .. })
-        | Op::HoldBest(HoldBest { legs, .. })
-        | Op::HoldQuantity(HoldQuantity { legs, .. }) => {
+        OpRef::Hold(HoldRef { legs, .. })
+        | OpRef::HoldBest(HoldBest { legs, .. })
+        | OpRef::HoldQuantity(HoldQuantity { legs, .. }) => {
             body.conditions.as_mut().map_or(Ok(()), |it| resolve(route, it, legs))?;
             body.conditions.take_if(|it| it.is_empty());
             Ok(())
         }
-        Op::Batch(commands) => (0..).zip(commands).try_for_each(|(place, command)| {
+        OpRef::Batch(commands) => (0..).zip(commands).try_for_each(|(place, command)| {
             resolve_body(route, &mut command.body)
                 .map_err(|refusal| Refusal::InBatch { place, refusal: Box::new(refusal) })
         }),

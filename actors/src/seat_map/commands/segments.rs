@@ -11,7 +11,7 @@ use super::hold_best::Choice;
 use super::reseat::Placed;
 use super::together;
 use crate::seat_map::model::{
-    BeginPayment, BodyRef, Cancel, Confirm, ExpireNow, Extend, Manage, Op, OptionsRef, Outcome,
+    BeginPayment, BodyRef, Cancel, Confirm, ExpireNow, Extend, Manage, OpRef, OptionsRef, Outcome,
     Part, Places, Refusal, RejectionCode, Release, Split, Transfer, derived_id, hold_of,
 };
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -49,7 +49,7 @@ pub(super) fn hold(
 
 fn target(body: &BodyRef<'_>) -> Option<HoldId> {
     match (&body.op, body.manage()) {
-        (Op::ExpireNow(expire), _) => expire.hold,
+        (OpRef::ExpireNow(expire), _) => expire.hold,
         (_, Some(Manage::LeaveWaitlist(hold))) => Some(*hold),
         _ => hold_of(body),
     }
@@ -82,20 +82,22 @@ pub(super) fn later_commands(
 }
 
 /// The first segment checks the fence for all.
-fn for_segment(body: &BodyRef<'_>, hold: HoldId) -> Result<Op<'static>, Refusal> {
+fn for_segment(body: &BodyRef<'_>, hold: HoldId) -> Result<OpRef<'static>, Refusal> {
     Ok(match (&body.op, body.manage()) {
-        (Op::Extend(extend), _) => Op::Extend(Extend { hold, ..*extend }),
-        (Op::BeginPayment(payment), _) => Op::BeginPayment(BeginPayment { hold, ..*payment }),
-        (Op::Confirm(confirm), _) => Op::Confirm(Confirm { hold, fence: None, late: confirm.late }),
-        (Op::Release(_), _) => Op::Release(Release { hold }),
-        (Op::Cancel(Cancel { part: Part::All, .. }), _) => {
-            Op::Cancel(Cancel { hold, part: Part::All })
+        (OpRef::Extend(extend), _) => OpRef::Extend(Extend { hold, ..*extend }),
+        (OpRef::BeginPayment(payment), _) => OpRef::BeginPayment(BeginPayment { hold, ..*payment }),
+        (OpRef::Confirm(confirm), _) => {
+            OpRef::Confirm(Confirm { hold, fence: None, late: confirm.late })
         }
-        (Op::ExpireNow(_), _) => Op::ExpireNow(ExpireNow { hold: Some(hold) }),
-        (Op::Unblock(_), _) => return Err(Refusal::UnknownBlock),
+        (OpRef::Release(_), _) => OpRef::Release(Release { hold }),
+        (OpRef::Cancel(Cancel { part: Part::All, .. }), _) => {
+            OpRef::Cancel(Cancel { hold, part: Part::All })
+        }
+        (OpRef::ExpireNow(_), _) => OpRef::ExpireNow(ExpireNow { hold: Some(hold) }),
+        (OpRef::Unblock(_), _) => return Err(Refusal::UnknownBlock),
         (_, Some(Manage::Transfer(transfer))) => {
             let transfer = Transfer { hold, fence: None, ..transfer.clone() };
-            Op::Manage(Cow::Owned(Manage::Transfer(transfer).into()))
+            OpRef::Manage(Cow::Owned(Manage::Transfer(transfer).into()))
         }
         _ => {
             let cause = "a booking with seat changes can only be changed or ended as a whole";

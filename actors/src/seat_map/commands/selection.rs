@@ -8,7 +8,7 @@ use proto::ids::{Legs, SeatNo, ZoneNo};
 use super::channel::Access;
 use crate::seat_map::model::limits::MAX_UNIT_SEATS;
 use crate::seat_map::model::{
-    Attributes, BodyRef, Op, OptionsRef, Refusal, Rejection, RejectionCode, Reply,
+    Attributes, BodyRef, OpRef, OptionsRef, Refusal, Rejection, RejectionCode, Reply,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -115,7 +115,7 @@ pub(super) fn search_work(map: &SeatMap, body: &BodyRef<'_>, reply: &Reply) -> u
     zones.dedup();
     let for_gaps: u32 = zones.into_iter().map(|zone| layout.capacity(zone)).sum();
     let for_units = match (&body.op, seats.iter().find(|&&seat| rules.is_in_unit(seat))) {
-        (Op::HoldBest(best), Some(&seat)) => match best.zone {
+        (OpRef::HoldBest(best), Some(&seat)) => match best.zone {
             Some(_) => layout.capacity(layout.zone_of(seat)),
             None => layout.seats().len() as u32,
         },

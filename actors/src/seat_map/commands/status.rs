@@ -6,7 +6,7 @@ use proto::ids::{HoldId, LogPosition};
 
 use crate::seat_map::codec::values::history::{self, Item};
 use crate::seat_map::model::{
-    ChangeKind, Command, CommandRef, HoldPlaces, Manage, Op, Outcome, Record, Refusal, Reply,
+    ChangeKind, Command, CommandRef, HoldPlaces, Manage, OpRef, Outcome, Record, Refusal, Reply,
     ReplyStatus, hold_of,
 };
 use crate::seat_map::state::SeatMap;
@@ -70,7 +70,7 @@ impl SeatMap {
         original: Option<LogPosition>,
     ) -> ReplyStatus {
         let mut status = ReplyStatus { replayed: original.is_some(), ..ReplyStatus::default() };
-        if let (Op::Batch(commands), Reply::Batch(replies)) = (&command.body.op, reply) {
+        if let (OpRef::Batch(commands), Reply::Batch(replies)) = (&command.body.op, reply) {
             for (index, (command, reply)) in commands.iter().zip(replies).enumerate() {
                 let part = self.report.replayed_parts().iter().find(|(part, _)| *part == index);
                 status.parts.push(self.reply_status(

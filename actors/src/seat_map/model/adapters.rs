@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use super::arguments::Seats;
-use super::borrowed::{BodyRef, CommandRef, HoldRef, Op, SeatsRef};
+use super::borrowed::{BodyRef, CommandRef, HoldRef, OpRef, SeatsRef};
 use super::command::{Command, CommandBody, Hold, WithOptions};
 
 impl Command {
@@ -27,28 +27,31 @@ impl CommandBody {
                 let conditions = (!conditions.is_empty()).then(|| conditions.clone().into());
                 return BodyRef { op: base.borrowed().op, options: options.borrowed(), conditions };
             }
-            &Self::Hold(Hold { ref buyer, ref seats, legs, ttl_ms }) => {
-                Op::Hold(HoldRef { buyer: buyer.borrowed(), seats: seats.borrowed(), legs, ttl_ms })
-            }
-            Self::Open(it) => Op::Open(it.clone()),
-            Self::HoldBest(it) => Op::HoldBest(it.clone()),
-            Self::HoldQuantity(it) => Op::HoldQuantity(it.clone()),
-            Self::Extend(it) => Op::Extend(it.clone()),
-            Self::BeginPayment(it) => Op::BeginPayment(it.clone()),
-            Self::Confirm(it) => Op::Confirm(it.clone()),
-            Self::Release(it) => Op::Release(it.clone()),
-            Self::Cancel(it) => Op::Cancel(it.clone()),
-            Self::Swap(it) => Op::Swap(it.clone()),
-            Self::Block(it) => Op::Block(it.clone()),
-            Self::Unblock(it) => Op::Unblock(it.clone()),
-            Self::Freeze => Op::Freeze,
-            Self::Thaw => Op::Thaw,
-            Self::CloseSales => Op::CloseSales,
-            Self::Expire => Op::Expire,
-            &Self::Forget { before } => Op::Forget { before },
-            &Self::ExpireNow(it) => Op::ExpireNow(it),
-            Self::Batch(commands) => Op::Batch(commands.iter().map(Command::borrowed).collect()),
-            Self::Manage(manage) => Op::Manage(Cow::Borrowed(manage)),
+            &Self::Hold(Hold { ref buyer, ref seats, legs, ttl_ms }) => OpRef::Hold(HoldRef {
+                buyer: buyer.borrowed(),
+                seats: seats.borrowed(),
+                legs,
+                ttl_ms,
+            }),
+            Self::Open(it) => OpRef::Open(it.clone()),
+            Self::HoldBest(it) => OpRef::HoldBest(it.clone()),
+            Self::HoldQuantity(it) => OpRef::HoldQuantity(it.clone()),
+            Self::Extend(it) => OpRef::Extend(it.clone()),
+            Self::BeginPayment(it) => OpRef::BeginPayment(it.clone()),
+            Self::Confirm(it) => OpRef::Confirm(it.clone()),
+            Self::Release(it) => OpRef::Release(it.clone()),
+            Self::Cancel(it) => OpRef::Cancel(it.clone()),
+            Self::Swap(it) => OpRef::Swap(it.clone()),
+            Self::Block(it) => OpRef::Block(it.clone()),
+            Self::Unblock(it) => OpRef::Unblock(it.clone()),
+            Self::Freeze => OpRef::Freeze,
+            Self::Thaw => OpRef::Thaw,
+            Self::CloseSales => OpRef::CloseSales,
+            Self::Expire => OpRef::Expire,
+            &Self::Forget { before } => OpRef::Forget { before },
+            &Self::ExpireNow(it) => OpRef::ExpireNow(it),
+            Self::Batch(commands) => OpRef::Batch(commands.iter().map(Command::borrowed).collect()),
+            Self::Manage(manage) => OpRef::Manage(Cow::Borrowed(manage)),
         })
     }
 }
@@ -56,31 +59,33 @@ impl CommandBody {
 impl BodyRef<'_> {
     pub fn to_body(&self) -> CommandBody {
         let base = match &self.op {
-            &Op::Hold(HoldRef { buyer, ref seats, legs, ttl_ms }) => CommandBody::Hold(Hold {
+            &OpRef::Hold(HoldRef { buyer, ref seats, legs, ttl_ms }) => CommandBody::Hold(Hold {
                 buyer: buyer.to_id(),
                 seats: seats.to_seats(),
                 legs,
                 ttl_ms,
             }),
-            Op::Open(it) => CommandBody::Open(it.clone()),
-            Op::HoldBest(it) => CommandBody::HoldBest(it.clone()),
-            Op::HoldQuantity(it) => CommandBody::HoldQuantity(it.clone()),
-            Op::Extend(it) => CommandBody::Extend(it.clone()),
-            Op::BeginPayment(it) => CommandBody::BeginPayment(it.clone()),
-            Op::Confirm(it) => CommandBody::Confirm(it.clone()),
-            Op::Release(it) => CommandBody::Release(it.clone()),
-            Op::Cancel(it) => CommandBody::Cancel(it.clone()),
-            Op::Swap(it) => CommandBody::Swap(it.clone()),
-            Op::Block(it) => CommandBody::Block(it.clone()),
-            Op::Unblock(it) => CommandBody::Unblock(it.clone()),
-            Op::Freeze => CommandBody::Freeze,
-            Op::Thaw => CommandBody::Thaw,
-            Op::CloseSales => CommandBody::CloseSales,
-            Op::Expire => CommandBody::Expire,
-            &Op::Forget { before } => CommandBody::Forget { before },
-            &Op::ExpireNow(it) => CommandBody::ExpireNow(it),
-            Op::Batch(all) => CommandBody::Batch(all.iter().map(CommandRef::to_command).collect()),
-            Op::Manage(manage) => CommandBody::Manage(Box::clone(manage)),
+            OpRef::Open(it) => CommandBody::Open(it.clone()),
+            OpRef::HoldBest(it) => CommandBody::HoldBest(it.clone()),
+            OpRef::HoldQuantity(it) => CommandBody::HoldQuantity(it.clone()),
+            OpRef::Extend(it) => CommandBody::Extend(it.clone()),
+            OpRef::BeginPayment(it) => CommandBody::BeginPayment(it.clone()),
+            OpRef::Confirm(it) => CommandBody::Confirm(it.clone()),
+            OpRef::Release(it) => CommandBody::Release(it.clone()),
+            OpRef::Cancel(it) => CommandBody::Cancel(it.clone()),
+            OpRef::Swap(it) => CommandBody::Swap(it.clone()),
+            OpRef::Block(it) => CommandBody::Block(it.clone()),
+            OpRef::Unblock(it) => CommandBody::Unblock(it.clone()),
+            OpRef::Freeze => CommandBody::Freeze,
+            OpRef::Thaw => CommandBody::Thaw,
+            OpRef::CloseSales => CommandBody::CloseSales,
+            OpRef::Expire => CommandBody::Expire,
+            &OpRef::Forget { before } => CommandBody::Forget { before },
+            &OpRef::ExpireNow(it) => CommandBody::ExpireNow(it),
+            OpRef::Batch(all) => {
+                CommandBody::Batch(all.iter().map(CommandRef::to_command).collect())
+            }
+            OpRef::Manage(manage) => CommandBody::Manage(Box::clone(manage)),
         };
         if self.is_plain() {
             return base;

@@ -32,7 +32,7 @@ pub struct CommandRef<'a> {
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct BodyRef<'a> {
-    pub op: Op<'a>,
+    pub op: OpRef<'a>,
     pub(crate) options: OptionsRef<'a>,
     /// Never empty.
     pub(crate) conditions: Option<Box<Conditions>>,
@@ -42,7 +42,7 @@ pub struct BodyRef<'a> {
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 #[repr(u8)]
-pub enum Op<'a> {
+pub enum OpRef<'a> {
     Open(Arc<Open>),
     Hold(HoldRef<'a>),
     HoldBest(HoldBest),
@@ -101,7 +101,7 @@ impl SeatsRef<'_> {
 /// A value to decode into.
 impl Default for CommandRef<'_> {
     fn default() -> Self {
-        Self { id: CommandId::from_u128(1).expect("one is not zero"), body: Op::Expire.into() }
+        Self { id: CommandId::from_u128(1).expect("one is not zero"), body: OpRef::Expire.into() }
     }
 }
 
@@ -113,9 +113,9 @@ impl CommandRef<'_> {
     }
 }
 
-impl<'a> From<Op<'a>> for BodyRef<'a> {
+impl<'a> From<OpRef<'a>> for BodyRef<'a> {
     #[inline]
-    fn from(op: Op<'a>) -> Self {
+    fn from(op: OpRef<'a>) -> Self {
         Self { op, options: OptionsRef::default(), conditions: None }
     }
 }
@@ -156,23 +156,23 @@ impl<'a> BodyRef<'a> {
     #[inline]
     pub(crate) fn names_stops(&self) -> bool {
         match &self.op {
-            Op::Batch(commands) => commands.iter().any(|command| command.body.names_stops()),
+            OpRef::Batch(commands) => commands.iter().any(|command| command.body.names_stops()),
             _ => self.conditions.as_ref().is_some_and(|it| it.names_stops()),
         }
     }
 
     #[inline]
     pub(crate) fn manage(&self) -> Option<&Manage> {
-        if let Op::Manage(manage) = &self.op { Some(manage) } else { None }
+        if let OpRef::Manage(manage) = &self.op { Some(manage) } else { None }
     }
 
     /// The buyer, if it is one of the three kinds of hold.
     #[inline]
     pub fn buyer(&self) -> Option<BuyerRef<'_>> {
         match &self.op {
-            Op::Hold(hold) => Some(hold.buyer),
-            Op::HoldBest(hold) => Some(hold.buyer.borrowed()),
-            Op::HoldQuantity(hold) => Some(hold.buyer.borrowed()),
+            OpRef::Hold(hold) => Some(hold.buyer),
+            OpRef::HoldBest(hold) => Some(hold.buyer.borrowed()),
+            OpRef::HoldQuantity(hold) => Some(hold.buyer.borrowed()),
             _ => None,
         }
     }
@@ -180,41 +180,43 @@ impl<'a> BodyRef<'a> {
     /// Whether the command creates a hold: alone, in a batch or by way of the waitlist.
     pub(crate) fn creates_hold(&self) -> bool {
         match &self.op {
-            Op::Batch(commands) => commands.iter().any(|command| command.body.creates_hold()),
+            OpRef::Batch(commands) => commands.iter().any(|command| command.body.creates_hold()),
             _ => self.buyer().is_some() || matches!(self.manage(), Some(Manage::JoinWaitlist(_))),
         }
     }
 
     #[inline]
     pub fn is_checkout(&self) -> bool {
-        matches!(self.op, Op::BeginPayment(_) | Op::Confirm(_) | Op::Release(_) | Op::Cancel(_))
-            || matches!(self.manage(), Some(Manage::Bundle(_)))
+        matches!(
+            self.op,
+            OpRef::BeginPayment(_) | OpRef::Confirm(_) | OpRef::Release(_) | OpRef::Cancel(_)
+        ) || matches!(self.manage(), Some(Manage::Bundle(_)))
     }
 
     /// Its row in the command table.
     #[inline]
     pub fn kind(&self) -> CommandKind {
         match &self.op {
-            Op::Open(_) => CommandKind::OpenTrip,
-            Op::Hold(_) => CommandKind::Hold,
-            Op::HoldBest(_) => CommandKind::HoldBest,
-            Op::HoldQuantity(_) => CommandKind::HoldQuantity,
-            Op::Extend(_) => CommandKind::Extend,
-            Op::BeginPayment(_) => CommandKind::BeginPayment,
-            Op::Confirm(_) => CommandKind::Confirm,
-            Op::Release(_) => CommandKind::Release,
-            Op::Cancel(_) => CommandKind::Cancel,
-            Op::Swap(_) => CommandKind::Swap,
-            Op::Block(_) => CommandKind::Block,
-            Op::Unblock(_) => CommandKind::Unblock,
-            Op::Freeze => CommandKind::Freeze,
-            Op::Thaw => CommandKind::Thaw,
-            Op::CloseSales => CommandKind::CloseSales,
-            Op::Expire => CommandKind::Expire,
-            Op::Forget { .. } => CommandKind::Forget,
-            Op::ExpireNow(_) => CommandKind::ExpireNow,
-            Op::Batch(_) => CommandKind::Batch,
-            Op::Manage(manage) => manage.kind(),
+            OpRef::Open(_) => CommandKind::OpenTrip,
+            OpRef::Hold(_) => CommandKind::Hold,
+            OpRef::HoldBest(_) => CommandKind::HoldBest,
+            OpRef::HoldQuantity(_) => CommandKind::HoldQuantity,
+            OpRef::Extend(_) => CommandKind::Extend,
+            OpRef::BeginPayment(_) => CommandKind::BeginPayment,
+            OpRef::Confirm(_) => CommandKind::Confirm,
+            OpRef::Release(_) => CommandKind::Release,
+            OpRef::Cancel(_) => CommandKind::Cancel,
+            OpRef::Swap(_) => CommandKind::Swap,
+            OpRef::Block(_) => CommandKind::Block,
+            OpRef::Unblock(_) => CommandKind::Unblock,
+            OpRef::Freeze => CommandKind::Freeze,
+            OpRef::Thaw => CommandKind::Thaw,
+            OpRef::CloseSales => CommandKind::CloseSales,
+            OpRef::Expire => CommandKind::Expire,
+            OpRef::Forget { .. } => CommandKind::Forget,
+            OpRef::ExpireNow(_) => CommandKind::ExpireNow,
+            OpRef::Batch(_) => CommandKind::Batch,
+            OpRef::Manage(manage) => manage.kind(),
         }
     }
 
@@ -233,14 +235,14 @@ impl<'a> BodyRef<'a> {
 #[inline]
 pub(crate) fn hold_of(body: &BodyRef<'_>) -> Option<HoldId> {
     match &body.op {
-        Op::Extend(extend) => Some(extend.hold),
-        Op::BeginPayment(payment) => Some(payment.hold),
-        Op::Confirm(confirm) => Some(confirm.hold),
-        Op::Release(release) => Some(release.hold),
-        Op::Cancel(cancel) => Some(cancel.hold),
-        Op::Swap(swap) => Some(swap.hold),
-        Op::Unblock(unblock) => Some(unblock.block),
-        Op::Manage(manage) => match &***manage {
+        OpRef::Extend(extend) => Some(extend.hold),
+        OpRef::BeginPayment(payment) => Some(payment.hold),
+        OpRef::Confirm(confirm) => Some(confirm.hold),
+        OpRef::Release(release) => Some(release.hold),
+        OpRef::Cancel(cancel) => Some(cancel.hold),
+        OpRef::Swap(swap) => Some(swap.hold),
+        OpRef::Unblock(unblock) => Some(unblock.block),
+        OpRef::Manage(manage) => match &***manage {
             Manage::Transfer(transfer) => Some(transfer.hold),
             _ => None,
         },

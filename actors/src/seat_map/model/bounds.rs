@@ -6,7 +6,7 @@
 use proto::ids::CommandId;
 
 use super::arguments::{Part, Stock, ZoneRef};
-use super::borrowed::{BodyRef, CommandRef, Op, SeatsRef};
+use super::borrowed::{BodyRef, CommandRef, OpRef, SeatsRef};
 use super::command::Command;
 use super::details::check_details;
 use super::limits::{
@@ -39,31 +39,31 @@ impl CommandRef<'_> {
 
 fn check_body(id: CommandId, body: &BodyRef<'_>) -> Result<(), Refusal> {
     match &body.op {
-        Op::Open(open) => Opening::plain(open).check(),
-        Op::Hold(hold) => check_seats(&hold.seats),
-        Op::HoldBest(best) => best.zone.as_ref().map_or(Ok(()), check_zone),
-        Op::HoldQuantity(hold) => check_zone(&hold.zone),
-        Op::Cancel(cancel) => check_part(&cancel.part),
-        Op::Unblock(unblock) => check_part(&unblock.part),
-        Op::Swap(swap) => {
+        OpRef::Open(open) => Opening::plain(open).check(),
+        OpRef::Hold(hold) => check_seats(&hold.seats),
+        OpRef::HoldBest(best) => best.zone.as_ref().map_or(Ok(()), check_zone),
+        OpRef::HoldQuantity(hold) => check_zone(&hold.zone),
+        OpRef::Cancel(cancel) => check_part(&cancel.part),
+        OpRef::Unblock(unblock) => check_part(&unblock.part),
+        OpRef::Swap(swap) => {
             check_seats(&swap.give.borrowed()).and_then(|()| check_seats(&swap.take.borrowed()))
         }
-        Op::Block(block) => match &block.stock {
+        OpRef::Block(block) => match &block.stock {
             Stock::Seats(seats) => check_seats(&seats.borrowed()),
             Stock::Quantity { zone, .. } => check_zone(zone),
         },
-        Op::Manage(manage) => manage.check_readable(),
-        Op::Batch(commands) => check_batch(id, commands),
-        Op::Extend(_)
-        | Op::BeginPayment(_)
-        | Op::Confirm(_)
-        | Op::Release(_)
-        | Op::Freeze
-        | Op::Thaw
-        | Op::CloseSales
-        | Op::Expire
-        | Op::Forget { .. }
-        | Op::ExpireNow(_) => Ok(()),
+        OpRef::Manage(manage) => manage.check_readable(),
+        OpRef::Batch(commands) => check_batch(id, commands),
+        OpRef::Extend(_)
+        | OpRef::BeginPayment(_)
+        | OpRef::Confirm(_)
+        | OpRef::Release(_)
+        | OpRef::Freeze
+        | OpRef::Thaw
+        | OpRef::CloseSales
+        | OpRef::Expire
+        | OpRef::Forget { .. }
+        | OpRef::ExpireNow(_) => Ok(()),
     }
 }
 
@@ -147,7 +147,7 @@ pub(crate) fn check_batch_shape(id: CommandId, commands: &[CommandRef<'_>]) -> R
         return Err(Refusal::BatchInvalid(BatchFault::Size { commands }));
     }
     for (place, command) in (0..).zip(commands) {
-        let whole = matches!(command.body.op, Op::Open(_) | Op::Batch(_) | Op::Manage(_));
+        let whole = matches!(command.body.op, OpRef::Open(_) | OpRef::Batch(_) | OpRef::Manage(_));
         if whole || command.body.is_upkeep() {
             return Err(Refusal::BatchInvalid(BatchFault::NotAllowed { place }));
         }

@@ -3,7 +3,7 @@
 use proto::ids::{CommandId, Fence, HoldId};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-use super::borrowed::{BodyRef, CommandRef, Op};
+use super::borrowed::{BodyRef, CommandRef, OpRef};
 use super::command::{Command, CommandBody};
 use super::open::LatePolicy;
 
@@ -56,10 +56,10 @@ impl BodyRef<'_> {
     /// See [`of`].
     pub fn derived_id(&self) -> Option<CommandId> {
         Some(match &self.op {
-            Op::BeginPayment(pay) => hash(pay.hold.as_bytes(), Seed::BeginPayment),
-            Op::Confirm(confirm) => of_confirm(confirm.hold, confirm.fence, confirm.late),
-            Op::Release(release) => hash(release.hold.as_bytes(), Seed::Release),
-            Op::Cancel(cancel) => hash(cancel.hold.as_bytes(), Seed::Cancel),
+            OpRef::BeginPayment(pay) => hash(pay.hold.as_bytes(), Seed::BeginPayment),
+            OpRef::Confirm(confirm) => of_confirm(confirm.hold, confirm.fence, confirm.late),
+            OpRef::Release(release) => hash(release.hold.as_bytes(), Seed::Release),
+            OpRef::Cancel(cancel) => hash(cancel.hold.as_bytes(), Seed::Cancel),
             _ => return None,
         })
     }
@@ -69,7 +69,7 @@ impl CommandRef<'_> {
     pub(crate) fn has_derived_id(&self) -> bool {
         // The canonical form of a confirm has a late policy that the request may not have had.
         self.body.derived_id() == Some(self.id)
-            || matches!(&self.body.op, Op::Confirm(confirm)
+            || matches!(&self.body.op, OpRef::Confirm(confirm)
             if of_confirm(confirm.hold, confirm.fence, None) == self.id)
     }
 }

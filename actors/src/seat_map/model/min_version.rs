@@ -1,6 +1,6 @@
 //! The cluster version that a command needs: that of its row, or a later one for newer fields.
 
-use super::borrowed::{BodyRef, Op};
+use super::borrowed::{BodyRef, OpRef};
 use super::command::CommandBody;
 use super::gate;
 use super::manage::{Manage, Update};
@@ -18,13 +18,13 @@ impl BodyRef<'_> {
     pub(crate) fn min_version(&self) -> ClusterVersion {
         let fields = match &self.op {
             _ if self.needs_bundle_links() => gate::BUNDLE_LINKS,
-            Op::Open(open) => of_opening(Opening::plain(open)),
-            Op::Manage(manage) => of_manage(manage),
-            Op::Batch(commands) => {
+            OpRef::Open(open) => of_opening(Opening::plain(open)),
+            OpRef::Manage(manage) => of_manage(manage),
+            OpRef::Batch(commands) => {
                 commands.iter().map(|command| command.body.min_version()).max().unwrap_or_default()
             }
             _ if self.is_plain() => ClusterVersion::V1,
-            Op::Swap(_) => gate::SWAP_RULES,
+            OpRef::Swap(_) => gate::SWAP_RULES,
             _ if self.conditions.is_none() => self.options.min_version(),
             _ => self.options.min_version().max(gate::CONDITIONS),
         };

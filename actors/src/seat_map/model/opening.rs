@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::borrowed::{BodyRef, Op};
+use super::borrowed::{BodyRef, OpRef};
 use super::command::CommandBody;
 use super::details::TripDetails;
 use super::manage::{Manage, TripPolicy};
@@ -57,7 +57,7 @@ impl BodyRef<'_> {
     #[inline]
     pub(crate) fn opening(&self) -> Option<Opening<'_>> {
         match &self.op {
-            Op::Open(open) => Some(Opening::plain(open)),
+            OpRef::Open(open) => Some(Opening::plain(open)),
             _ => self.manage()?.opening(),
         }
     }

@@ -189,7 +189,8 @@ impl<'a> Kept<'a> {
     }
 
     pub(super) fn read(self) -> (&'a Change, Option<&'a OwnerState>) {
-        let decode = || self.stored().load().expect("the journal has encoded it").into();
+        let load = || StoredChange::decode_briefly(self.bytes).ok()?.load();
+        let decode = || load().expect("the journal has encoded it").into();
         let (change, owner) = &**self.entry.decoded.get_or_init(decode);
         (change, owner.as_ref())
     }

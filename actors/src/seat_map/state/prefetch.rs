@@ -8,7 +8,7 @@ use proto::ids::{Legs, SeatNo, Timestamp};
 
 use super::map::SeatMap;
 use crate::collections::prefetch::fetch_whole;
-use crate::seat_map::model::{CommandRef, HoldRef, Op, SeatsRef, Span, hold_of};
+use crate::seat_map::model::{CommandRef, HoldRef, OpRef, SeatsRef, Span, hold_of};
 
 /// Prefetch stages, in order, for the holds that a command targets or expires. Each stage also
 /// prefetches one more claim on each requested seat.
@@ -34,7 +34,7 @@ impl SeatMap {
         let target = hold_of(&command.body);
         if let Some(hold) = target {
             self.registry.prefetch(hold.into());
-        } else if let Op::Hold(hold) = &command.body.op {
+        } else if let OpRef::Hold(hold) = &command.body.op {
             self.prefetch_seats(&hold.seats, &hold.legs);
             self.deadlines.prefetch();
         }
@@ -63,7 +63,7 @@ impl SeatMap {
         if self.has_due(at) {
             self.deadlines.first_due(at).for_each(|slot| self.prefetch_hold(link, slot));
         }
-        if let Op::Hold(HoldRef { seats: SeatsRef::Numbers(seats), .. }) = &command.body.op
+        if let OpRef::Hold(HoldRef { seats: SeatsRef::Numbers(seats), .. }) = &command.body.op
             && self.occupancy.has_lists()
         {
             let known = seats.iter().filter(|&&seat| self.has_seat(seat));

@@ -1,6 +1,7 @@
 //! Encoding of a change, for watchers and the feed: protobuf with a length.
 
-use prost::Message as _;
+use prost::encoding::{DecodeContext, decode_key, skip_field};
+use prost::{DecodeError, Message as _};
 use proto::ids::{BuyerId, BuyerRef, Fence, HoldId, Legs, LogPosition, SeatNo, Timestamp, ZoneNo};
 use proto::pipeline::fields::{self, Writer, delimited, varint};
 
@@ -217,6 +218,20 @@ impl StoredOwner {
 }
 
 impl StoredChange {
+    /// Decodes only what [`StoredChange::load`] reads. Names and definitions can be large.
+    pub(crate) fn decode_briefly(mut bytes: &[u8]) -> Result<Self, DecodeError> {
+        prost::decode_length_delimiter(&mut bytes)?;
+        let mut change = Self::default();
+        while !bytes.is_empty() {
+            let ((tag, kind), context) = (decode_key(&mut bytes)?, DecodeContext::default());
+            match tag {
+                2..=10 | 12 | 16 => change.merge_field(tag, kind, &mut bytes, context)?,
+                _ => skip_field(kind, tag, &mut bytes, context)?,
+            }
+        }
+        Ok(change)
+    }
+
     /// The first field of every change of the trip.
     pub(crate) fn prefix_of(trip: &str) -> Vec<u8> {
         Self { trip: trip.into(), ..Self::default() }.encode_to_vec()

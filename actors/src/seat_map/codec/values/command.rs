@@ -14,7 +14,7 @@ use crate::seat_map::model::limits::{
 };
 use crate::seat_map::model::{
     Adjacent, Attributes, BeginPayment, Block, BodyRef, Cancel, CommandRef, Confirm, ExpireNow,
-    Extend, HoldBest, HoldQuantity, HoldRef, Note, Op, Part, Release, SeatNames, SeatsRef, Span,
+    Extend, HoldBest, HoldQuantity, HoldRef, Note, OpRef, Part, Release, SeatNames, SeatsRef, Span,
     Stock, Swap, Unblock, ZoneRef,
 };
 use proto::ids::Fence;
@@ -40,82 +40,82 @@ pub(crate) fn put(out: &mut Vec<u8>, command: &CommandRef<'_>, layouts: Layouts)
     put_op(out, op, layouts);
 }
 
-fn put_op(out: &mut Vec<u8>, op: &Op<'_>, layouts: Layouts) {
+fn put_op(out: &mut Vec<u8>, op: &OpRef<'_>, layouts: Layouts) {
     match op {
-        Op::Open(open) => {
+        OpRef::Open(open) => {
             out.push(1);
             open::put(out, open, layouts);
         }
-        Op::Hold(HoldRef { buyer, seats, legs, ttl_ms }) => {
+        OpRef::Hold(HoldRef { buyer, seats, legs, ttl_ms }) => {
             out.push(2);
             put_text(out, buyer.as_str());
             put_seat_names(out, seats);
             put_span(out, *legs);
             put_number(out, *ttl_ms);
         }
-        Op::HoldBest(best) => {
+        OpRef::HoldBest(best) => {
             out.push(3);
             put_best(out, best);
         }
-        Op::HoldQuantity(hold) => put_quantity(out, hold),
-        Op::Extend(Extend { hold, ttl_ms }) => {
+        OpRef::HoldQuantity(hold) => put_quantity(out, hold),
+        OpRef::Extend(Extend { hold, ttl_ms }) => {
             out.push(5);
             out.extend_from_slice(hold.as_bytes());
             put_number(out, *ttl_ms);
         }
-        Op::BeginPayment(BeginPayment { hold, window_ms }) => {
+        OpRef::BeginPayment(BeginPayment { hold, window_ms }) => {
             out.push(6);
             out.extend_from_slice(hold.as_bytes());
             put_number(out, *window_ms);
         }
-        Op::Confirm(Confirm { hold, fence, late }) => {
+        OpRef::Confirm(Confirm { hold, fence, late }) => {
             out.push(7);
             out.extend_from_slice(hold.as_bytes());
             put_fence(out, *fence);
             out.push(late.map_or(0, put_late));
         }
-        Op::Release(Release { hold }) => {
+        OpRef::Release(Release { hold }) => {
             out.push(8);
             out.extend_from_slice(hold.as_bytes());
         }
-        Op::Cancel(Cancel { hold, part }) => {
+        OpRef::Cancel(Cancel { hold, part }) => {
             out.push(9);
             out.extend_from_slice(hold.as_bytes());
             put_part(out, part);
         }
-        Op::Swap(Swap { hold, fence, give, take }) => {
+        OpRef::Swap(Swap { hold, fence, give, take }) => {
             out.push(10);
             out.extend_from_slice(hold.as_bytes());
             put_fence(out, *fence);
             put_seat_names(out, &give.borrowed());
             put_seat_names(out, &take.borrowed());
         }
-        Op::Block(block) => put_block(out, block),
-        Op::Unblock(Unblock { block, part }) => {
+        OpRef::Block(block) => put_block(out, block),
+        OpRef::Unblock(Unblock { block, part }) => {
             out.push(12);
             out.extend_from_slice(block.as_bytes());
             put_part(out, part);
         }
-        Op::Manage(command) => {
+        OpRef::Manage(command) => {
             out.push(22);
             manage::put(out, command, layouts);
         }
-        Op::Freeze => out.push(13),
-        Op::Thaw => out.push(14),
-        Op::CloseSales => out.push(15),
-        Op::Expire => out.push(16),
-        Op::Forget { before } => {
+        OpRef::Freeze => out.push(13),
+        OpRef::Thaw => out.push(14),
+        OpRef::CloseSales => out.push(15),
+        OpRef::Expire => out.push(16),
+        OpRef::Forget { before } => {
             out.push(19);
             put_number(out, before.as_unix_ms());
         }
-        Op::ExpireNow(ExpireNow { hold }) => {
+        OpRef::ExpireNow(ExpireNow { hold }) => {
             out.push(18);
             out.push(u8::from(hold.is_some()));
             if let Some(hold) = *hold {
                 out.extend_from_slice(hold.as_bytes());
             }
         }
-        Op::Batch(commands) => {
+        OpRef::Batch(commands) => {
             out.push(17);
             put_number(out, commands.len() as u64);
             for command in commands {
@@ -160,26 +160,28 @@ fn get_op<'a>(
     tag: u8,
     resolver: Resolver<'_>,
     outer: bool,
-) -> Result<Op<'a>, DecodeError> {
+) -> Result<OpRef<'a>, DecodeError> {
     let op = match tag {
-        1 => Op::Open(Arc::new(open::get(reader, resolver)?)),
-        2 => Op::Hold(HoldRef {
+        1 => OpRef::Open(Arc::new(open::get(reader, resolver)?)),
+        2 => OpRef::Hold(HoldRef {
             buyer: reader.buyer_ref()?,
             seats: get_seat_names(reader)?,
             legs: get_span(reader)?,
             ttl_ms: reader.number()?,
         }),
-        3 => Op::HoldBest(get_best(reader)?),
-        4 => Op::HoldQuantity(HoldQuantity {
+        3 => OpRef::HoldBest(get_best(reader)?),
+        4 => OpRef::HoldQuantity(HoldQuantity {
             buyer: reader.buyer()?,
             zone: get_zone(reader)?,
             quantity: reader.small("quantity")?,
             legs: get_span(reader)?,
             ttl_ms: reader.number()?,
         }),
-        5 => Op::Extend(Extend { hold: reader.hold()?, ttl_ms: reader.number()? }),
-        6 => Op::BeginPayment(BeginPayment { hold: reader.hold()?, window_ms: reader.number()? }),
-        7 => Op::Confirm(Confirm {
+        5 => OpRef::Extend(Extend { hold: reader.hold()?, ttl_ms: reader.number()? }),
+        6 => {
+            OpRef::BeginPayment(BeginPayment { hold: reader.hold()?, window_ms: reader.number()? })
+        }
+        7 => OpRef::Confirm(Confirm {
             hold: reader.hold()?,
             fence: get_fence(reader)?,
             late: match reader.byte()? {
@@ -187,34 +189,34 @@ fn get_op<'a>(
                 late => Some(get_late(late)?),
             },
         }),
-        8 => Op::Release(Release { hold: reader.hold()? }),
-        9 => Op::Cancel(Cancel { hold: reader.hold()?, part: get_part(reader)? }),
-        10 => Op::Swap(Swap {
+        8 => OpRef::Release(Release { hold: reader.hold()? }),
+        9 => OpRef::Cancel(Cancel { hold: reader.hold()?, part: get_part(reader)? }),
+        10 => OpRef::Swap(Swap {
             hold: reader.hold()?,
             fence: get_fence(reader)?,
             give: get_seat_names(reader)?.to_seats(),
             take: get_seat_names(reader)?.to_seats(),
         }),
-        11 => Op::Block(get_block(reader)?),
-        12 => Op::Unblock(Unblock { block: reader.hold()?, part: get_part(reader)? }),
-        13 => Op::Freeze,
-        14 => Op::Thaw,
-        15 => Op::CloseSales,
-        16 => Op::Expire,
+        11 => OpRef::Block(get_block(reader)?),
+        12 => OpRef::Unblock(Unblock { block: reader.hold()?, part: get_part(reader)? }),
+        13 => OpRef::Freeze,
+        14 => OpRef::Thaw,
+        15 => OpRef::CloseSales,
+        16 => OpRef::Expire,
         17 if outer => {
             let count = reader.count(MAX_BATCH, "number of commands")?;
             let mut commands = Vec::new();
             for _ in 0..count {
                 get(reader, resolver, false, commands.push_mut(CommandRef::default()))?;
             }
-            Op::Batch(commands)
+            OpRef::Batch(commands)
         }
-        18 => Op::ExpireNow(ExpireNow {
+        18 => OpRef::ExpireNow(ExpireNow {
             hold: if reader.flag("hold")? { Some(reader.hold()?) } else { None },
         }),
-        19 => Op::Forget { before: reader.timestamp()? },
-        22 if outer => Op::Manage(Cow::Owned(manage::get(reader, resolver)?.into())),
-        20 if outer => Op::Hold(legacy::get_fixed_width_hold(reader)?),
+        19 => OpRef::Forget { before: reader.timestamp()? },
+        22 if outer => OpRef::Manage(Cow::Owned(manage::get(reader, resolver)?.into())),
+        20 if outer => OpRef::Hold(legacy::get_fixed_width_hold(reader)?),
         _ => return invalid("command"),
     };
     Ok(op)

@@ -17,8 +17,8 @@ use super::wire::to_bytes;
 use super::{manage, open, options};
 use crate::seat_map::model::{
     Adjacent, BeginPayment, Block, BodyRef, BundleMark, Cancel, CommandRef, Conditions, Confirm,
-    ExpireNow, Extend, HoldBest, HoldQuantity, HoldRef, LatePolicy, Manage, Op, OptionsRef, Part,
-    Release, SeatsRef, Span, Stock, Swap, Unblock, ZoneRef,
+    ExpireNow, Extend, HoldBest, HoldQuantity, HoldRef, LatePolicy, Manage, OpRef, OptionsRef,
+    Part, Release, SeatsRef, Span, Stock, Swap, Unblock, ZoneRef,
 };
 
 /// The fingerprint of a body, best taken over its canonical form.
@@ -41,21 +41,21 @@ pub(crate) fn of(body: &BodyRef<'_>) -> u64 {
 }
 
 pub(crate) fn of_manage(manage: Manage) -> u64 {
-    of_op(&Op::Manage(Cow::Owned(manage.into())))
+    of_op(&OpRef::Manage(Cow::Owned(manage.into())))
 }
 
-fn of_op(op: &Op<'_>) -> u64 {
+fn of_op(op: &OpRef<'_>) -> u64 {
     let mut hasher = Fingerprinter::NEW;
     match op {
-        Op::Open(open) => {
+        OpRef::Open(open) => {
             hasher.word(1);
             let mut bytes = Vec::new();
             open::put(&mut bytes, open, Layouts::ByDigest);
             hasher.word(xxh3_64(&bytes));
         }
-        Op::Hold(hold) => hasher.hold(hold),
-        Op::HoldBest(best) => hasher.best(best),
-        Op::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms }) => {
+        OpRef::Hold(hold) => hasher.hold(hold),
+        OpRef::HoldBest(best) => hasher.best(best),
+        OpRef::HoldQuantity(HoldQuantity { buyer, zone, quantity, legs, ttl_ms }) => {
             hasher.word(4);
             hasher.text(buyer.as_str());
             hasher.zone(zone);
@@ -63,43 +63,43 @@ fn of_op(op: &Op<'_>) -> u64 {
             hasher.span(*legs);
             hasher.word(*ttl_ms);
         }
-        Op::Extend(Extend { hold, ttl_ms }) => hasher.about(5, hold.as_u128(), *ttl_ms),
-        Op::BeginPayment(BeginPayment { hold, window_ms }) => {
+        OpRef::Extend(Extend { hold, ttl_ms }) => hasher.about(5, hold.as_u128(), *ttl_ms),
+        OpRef::BeginPayment(BeginPayment { hold, window_ms }) => {
             hasher.about(6, hold.as_u128(), *window_ms)
         }
-        Op::Confirm(Confirm { hold, fence, late }) => {
+        OpRef::Confirm(Confirm { hold, fence, late }) => {
             hasher.about(7, hold.as_u128(), late_tag(*late));
             hasher.fence(*fence);
         }
-        Op::Release(Release { hold }) => hasher.about(8, hold.as_u128(), 0),
-        Op::Cancel(Cancel { hold, part }) => {
+        OpRef::Release(Release { hold }) => hasher.about(8, hold.as_u128(), 0),
+        OpRef::Cancel(Cancel { hold, part }) => {
             hasher.about(9, hold.as_u128(), 0);
             hasher.part(part);
         }
-        Op::Swap(Swap { hold, fence, give, take }) => {
+        OpRef::Swap(Swap { hold, fence, give, take }) => {
             hasher.about(10, hold.as_u128(), 0);
             hasher.fence(*fence);
             hasher.seats(&give.borrowed());
             hasher.seats(&take.borrowed());
         }
-        Op::Block(block) => hasher.block(block),
-        Op::Unblock(Unblock { block, part }) => {
+        OpRef::Block(block) => hasher.block(block),
+        OpRef::Unblock(Unblock { block, part }) => {
             hasher.about(12, block.as_u128(), 0);
             hasher.part(part);
         }
-        Op::Manage(command) => {
+        OpRef::Manage(command) => {
             hasher.word(22);
             hasher.word(xxh3_64(&to_bytes(|out| manage::put_for_fingerprint(out, command))));
         }
-        Op::Freeze => hasher.word(13),
-        Op::Thaw => hasher.word(14),
-        Op::CloseSales => hasher.word(15),
-        Op::Expire => hasher.word(16),
-        Op::Forget { before } => hasher.about(20, before.as_unix_ms().into(), 0),
-        Op::ExpireNow(ExpireNow { hold }) => {
+        OpRef::Freeze => hasher.word(13),
+        OpRef::Thaw => hasher.word(14),
+        OpRef::CloseSales => hasher.word(15),
+        OpRef::Expire => hasher.word(16),
+        OpRef::Forget { before } => hasher.about(20, before.as_unix_ms().into(), 0),
+        OpRef::ExpireNow(ExpireNow { hold }) => {
             hasher.about(19, hold.map_or(0, HoldId::as_u128), 0);
         }
-        Op::Batch(commands) => {
+        OpRef::Batch(commands) => {
             hasher.word(17);
             for CommandRef { id, body } in commands {
                 hasher.about(18, id.as_u128(), of(body));

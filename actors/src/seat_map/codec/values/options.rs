@@ -81,8 +81,7 @@ fn merge<'a>(reader: &mut Reader<'a>, options: &mut OptionsRef<'a>) -> Result<()
     const BYTES: u64 = 2;
     let mut last_tag = 0;
     while !reader.is_at_end() {
-        // Every known key takes one byte.
-        let key = u64::from(reader.byte()?);
+        let key = reader.number()?;
         let tag = key >> 3;
         // Only a message is written when it is empty.
         let is_default = reader.rest().first() == Some(&0) && !matches!(tag, 9 | 10);
