@@ -115,7 +115,7 @@ pub async fn revoke_access(tx: &mut Transaction, user: &str) -> Result<()> {
     sessions::revoke_all(user).execute(&mut **tx).await.map(drop)
 }
 
-fn spent_link() -> Error {
+pub(crate) fn spent_link() -> Error {
     Error::invalid("token", "is invalid, used or expired")
 }
 

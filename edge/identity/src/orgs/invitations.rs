@@ -18,7 +18,7 @@ use super::{Staff, StaffRole, can};
 use crate::accounts::{guests, users};
 use crate::app::{App, Routes};
 use crate::audit::{self, Actor};
-use crate::auth::SignedIn;
+use crate::auth::{SignedIn, spent_link};
 use crate::message::{Message, sends_email};
 
 const TTL_S: u32 = 7 * 86_400;
@@ -155,12 +155,8 @@ struct InvitationToken {
 impl InvitationToken {
     async fn find(&self, db: impl Executor) -> Result<Record> {
         let select = "SELECT * FROM invitations WHERE token_hash = $1 AND expires_at > $2";
-        sql!(select, ids::hash(&self.token), Time::now()).optional(db).await?.ok_or_else(spent)
+        sql!(select, ids::hash(&self.token), Time::now()).optional(db).await?.ok_or_else(spent_link)
     }
-}
-
-fn spent() -> Error {
-    Error::invalid("token", "is invalid, used or expired")
 }
 
 #[derive(Serialize, ToSchema)]
@@ -206,7 +202,7 @@ async fn accept_invitation(
         users::mark_email_verified(&mut tx, &user.id).await?;
     }
     if sql!("DELETE FROM invitations WHERE id = $1", id).execute(&mut *tx).await? == 0 {
-        return Err(spent());
+        return Err(spent_link());
     }
     if !staff::add(&mut tx, &org.id, &user.id, role).await? {
         return Err(Code::CONFLICT.error("you are on this organisation's staff already"));
