@@ -65,6 +65,7 @@ def test_a_shop_setting_is_refused(new_shop):
 
 def test_it_maintains_a_database_of_its_own(new_shop, backend):
     shop = new_shop(backend, gateway_only=True)
+    ok(shop.admin.get("auth/me"))  # Create the admin now, because the CLI will lack the new key.
     restart_as_gateway(shop)
     await_rotation(shop)
     ok(shop.admin.get("auth/me/export"))
