@@ -11,7 +11,7 @@ use crate::layers::App;
 
 #[derive(utoipa::OpenApi)]
 #[openapi(
-    info(title = "Seatgrid", description = "Seat inventory for gateways, and a ticket shop."),
+    info(title = "Seatgrid", description = "Seat inventory for gateways, and an optional shop."),
     components(schemas(Failure))
 )]
 struct Base;

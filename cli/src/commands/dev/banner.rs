@@ -4,10 +4,8 @@ use serde::Serialize;
 
 use crate::output::Show;
 
-const FOOTER: &str = "  seatgrid trip show coach-101
-  seatgrid hold coach-101 1A 1B --buyer alice
-
-Ctrl-C stops the nodes and keeps the data.";
+const SAMPLE_COMMANDS: &str = "  seatgrid trip show coach-101
+  seatgrid hold coach-101 7A 7B --buyer alice";
 
 #[derive(Serialize)]
 pub(super) struct Banner {
@@ -73,7 +71,8 @@ impl Show for Banner {
         }
         lines.push("\nTry it in another terminal:\n".to_owned());
         lines.extend(env_file.iter().map(|file| format!("  source {file}")));
-        lines.push(FOOTER.to_owned());
+        let commands = if trips.is_empty() { "  seatgrid trip --help" } else { SAMPLE_COMMANDS };
+        lines.push(format!("{commands}\n\nCtrl-C stops the nodes and keeps the data."));
         lines.join("\n")
     }
 }

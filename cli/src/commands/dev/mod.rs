@@ -55,10 +55,10 @@ pub(crate) struct Args {
     /// Distance from a node's client port to its peer port, and from that to its admin port.
     #[arg(skip = 100_u16)]
     port_stride: u16,
-    /// Port of the shop and the HTTP API. Default: 8080, or a free port if that is taken.
+    /// Port of the HTTP API and its pages. Default: 8080, or a free port if that is taken.
     #[arg(long, hide = cfg!(not(feature = "gateway")))]
     http_port: Option<u16>,
-    /// Run the nodes without the shop and the HTTP API.
+    /// Run the nodes without the HTTP API and its pages.
     #[arg(long, env = "SEATGRID_DEV_NO_EDGE", conflicts_with = "http_port")]
     no_edge: bool,
     /// Do not open sample trips.

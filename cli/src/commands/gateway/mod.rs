@@ -16,7 +16,7 @@ pub(crate) enum GatewayCommand {
     #[cfg(feature = "edge")]
     #[command(flatten)]
     Shop(super::shop::ShopCommand),
-    /// Manage accounts of the shop.
+    /// Manage accounts of the edge.
     #[command(subcommand)]
     User(user::UserCommand),
     /// Manage keys of the HTTP inventory API.
