@@ -22,8 +22,9 @@ check_fields! {
     PipelineResponse { replies };
     PipelineCommand { tag, command, timeout_ms, resent } prost_only { traceparent };
 
-    // `SeatHold` and `HoldEnd`.
-    HoldRequest { trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms } prost_only {
+    // `SeatHold`, `OptionalFields` and `HoldEnd`.
+    HoldRequest {
+        trip_id, hold_id, buyer_id, seat_numbers, legs, ttl_ms,
         seats, reference, channel, entitlements, from_stop, to_stop, after_departure, fare_class,
         cheapest_class, override_rules, after_close, override_buyer_limit
     };

@@ -154,6 +154,7 @@ mod tests {
             }),
             Reply::Released(ReleaseResponse::default()),
             Reply::Held(HoldResponse { state: HoldState::Held.into(), ..held(1) }),
+            Reply::Held(HoldResponse { fare_class: "saver".into(), ..held(1) }),
         ]);
         (0..)
             .zip(replies)
@@ -200,7 +201,6 @@ mod tests {
             Some(Reply::Held(HoldResponse { seats: vec!["1A".into()], ..Default::default() })),
             Some(Reply::Problem(Box::new(Problem { replayed: true, ..taken(1, 1) }))),
             Some(Reply::Held(HoldResponse { replayed: true, ..Default::default() })),
-            Some(Reply::Held(HoldResponse { fare_class: "saver".into(), ..Default::default() })),
             Some(Reply::Problem(Box::new(Problem { next_class: "flex".into(), ..taken(1, 1) }))),
             Some(Reply::Problem(Box::new(Problem { trip_id: "trip".into(), ..taken(1, 1) }))),
             Some(Reply::Confirmed(ConfirmResponse { replayed: true, ..Default::default() })),
