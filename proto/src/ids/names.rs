@@ -127,7 +127,7 @@ fn check_text(field: &'static str, text: &str, max: usize) -> Result<(), Invalid
     check_characters(field, text)
 }
 
-/// Whether every byte is between `first`, which must be ASCII, and `~`. Tests eight bytes at a time.
+/// Whether every byte is between `first`, which must be ASCII, and `~`. Tests a word at a time.
 #[doc(hidden)]
 #[inline]
 pub fn is_ascii_from(first: u8, text: &str) -> bool {

@@ -294,13 +294,15 @@ mod tests {
             (limit, has_feed) in (1..40_usize, any::<bool>()),
             commands in prop::collection::vec((1..30_u64, 0..600_u32, 0..3_u8), 1..12),
         ) {
-            let mut journal = if has_feed { Journal::with_feed(limit) } else { Journal::new(limit) };
+            let mut journal =
+                if has_feed { Journal::with_feed(limit) } else { Journal::new(limit) };
             let (layout, mut list, mut oldest, mut pinned) = (layout(), Vec::new(), 0, 0);
             for (count, seats, ending) in commands {
                 let start = list.len() as u64;
                 for number in start..start + count {
                     let new = change(number, seats);
-                    assert_eq!(journal.push(number.wrapping_sub(1), &(&new).into(), &layout), number);
+                    let before = number.wrapping_sub(1);
+                    assert_eq!(journal.push(before, &(&new).into(), &layout), number);
                     list.push(new);
                 }
                 oldest = list.len().saturating_sub(limit).max(oldest);
@@ -310,7 +312,8 @@ mod tests {
                     oldest = oldest.min(list.len());
                 }
                 let end = list.len() as u64;
-                let chain = Vec::from_iter(journal.chain(end.wrapping_sub(1)).map(|it| it.read().0));
+                let chain =
+                    Vec::from_iter(journal.chain(end.wrapping_sub(1)).map(|it| it.read().0));
                 assert!(list[oldest..].iter().rev().take(chain.len()).eq(chain.iter().copied()));
                 assert!(has_feed || chain.len() == list.len() - oldest);
                 if has_feed && ending == 1 {
