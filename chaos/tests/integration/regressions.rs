@@ -86,3 +86,9 @@ fn delayed_entries() {
 fn most_clocks_behind() {
     assert_shrunk_plan_passes(include_str!("../fixtures/most-clocks-behind.toml"));
 }
+
+/// A probe with a round trip of seconds confirmed a leader's fast clock, so log time ran ahead.
+#[test]
+fn fast_clock_on_a_slow_link() {
+    assert_shrunk_plan_passes(include_str!("../fixtures/fast-clock-slow-link.toml"));
+}

@@ -24,6 +24,9 @@ pub enum QuorumTime {
     Between(u64, u64),
 }
 
+/// How much of a clock's lead over a peer's may be attributed to the latency of the response.
+const MAX_ASSUMED_LATENCY_MS: u64 = 500;
+
 /// The earliest and the latest time that a clock may show now.
 type Reading = (u64, u64);
 
@@ -49,8 +52,9 @@ fn reading(sample: &Sample, own_ms: u64) -> Option<Reading> {
     let earliest = reported_ms.saturating_add(millis(sample.received_at.elapsed()));
     // Both terms were rounded down.
     let latest = reported_ms.saturating_add(millis(sample.sent_at.elapsed()) + 2);
-    // A slow link must not hold back a clock that the peer does not contradict.
-    Some(if (earliest..=latest).contains(&own_ms) { (own_ms, latest) } else { (earliest, latest) })
+    // Latency must not hold back a right clock, and a long round trip must not confirm a fast one.
+    let confirmed = earliest..=latest.min(earliest.saturating_add(MAX_ASSUMED_LATENCY_MS));
+    Some((if confirmed.contains(&own_ms) { own_ms } else { earliest }, latest))
 }
 
 /// `responses` has an element for each voter that has responded.
@@ -77,6 +81,11 @@ fn combine(responses: &[Option<Reading>], voters: usize) -> QuorumTime {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use proto::pb;
+    use tokio::time::{Instant, advance};
+
     use super::*;
 
     fn of(clocks: &[u64], voters: usize) -> QuorumTime {
@@ -96,6 +105,17 @@ mod tests {
         assert_eq!(of(&[50, 99], 3), QuorumTime::Between(50, 99));
         assert_eq!(of(&[1, 50], 3), QuorumTime::Between(1, 50));
         assert_eq!(of(&[99, 99], 5), QuorumTime::Unknown);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_long_round_trip_does_not_confirm_a_fast_clock() {
+        let sent_at = Instant::now();
+        advance(Duration::from_secs(30)).await;
+        let status = pb::PeerStatus { wall_clock_ms: 1_000, ..Default::default() };
+        let sample = Sample { status, sent_at, received_at: Instant::now() };
+        for (own_ms, reached_ms) in [(900, 1_000), (1_500, 1_500), (1_501, 1_000), (9_000, 1_000)] {
+            assert_eq!(reading(&sample, own_ms), Some((reached_ms, 31_002)), "{own_ms}");
+        }
     }
 
     #[test]
