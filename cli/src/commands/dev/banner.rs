@@ -44,8 +44,11 @@ pub(super) struct ShopInfo {
 impl Show for Banner {
     fn text(&self) -> String {
         let Self { dir, nodes, trips, shop, env_file, endpoints: _ } = self;
-        let mut lines =
-            vec![format!("A cluster of {} nodes is up. Its data is in {dir}.\n", nodes.len())];
+        let size = match nodes.len() {
+            1 => "1 node".to_owned(),
+            count => format!("{count} nodes"),
+        };
+        let mut lines = vec![format!("A cluster of {size} is up. Its data is in {dir}.\n")];
         for NodeInfo { node, endpoint, metrics, log } in nodes {
             lines.push(format!("  node {node}  {endpoint}  metrics {metrics}  {log}"));
         }
