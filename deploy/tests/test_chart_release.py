@@ -78,8 +78,12 @@ def metrics(release: Release, node: int) -> list[str]:
 
 
 def test_buyers_behind_the_ingress_have_their_own_rate_limits(curl: list[str]) -> None:
+    limits = iter([1, 2, 3])
+
     def browse(address: str, *flags: str) -> str:
-        return run(*curl, "--interface", address, *flags, "https://127.0.0.1/api/v1/shows")
+        # A repeated URL would be answered from nginx's cache.
+        url = f"https://127.0.0.1/api/v1/shows?limit={next(limits)}"
+        return run(*curl, "--interface", address, *flags, url)
 
     assert browse("127.0.0.2") == "200"
     assert browse("127.0.0.2", "-H", "X-Forwarded-For: 127.0.0.9") == "429"
