@@ -91,7 +91,11 @@ impl Launcher {
             exits.tell(&format!("shard {shard} stopped: {}", watched.failed().await));
         });
         let process = (self.node, self.number);
+        let is_starting = self.life.goes_on() && self.world.network.at(self.node).is_none();
         for shard in replica.shards() {
+            if is_starting {
+                self.world.starting.lock().push((process, replica.for_shard(shard)));
+            }
             tasks.spawn(trace_leadership(self.world.clone(), process, replica.for_shard(shard)));
         }
     }

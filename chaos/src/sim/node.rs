@@ -25,6 +25,7 @@ use super::network::{Arrival, CLIENTS, Incarnation, KEEP_ALIVE};
 use super::placement::{MIN_VOTERS, Placement};
 use super::plan::{Plan, Storage};
 use super::recovery::keep_recovering;
+use super::replica_status::StartingReplicas;
 use super::rng::SeededRng;
 use super::supervisor::Supervisor;
 use super::timing::Timing;
@@ -82,6 +83,7 @@ pub struct World {
     timing: Timing,
     pub(crate) variant: Variant,
     pub(crate) placement: Placement,
+    pub(super) starting: StartingReplicas,
     /// Fatal errors of processes: node, incarnation and reason.
     pub exits: mpsc::Sender<(u64, u64, String)>,
 }
@@ -111,6 +113,7 @@ impl World {
                 timing,
                 variant,
                 placement,
+                starting: StartingReplicas::default(),
                 exits,
             },
             told,
@@ -293,7 +296,9 @@ impl Process {
             scheduler: ShardScheduler::start(),
             exits,
         };
-        let shards = start_shards(&launcher, &mut hardware.rng, &mut tasks).await?;
+        let shards = start_shards(&launcher, &mut hardware.rng, &mut tasks).await;
+        world.starting.lock().retain(|(process, _)| *process != (node, number));
+        let shards = shards?;
         found_preferred(world, node, &shards, &mut tasks);
         let after_bytes = world.storage.snapshot_after_bytes;
         tasks.spawn(gate.guard(keep_writing(world.clone(), node, raft.wal().clone(), after_bytes)));

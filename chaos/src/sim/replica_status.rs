@@ -1,12 +1,19 @@
 //! Samples Raft status for the oracle. Sampling neither awaits nor draws random numbers, so it does
 //! not affect the simulation.
 
+use std::sync::Arc;
+
 use actors::ids::ShardId;
+use parking_lot::Mutex;
 use raft::{Leadership, Replica, ShardLog as _};
 
 use super::node::World;
 use crate::invariant::ReplicaStatus;
 use crate::oracle::Witness;
+
+/// The replicas of processes that do not listen yet, with node and incarnation. One can already
+/// lead while its process starts the next.
+pub(super) type StartingReplicas = Arc<Mutex<Vec<((u64, u64), Replica<Witness>)>>>;
 
 impl World {
     /// Reports one replica's status, given its node and process incarnation.
@@ -34,6 +41,11 @@ impl World {
     /// Reports the status of all running replicas of a shard, and any lease that has outlived
     /// its leadership.
     pub fn look_at_all(&self, shard: ShardId) {
+        for (process, replica) in self.starting.lock().iter() {
+            if replica.shard() == shard.get() {
+                self.look_at(*process, replica);
+            }
+        }
         let mut leaders = Vec::new();
         for node in 1..=self.nodes {
             if let Some((_, endpoint)) = self.network.at(node) {

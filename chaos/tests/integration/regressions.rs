@@ -92,3 +92,10 @@ fn most_clocks_behind() {
 fn fast_clock_on_a_slow_link() {
     assert_shrunk_plan_passes(include_str!("../fixtures/fast-clock-slow-link.toml"));
 }
+
+/// The simulator missed the log of a replica that led while its process was still starting, and
+/// reported an entry without a quorum.
+#[test]
+fn leader_during_startup() {
+    assert_shrunk_plan_passes(include_str!("../fixtures/leader-during-startup.toml"));
+}
