@@ -103,7 +103,9 @@ pub fn tickets_keep_their_price(
 ) -> Result<()> {
     let (mut least, mut most) = (0, 0);
     for ticket in tickets {
-        let fare = fares.iter().find(|fare| fare.passenger == ticket.passenger);
+        // A season's surcharge can give one passenger type several prices.
+        let own = fares.iter().filter(|fare| fare.passenger == ticket.passenger);
+        let fare = own.min_by_key(|fare| fare.price);
         let fare = fare.with_context(|| format!("no fare for {ticket:?}"))?;
         least += fare.price;
         most += fare.price.max(fare.single_price.unwrap_or(0));

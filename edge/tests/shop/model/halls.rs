@@ -14,8 +14,8 @@ use super::world::{IN_HALL, Skipped, World};
 use crate::app::clock::at;
 use crate::app::org::{Show, layout, prices};
 
-/// The scenarios share an edge, which refuses a ninth concurrent upload.
-static UPLOAD_SLOTS: Semaphore = Semaphore::const_new(8);
+/// The scenarios share a staff user, whose third concurrent upload the edge would refuse.
+static UPLOAD_SLOTS: Semaphore = Semaphore::const_new(2);
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum HallAction {
