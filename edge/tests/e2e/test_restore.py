@@ -371,6 +371,24 @@ def test_a_lost_ops_token_is_reported_and_replaced_without_a_restart(
             assert shop.edge.metric("edge_check_ok", check="tenants") == 1
 
 
+def test_a_refund_that_the_restored_database_lacks_is_no_overpayment(new_shop, tmp_path):
+    shop = new_shop()
+    show = shop.show()
+    order = Order(shop, show).change("1A", "1B").buy()
+    await_idle(shop)
+    copy_sqlite(shop.db.path, tmp_path / "edge.db")
+    hold, price = order.booking["hold_id"], order.booking["amount"] // 2
+    ok(shop.inventory(show).command({"hold_id": hold}, "cancel", seats=["1B"]))
+    until_equal(lambda: balance(order), {"tickets": price, "refunded": price})
+    shop.edge.kill()
+    copy_sqlite(tmp_path / "edge.db", shop.db.path)
+
+    assert shop.cli("saga", "reconcile", "--after-restore")["unresolved"] == []
+    shop.edge.start()
+    until_equal(lambda: balance(order), {"tickets": price, "refunded": price})
+    assert (shop.stripe.refunds(order.payment), issues(order)) == ([price], [])
+
+
 def test_a_restored_database_does_not_repeat_a_manual_payment(new_shop, tmp_path):
     shop = new_shop()
 

@@ -155,12 +155,7 @@ impl Change {
             (payment.status, payment.failed_reason) =
                 (PaymentStatus::Refunding, Some(refund.reason.clone()));
         }
-        let owed = payment.expected().owed();
-        for issue in self.order.issues.iter_mut().filter(|issue| issue.payment_id == Some(id)) {
-            if issue.is_open() && issue.kind.is_debt() {
-                issue.amount = owed;
-            }
-        }
+        self.update_issue_amounts(id);
         self.order.refunds.push(refund);
         self.effects.push(Effect::Refund(id));
     }

@@ -74,6 +74,19 @@ impl Change {
         self.update_overpayment(payment);
     }
 
+    /// Takes a refund that has become due. After a restore, its money may have been sent already.
+    pub(in crate::orders) fn update_issue_amounts(&mut self, id: PaymentId) {
+        let Some(payment) = self.order.payment(id).cloned() else { return };
+        for issue in &mut self.order.issues {
+            if issue.payment_id == Some(id) && issue.is_open() && issue.kind.is_debt() {
+                issue.amount = payment.expected().owed();
+            }
+        }
+        if self.order.open_issues(id).any(|issue| issue.kind == IssueKind::Overpaid) {
+            self.update_overpayment(&payment);
+        }
+    }
+
     fn update_disputes(&mut self, payment: &Payment) {
         let balance = payment.expected();
         let is_unbalanced = self.order.is_paid_by(payment.id)
