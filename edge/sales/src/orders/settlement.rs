@@ -4,7 +4,7 @@
 use base::time::Time;
 
 use super::Order;
-use super::bookings::Booking;
+use super::bookings::{Booking, BookingStatus};
 use super::change::{CANCELLED, Change, Effect};
 use super::events::EventKind;
 use super::issues::IssueKind;
@@ -80,14 +80,27 @@ impl Change {
 
     /// Nothing is left of this payment. Tickets stay while another payment has money for them,
     /// because ending them would refund that money.
-    fn end_unfunded(&mut self, id: PaymentId, reason: &str) {
+    fn end_unfunded(&mut self, id: PaymentId, reason: &'static str) {
         let (order, purchase) = (&self.order, self.order.purchase_of(id));
         let mut others =
             order.payments.iter().filter(|it| it.id != id && order.is_funded_by(it.id));
         if order.lead(purchase).is_open_exchange() {
             self.cancel(purchase.booking(), reason);
         } else if others.all(|payment| payment.expected().kept() <= 0) {
-            self.cancel(None, reason);
+            self.void_order(reason);
+        }
+    }
+
+    /// A refund has a message of its own. Tickets that bring none, such as free ones, need another.
+    fn void_order(&mut self, reason: &'static str) {
+        let sold = self.order.bookings.iter().filter(|it| it.status == BookingStatus::Confirmed);
+        let (sold, known) = (Vec::from_iter(sold.cloned()), self.order.refunds.len());
+        self.cancel(None, reason);
+        for booking in sold {
+            let mut refunds = self.order.refunds[known..].iter();
+            if !refunds.any(|it| it.booking_id == booking.id && it.amount > 0) {
+                self.effects.push(Effect::Announce(booking.id, Notice::voided(&booking, reason)));
+            }
         }
     }
 

@@ -52,6 +52,10 @@ pub(super) struct Choice {
     agent: Agent,
 }
 
+impl Choice {
+    pub(super) const FIRST_TICKET: Self = Self { nth: 0, count: 1, agent: Agent::Buyer };
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Agent {
     Buyer,

@@ -2,6 +2,7 @@
 
 use anyhow::{Result, ensure};
 
+use super::after_sale::{AfterSaleAction, Choice};
 use super::bank::BankAction::*;
 use super::buyers::BuyerAction::*;
 use super::buyers::Party;
@@ -9,6 +10,7 @@ use super::buyers::Payment::*;
 use super::buyers::Places::*;
 use super::gateway::GatewayAction::*;
 use super::halls::{HallAction, Plan};
+use super::prices::Rule;
 use super::runner;
 use super::staff::StaffAction::*;
 use super::steps::Action::*;
@@ -82,4 +84,17 @@ fn money_adds_up_after_each_decision_on_a_failed_refund() -> Result<()> {
         ensure!(outcome.failure.is_none() && all_ran, "{outcome}");
     }
     Ok(())
+}
+
+#[test]
+fn the_buyer_is_told_when_a_chargeback_ends_a_free_ticket() -> Result<()> {
+    use AfterSaleAction::{Exchange, SetPolicy, SetPrice};
+    let choice = Choice::FIRST_TICKET;
+    check(&[
+        (0, AfterSale(SetPolicy { refundable: true })),
+        (0, Buyer(Reserve(Party { size: 1, ..FAMILY }, Confirmed))),
+        (0, AfterSale(SetPrice(Rule::Free))),
+        (0, AfterSale(Exchange { choice, trip: 0, standing: true, payment: Captured })),
+        (1, Bank(Dispute { nth: 0, end: Some("lose_dispute") })),
+    ])
 }
