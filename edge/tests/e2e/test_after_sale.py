@@ -11,7 +11,7 @@ from harness.crashes import crash_at, recover, stopped_at
 from harness.fleet import Fleet, day
 from harness.order import await_saga
 from harness.payments import announce, await_issue, issues, last_mail
-from harness.restore import await_followed, await_reconciled, restore_cluster
+from harness.restore import await_followed, await_reconciled, copy_sqlite, restore_cluster
 from harness.shop import Shop, User, address
 from harness.tickets import org_show
 from harness.waiting import until, until_equal
@@ -228,3 +228,35 @@ def test_a_restored_cluster_gets_the_changes_again(shop: Shop, tmp_path: Path) -
     await_reconciled(shop)
     sale.assert_left(["6A"], FARE + 400)
     assert shop.inventory(later).taken() == {"5A": "sold"}
+
+
+def test_a_database_restore_loses_a_return_an_exchange_and_goodwill(new_shop, tmp_path):
+    shop = new_shop()
+    staff, free, other = shop.shared_org.owner, show_at(shop, 0), show_at(shop, FARE)
+    returned, exchanged, granted = Sale(shop, seats=["1A", "1B"]), Sale(shop), Sale(shop)
+    ok(returned.confirm(ok(returned.exchange(1, free), 201)))
+    await_saga(shop)
+    copy_sqlite(shop.db.path, tmp_path / "edge.db")
+    ok(returned.give_back(2))
+    lost = ok(exchanged.exchange(1, other), 201)
+    ok(exchanged.confirm(lost))
+    ok(staff.post(f"operator/{granted.path}/refunds", amount=500))
+    await_saga(shop)
+    shop.edge.kill()
+    copy_sqlite(tmp_path / "edge.db", shop.db.path)
+
+    report = shop.cli("saga", "reconcile", "--after-restore", status=1)
+    [note], [issue] = report["notes"], report["unresolved"]
+    assert lost["id"] in note
+    assert "5.00 EUR" in issue
+    shop.edge.start()
+    await_followed(shop)
+    ok(staff.post(f"operator/{granted.path}/refunds", amount=500))
+    ok(granted.give_back(1))
+    await_saga(shop)
+    tickets = ok(returned.user.get(f"orders/{returned.id}"))["tickets"]
+    assert [ticket["seat"] for ticket in tickets if ticket["state"] != "void"] == ["5A"]
+    assert shop.inventory(free).taken() == {"5A": "sold"}
+    refunds = [sum(shop.stripe.refunds(sale.payment)) for sale in (returned, exchanged, granted)]
+    assert refunds == [2 * FARE, FARE, 500 + FARE]
+    assert issues(granted, staff) == []

@@ -1,6 +1,6 @@
 //! The steps that reconcile one trip with its show and its bookings.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
 use base::cluster::Gate;
@@ -56,6 +56,8 @@ struct Difference {
     surplus: Vec<pb::GetHoldResponse>,
     /// Live bookings that lack their places.
     lacking: Vec<Booking>,
+    /// Confirmed holds that the database lacks, by buyer. Most belong to other clients.
+    unknown: BTreeMap<String, Vec<HoldId>>,
 }
 
 pub(super) async fn run(
@@ -121,7 +123,8 @@ impl Repair<'_> {
         paying.retain(|it| it.status == BookingStatus::Paying && it.expires_at > since);
         paying.reverse();
         self.sync_payments(&paying).await;
-        let Difference { surplus, lacking } = self.compare().await?;
+        let Difference { surplus, lacking, unknown } = self.compare().await?;
+        self.report_lost_bookings(unknown).await?;
         let is_intact = is_defined && surplus.is_empty() && lacking.is_empty();
         let needs_repair = !is_intact && !wanted.trip.cancelled;
         if needs_repair {
@@ -186,6 +189,7 @@ impl Repair<'_> {
             by_buyer.entry(&row.user_id).or_default().push(row);
         }
         let (mut surplus, mut intact) = (Vec::new(), HashSet::new());
+        let mut unknown = BTreeMap::<String, Vec<HoldId>>::new();
         for hold in self.trip.app.cluster.trip_with_holds(self.trip.id).await?.1 {
             let id = HoldId::from_slice(&hold.hold_id)?;
             let row = rows.get(&id).copied();
@@ -196,10 +200,31 @@ impl Repair<'_> {
                 surplus.push(hold);
             } else if row.is_some_and(|row| has_places(row, &hold)) {
                 intact.insert(id);
+            } else if row.is_none() && hold.state() == HoldState::Confirmed {
+                unknown.entry(hold.buyer_id).or_default().push(id);
             }
         }
         lacking.retain(|row| self.is_live(row) && !intact.contains(&row.hold()));
-        Ok(Difference { surplus, lacking })
+        Ok(Difference { surplus, lacking, unknown })
+    }
+
+    /// No payment leads to an exchange without a surcharge. Its places are not released, because
+    /// another client can book for the same buyer id.
+    async fn report_lost_bookings(&mut self, unknown: BTreeMap<String, Vec<HoldId>>) -> Result<()> {
+        for (buyer, holds) in unknown {
+            let orders = sql!("SELECT COUNT(*) FROM orders WHERE user_id = $1", buyer);
+            if orders.count(&self.trip.app.store.reader).await? == 0 {
+                continue;
+            }
+            for id in holds {
+                self.findings.note(format!(
+                    "booking {id} on trip {}: sold to account {buyer}, but not in the database; \
+                    cancel it unless another client made it",
+                    self.trip.id
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// The database may have missed a capture or a refund. Periodic reconciliation finds those
