@@ -152,6 +152,6 @@ pub fn feed_page(trip: &TripId, map: &SeatMap, commands: &[Command]) -> Vec<u8> 
 #[must_use]
 pub fn entry_with_settings(at: Timestamp) -> Vec<u8> {
     let settings =
-        EntrySettings { version: ClusterVersion::V3, outage_ms: 7, idempotency_window_ms: 60_000 };
+        EntrySettings { outage_ms: 7, idempotency_window_ms: 60_000, ..ClusterVersion::V3.into() };
     EntryWriter::with_capacity(0).seal(at, 7, settings).into()
 }

@@ -113,6 +113,9 @@ pub const BUSY_TIME_MARK_MS: u64 = 1_000;
 /// Gap between two entries of one leader beyond which it counts as an outage.
 pub const MIN_OUTAGE_MS: u64 = 2 * BUSY_TIME_MARK_MS;
 
+/// The longest gap between two entries that counts towards the idempotency window.
+pub(crate) const MAX_COUNTED_GAP_MS: u64 = 2 * TIME_MARK_MS;
+
 /// Delay after a hold's deadline before the leader proposes its expiry, so that close deadlines
 /// share a command. Any other command on the trip expires the hold earlier.
 pub const EXPIRY_GRACE_MS: u64 = 250;

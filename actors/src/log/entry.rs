@@ -21,7 +21,7 @@ use crate::feed::GroupCommand;
 use crate::ids::{Timestamp, TripId, text_of};
 pub use crate::log::history::History;
 use crate::seat_map::codec;
-use crate::seat_map::{ClusterVersion, EntrySettings, gate};
+use crate::seat_map::{ClusterVersion, EntrySettings, RetentionLag, gate};
 
 /// The first byte of an entry: its format.
 const FORMAT_V1: u8 = 1;
@@ -83,6 +83,8 @@ struct Trailer {
     group_commands: Vec<GroupCommand>,
     #[prost(message, optional, tag = "5")]
     history: Option<History>,
+    #[prost(message, optional, tag = "6")]
+    retention_lag: Option<RetentionLag>,
 }
 
 /// An entry being filled. The header is completed when the entry is sealed.
@@ -155,7 +157,7 @@ impl EntryWriter {
     }
 
     fn finish(mut self, kind: u8, at: Timestamp, proposal: u64, settings: EntrySettings) -> Bytes {
-        let EntrySettings { version, outage_ms, idempotency_window_ms } = settings;
+        let EntrySettings { version, outage_ms, idempotency_window_ms, retention_lag } = settings;
         let has_trailer = version.has(gate::TAGGED_FIELDS) || self.history.id > 0;
         let format = if has_trailer { FORMAT_V2 } else { FORMAT_V1 };
         let header = Header { format, kind, at, proposal, commands: self.commands };
@@ -167,6 +169,7 @@ impl EntryWriter {
                 idempotency_window_ms,
                 group_commands: self.group_commands,
                 history: self.history.stored(),
+                retention_lag: retention_lag.stored(),
             }
             .encode_to_vec();
             self.bytes.put_slice(&trailer);
@@ -247,9 +250,7 @@ impl<'a> EntryReader<'a> {
             FORMAT_V2 => split_trailer(rest)?,
             _ => return Err(TOO_NEW),
         };
-        let Trailer { cluster_version, outage_ms, idempotency_window_ms, group_commands, history } =
-            trailer;
-        let version = ClusterVersion::new(cluster_version).ok_or(TOO_NEW)?;
+        let version = ClusterVersion::new(trailer.cluster_version).ok_or(TOO_NEW)?;
         let kind = match kind {
             KIND_COMMANDS => Kind::Commands,
             KIND_AUDIT => Kind::Audit,
@@ -259,9 +260,14 @@ impl<'a> EntryReader<'a> {
             kind,
             at,
             version,
-            settings: EntrySettings { version, outage_ms, idempotency_window_ms },
-            group_commands,
-            history: history.unwrap_or_default(),
+            settings: EntrySettings {
+                version,
+                outage_ms: trailer.outage_ms,
+                idempotency_window_ms: trailer.idempotency_window_ms,
+                retention_lag: trailer.retention_lag.unwrap_or_default(),
+            },
+            group_commands: trailer.group_commands,
+            history: trailer.history.unwrap_or_default(),
             proposal,
             left: commands,
             rest,

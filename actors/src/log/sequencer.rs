@@ -13,7 +13,7 @@ use crate::limits::{
 };
 use crate::log::entry::{self, EntryWriter, FRAMING_BYTES, GROUP_COMMAND_BYTES};
 use crate::log::history::HistoryWriter;
-use crate::log::outage::Outage;
+use crate::log::outage::{GapTotals, Outage};
 use crate::log::rounds::Backlog;
 use crate::request::{Failure, Waiter};
 use crate::seat_map::{ClusterVersion, EntrySettings, gate};
@@ -177,11 +177,10 @@ impl Sequencer {
         if !self.version.has(gate::ENTRY_SETTINGS) {
             return self.version.into();
         }
-        EntrySettings {
-            version: self.version,
-            outage_ms: self.outage.total_at(at),
-            idempotency_window_ms: self.idempotency_window_ms,
-        }
+        let (version, idempotency_window_ms) = (self.version, self.idempotency_window_ms);
+        let lag_for_ms = version.has(gate::RETENTION_LAG).then_some(idempotency_window_ms);
+        let GapTotals { outage_ms, retention_lag } = self.outage.totals_at(at, lag_for_ms);
+        EntrySettings { version, outage_ms, idempotency_window_ms, retention_lag }
     }
 
     /// The cluster version of new entries.

@@ -11,6 +11,7 @@ use super::eviction::Shedding;
 use super::mailbox::Overload;
 use super::prefetch::{PREFETCH_WINDOW, find_trips};
 use crate::ids::{LogPosition, Timestamp, TripId};
+use crate::limits::MAX_COUNTED_GAP_MS;
 use crate::log::sequencer::{QueueTiming, Waiters};
 use crate::request::{Answer, Failure, Waiter};
 use crate::seat_map::codec::{self, Layouts};
@@ -118,12 +119,16 @@ impl Shard {
         if self.load.observe(&requests, &self.tenants) {
             self.mailbox.hot.lock().clone_from(&self.load.hot);
         }
+        let now = self.now();
+        // After a long gap, only the next entry says which idempotency records are left.
+        let follows_gap = self.version.has(gate::RETENTION_LAG)
+            && now.ms_since(self.applied.at) > MAX_COUNTED_GAP_MS;
         let context = AdmitContext {
             bytes: &bytes,
             shedding: self.shedding(),
-            now: self.now(),
+            now,
             monotonic_ms,
-            may_answer: leadership.may_answer && has_time,
+            may_answer: leadership.may_answer && has_time && !follows_gap,
             traced: spans::is_followed(),
         };
         for request in &mut requests {
@@ -206,7 +211,7 @@ impl Shard {
             }
             return propose_if_decodable(request);
         };
-        let tick = self.tick;
+        let (tick, settings) = (self.tick, self.read_settings(self.sequencer.version()));
         let trip = match self.directory.activate(number) {
             Ok(Some(trip)) => trip,
             Ok(None) => return Decision::Answer(Answer::Failed(Failure::Fenced).into()),
@@ -214,7 +219,7 @@ impl Shard {
             Err(_) => return propose_if_decodable(request),
         };
         trip.touched_at_tick = tick;
-        let Ok(check) = trip.admit(now, self.sequencer.version(), command) else {
+        let Ok(check) = trip.admit(now, settings, command) else {
             return Decision::Answer(
                 Answer::Failed(
                     self.directory.spill.check().map_or(Failure::Stopped, |()| Failure::Fenced),

@@ -11,6 +11,7 @@ use super::{Applied, Shard};
 use crate::collections::prefetch::fetch_to_read;
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::entry::{EntryReader, Kind};
+use crate::log::outage::GapTotals;
 use crate::request::{Answer, Failure, Waiter};
 use crate::seat_map::{CommandRef, EntrySettings, OpRef, Refusal, Reply, SeatMap, gate};
 use crate::telemetry::spans;
@@ -107,13 +108,13 @@ impl Shard {
     fn advance(&mut self, index: u64, entry: &EntryReader<'_>) -> bool {
         let is_covered = index <= self.applied.index;
         if !is_covered {
-            self.applied = Applied { index, at: entry.at, outage_ms: entry.settings.outage_ms };
-            self.sequencer.outage.applied(entry.at, entry.settings.outage_ms);
+            self.applied = Applied { index, at: entry.at, gaps: GapTotals::of(&entry.settings) };
+            self.sequencer.outage.applied(entry.at, self.applied.gaps);
             self.enter_history(index, entry.history);
             self.apply_group_commands(index, entry);
         }
         let mut spill = self.directory.spill.lock();
-        (spill.now, spill.is_replaying) = (entry.at, is_covered);
+        (spill.now, spill.is_replaying) = (entry.settings.retention_time(entry.at), is_covered);
         is_covered
     }
 

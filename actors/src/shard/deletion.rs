@@ -43,14 +43,15 @@ pub(super) struct Deleted<'a> {
 #[inline]
 pub(super) fn replay(
     spill: &SharedSpill,
-    CommandContext { at, position, .. }: CommandContext,
+    CommandContext { at, position, settings }: CommandContext,
     trip: &str,
     command: &CommandRef<'_>,
 ) -> Result<Option<Response>, String> {
     let Some(&Manage::Delete { archive, force }) = command.body.manage() else {
         return Ok(None);
     };
-    let Some(stored) = spill.try_get(key(trip, command), position.packed(), at)? else {
+    let now = settings.retention_time(at);
+    let Some(stored) = spill.try_get(key(trip, command), position.packed(), now)? else {
         return Ok(None);
     };
     let first = Tombstone::decode(&stored[..]).map_err(|error| error.to_string())?;
@@ -70,10 +71,11 @@ pub(super) fn replay(
 /// The ids of the last deleted trip of this id, while any is within its window.
 pub(super) fn retired_ids(
     spill: &SharedSpill,
-    CommandContext { at, position, .. }: CommandContext,
+    CommandContext { at, position, settings }: CommandContext,
     trip: &str,
 ) -> Result<Option<RetiredIds>, String> {
-    let stored = spill.try_get(retired_key(trip), position.packed(), at)?;
+    let stored =
+        spill.try_get(retired_key(trip), position.packed(), settings.retention_time(at))?;
     stored.map(|bytes| RetiredIds::decode(&bytes[..])).transpose().map_err(|e| e.to_string())
 }
 

@@ -75,12 +75,13 @@ use crate::feed::{Feed, GroupCommand, Groups};
 use crate::ids::{LogPosition, ShardId, Timestamp, TripId};
 use crate::log::clock::{Clock, LogClock};
 use crate::log::entry::{EntryReader, History};
+use crate::log::outage::GapTotals;
 use crate::log::rounds::Backlog;
 use crate::log::sequencer::{Sequencer, Stamp};
 use crate::request::Failure;
 pub use crate::request::ReadFailure;
-use crate::seat_map::ClusterVersion;
 use crate::seat_map::limits::REMEMBER_MS;
+use crate::seat_map::{ClusterVersion, EntrySettings};
 use crate::telemetry::hot_trips::HotTrips;
 use crate::telemetry::metrics::ShardMetrics;
 use crate::telemetry::spans;
@@ -282,7 +283,7 @@ pub(crate) struct Shard {
 struct Applied {
     index: u64,
     at: Timestamp,
-    outage_ms: u64,
+    gaps: GapTotals,
 }
 
 // Never sent to another node, so it needs no serialization.
@@ -469,17 +470,22 @@ impl Shard {
     /// Adopts the time and version of the last log entry, which a new leader may not have applied.
     fn observe_last_entry(&mut self, newest: Option<Bytes>) {
         let newest = newest.filter(|_| !planted(Mutant::IgnoresOldStamps));
-        let Applied { mut at, mut outage_ms, .. } = self.applied;
+        let Applied { mut at, mut gaps, .. } = self.applied;
         let mut history = self.history;
         // A malformed entry is reported when it is applied.
         if let Some(Ok(entry)) = newest.as_deref().map(EntryReader::new) {
             self.clock.observe(entry.at, false);
             self.sequencer.raise_version(entry.version);
-            (at, outage_ms) = (entry.at, entry.settings.outage_ms);
+            (at, gaps) = (entry.at, GapTotals::of(&entry.settings));
             history = history.max(entry.history);
         }
         self.sequencer.history.last = (history, at);
-        self.sequencer.outage.begin_term(at, outage_ms);
+        self.sequencer.outage.begin_term(at, gaps);
+    }
+
+    /// The settings for reading a trip between two entries, under the rules of `version`.
+    fn read_settings(&self, version: ClusterVersion) -> EntrySettings {
+        EntrySettings { retention_lag: self.applied.gaps.retention_lag, ..version.into() }
     }
 
     fn leadership(&self) -> Leadership {

@@ -46,7 +46,7 @@ fn predict_hold(
 /// [`SplitMutant::ForgetsLogTime`]: a shard that gets another log forgets its time and outages.
 pub(super) fn forget_log_time(shard: &mut Shard) {
     if shard.log.is_some() && SplitMutant::ForgetsLogTime.is_planted() {
-        (shard.applied.at, shard.applied.outage_ms) = (shard.now(), 0);
+        (shard.applied.at, shard.applied.gaps.outage_ms) = (shard.now(), 0);
         shard.clock.reset();
     }
 }

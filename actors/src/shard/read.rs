@@ -32,12 +32,12 @@ impl Shard {
         let Some(number) = self.directory.find(trip.as_str()) else {
             return query.run(Err(ReadFailure::NotFound));
         };
-        let tick = self.tick;
+        let (tick, settings) = (self.tick, self.read_settings(self.version));
         match self.directory.activate(number) {
             Ok(Some(trip)) => {
                 trip.touched_at_tick = tick;
                 // A preview depends on the apply rules, which a loaded trip does not have yet.
-                trip.map_mut().configure(self.version.into());
+                trip.map_mut().configure(settings);
                 // A panic drops the reply channel, so the caller sees a stopped replica.
                 let _ = trip.query(&mut self.feed.journal, |map| guarded(|| query.run(Ok(map))));
                 self.directory.spill.clear_failure();

@@ -72,10 +72,19 @@ impl Shard {
         by_age.max(by_size).min(100)
     }
 
+    /// Changes before this time have expired. Like archiving, this waits after a large jump of the
+    /// clocks, and does not follow a log time that is ahead of them.
+    fn feed_cutoff(&self) -> Timestamp {
+        if self.clock.wait_ms() > 0 {
+            return Timestamp::default();
+        }
+        let now = self.clock.trusted_now().map_or(self.applied.at, |now| now.min(self.applied.at));
+        Timestamp::from_unix_ms(now.as_unix_ms().saturating_sub(self.retention.feed_ms))
+    }
+
     /// Drops expired pages, and asks for a snapshot if that would free enough memory or disk.
     pub(super) fn enforce_retention(&mut self) {
-        let before = self.applied.at.as_unix_ms().saturating_sub(self.retention.feed_ms);
-        self.feed.trim(Timestamp::from_unix_ms(before), self.retention.feed_bytes);
+        self.feed.trim(self.feed_cutoff(), self.retention.feed_bytes);
         let mut spill = self.directory.spill.lock();
         if !self.directory.is_snapshotting {
             spill.trim();

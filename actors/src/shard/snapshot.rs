@@ -13,6 +13,7 @@ use crate::ids::Timestamp;
 use crate::limits::{
     SNAPSHOT_PATIENCE_BYTES, SNAPSHOT_PAUSE_MS_PER_MIB, SNAPSHOT_STEP_BYTES, SNAPSHOT_STEP_TRIPS,
 };
+use crate::log::outage::GapTotals;
 use crate::seat_map::limits::MAX_PAGES;
 use crate::seat_map::{ClusterVersion, PagesToWrite, codec, gate};
 use crate::storage::changed::Changed;
@@ -98,7 +99,8 @@ impl Shard {
         shard.jump_wait_ms = self.clock.wait_ms();
         if self.version.has(gate::ENTRY_SETTINGS) {
             shard.applied_index = self.applied.index;
-            shard.outage_ms = self.applied.outage_ms;
+            shard.outage_ms = self.applied.gaps.outage_ms;
+            shard.retention_lag = self.applied.gaps.retention_lag.stored();
             shard.feed_complete_after_ms = self.feed.complete_after.as_unix_ms();
             shard.groups = self.groups.to_vec();
         }
@@ -174,7 +176,10 @@ impl Shard {
         self.applied = Applied {
             index: shard.applied_index,
             at: shard.log_time(),
-            outage_ms: shard.outage_ms,
+            gaps: GapTotals {
+                outage_ms: shard.outage_ms,
+                retention_lag: shard.retention_lag.unwrap_or_default(),
+            },
         };
         self.history = shard.history.unwrap_or_default();
         let upto = restored.upto.saturating_sub(self.history.skipped);

@@ -165,7 +165,7 @@ impl SpillStore for SharedSpill {
 pub(crate) struct SpillLog {
     /// Indexed by queue number.
     queues: [Queue; 2],
-    /// The log time of the entry being applied.
+    /// The retention time of the entry being applied.
     pub(crate) now: Timestamp,
     /// Whether the restored pages already cover that entry.
     pub(crate) is_replaying: bool,

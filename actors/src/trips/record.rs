@@ -10,7 +10,7 @@ use prost::Message as _;
 use crate::feed::{Gap, Group};
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::log::history::History;
-use crate::seat_map::{ClusterVersion, Layout, LayoutDigest, SeatMap, codec};
+use crate::seat_map::{ClusterVersion, Layout, LayoutDigest, RetentionLag, SeatMap, codec};
 use crate::storage::key_prefix;
 use crate::trips::audit::Tally;
 
@@ -199,6 +199,9 @@ pub(crate) struct ShardRecord {
     /// What is left of this replica's wait after a jump of the clocks. It is not replicated state.
     #[prost(uint64, tag = "10")]
     pub(crate) jump_wait_ms: u64,
+    /// The retention lag of the last applied entry, from version 6 on.
+    #[prost(message, optional, tag = "11")]
+    pub(crate) retention_lag: Option<RetentionLag>,
 }
 
 impl ShardRecord {

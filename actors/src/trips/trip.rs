@@ -15,8 +15,8 @@ use crate::collections::prefetch::{fetch, fetch_first};
 use crate::ids::{LogPosition, Timestamp};
 use crate::limits::LARGE_TRIP_PLACES;
 use crate::seat_map::{
-    Check, ClusterVersion, CommandRef, EntrySettings, Journal, KeptPages, Manage, OpRef, Outcome,
-    PagesToWrite, SeatMap, codec,
+    Check, CommandRef, EntrySettings, Journal, KeptPages, Manage, OpRef, Outcome, PagesToWrite,
+    SeatMap, codec,
 };
 use crate::trips::record::{self, BadRecord};
 use crate::trips::watch::Watchers;
@@ -127,10 +127,10 @@ impl Trip {
     pub(crate) fn admit(
         &mut self,
         now: Timestamp,
-        version: ClusterVersion,
+        settings: EntrySettings,
         command: &CommandRef<'_>,
     ) -> Result<Check, Panicked> {
-        self.map.configure(version.into());
+        self.map.configure(settings);
         guarded(|| self.map.check_ref(now, command))
     }
 

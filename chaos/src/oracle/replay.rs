@@ -135,7 +135,8 @@ impl Trip {
             map.configure(settings);
             return Some(record_feed(id, map, |map| map.apply(at, position, command)));
         }
-        let retired = self.retired.filter(|ids| at.as_unix_ms() < ids.until_ms);
+        let retired =
+            self.retired.filter(|ids| settings.retention_time(at).as_unix_ms() < ids.until_ms);
         if retired.is_some_and(|ids| ids.is_retried_open(id.as_str(), command.id)) {
             return None;
         }
@@ -209,7 +210,11 @@ impl Replay {
         while trip.waiting.front().is_some_and(|logged| logged.position <= upto) {
             let Some(logged) = trip.waiting.pop_front() else { return };
             let Logged { at, settings, position, ref command } = logged;
-            if trip.tombstones.get(&command.id).is_some_and(|&until| at < until) {
+            if trip
+                .tombstones
+                .get(&command.id)
+                .is_some_and(|&until| settings.retention_time(at) < until)
+            {
                 continue;
             }
             let credit_ms = settings.outage_ms.saturating_sub(trip.outage_ms);

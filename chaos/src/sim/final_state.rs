@@ -13,8 +13,14 @@ use super::node::World;
 /// Time allowed for a replica to reach the latest position.
 const EVEN_WITHIN: Duration = Duration::from_secs(2);
 
-/// Checks a replica's trips and feed. Fails if it is not idle or cannot be read.
-pub(super) async fn check(world: &World, node: u64, handle: &ShardHandle) -> Result<(), String> {
+/// Checks a replica's trips and feed. Fails if it is not idle or cannot be read. If the shard
+/// `archives`, no trip may be left that its policy archives.
+pub(super) async fn check(
+    world: &World,
+    node: u64,
+    handle: &ShardHandle,
+    archives: bool,
+) -> Result<(), String> {
     let shard = handle.shard();
     let live = handle.count().await.live_holds;
     if live > 0 {
@@ -31,7 +37,7 @@ pub(super) async fn check(world: &World, node: u64, handle: &ShardHandle) -> Res
         let (at, digest) = (map.position(), map.digest());
         world.trace.line(format_args!("node {node} {trip} at {at}: {digest:016x}"));
         world.oracle.at_rest(node, shard, &trip, &map);
-        if map.archive_at().is_some() {
+        if archives && map.archive_at().is_some() {
             return Err(format!("trip {trip} was never archived"));
         }
     }

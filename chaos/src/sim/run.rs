@@ -109,7 +109,9 @@ pub fn simulate_split_mutant(mutant: SplitMutant) -> Report {
 pub fn simulate_fault_mutant(mutant: FaultMutant) -> Report {
     let scenario = match mutant {
         FaultMutant::LeadsWhileStalled => Scenario::HungDisk,
-        FaultMutant::ForgetsJumpOnRestart => Scenario::AllClocksJump,
+        FaultMutant::ForgetsJumpOnRestart | FaultMutant::ForgetsOutcomesInJump => {
+            Scenario::AllClocksJump
+        }
         FaultMutant::TrustsUnstoredRefusals | FaultMutant::ForwardsWithNewId => {
             Scenario::OverlappingAttempts
         }
@@ -458,10 +460,12 @@ impl Simulation {
         self.explained = self.world.oracle.explain();
         self.world.oracle.observe(&Observation::Settled);
         audit(&self.world, &self.audits).await;
+        // Archiving waits for an hour after such a jump, which outlasts the run.
+        let archives = self.scenario != Some(Scenario::AllClocksJump);
         for (node, process) in &self.nemesis.cluster.running {
             for (handle, _) in &process.shards {
                 let shard = handle.shard();
-                if let Err(why) = final_state::check(&self.world, *node, handle).await {
+                if let Err(why) = final_state::check(&self.world, *node, handle, archives).await {
                     self.world.oracle.stuck(&format!("node {node}, shard {shard}: {why}"));
                 }
             }

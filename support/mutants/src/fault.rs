@@ -22,6 +22,8 @@ pub enum FaultMutant {
     LeadsWhileStalled,
     /// The wait after a large jump of the clocks ends at a restart.
     ForgetsJumpOnRestart,
+    /// A jump of all clocks uses up the idempotency window.
+    ForgetsOutcomesInJump,
     /// A client reports a refusal that was not stored, although another attempt is open.
     TrustsUnstoredRefusals,
     /// A client gives the attempt that another node forwards a new id.
@@ -37,6 +39,7 @@ impl FaultMutant {
         Self::SkipsStepCredit,
         Self::LeadsWhileStalled,
         Self::ForgetsJumpOnRestart,
+        Self::ForgetsOutcomesInJump,
         Self::TrustsUnstoredRefusals,
         Self::ForwardsWithNewId,
     ];
@@ -51,6 +54,7 @@ impl FaultMutant {
             Self::SkipsStepCredit => "skips-step-credit",
             Self::LeadsWhileStalled => "leads-while-stalled",
             Self::ForgetsJumpOnRestart => "forgets-jump-on-restart",
+            Self::ForgetsOutcomesInJump => "forgets-outcomes-in-jump",
             Self::TrustsUnstoredRefusals => "trusts-unstored-refusals",
             Self::ForwardsWithNewId => "forwards-with-new-id",
         }

@@ -84,3 +84,5 @@ pub const SEATS_BY_LABEL: ClusterVersion = ClusterVersion::V6;
 pub const KEEP_REMAINING_SEATS: ClusterVersion = ClusterVersion::V6;
 /// One trip can be restored from a backup.
 pub const TRIP_RESTORE: ClusterVersion = ClusterVersion::V6;
+/// A long gap in log time does not count towards the idempotency window.
+pub const RETENTION_LAG: ClusterVersion = ClusterVersion::V6;

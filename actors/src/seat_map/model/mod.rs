@@ -37,6 +37,7 @@ mod refusal_code;
 mod refusal_text;
 mod reply;
 mod restore;
+mod retention_lag;
 mod seat_identity;
 #[cfg(test)]
 mod seat_identity_tests;
@@ -95,6 +96,7 @@ pub use reply::{Check, Grant, HoldPlaces, Lateness, Outcome, Places, Reply, Repl
 pub(super) use restore::{Claim, Rearrangement, RestoreAction, Seating, Source};
 pub(crate) use restore::{HistorySummary, NewDefinition, TripChange};
 pub use restore::{RestoreStatus, RestoreStep};
+pub(crate) use retention_lag::RetentionLag;
 pub(super) use seat_identity::renamed_seats;
 pub use split::SeatSegment;
 pub(super) use split::Split;

@@ -3,6 +3,9 @@
 use std::fmt;
 
 use proto::commands::CommandKind;
+use proto::ids::Timestamp;
+
+use super::RetentionLag;
 
 /// A set of formats and apply rules. A shard activates one once all its replicas support it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,6 +74,17 @@ pub struct EntrySettings {
     pub outage_ms: u64,
     /// Minimum retention of idempotency records.
     pub idempotency_window_ms: u64,
+    pub(crate) retention_lag: RetentionLag,
+}
+
+impl EntrySettings {
+    /// The time by which idempotency records expire, at the log time `at`. It is earlier than `at`
+    /// for one idempotency window after a long outage or a jump of the clocks.
+    #[inline]
+    #[must_use]
+    pub fn retention_time(&self, at: Timestamp) -> Timestamp {
+        self.retention_lag.retention_time(at)
+    }
 }
 
 impl From<ClusterVersion> for EntrySettings {

@@ -118,10 +118,11 @@ impl SeatMap {
         if !self.has(gate::RETIRED_IDS) {
             return None;
         }
+        let now = self.settings.retention_time(self.clock);
         // Archived bookings are still live.
         for slot in self.live_slots() {
             let record = self.registry.record_mut(slot);
-            if record.granted_at.plus_ms(self.settings.idempotency_window_ms) > self.clock {
+            if record.granted_at.plus_ms(self.settings.idempotency_window_ms) > now {
                 (record.state, record.revision) = (HoldState::Cancelled, 0);
                 record.clear_history();
                 self.registry.finish(slot, self.clock);
@@ -136,7 +137,7 @@ impl SeatMap {
             until_ms: until.as_unix_ms(),
             opened_by_hash: xxh3_64(self.opened_by.as_bytes()),
         };
-        (until > self.clock).then_some(ids)
+        (until > now).then_some(ids)
     }
 
     /// Makes a new trip refuse the ids of the deleted trip that it replaces, so that a late retry
@@ -166,7 +167,7 @@ impl SeatMap {
     fn window(&self) -> Window {
         let any_ms = self.settings.idempotency_window_ms;
         Window {
-            now: self.clock,
+            now: self.settings.retention_time(self.clock),
             any_ms,
             expired_hold_ms: any_ms.max(self.open.rules.payment_window_ms),
         }

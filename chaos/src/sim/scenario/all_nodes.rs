@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use actors::clock::Clock as _;
 use actors::ids::{Timestamp, TripId};
-use actors::seat_map::{Command, CommandBody, LatePolicy, Manage, TripPolicy};
+use actors::seat_map::{Command, CommandBody, LatePolicy, Manage, Release, TripPolicy};
 use tokio::time::Instant;
 
 use super::script::{Script, confirm, hold};
@@ -48,7 +48,8 @@ pub(super) async fn damaged_snapshots(
     restart_and_resend(nemesis, &mut script, &bookings).await
 }
 
-/// An operator has an hour to react to such a jump, also if the nodes restart.
+/// An operator has an hour to react to such a jump, and a retry gets its first outcome. Both also
+/// hold if the nodes restart. The jump exceeds the retention of the feed, which the final check reads.
 pub(super) async fn clock_jump(nemesis: &mut Nemesis, mut script: Script) -> Result<(), String> {
     let (leader, _) = restart_all(nemesis, Timing::production()).await?;
     let (mut open, mut policy) = (coach(1), TripPolicy::default());
@@ -60,8 +61,11 @@ pub(super) async fn clock_jump(nemesis: &mut Nemesis, mut script: Script) -> Res
         .open_with(0, CommandBody::Manage(Manage::Open(Arc::new(open), policy).into()))
         .await?;
     let other = script.open(0).await?;
+    let held = script.execute(&other, hold(1, TTL_DEFAULT_MS)).await?;
+    script.resend(&other, &held).await?;
+    script.execute(&other, CommandBody::Release(Release { hold: held.id.into() })).await?;
     for node in 1..=nemesis.cluster.world.nodes {
-        nemesis.cluster.jump_clock(node, (2 * DAY_MS).cast_signed());
+        nemesis.cluster.jump_clock(node, (30 * DAY_MS).cast_signed());
     }
     Steps(nemesis).observe().await;
     // Two snapshots, so that no log entry from before the jump is left.
@@ -71,6 +75,7 @@ pub(super) async fn clock_jump(nemesis: &mut Nemesis, mut script: Script) -> Res
     }
     restart_all(nemesis, Timing::production()).await?;
     script.execute(&other, hold(1, TTL_DEFAULT_MS)).await?;
+    script.resend(&other, &held).await?;
     wait_for_stable_leaders(nemesis, None).await?;
     let delete = CommandBody::Manage(Manage::Delete { archive: false, force: true }.into());
     script.execute(&trip, delete).await.map(drop).map_err(|why| format!("archived too soon: {why}"))

@@ -1,0 +1,88 @@
+//! A long gap in log time, as after an outage or a jump of all clocks.
+
+use std::sync::atomic::Ordering;
+
+use raft::Machine as _;
+use seatgrid_actors::ids::CommandId;
+use seatgrid_actors::request::NEVER;
+use seatgrid_actors::seat_map::{CommandBody, Manage, Release};
+
+use crate::rig::*;
+
+const GAP_MS: u64 = 30 * 86_400_000;
+const WINDOW_MS: u64 = 600_000;
+const HOLDS: std::ops::Range<u128> = 100..200;
+
+async fn release(rig: &Rig, id: u128) -> &'static str {
+    let hold = CommandId::from_u128(id).unwrap().into();
+    rig.ask(10_000 + id, CommandBody::Release(Release { hold })).await.code()
+}
+
+async fn delete(rig: &Rig) -> &'static str {
+    let delete = Manage::Delete { archive: false, force: true };
+    rig.ask_trip("other", NEVER, 2, delete.into()).await.code()
+}
+
+/// A shard that has released holds and deleted a trip before a gap.
+async fn rig_after_gap(version: u64, spills: bool) -> Rig {
+    let rig = Rig::remembering(DEADLINE, if spills { 32 << 10 } else { usize::MAX }).await;
+    rig.log.version.store(version, Ordering::SeqCst);
+    rig.ask_trip("other", NEVER, 1, CommandBody::Open(trip().into())).await;
+    assert_eq!(delete(&rig).await, "OK");
+    for id in HOLDS {
+        assert!(is_held(&rig.hold(id, "1A").await));
+        assert_eq!(release(&rig, id).await, "OK");
+    }
+    if spills {
+        rig.wait_for("a spill", async |rig| {
+            rig.time.0.fetch_add(100, Ordering::SeqCst);
+            rig.handle.wants_snapshot()
+        })
+        .await;
+        rig.snapshot().await;
+    }
+    rig.time.0.fetch_add(GAP_MS, Ordering::SeqCst);
+    rig
+}
+
+/// Lets time pass as on a running shard, with an entry every ten seconds.
+async fn pass(rig: &Rig, ms: u64) {
+    for _ in 0..ms / 10_000 {
+        rig.time.0.fetch_add(10_000, Ordering::SeqCst);
+        rig.audit().await;
+    }
+}
+
+async fn assert_retries_succeed(rig: &Rig) {
+    for id in HOLDS {
+        assert_eq!(release(rig, id).await, "OK", "{id}");
+    }
+    assert_eq!(delete(rig).await, "OK");
+}
+
+#[tokio::test]
+async fn a_gap_does_not_use_up_the_idempotency_window() {
+    for spills in [false, true] {
+        let rig = rig_after_gap(6, spills).await;
+        assert_retries_succeed(&rig).await;
+
+        // A new leader that has only the snapshot.
+        rig.snapshot().await;
+        rig.handle.machine().restore(rig.snapshots.current()).await.unwrap();
+        rig.log.newest.lock().clear();
+        rig.log.term.fetch_add(1, Ordering::SeqCst);
+        pass(&rig, WINDOW_MS / 2).await;
+        assert_retries_succeed(&rig).await;
+
+        pass(&rig, WINDOW_MS / 2).await;
+        assert_eq!(release(&rig, HOLDS.start).await, "UNKNOWN_HOLD");
+        assert_eq!(delete(&rig).await, "TRIP_NOT_FOUND");
+    }
+}
+
+#[tokio::test]
+async fn a_gap_ends_the_idempotency_window_before_cluster_version_6() {
+    let rig = rig_after_gap(5, false).await;
+    assert_eq!(release(&rig, HOLDS.start).await, "UNKNOWN_HOLD");
+    assert_eq!(delete(&rig).await, "TRIP_NOT_FOUND");
+}
