@@ -30,7 +30,8 @@ pub const LARGE_ENTRY_COMMANDS: usize = 512;
 pub const BUSY_COMMANDS: usize = 8;
 
 /// Batching delay after a round with [`BUSY_COMMANDS`] has ended. It ends early once as many
-/// commands wait as recent rounds had. Larger entries save CPU, which lowers latency.
+/// commands wait as recent rounds had. Larger entries save CPU, which lowers latency. A round waits
+/// as long for the callers of a closed loop.
 pub const PACE_MICROS: u64 = 500;
 
 /// How long after the start of a round its slow or stalled shards may delay the others.

@@ -3,8 +3,10 @@
 //! Much of an entry's cost is fixed, and entries that reach the log together share wake-ups, peer
 //! messages and fsyncs. A round therefore begins when the previous one has ended, and takes an
 //! entry from every shard that has commands. Rounds overlap if they are large, or if a commit
-//! mostly waits for the network or the disk ([`overlap`]).
+//! mostly waits for the network or the disk ([`overlap`]). A round may wait briefly for callers that
+//! have just been answered ([`closed_loop`]).
 
+mod closed_loop;
 mod overlap;
 
 use std::collections::BTreeMap;
@@ -12,6 +14,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use self::closed_loop::ClosedLoop;
 pub(crate) use self::overlap::CpuClock;
 use self::overlap::Overlap;
 use crate::limits::{
@@ -41,6 +44,7 @@ pub(crate) struct Rounds {
     /// A decaying maximum of the commands per round.
     peak_commands: usize,
     overlap: Overlap,
+    closed_loop: ClosedLoop,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -69,8 +73,15 @@ struct Totals {
 
 impl Rounds {
     pub(crate) fn new(cpu_clock: CpuClock, now: Instant) -> Self {
-        let ((shards, totals), overlap) = (Default::default(), Overlap::new(cpu_clock, now));
-        Self { shards, totals, changed_at: now, last_commands: 0, peak_commands: 0, overlap }
+        Self {
+            shards: BTreeMap::new(),
+            totals: Totals::default(),
+            changed_at: now,
+            last_commands: 0,
+            peak_commands: 0,
+            overlap: Overlap::new(cpu_clock, now),
+            closed_loop: ClosedLoop::default(),
+        }
     }
 
     /// Records the time from proposing an entry to applying it.
@@ -90,6 +101,7 @@ impl Rounds {
         let new = Slot { backlog, is_asked: old.is_asked && !has_answered, ..old };
         let was_running = self.totals.unfinished > 0;
         self.totals.replace(old.totals(), new.totals());
+        self.closed_loop.observe(self.totals.unanswered());
         if was_running && self.totals.unfinished == 0 {
             self.changed_at = now;
         }
@@ -107,7 +119,7 @@ impl Rounds {
 
     /// Whether commands arrive one by one, so that waiting for others to join a round is useless.
     pub(crate) fn is_light(&self) -> bool {
-        self.peak_commands <= 1 && self.totals.waiting + self.totals.in_flight <= 1
+        self.peak_commands <= 1 && self.totals.unanswered() <= 1 && self.closed_loop.callers() <= 1
     }
 
     /// When the waiting commands get a round however few they are, if the CPU can afford that.
@@ -118,14 +130,13 @@ impl Rounds {
     /// When the next round begins if it has to share its cost among many commands.
     fn batch_due(&self) -> Option<Instant> {
         let is_busy = self.last_commands >= BUSY_COMMANDS;
+        let expected = self.closed_loop.callers().max(if is_busy { self.peak_commands } else { 0 });
         let wait = match self.totals {
             _ if self.is_full() => Duration::ZERO,
             Totals { ready: 0, .. } => return None,
             Totals { unfinished: 1.., .. } => Duration::from_millis(MAX_ROUND_WAIT_MS),
             // Closed-loop clients are about to send their next commands.
-            Totals { waiting, .. } if is_busy && waiting < self.peak_commands => {
-                Duration::from_micros(PACE_MICROS)
-            }
+            Totals { waiting, .. } if waiting < expected => Duration::from_micros(PACE_MICROS),
             _ => Duration::ZERO,
         };
         Some(self.changed_at + wait)
@@ -153,6 +164,7 @@ impl Rounds {
         (self.changed_at, self.last_commands) = (now, commands);
         self.peak_commands = commands.max(self.peak_commands * 15 / 16);
         self.overlap.began(now);
+        self.closed_loop.began(self.totals.unanswered());
         members
     }
 
@@ -188,6 +200,10 @@ impl Slot {
 }
 
 impl Totals {
+    fn unanswered(self) -> usize {
+        self.waiting + self.in_flight
+    }
+
     fn replace(&mut self, old: Self, new: Self) {
         self.waiting = self.waiting + new.waiting - old.waiting;
         self.in_flight = self.in_flight + new.in_flight - old.in_flight;

@@ -196,3 +196,56 @@ fn only_a_lone_command_begins_its_own_round() {
     node.admit(0, 1);
     assert!(!node.rounds.begin_alone(0, node.now), "the other callers are about to follow");
 }
+
+/// Runs callers that start in two groups, and that send again `think` after a reply, while the CPU is
+/// the limit. Returns the size of each round and how long it waited after the previous one.
+fn closed_loop(callers: usize, think: Duration, rounds: usize) -> Vec<(usize, Duration)> {
+    const COMMIT: Duration = Duration::from_millis(1);
+    let (mut node, mut thinking) = (Node::new(), callers / 2);
+    node.admit(0, callers - thinking);
+    let run_round = |_| {
+        let ended_at = node.now;
+        if node.wait().is_none_or(|wait| wait >= think) {
+            node.now += think;
+            node.admit(0, std::mem::take(&mut thinking));
+        }
+        node.now = node.now.max(node.rounds.due().expect("commands wait"));
+        node.rounds.begin(node.now);
+        let (size, waited) = (std::mem::take(&mut node.shards[0].waiting), node.now - ended_at);
+        node.shards[0].in_flight = size;
+        node.report(0, true);
+        node.admit(0, std::mem::replace(&mut thinking, size));
+        node.now += COMMIT;
+        *node.cpu.lock() += COMMIT;
+        node.commit(0);
+        (size, waited)
+    };
+    (0..rounds).map(run_round).collect()
+}
+
+#[test]
+fn a_few_callers_in_a_closed_loop_come_to_share_one_round() {
+    for callers in [2, 3, 4, 14] {
+        let rounds = closed_loop(callers, PACE / 5, 100);
+        assert!(rounds[..8].iter().all(|&(size, _)| size < callers), "{rounds:?}");
+        assert!(rounds[10..].iter().all(|&round| round == (callers, PACE / 5)), "{rounds:?}");
+    }
+}
+
+#[test]
+fn slow_callers_in_a_closed_loop_are_rarely_waited_for() {
+    let rounds = closed_loop(4, PACE * 3 / 2, 650);
+    let waits = Vec::from_iter(rounds.iter().map(|&(_, wait)| wait).filter(|wait| !wait.is_zero()));
+    assert_eq!(waits, [PACE; 10]);
+}
+
+#[test]
+fn a_varying_number_of_commands_is_not_waited_for() {
+    let mut node = Node::new();
+    for arrivals in [1, 3, 2, 2, 2, 1, 4, 1, 1, 2].repeat(20) {
+        node.admit(0, arrivals);
+        assert_eq!(node.wait(), Some(Duration::ZERO));
+        node.propose();
+        node.commit(0);
+    }
+}
