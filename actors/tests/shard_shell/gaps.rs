@@ -11,7 +11,7 @@ use crate::rig::*;
 
 const GAP_MS: u64 = 30 * 86_400_000;
 const WINDOW_MS: u64 = 600_000;
-const HOLDS: std::ops::Range<u128> = 100..200;
+const HOLDS: std::ops::Range<u128> = 100..270;
 
 async fn release(rig: &Rig, id: u128) -> &'static str {
     let hold = CommandId::from_u128(id).unwrap().into();
