@@ -34,7 +34,7 @@ const KIND_AUDIT: u8 = 2;
 const HEADER_BYTES: usize = 22;
 
 /// Upper bounds on the trailer without consumer group commands, and on each of those.
-const TRAILER_BYTES: usize = 64;
+const TRAILER_BYTES: usize = 80;
 pub(super) const GROUP_COMMAND_BYTES: usize = 200;
 
 /// Upper bound on what an entry with one command adds to that command.

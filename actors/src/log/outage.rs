@@ -116,21 +116,34 @@ mod tests {
             self.totals_at(at, None).outage_ms
         }
 
-        /// The retention time of the next entry, in seconds, with a window of a minute.
+        /// The retention time of the next entry, in seconds, if a lag lasts a minute.
         fn retention_at(&mut self, second: u64) -> u64 {
             let at = at(second * 1_000);
-            self.totals_at(at, Some(60_000)).retention_lag.retention_time(at).as_unix_ms() / 1_000
+            second - self.totals_at(at, Some(60_000)).retention_lag.lag_ms / 1_000
         }
     }
 
     #[test]
-    fn retention_time_leaves_out_long_gaps_for_one_window() {
+    fn retention_time_leaves_out_long_gaps_for_a_while() {
         let mut outage = Outage::default();
         // The first entry follows no gap, and neither do those of an idle shard.
         assert_eq!([100, 110].map(|second| outage.retention_at(second)), [100, 110]);
-        let seconds = [1_000, 1_020, 1_040, 2_000, 2_020, 2_040, 2_059, 2_060];
-        let expected = [110, 130, 150, 150, 170, 190, 209, 2_060];
+        let seconds = [1_000, 1_020, 1_040, 2_000, 2_019, 2_020, 2_040, 2_059, 2_060];
+        let expected = [110, 130, 150, 150, 169, 1_060, 1_080, 1_099, 2_060];
         assert_eq!(seconds.map(|second| outage.retention_at(second)), expected);
+    }
+
+    #[test]
+    fn a_series_of_gaps_does_not_keep_records_for_ever() {
+        let mut outage = Outage::default();
+        outage.retention_at(100);
+        for (round, start) in (1_000_000..).step_by(45).take(100).enumerate() {
+            // A gap of 25 seconds, and then 20 in which the shard answers.
+            let (after_gap, end) = (outage.retention_at(start), start + 20);
+            assert!(start - after_gap >= 25, "{round}");
+            let lag = end - outage.retention_at(end);
+            assert!(lag > 0 && (round < 3 || lag <= 6 * 25), "{round}: {lag}");
+        }
     }
 
     #[test]

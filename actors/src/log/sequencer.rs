@@ -16,6 +16,7 @@ use crate::log::history::HistoryWriter;
 use crate::log::outage::{GapTotals, Outage};
 use crate::log::rounds::Backlog;
 use crate::request::{Failure, Waiter};
+use crate::seat_map::limits::DEFAULT_PAYMENT_WINDOW_MS;
 use crate::seat_map::{ClusterVersion, EntrySettings, gate};
 
 /// Consumer group commands per entry. At under 200 bytes each they fit its 64 KiB trailer.
@@ -178,7 +179,9 @@ impl Sequencer {
             return self.version.into();
         }
         let (version, idempotency_window_ms) = (self.version, self.idempotency_window_ms);
-        let lag_for_ms = version.has(gate::RETENTION_LAG).then_some(idempotency_window_ms);
+        // An expired hold is kept for its trip's payment window.
+        let kept_ms = idempotency_window_ms.max(DEFAULT_PAYMENT_WINDOW_MS);
+        let lag_for_ms = version.has(gate::RETENTION_LAG).then_some(kept_ms);
         let GapTotals { outage_ms, retention_lag } = self.outage.totals_at(at, lag_for_ms);
         EntrySettings { version, outage_ms, idempotency_window_ms, retention_lag }
     }

@@ -1,16 +1,19 @@
 //! A long gap in log time, as after an outage or a jump of all clocks.
 
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
-use raft::Machine as _;
+use raft::{Committed, Machine as _};
 use seatgrid_actors::ids::CommandId;
+use seatgrid_actors::limits::TICK_MS;
 use seatgrid_actors::request::NEVER;
-use seatgrid_actors::seat_map::{CommandBody, Manage, Release};
+use seatgrid_actors::seat_map::{CommandBody, Confirm, LatePolicy, Manage, Release};
 
 use crate::rig::*;
 
 const GAP_MS: u64 = 30 * 86_400_000;
 const WINDOW_MS: u64 = 600_000;
+const PAYMENT_WINDOW_MS: u64 = 900_000;
 const HOLDS: std::ops::Range<u128> = 100..270;
 
 async fn release(rig: &Rig, id: u128) -> &'static str {
@@ -74,7 +77,7 @@ async fn a_gap_does_not_use_up_the_idempotency_window() {
         pass(&rig, WINDOW_MS / 2).await;
         assert_retries_succeed(&rig).await;
 
-        pass(&rig, WINDOW_MS / 2).await;
+        pass(&rig, PAYMENT_WINDOW_MS - WINDOW_MS / 2).await;
         assert_eq!(release(&rig, HOLDS.start).await, "UNKNOWN_HOLD");
         assert_eq!(delete(&rig).await, "TRIP_NOT_FOUND");
     }
@@ -85,4 +88,47 @@ async fn a_gap_ends_the_idempotency_window_before_cluster_version_6() {
     let rig = rig_after_gap(5, false).await;
     assert_eq!(release(&rig, HOLDS.start).await, "UNKNOWN_HOLD");
     assert_eq!(delete(&rig).await, "TRIP_NOT_FOUND");
+}
+
+#[tokio::test]
+async fn a_gap_does_not_use_up_the_payment_window_of_an_expired_hold() {
+    let rig = Rig::new(DEADLINE).await;
+    rig.log.version.store(6, Ordering::SeqCst);
+    assert!(is_held(&rig.hold(1, "1A").await));
+    while rig.handle.count().await.live_holds > 0 {
+        pass(&rig, 10_000).await;
+    }
+    rig.time.0.fetch_add(GAP_MS, Ordering::SeqCst);
+    pass(&rig, WINDOW_MS + 60_000).await;
+    let (hold, late) = (CommandId::from_u128(1).unwrap().into(), Some(LatePolicy::Reacquire));
+    let confirm = CommandBody::Confirm(Confirm { hold, fence: None, late });
+    assert_eq!(rig.ask(2, confirm).await.code(), "OK");
+}
+
+/// After a restart, log time may still be ahead from an earlier jump of the clocks.
+#[tokio::test]
+async fn the_feed_does_not_age_before_the_clocks_are_compared() {
+    let source = Rig::new(DEADLINE).await;
+    source.log.version.store(6, Ordering::SeqCst);
+    assert!(is_held(&source.hold(1, "1A").await));
+    source.snapshot().await;
+    let before = source.handle.feed_info().await.unwrap();
+    assert!(before.first_offset < before.end_offset);
+
+    // A follower whose peers have not answered. Its log ends with an entry from the future.
+    let follower = Rig::follower().await;
+    follower.handle.machine().restore(source.snapshots.current()).await.unwrap();
+    source.time.0.fetch_add(GAP_MS, Ordering::SeqCst);
+    source.audit().await;
+    let payload = source.log.newest.lock().clone();
+    follower.time.0.fetch_add(GAP_MS, Ordering::SeqCst);
+    follower.handle.machine().apply(vec![Committed { index: 1_000, payload }]).await.unwrap();
+    tokio::time::sleep(Duration::from_millis(4 * TICK_MS)).await;
+    assert_eq!(follower.handle.feed_info().await.unwrap().first_offset, before.first_offset);
+    // The leader knows the time, so there the changes have expired.
+    source
+        .wait_for("the feed is trimmed", async |rig| {
+            rig.handle.feed_info().await.unwrap().first_offset > before.first_offset
+        })
+        .await;
 }

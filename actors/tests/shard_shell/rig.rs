@@ -165,6 +165,21 @@ impl Rig {
     }
 
     pub(crate) async fn remembering(passivate_after: Duration, remember_bytes: usize) -> Self {
+        let rig = Self::start(passivate_after, remember_bytes, true).await;
+        let open = rig.ask(99, CommandBody::Open(Arc::new(trip()))).await;
+        assert!(matches!(
+            open,
+            Answer::Decided { outcome: Ok(Reply::Opened { places: 4, .. }), .. }
+        ));
+        rig
+    }
+
+    /// An empty replica that has never led.
+    pub(crate) async fn follower() -> Self {
+        Self::start(DEADLINE, usize::MAX, false).await
+    }
+
+    async fn start(passivate_after: Duration, remember_bytes: usize, leads: bool) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let (store, _) = SnapshotStore::open(dir.path()).unwrap();
         let snapshots = store.shard(0, |_| true).unwrap();
@@ -184,7 +199,7 @@ impl Rig {
             entries: AtomicU64::new(0),
             term: AtomicU64::new(1),
             version: AtomicU64::new(1),
-            leads: AtomicBool::new(true),
+            leads: AtomicBool::new(leads),
             looks: AtomicU64::new(0),
             may_answer: AtomicBool::new(true),
             other: AtomicU64::new(7),
@@ -196,13 +211,7 @@ impl Rig {
             newest: parking_lot::Mutex::default(),
         });
         handle.attach(log.clone());
-        let rig = Self { handle, log, time, snapshots, _dir: dir };
-        let open = rig.ask(99, CommandBody::Open(Arc::new(trip()))).await;
-        assert!(matches!(
-            open,
-            Answer::Decided { outcome: Ok(Reply::Opened { places: 4, .. }), .. }
-        ));
-        rig
+        Self { handle, log, time, snapshots, _dir: dir }
     }
 
     pub(crate) async fn ask(&self, id: u128, body: CommandBody) -> Answer {

@@ -27,7 +27,7 @@ const KNOWN: &[(Mutant, u64)] = &[
     (Mutant::ShortensLeaseOnRestart, 3),
     (Mutant::ReadsLaterSpills, 33),
     (Mutant::TrustsDelayedEntries, 5),
-    (Mutant::RepeatsFeedOnReplay, 3),
+    (Mutant::RepeatsFeedOnReplay, 5),
     (Mutant::RecoversFromInitialVoters, 10),
     (Mutant::RecoversFromOldVotersOnly, 10),
     (Mutant::LeasesFromNewVotersOnly, 10),

@@ -96,7 +96,7 @@ pub use reply::{Check, Grant, HoldPlaces, Lateness, Outcome, Places, Reply, Repl
 pub(super) use restore::{Claim, Rearrangement, RestoreAction, Seating, Source};
 pub(crate) use restore::{HistorySummary, NewDefinition, TripChange};
 pub use restore::{RestoreStatus, RestoreStep};
-pub(crate) use retention_lag::RetentionLag;
+pub(crate) use retention_lag::{RetentionLag, retention_time};
 pub(super) use seat_identity::renamed_seats;
 pub use split::SeatSegment;
 pub(super) use split::Split;

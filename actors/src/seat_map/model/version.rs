@@ -5,7 +5,7 @@ use std::fmt;
 use proto::commands::CommandKind;
 use proto::ids::Timestamp;
 
-use super::RetentionLag;
+use super::{RetentionLag, retention_time};
 
 /// A set of formats and apply rules. A shard activates one once all its replicas support it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -79,11 +79,11 @@ pub struct EntrySettings {
 
 impl EntrySettings {
     /// The time by which idempotency records expire, at the log time `at`. It is earlier than `at`
-    /// for one idempotency window after a long outage or a jump of the clocks.
+    /// for a while after a long outage or a jump of the clocks.
     #[inline]
     #[must_use]
     pub fn retention_time(&self, at: Timestamp) -> Timestamp {
-        self.retention_lag.retention_time(at)
+        retention_time(at, self.retention_lag.lag_ms)
     }
 }
 

@@ -166,7 +166,7 @@ impl SeatMap {
     pub fn configure(&mut self, settings: EntrySettings) {
         self.settings = settings;
         self.registry.spill.enabled = self.has(gate::IDEMPOTENCY_WINDOW);
-        self.registry.lag = settings.retention_lag;
+        self.registry.lag_ms = settings.retention_lag.lag_ms;
     }
 
     /// Whether the rule of a [`gate`] applies.

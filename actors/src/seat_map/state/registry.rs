@@ -15,7 +15,7 @@ use crate::seat_map::codec::values::finished::Finished;
 use crate::seat_map::model::limits::{
     MAX_PAGES, MAX_REMEMBERED, MIN_REMEMBER_MS, PAGE_ENTRIES, REMEMBER_MS,
 };
-use crate::seat_map::model::{NONE, Record, RetentionLag};
+use crate::seat_map::model::{NONE, Record, retention_time};
 
 /// Tags an index value as a location in the idempotency log rather than a record slot.
 const IS_FINISHED: u32 = 1 << 31;
@@ -34,8 +34,8 @@ pub(crate) struct Registry {
     idempotency: IdempotencyLog,
     /// Entries that have left the log.
     pub(crate) spill: Spill,
-    /// That of the trip's settings. Not stored.
-    pub(super) lag: RetentionLag,
+    /// The retention lag of the trip's settings. Not stored.
+    pub(super) lag_ms: u64,
 }
 
 /// What is stored under an id, in memory or spilled.
@@ -108,7 +108,7 @@ impl Registry {
         match self.find(id, at) {
             Some(Known::Live(slot)) => Some(Stored::Live(slot)),
             Some(Known::Finished(entry)) => Some(Stored::Finished(entry.read())),
-            None => self.spill.get(id, self.lag.retention_time(at)),
+            None => self.spill.get(id, retention_time(at, self.lag_ms)),
         }
     }
 
@@ -128,7 +128,8 @@ impl Registry {
             return Some(Known::Live(tagged));
         }
         let entry = self.idempotency.entry(Place::from_number(tagged));
-        (!is_forgotten(entry.at(), self.lag.retention_time(at))).then_some(Known::Finished(entry))
+        (!is_forgotten(entry.at(), retention_time(at, self.lag_ms)))
+            .then_some(Known::Finished(entry))
     }
 
     /// Whether a lookup of `id` leads to `place`. Unlike `find`, it does not scan the page.
@@ -249,14 +250,14 @@ impl Registry {
     /// Whether any entry is at least [`REMEMBER_MS`] old.
     #[inline]
     pub(crate) fn has_old(&self, now: Timestamp) -> bool {
-        let now = self.lag.retention_time(now);
+        let now = retention_time(now, self.lag_ms);
         self.idempotency.since().is_some_and(|finished| is_forgotten(finished, now))
     }
 
     /// Evicts entries that are at least [`REMEMBER_MS`] old.
     #[inline]
     pub(crate) fn forget_old(&mut self, now: Timestamp) {
-        let now = self.lag.retention_time(now);
+        let now = retention_time(now, self.lag_ms);
         self.forget_while(|finished| is_forgotten(finished, now));
     }
 
