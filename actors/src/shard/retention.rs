@@ -66,21 +66,19 @@ impl Default for Signals {
 impl Shard {
     /// See [`crate::telemetry::metrics::ShardMetrics::feed_backlog_percent`].
     pub(super) fn feed_backlog_percent(&self, offset: u64) -> u64 {
-        let Some(backlog) = self.feed.backlog(offset, self.feed_time()) else { return 101 };
+        // This does not wait after a jump, because the operator must act before that wait ends.
+        let now = self.clock.supported_now().unwrap_or_default().min(self.applied.at);
+        let Some(backlog) = self.feed.backlog(offset, now) else { return 101 };
         let by_age = backlog.age_ms.saturating_mul(100) / self.retention.feed_ms.max(1);
         let by_size = backlog.bytes as u64 * 100 / self.retention.feed_bytes.max(1) as u64;
         by_age.max(by_size).min(100)
     }
 
-    /// The time by which changes age. Like archiving, that waits until the clocks have been
-    /// compared, and after a large jump. It does not follow a log time that is ahead of the clocks.
-    fn feed_time(&self) -> Timestamp {
-        self.clock.trusted_now().unwrap_or_default().min(self.applied.at)
-    }
-
     /// Drops expired pages, and asks for a snapshot if that would free enough memory or disk.
     pub(super) fn enforce_retention(&mut self) {
-        let before = self.feed_time().as_unix_ms().saturating_sub(self.retention.feed_ms);
+        // Like archiving, this must not follow clocks that may be wrong.
+        let now = self.clock.trusted_now().unwrap_or_default().min(self.applied.at);
+        let before = now.as_unix_ms().saturating_sub(self.retention.feed_ms);
         self.feed.trim(Timestamp::from_unix_ms(before), self.retention.feed_bytes);
         let mut spill = self.directory.spill.lock();
         if !self.directory.is_snapshotting {

@@ -95,9 +95,12 @@ async fn a_gap_does_not_use_up_the_payment_window_of_an_expired_hold() {
     let rig = Rig::new(DEADLINE).await;
     rig.log.version.store(6, Ordering::SeqCst);
     assert!(is_held(&rig.hold(1, "1A").await));
-    while rig.handle.count().await.live_holds > 0 {
-        pass(&rig, 10_000).await;
-    }
+    // Longer steps would be outages, which extend the hold.
+    rig.wait_for("the hold expires", async |rig| {
+        rig.time.0.fetch_add(1_000, Ordering::SeqCst);
+        rig.audit().await.tally.held == 0
+    })
+    .await;
     rig.time.0.fetch_add(GAP_MS, Ordering::SeqCst);
     pass(&rig, WINDOW_MS + 60_000).await;
     let (hold, late) = (CommandId::from_u128(1).unwrap().into(), Some(LatePolicy::Reacquire));

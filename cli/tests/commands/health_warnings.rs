@@ -96,6 +96,12 @@ fn a_consumer_group_is_reported_before_it_misses_a_change() {
     // Six of the seven days for which changes are kept.
     clock.ahead_ms.store(6 * 86_400_000, Ordering::Relaxed);
     wait_for_message(&scratch, &via, "feed_retention", "consumer group reports lags by 85%");
+    // Log time stays ahead, but changes age by the clocks.
+    clock.ahead_ms.store(0, Ordering::Relaxed);
+    retry("the warning ends", || {
+        let found = messages(&scratch, &via, "feed_retention");
+        if found.is_empty() { Ok(()) } else { Err(found) }
+    });
     runtime.block_on(cluster.stop());
 }
 

@@ -198,10 +198,13 @@ impl LogClock {
     /// The time up to which irreversible work is due. `None` for a while after a large jump, so
     /// that an operator can react if the clocks are wrong.
     pub(crate) fn trusted_now(&self) -> Option<Timestamp> {
-        let monotonic_ms = self.monotonic_ms();
-        let supported = Timestamp::from_unix_ms(self.supported?.at(monotonic_ms));
-        let is_settled = self.waits_until_ms <= monotonic_ms;
-        is_settled.then(|| self.now().min(supported.plus_ms(self.advanced_ms)))
+        self.supported_now().filter(|_| self.wait_ms() == 0)
+    }
+
+    /// Log time, but no later than the clocks. `None` until they have been compared.
+    pub(crate) fn supported_now(&self) -> Option<Timestamp> {
+        let supported = Timestamp::from_unix_ms(self.supported?.at(self.monotonic_ms()));
+        Some(self.now().min(supported.plus_ms(self.advanced_ms)))
     }
 
     /// What is left of the wait after a large jump.

@@ -187,6 +187,17 @@ impl TestApp {
         self.settle().await
     }
 
+    /// Lets 16 minutes pass in which the cluster answers. It takes a long step of the clock for an
+    /// outage, and until then keeps the records that the step would have ended.
+    pub(crate) async fn run_past_outage(&self) -> Result<()> {
+        for _ in 0..80 {
+            self.clock.advance_to(Timestamp::from_millisecond(self.clock.now_ms() + 12_000)?);
+            let title = json!({"title": self.unique("title")});
+            self.gateway.post(&self.marker.inventory("/update"), title).await?.ok()?;
+        }
+        self.settle().await
+    }
+
     /// Waits until the edge has read the change feed and no job is due or running.
     pub(crate) async fn settle(&self) -> Result<()> {
         // The second pass covers the rest of the marker's feed batch and the changes made by jobs.

@@ -23,6 +23,7 @@ fn a_bank_debit_that_outlasts_the_record_of_its_bundle_gets_all_seats_or_none() 
         }
         for (day, seats) in [(0, ["3A", "1B"]), (2, ["2A", "2A"])] {
             app.advance_to(at(day, "12:00")).await?;
+            app.run_past_outage().await?;
             for (show, seat) in shows.iter().zip(seats) {
                 Purchase::new(app, show.seats(&[seat])).await?;
             }
@@ -56,6 +57,7 @@ fn a_bank_debit_that_outlasts_the_record_of_its_hold_gets_its_seat_if_that_is_fr
         // A command on the trip makes the cluster expire the holds, and the next one forget them.
         for (day, seat) in [(0, "1B"), (2, "2A")] {
             app.advance_to(at(day, "12:00")).await?;
+            app.run_past_outage().await?;
             Purchase::new(app, show.seats(&[seat])).await?;
         }
         let expected = [("confirmed", 0), ("expired", FARE)];
