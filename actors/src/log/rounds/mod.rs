@@ -3,8 +3,8 @@
 //! Much of an entry's cost is fixed, and entries that reach the log together share wake-ups, peer
 //! messages and fsyncs. A round therefore begins when the previous one has ended, and takes an
 //! entry from every shard that has commands. Rounds overlap if they are large, or if a commit
-//! mostly waits for the network or the disk ([`overlap`]). A round may wait briefly for callers that
-//! have just been answered ([`closed_loop`]).
+//! mostly waits for the network or the disk ([`overlap`]). A round may wait briefly for callers
+//! that have just been answered ([`closed_loop`]).
 
 mod closed_loop;
 mod overlap;

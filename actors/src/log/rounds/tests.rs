@@ -197,8 +197,8 @@ fn only_a_lone_command_begins_its_own_round() {
     assert!(!node.rounds.begin_alone(0, node.now), "the other callers are about to follow");
 }
 
-/// Runs callers that start in two groups, and that send again `think` after a reply, while the CPU is
-/// the limit. Returns the size of each round and how long it waited after the previous one.
+/// Runs callers that start in two groups, and that send again `think` after a reply, while the CPU
+/// is the limit. Returns the size of each round and how long it waited after the previous one.
 fn closed_loop(callers: usize, think: Duration, rounds: usize) -> Vec<(usize, Duration)> {
     const COMMIT: Duration = Duration::from_millis(1);
     let (mut node, mut thinking) = (Node::new(), callers / 2);

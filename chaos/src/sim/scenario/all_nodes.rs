@@ -49,7 +49,8 @@ pub(super) async fn damaged_snapshots(
 }
 
 /// An operator has an hour to react to such a jump, and a retry gets its first outcome. Both also
-/// hold if the nodes restart. The jump exceeds the retention of the feed, which the final check reads.
+/// hold if the nodes restart. The jump exceeds the retention of the feed, which the final check
+/// reads.
 pub(super) async fn clock_jump(nemesis: &mut Nemesis, mut script: Script) -> Result<(), String> {
     let (leader, _) = restart_all(nemesis, Timing::production()).await?;
     let (mut open, mut policy) = (coach(1), TripPolicy::default());
