@@ -17,6 +17,7 @@ pub mod network;
 pub mod node;
 mod placement;
 pub mod plan;
+mod planted;
 mod rebalancer;
 pub mod recording;
 mod recovery;

@@ -6,10 +6,8 @@ use std::time::Duration;
 
 use actors::ids::ShardId;
 use actors::seat_map::{ClusterVersion, CommandBody, HoldQuantity, Span, ZoneRef};
-use mutants::{FaultMutant, InventoryMutant};
 use parking_lot::Mutex;
 use proto::ids::{BuyerId, ZoneNo};
-use raft::mutant::SplitMutant;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
@@ -19,10 +17,11 @@ use super::nemesis::Nemesis;
 use super::node::{End, World};
 use super::placement::{keep_moving, keep_splitting};
 use super::plan::{AMPLE_MEMORY_BYTES, Plan};
+pub use super::planted::{simulate_fault_mutant, simulate_inventory_mutant, simulate_split_mutant};
 use super::recording::Recording;
 use super::report::{Report, invalid};
 use super::rng::SeededRng;
-use super::scenario::{Scenario, membership, splits};
+use super::scenario::{Scenario, membership};
 use super::trace::Trace;
 use super::transport::Network;
 use super::{final_state, network, wrong_clocks};
@@ -91,47 +90,7 @@ pub fn simulate_scenario(plan: &Plan, scenario: Scenario) -> Report {
     simulate_with(plan, RunMode::Whole, Some(scenario), || ()).0
 }
 
-/// Runs [`Scenario::Splits`] with a planted bug, until the first violation.
-///
-/// # Panics
-/// If the thread cannot be spawned.
-#[must_use]
-pub fn simulate_split_mutant(mutant: SplitMutant) -> Report {
-    let plan = Plan::lasting(splits::SEED, 0);
-    simulate_with(&plan, RunMode::UntilViolated, Some(Scenario::Splits), move || mutant.plant()).0
-}
-
-/// Runs the scenario for a planted [`FaultMutant`], until the first violation.
-///
-/// # Panics
-/// If the thread cannot be spawned.
-#[must_use]
-pub fn simulate_fault_mutant(mutant: FaultMutant) -> Report {
-    let scenario = match mutant {
-        FaultMutant::LeadsWhileStalled => Scenario::HungDisk,
-        FaultMutant::ForgetsJumpOnRestart | FaultMutant::ForgetsOutcomesInJump => {
-            Scenario::AllClocksJump
-        }
-        FaultMutant::TrustsUnstoredRefusals | FaultMutant::ForwardsWithNewId => {
-            Scenario::OverlappingAttempts
-        }
-        _ => Scenario::WrongClock,
-    };
-    let plan = Plan { nodes: 3, shards: 1, ..Plan::lasting(11, 0) };
-    simulate_with(&plan, RunMode::UntilViolated, Some(scenario), move || mutant.plant()).0
-}
-
-/// Simulates one of the [`super::INVENTORY_SEEDS`] with a planted bug, until the first violation.
-///
-/// # Panics
-/// If the thread cannot be spawned.
-#[must_use]
-pub fn simulate_inventory_mutant(mutant: InventoryMutant, seed: u64) -> Report {
-    let plant = move || mutant.plant();
-    simulate_with(&Plan::of(seed), RunMode::UntilViolated, Scenario::of(seed), plant).0
-}
-
-fn simulate_with(
+pub(super) fn simulate_with(
     plan: &Plan,
     mode: RunMode,
     scenario: Option<Scenario>,
