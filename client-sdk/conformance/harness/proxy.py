@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any
 
 from harness import http2, sockets
+from harness.acceptor import Acceptor
 from harness.link import CLIENT, Chunk, Direction, Link, Route, Rule
 from testkit.ports import free_port
 
@@ -28,8 +29,9 @@ class Proxies:
         self._targets, self._pids = targets, pids
         self._nodes = tuple(node for kind, node in targets if kind == "client")
         self._ports = {listener: free_port() for listener in (*targets, ENTRY)}
-        self._servers: dict[Listener, asyncio.Server] = {}
-        self._open: set[Link] = set()
+        self._acceptors: dict[Listener, Acceptor] = {}
+        #: The open connections, and the tasks that copy their bytes.
+        self._open: dict[Link, asyncio.Task[None]] = {}
         #: The clients' connections since `forget`, including the closed ones.
         self._recorded: list[Link] = []
         self._rules: list[Rule] = []
@@ -84,7 +86,7 @@ class Proxies:
         Nodes keep the connections that they have, but cannot open new ones either.
         """
         for node in nodes or self._nodes:
-            self._call(self._servers.pop(("client", node)).close)
+            self._run(self._acceptors.pop(("client", node)).close())
         self._each_link(Link.abort, lambda it: self._is_direct(it.route, nodes))
 
     def drop(self) -> None:
@@ -110,8 +112,8 @@ class Proxies:
 
     def close(self) -> None:
         self.resume()
-        for server in self._servers.values():
-            self._call(server.close)
+        for acceptor in self._acceptors.values():
+            self._run(acceptor.close())
         self._each_link(Link.abort, lambda _: True)
 
     def forget(self) -> None:
@@ -157,11 +159,10 @@ class Proxies:
         for rule in list(self._rules):
             self._end(rule)
         for listener, port in self._ports.items():
-            if listener not in self._servers:
-                serve = partial(self._serve, listener)
-                self._servers[listener] = await asyncio.start_server(serve, "127.0.0.1", port)
+            if listener not in self._acceptors:
+                self._acceptors[listener] = Acceptor(port, partial(self._serve, listener))
 
-    async def _serve(
+    def _serve(
         self, listener: Listener, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
         kind, target = listener
@@ -169,15 +170,11 @@ class Proxies:
         source = sockets.owner(source_port, self._ports[listener], self._pids()) or CLIENT
         target = target or next(self._turns["clients" if source == CLIENT else "nodes"])
         link = Link(Route(source, target, kind), self._rules, writer)
-        is_rejected = target in self._rejected and self._is_direct(link.route, ())
-        # The listener can close between accepting a connection and this call.
-        if is_rejected or listener not in self._servers:
+        if target in self._rejected and self._is_direct(link.route, ()):
             link.abort()
             return
         if source == CLIENT:
             self._recorded.append(link)
-        self._open.add(link)
-        try:
-            await link.run(reader, self._targets["peer" if kind == "peer" else "client", target])
-        finally:
-            self._open.discard(link)
+        port = self._targets["peer" if kind == "peer" else "client", target]
+        task = self._open[link] = asyncio.create_task(link.run(reader, port))
+        task.add_done_callback(lambda _: self._open.pop(link))
