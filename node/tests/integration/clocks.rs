@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
 
 use actors::clock::Clock;
 use proto::pb::{self, Code, HoldState};
 use seatgrid_node::clock::SystemClock;
 use testkit::{retry, until};
 
-use crate::calls::{Membership, TRIP, coach, now_ms};
+use crate::calls::{Membership, TRIP, coach, id, now_ms};
 use crate::support::{Cluster, hold_request};
 
 const HOUR_MS: u64 = 3_600_000;
@@ -178,4 +179,44 @@ async fn a_majority_resumes_unattended_after_a_long_outage() {
     assert_eq!(days_ahead(&cluster, "undated", 2).await, 30);
     assert_eq!(cluster.lookup(1).await.state(), HoldState::Confirmed);
     cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn retries_get_their_first_answers_after_a_jump_of_all_clocks_and_a_restart() {
+    let mut cluster = Cluster::prepare(3);
+    let clock = Arc::new(ShiftedClock { system: SystemClock::start(), days: 0.into() });
+    cluster.clock = Some(clock.clone());
+    cluster.start_all().await;
+    cluster.open(TRIP, 8).await;
+    until("cluster version 6 is active", async || {
+        let replicas = cluster.status(1).await.replicas;
+        replicas.iter().all(|it| it.cluster_version >= 6)
+    })
+    .await;
+    let first = hold_and_release(&cluster, 1).await;
+
+    clock.days.store(30, Ordering::Relaxed);
+    until("log time has followed the clocks", async || {
+        let held = hold_and_release(&cluster, rand::random()).await;
+        held.expires_at_ms > now_ms() + 29 * DAY_MS
+    })
+    .await;
+    for from_disk in [false, true] {
+        if from_disk {
+            cluster.snapshot(&[1, 2, 3]).await;
+            cluster.restart(Duration::ZERO).await;
+        }
+        // A new command comes first, because it lets the trip drop expired records.
+        hold_and_release(&cluster, rand::random()).await;
+        let retried = hold_and_release(&cluster, 1).await;
+        assert_eq!((retried.replayed, retried.fence), (true, first.fence), "{from_disk}");
+        cluster.audit().await;
+    }
+    cluster.stop().await;
+}
+
+async fn hold_and_release(cluster: &Cluster, hold: u128) -> pb::HoldResponse {
+    let held = cluster.hold(TRIP, hold, "1A").await.unwrap();
+    rpc!(cluster, Inventory.release, request!(ReleaseRequest { hold_id: id(hold) })).unwrap();
+    held
 }
