@@ -1,22 +1,61 @@
-"""Checks that each module of `raft`, `actors` and `node` uses only those listed before it.
+"""Checks that each Rust module uses only those listed before it in the architecture's code map.
 
-The order is that of the code map in the architecture page.
+This covers every crate and folder whose modules the code map lists. A crate's modules are listed
+directly below it, or below a line `src/`. Files named `tests.rs` or `*_tests.rs` need no line.
 """
 
 import re
 import sys
 from collections.abc import Iterator
+from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
 PAGE = "docs/design/architecture.md"
-CRATES = ("raft", "actors", "node")
+# These must stay in the code map, so that a change of its format cannot switch the check off.
+REQUIRED = ("raft/src", "actors/src", "actors/src/seat_map/commands", "node/src")
+# Below these, the files of one folder must not form a cycle either.
+WITHOUT_CYCLES = ("actors/src/seat_map/commands",)
+# The files that declare a folder's modules, and may use all of them.
+PARENTS = ("lib", "main", "mod")
+
+Outline = dict[str, "Outline"]
+# The names that lead from a crate's root to a module or item.
+ModulePath = tuple[str, ...]
 
 
-def listed_modules(crate: str) -> list[str]:
-    page = (ROOT / PAGE).read_text()
-    lines = re.findall(rf"(?m)^{crate}  .*\n((?:  .*\n)+)", page)[0]
-    return re.findall(r"(?m)^  (\w+)(?:/|\.rs) ", lines)
+def outline(code_map: str) -> Outline:
+    """The first word of each line, nested by indentation."""
+    levels: list[Outline] = [{}]
+    for indent, name in re.findall(r"(?m)^( *)(\S+)", code_map):
+        del levels[len(indent) // 2 + 1 :]
+        levels.append(levels[-1].setdefault(name.removesuffix("/").removesuffix(".rs"), {}))
+    return levels[0]
+
+
+def modules_in(folder: Path) -> set[str]:
+    files = {path.stem for path in folder.glob("*.rs")}
+    folders = {path.parent.name for path in folder.glob("*/mod.rs")}
+    return (files | folders) - set(PARENTS)
+
+
+def ordered_folders(folder: Path, listed: Outline) -> Iterator[tuple[Path, list[str]]]:
+    """Each source folder whose modules are listed, and their order."""
+    if (folder / "Cargo.toml").exists() and "src" not in listed:
+        # A crate's other folders, such as `python/`, can stand between its modules.
+        modules = modules_in(folder / "src")
+        inside = {
+            name: below
+            for name, below in listed.items()
+            if name in modules or not (folder / name).exists()
+        }
+        if modules.intersection(inside):
+            listed = {name: listed[name] for name in listed if name not in inside}
+            listed["src"] = inside
+    if listed and "src" in folder.relative_to(ROOT).parts:
+        yield folder, [name for name in listed if name not in PARENTS]
+    for name, below in listed.items():
+        yield from ordered_folders(folder / name, below)
 
 
 def without_comments(source: str) -> str:
@@ -24,67 +63,123 @@ def without_comments(source: str) -> str:
     return re.sub(r"""'\\?"'|"(?:[^"\\]|\\[\s\S])*"|//.*""", "", source)
 
 
-def first_names(path: str) -> Iterator[str]:
-    """The first name of a path, or of each path in a `use` group."""
-    depth, is_first = 0, True
-    for token in re.finditer(r"[{},*]|\w+", path):
-        if token[0] in "{}":
-            depth += 1 if token[0] == "{" else -1
-        elif is_first and token[0] != ",":
-            yield token[0]
-        if depth == 0:
-            return
-        is_first = depth == 1 and token[0] in "{,"
+def expand(code: str) -> Iterator[ModulePath]:
+    """The path with which the code begins, or each path in its `use` groups."""
+    groups: list[ModulePath] = []
+    path: ModulePath = ()
+    expects_name = True
+    for match in re.finditer(r"::|\w+|\S", code):
+        token = match[0]
+        if token == "::":
+            expects_name = True
+        elif token == "{" and expects_name:
+            groups.append(path)
+        elif expects_name and re.fullmatch(r"\w+|\*", token):
+            path = (*path, token)
+            expects_name = False
+        elif not groups:
+            break
+        elif token in ",}":
+            if len(path) > len(groups[-1]):
+                yield path
+            path = groups[-1]
+            expects_name = token == ","
+            if token == "}":
+                groups.pop()
+                if not groups:
+                    return
+                path = groups[-1]
+    yield path
 
 
-def names_from_root(source: str, depth: int) -> Iterator[str]:
-    """What a file that is `depth` modules below the crate's root takes from that root."""
+def used_paths(source: str, module: ModulePath) -> Iterator[ModulePath]:
+    """What a module's file names through `crate::` or `super::`."""
     code = without_comments(source)
     for prefix in re.finditer(r"\bcrate::|\b(?:super::)+", code):
         # An inline module, such as `tests`, is one level deeper.
         is_inline = re.search(r"(?ms)^(?:pub\S* )?mod \w+ \{(?!.*^\})", code[: prefix.start()])
-        if prefix[0] == "crate::" or prefix[0].count("super") >= depth + bool(is_inline):
-            yield from first_names(code[prefix.end() :])
+        levels_up = prefix[0].count("super") - bool(is_inline)
+        base = () if prefix[0] == "crate::" else module[: len(module) - levels_up]
+        for path in expand(code[prefix.end() :]):
+            yield base + path
 
 
-def reexports(root: Path) -> dict[str, str]:
-    """The module of each name that `lib.rs` re-exports."""
-    uses = re.findall(r"(?m)^(?:pub\S* )?use (?:crate::|self::)?(\w+)([^;]*);", root.read_text())
+def module_path(path: Path) -> ModulePath:
+    parts = path.relative_to(ROOT).with_suffix("").parts
+    return tuple(part for part in parts[parts.index("src") + 1 :] if part != "mod")
+
+
+def reexports(folder: Path) -> dict[str, str]:
+    """The module of each name that the folder's parent file re-exports."""
+    files = [folder / f"{name}.rs" for name in PARENTS] + [folder.with_suffix(".rs")]
+    code = without_comments("".join(file.read_text() for file in files if file.exists()))
+    own = "".join(f"{name}::" for name in module_path(folder))
+    uses = re.findall(rf"(?m)^(?:pub(?:\(.*?\))? )?use (?:crate::{own}|self::)?(\w+)([^;]*);", code)
     return {name: module for module, names in uses for name in re.findall(r"\w+", names)}
 
 
-def problems(crate: str) -> Iterator[str]:
-    source, order = ROOT / crate / "src", listed_modules(crate)
-    modules = {path.stem for path in source.iterdir()} - {"lib"}
-    for module in sorted(modules.symmetric_difference(order)):
-        yield f"{PAGE}: {crate}'s `{module}` must be both in the code map and in the crate"
-    owners = reexports(source / "lib.rs") | {module: module for module in order}
-    for file in sorted(source.rglob("*.rs")):
-        parts = [part for part in file.relative_to(source).with_suffix("").parts if part != "mod"]
-        if parts[0] not in order:
+def imports(folder: Path) -> Iterator[tuple[Path, str, str, str]]:
+    """Each file below the folder, its module there, a name that it uses, and that name's module."""
+    base = module_path(folder)
+    modules = modules_in(folder)
+    owners = reexports(folder) | {name: name for name in [*modules, "*"]}
+    for file in sorted(folder.rglob("*.rs")):
+        own = module_path(file)
+        if len(own) == len(base) or own[len(base)] not in modules:
             continue
-        later = order[order.index(parts[0]) + 1 :]
-        for name in sorted(set(names_from_root(file.read_text(), len(parts)))):
-            if name == "*" or owners.get(name) in later:
-                yield f"{file.relative_to(ROOT)}: uses `{name}`, which is in a later layer"
+        paths = used_paths(file.read_text(), own)
+        names = {path[len(base)] for path in paths if path[:-1][: len(base)] == base and path}
+        for name in sorted(names & owners.keys()):
+            yield file.relative_to(ROOT), own[len(base)], name, owners[name]
+
+
+def order_problems(folder: Path, order: list[str]) -> Iterator[str]:
+    where = folder.relative_to(ROOT)
+    for module in sorted(modules_in(folder).symmetric_difference(order)):
+        if module in order or not re.fullmatch(r"(\w+_)?tests", module):
+            yield f"{PAGE}: `{module}` must be both in the code map and in {where}"
+    for file, module, name, owner in imports(folder):
+        if module in order and (owner == "*" or owner in order[order.index(module) + 1 :]):
+            yield f"{file}: uses `{name}`, which is in a later layer of {where}"
+
+
+def cycle_problems(folder: Path) -> Iterator[str]:
+    graph: TopologicalSorter[str] = TopologicalSorter()
+    for _, module, _, owner in imports(folder):
+        if owner != module:
+            graph.add(module, owner)
+    try:
+        graph.prepare()
+    except CycleError as error:
+        yield f"{folder.relative_to(ROOT)}: import cycle {' <- '.join(error.args[1])}"
 
 
 def check_parser() -> None:
-    source = """use crate::{a::{x, y}, b}; // crate::comment
-        fn f() { super::super::c::g("crate::text"); super::sibling(); }
+    source = """use crate::{a::{x, y as z}, b}; // crate::comment
+        fn f() { super::super::c::g("crate::text"); if super::sibling { h() } }
 mod tests {
     use super::super::parent;
     use super::super::super::d;
 }
-use super::super::e;"""
-    assert list(names_from_root(source, 2)) == ["a", "b", "c", "d", "e"]
+use super::super::e::*;"""
+    paths = ["::".join(path) for path in used_paths(source, ("m", "n"))]
+    assert paths == ["a::x", "a::y", "b", "c::g", "m::sibling", "m::parent", "d", "e::*"], paths
+    assert outline("a  text\n  b/\n    c.rs\n  d.rs\ne") == {"a": {"b": {"c": {}}, "d": {}}, "e": {}}
 
 
 def main() -> None:
     check_parser()
-    if found := [problem for crate in CRATES for problem in problems(crate)]:
+    code_map = (ROOT / PAGE).read_text().split("## Code map")[1].split("```")[1]
+    orders = dict(ordered_folders(ROOT, outline(code_map)))
+    found = [f"{PAGE}: list the modules of {it}" for it in REQUIRED if ROOT / it not in orders]
+    for folder, order in orders.items():
+        found.extend(order_problems(folder, order))
+    for top in WITHOUT_CYCLES:
+        for parent in sorted((ROOT / top).rglob("mod.rs")):
+            found.extend(cycle_problems(parent.parent))
+    if found:
         sys.exit("\n".join(found))
-    print("ok      layers of raft, actors and node")
+    print("ok      layers of", ", ".join(str(folder.relative_to(ROOT)) for folder in orders))
 
 
 if __name__ == "__main__":

@@ -3,9 +3,7 @@
 
 use proto::ids::{Legs, LogPosition, Timestamp};
 
-use super::codec::decode_command;
-use super::codec::values::error::DecodeError;
-use super::commands::canonical::{is_canonical, is_numbered};
+use super::commands::resolve::canonical::is_numbered;
 use super::model::Outcome;
 use super::state::SeatMap;
 use super::{Command, CommandBody, Grant, Link, Places, Reply, Span};
@@ -13,7 +11,7 @@ use super::{Command, CommandBody, Grant, Link, Places, Reply, Span};
 /// A hold in canonical form.
 #[deprecated(note = "use `Command`")]
 #[derive(Clone, Debug, PartialEq)]
-pub struct PlainHold(Command);
+pub struct PlainHold(pub(super) Command);
 
 impl PlainHold {
     /// The equivalent command.
@@ -31,25 +29,6 @@ impl PlainHold {
             legs: hold.legs.legs(),
             places: Places::Seats(hold.seats.numbers().clone()),
         }))
-    }
-}
-
-/// An encoded [`PlainHold`].
-#[deprecated(note = "use `decode_command`")]
-#[derive(Clone, Copy)]
-pub struct LoggedHold<'a>(&'a [u8]);
-
-impl<'a> LoggedHold<'a> {
-    /// Returns `Some` if the bytes encode a hold in canonical form.
-    pub fn find(command: &'a [u8]) -> Option<Self> {
-        let body = decode_command(command, &|_| None).ok()?.body;
-        (matches!(body, CommandBody::Hold(_)) && is_canonical(&body.borrowed()))
-            .then_some(Self(command))
-    }
-
-    /// Decodes the hold.
-    pub fn read(self) -> Result<PlainHold, DecodeError> {
-        decode_command(self.0, &|_| None).map(PlainHold)
     }
 }
 

@@ -9,9 +9,9 @@
 //!
 //! | Folder | Contents |
 //! |---|---|
-//! | `commands`, `codec/snapshot` | Sale rules; encoding of the state |
+//! | `commands`, `codec` | Sale rules; snapshots of the state, and the public encoders and decoders |
 //! | `state` | Occupancy, holds, deadlines, idempotency records, the waitlist |
-//! | `codec/values` | Encodings and fingerprints of model types |
+//! | `encoding` | Encodings and fingerprints of model types |
 //! | `model` | Commands, replies, refusals, layouts, rules |
 //!
 //! # Idempotency
@@ -29,6 +29,7 @@ mod commands;
 #[cfg(test)]
 mod cost_tests;
 mod deprecated;
+mod encoding;
 mod model;
 #[doc(hidden)]
 pub mod restore;

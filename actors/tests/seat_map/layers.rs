@@ -1,16 +1,23 @@
 //! The seat map's layers import only the layers below them.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+fn files_below(path: &Path) -> Vec<PathBuf> {
+    if path.is_file() {
+        return vec![path.to_owned()];
+    }
+    fs::read_dir(path).unwrap().flat_map(|entry| files_below(&entry.unwrap().path())).collect()
+}
 
 #[test]
 fn layers_import_only_lower_layers() {
     let layers: [(&str, &[&str]); 5] = [
         ("model", &[]),
-        ("codec/values", &["model"]),
-        ("state", &["model", "codec::values"]),
-        ("codec/snapshot", &["model", "codec::values", "state"]),
-        ("commands", &["model", "codec::values", "state"]),
+        ("encoding", &["model"]),
+        ("state", &["model", "encoding"]),
+        ("codec/snapshot", &["model", "encoding", "state"]),
+        ("commands", &["model", "encoding", "state", "commands"]),
     ];
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/seat_map");
     for (layer, lower) in layers {
@@ -18,8 +25,7 @@ fn layers_import_only_lower_layers() {
             path.starts_with("collections")
                 || lower.iter().any(|lower| path.starts_with(&format!("seat_map::{lower}")))
         };
-        for file in fs::read_dir(root.join(layer)).unwrap() {
-            let file = file.unwrap().path();
+        for file in files_below(&root.join(layer)) {
             let source = fs::read_to_string(&file).unwrap();
             for line in source.lines().filter(|line| !line.trim_start().starts_with("//")) {
                 let forbidden = ["raft::", "tokio::", "async ", "std::fs", "super::super"];

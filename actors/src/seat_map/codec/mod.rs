@@ -5,24 +5,24 @@
 //! and, apart from a trip's seat and leg tables, allocates at most a small multiple of the input
 //! size.
 
+mod deprecated;
 mod snapshot;
-pub(super) mod values;
 
-#[expect(deprecated)]
-pub use super::deprecated::LoggedHold;
+use super::encoding::wire::Reader;
+use super::encoding::{command, layout};
 use super::model::{Command, CommandRef, Layout, LayoutDigest};
 use super::state::SeatMap;
+#[expect(deprecated)]
+pub use deprecated::LoggedHold;
 use snapshot::{idempotency, state};
-use values::wire::Reader;
-use values::{command, layout};
 
+pub(crate) use super::encoding::change::{StoredChange, StoredDefinition};
+pub use super::encoding::error::DecodeError;
+pub(crate) use super::encoding::open::get as get_open;
+pub use super::encoding::open::{Layouts, Resolver};
+pub(crate) use super::encoding::wire::{decode_message, from_bytes};
 pub(super) use snapshot::export;
 pub use snapshot::idempotency::{PageStore, Pages};
-pub(crate) use values::change::{StoredChange, StoredDefinition};
-pub use values::error::DecodeError;
-pub(crate) use values::open::get as get_open;
-pub use values::open::{Layouts, Resolver};
-pub(crate) use values::wire::{decode_message, from_bytes};
 
 /// The version of commands in the log.
 const COMMAND_VERSION: u8 = 1;

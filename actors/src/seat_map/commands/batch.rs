@@ -3,7 +3,8 @@
 use mutants::{Mutant, planted};
 use proto::ids::{CommandId, HoldId};
 
-use super::{segments, selection};
+use super::sale::segments;
+use super::selection;
 use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::limits::MAX_SEARCH_WORK;
 use crate::seat_map::model::{

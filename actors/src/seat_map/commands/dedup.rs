@@ -6,11 +6,11 @@ use mutants::{Mutant, planted};
 use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
 use smallvec::SmallVec;
 
-use super::canonical::is_canonical;
-use crate::seat_map::codec::values::fingerprint;
-use crate::seat_map::codec::values::finished::Finished;
-use crate::seat_map::codec::values::history;
-use crate::seat_map::codec::values::stored_outcome::StoredOutcome;
+use super::resolve::canonical::is_canonical;
+use crate::seat_map::encoding::fingerprint;
+use crate::seat_map::encoding::finished::Finished;
+use crate::seat_map::encoding::history;
+use crate::seat_map::encoding::stored_outcome::StoredOutcome;
 use crate::seat_map::model::limits::MAX_HISTORY_BYTES;
 use crate::seat_map::model::{
     BodyRef, CommandRef, Manage, OpRef, Open, Outcome, Record, Refusal, RejectionCode, Reply,

@@ -3,13 +3,15 @@
 use mutants::{Mutant, hook, planted};
 use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
 
-use super::hold_best::BestRequest;
-use super::{
-    batch, block, bundle, cancel, channel, confirm, expire, extend, fare_class, hold, hold_best,
-    hold_quantity, lifecycle, offer, payment, release, restore, sales, segments, swap, transfer,
-    update, waitlist,
+use super::fares::{channel, fare_class};
+use super::sale::hold_best::BestRequest;
+use super::sale::{
+    block, cancel, confirm, expire, extend, hold, hold_best, hold_quantity, payment, release,
+    sales, segments, swap, transfer,
 };
-use crate::seat_map::codec::values::fingerprint;
+use super::waitlist::offer;
+use super::{batch, bundles, lifecycle, restore, update, waitlist};
+use crate::seat_map::encoding::fingerprint;
 use crate::seat_map::model::bounds::check_batch_shape;
 use crate::seat_map::model::{
     BodyRef, Check, Command, CommandRef, Manage, OpRef, Outcome, Receipt, Refusal, Reply,
@@ -46,6 +48,19 @@ impl SeatMap {
         // Offers that are about to be made can change any refusal.
         let may_change = due && (counts || self.waitlist.is_some());
         if lost_money || may_change { Check::Propose } else { Check::Refuse(refusal) }
+    }
+
+    /// Checks a command at the trip's log time. Returns whether it has already succeeded.
+    ///
+    /// # Errors
+    /// The refusal that it would get, or has got.
+    pub fn dry_run(&self, command: &Command) -> Result<bool, Refusal> {
+        let command = &command.borrowed();
+        if let Some((_, outcome)) = self.known(self.clock, command) {
+            return outcome.map(|_| true);
+        }
+        self.refuse(self.clock, command.id, self.to_canonical(&command.body, &mut None)?)?;
+        Ok(false)
     }
 
     /// Applies a committed command. A duplicate returns the original outcome.
@@ -253,7 +268,7 @@ impl SeatMap {
             Manage::SetChannel(spec) => channel::set(self, ctx, spec),
             Manage::SetClasses(changes) => fare_class::set_all(self, ctx, changes),
             Manage::SetClass(update) => fare_class::set(self, ctx, update),
-            Manage::Bundle(step) => bundle::apply(self, ctx, step),
+            Manage::Bundle(step) => bundles::apply(self, ctx, step),
             Manage::Restore(step) => restore::apply(self, ctx, step),
             Manage::Transfer(transfer) => transfer::apply(self, ctx, transfer),
             Manage::JoinWaitlist(join) => waitlist::join(self, ctx, id, join),

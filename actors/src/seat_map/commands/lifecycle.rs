@@ -1,6 +1,7 @@
 //! CancelTrip, Delete and ArchiveIfDue: the end of a trip.
 
-use super::{bundle, waitlist};
+use super::parts::pins;
+use super::waitlist;
 use crate::seat_map::model::{ChangeKind, HoldState, Receipt, Refusal, TripGuard, stored_wording};
 use crate::seat_map::state::{ApplyContext, SeatMap};
 
@@ -63,7 +64,7 @@ pub(super) fn archive_if_due(map: &mut SeatMap, ctx: ApplyContext) -> Result<Rec
 }
 
 fn check_unpinned(map: &SeatMap) -> Result<(), Refusal> {
-    bundle::check_all_unpinned(map.registry.records().map(|(_, record)| record))
+    pins::check_all_unpinned(map.registry.records().map(|(_, record)| record))
 }
 
 fn end_all(map: &mut SeatMap, ctx: ApplyContext, archive: bool) -> Receipt {

@@ -1,89 +1,32 @@
-//! Sale rules, one file per command. Each has a `check` that can refuse, and an `apply` that calls
-//! it before mutating anything.
+//! The rules of all commands, in a folder per subject. `dispatch.rs` is the entry point.
+//!
+//! A module uses only those before it in the code map of `docs/design/architecture.md`.
 
-mod availability;
 mod batch;
-mod block;
-mod bundle;
-mod bundle_intent;
-mod bundle_join;
-mod cancel;
-pub(super) mod canonical;
-mod carry_classes;
-mod channel;
-mod choose;
-mod class_room;
-mod companions;
-mod confirm;
-mod conflicts;
+mod bundles;
 mod dedup;
 mod dispatch;
-mod entitlement;
-mod expire;
-mod extend;
-mod fare_class;
 mod fares;
-mod gaps;
-mod grant;
-mod hold;
-mod hold_best;
-mod hold_quantity;
 mod lifecycle;
-mod lookup;
-mod match_seats;
-mod match_stops;
-mod match_zones;
-mod names;
-mod occupants;
-mod offer;
 mod open;
-mod payment;
-mod plan;
+mod parts;
 #[cfg(feature = "mutants")]
 mod planted;
-mod preview;
-mod reallocate;
-mod release;
 mod reseat;
-mod reseat_party;
-mod reseat_remaining;
-mod reseat_split;
-mod reseat_units;
+pub(super) mod resolve;
 mod restore;
-mod restore_changes;
-mod restore_ledger;
-mod restore_notes;
-mod restore_plan;
-mod restore_rearrange;
-mod restore_report;
-mod restore_run;
-mod restore_seating;
-mod restore_settings;
-mod ride;
-mod sales;
-mod seating;
-mod segments;
+mod sale;
 mod selection;
-mod set_time_back;
-mod shortage;
-mod split_ride;
 mod status;
-mod swap;
-mod swap_gaps;
-mod together;
-mod transfer;
-mod units;
 mod update;
 mod waitlist;
 
-pub use availability::{Availability, ClassStatus};
-pub use names::NameMapping;
-pub use preview::{
+pub use resolve::names::NameMapping;
+pub use restore::{
+    Choices, ItemAction, ItemKind, Ledger, PlanError, PlanItem, PlanNote, Prefer, RestorePlan,
+    RestoreRun, RevokedPart, TripChanges,
+};
+pub use sale::{Availability, ClassStatus};
+pub use update::{
     AllocationChange, ClassChange, Move, Retiming, UnitChange, UpdatePreview, WaitlistChange,
 };
-pub use restore_changes::TripChanges;
-pub use restore_ledger::{Ledger, RevokedPart};
-pub use restore_plan::{Choices, RestorePlan};
-pub use restore_report::{ItemAction, ItemKind, PlanError, PlanItem, PlanNote};
-pub use restore_run::RestoreRun;
-pub use restore_seating::Prefer;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use proto::ids::{HoldId, LogPosition};
 
-use crate::seat_map::codec::values::history::{self, Item};
+use crate::seat_map::encoding::history::{self, Item};
 use crate::seat_map::model::{
     ChangeKind, Command, CommandRef, HoldPlaces, Manage, OpRef, Outcome, Record, Refusal, Reply,
     ReplyStatus, hold_of,

@@ -57,7 +57,7 @@ pub(crate) struct Extra {
     pub(crate) options: Option<Box<KeptOptions>>,
     /// Outage time added to its deadline and cap.
     pub(crate) outage_ms: u32,
-    /// Its later changes and their commands' outcomes; see `codec/values/history.rs`.
+    /// Its later changes and their commands' outcomes; see `encoding/history.rs`.
     pub(crate) history: Vec<u8>,
 }
 

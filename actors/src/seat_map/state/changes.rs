@@ -5,12 +5,12 @@ use proto::ids::{LogPosition, Timestamp};
 
 use super::journal::{Journal, Kept, NOWHERE};
 use super::map::{ApplyContext, SeatMap};
-use crate::seat_map::codec::values::change::{
+use crate::seat_map::encoding::change::{
     NewChange, StoredDefinition, encode_definitions, encode_history,
 };
-use crate::seat_map::codec::values::history::{self, Item, Step};
-use crate::seat_map::codec::values::open::{self, Layouts};
-use crate::seat_map::codec::values::wire::to_bytes;
+use crate::seat_map::encoding::history::{self, Item, Step};
+use crate::seat_map::encoding::open::{self, Layouts};
+use crate::seat_map::encoding::wire::to_bytes;
 use crate::seat_map::model::{
     Change, ChangeKind, Channel, HoldState, Join, Note, OwnerState, Places, Record, Replaced, gate,
 };

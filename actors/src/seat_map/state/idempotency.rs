@@ -14,8 +14,8 @@ use std::ops::Range;
 use proto::ids::{CommandId, Timestamp};
 
 use crate::collections::prefetch::{fetch, fetch_whole};
-use crate::seat_map::codec::values::finished;
-use crate::seat_map::codec::values::finished::Finished;
+use crate::seat_map::encoding::finished;
+use crate::seat_map::encoding::finished::Finished;
 use crate::seat_map::model::limits::{MAX_PAGES, PAGE_ENTRIES};
 
 /// Bytes reserved before each append.

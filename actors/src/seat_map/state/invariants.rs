@@ -12,7 +12,7 @@ use super::map::SeatMap;
 use super::occupancy::Claim;
 use super::registry::Known;
 use super::terms::Terms;
-use crate::seat_map::codec::values::finished::Finished;
+use crate::seat_map::encoding::finished::Finished;
 use crate::seat_map::model::limits::MAX_REMEMBERED;
 use crate::seat_map::model::{Places, Record, ZoneKind};
 

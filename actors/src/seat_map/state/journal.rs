@@ -13,7 +13,7 @@ use prost::Message as _;
 use proto::ids::Timestamp;
 
 use crate::collections::prefetch::fetch_to_write;
-use crate::seat_map::codec::values::change::{self, NewChange, StoredChange};
+use crate::seat_map::encoding::change::{self, NewChange, StoredChange};
 use crate::seat_map::model::limits::MAX_CHANGES;
 use crate::seat_map::model::{Change, Layout, OwnerState};
 

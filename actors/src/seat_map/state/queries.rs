@@ -7,8 +7,8 @@ use proto::ids::{BuyerId, HoldId, Legs, SeatNo};
 
 use super::map::SeatMap;
 use super::view::{HoldView, hold_view};
-use crate::seat_map::codec::values::finished::Finished;
-use crate::seat_map::codec::values::history::{self, Item, Step};
+use crate::seat_map::encoding::finished::Finished;
+use crate::seat_map::encoding::history::{self, Item, Step};
 use crate::seat_map::model::{
     Change, ChangeKind, HoldOptions, HoldState, Layout, Record, SeatSegment,
 };

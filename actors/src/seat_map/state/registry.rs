@@ -10,8 +10,8 @@ use super::idempotency::{Entry, IdempotencyLog, Place};
 use super::spill::{Spill, Window};
 use crate::collections::id_table::IdTable;
 use crate::collections::prefetch::fetch_whole;
-use crate::seat_map::codec::values::finished;
-use crate::seat_map::codec::values::finished::Finished;
+use crate::seat_map::encoding::finished;
+use crate::seat_map::encoding::finished::Finished;
 use crate::seat_map::model::limits::{
     MAX_PAGES, MAX_REMEMBERED, MIN_REMEMBER_MS, PAGE_ENTRIES, REMEMBER_MS,
 };

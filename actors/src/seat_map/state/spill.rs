@@ -10,7 +10,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::idempotency::Entry;
 use super::map::SeatMap;
 use super::registry::Stored;
-use crate::seat_map::codec::values::finished::{self, Finished};
+use crate::seat_map::encoding::finished::{self, Finished};
 use crate::seat_map::model::{HoldState, derived_id, gate};
 
 /// Storage for spilled entries. A key is a number that identifies the trip, and a command id.

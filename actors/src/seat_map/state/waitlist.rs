@@ -159,6 +159,12 @@ impl Waitlist {
 }
 
 impl SeatMap {
+    /// The legs of all waiting parties together.
+    pub(in crate::seat_map) fn waiting_legs(&self) -> usize {
+        let zones = self.waitlist.iter().flat_map(|waitlist| waitlist.by_zone.values());
+        zones.map(|totals| totals.legs).sum()
+    }
+
     /// The waiting parties, first in line first.
     pub fn waitlist(&self) -> &[WaitlistEntry] {
         self.waitlist.as_deref().map_or(&[], Waitlist::entries)

@@ -8,10 +8,10 @@ use proto::ids::HoldId;
 
 use super::idempotency::Pages;
 use super::state;
-use crate::seat_map::codec::values::error::DecodeError;
-use crate::seat_map::codec::values::record::{get_record, put_record};
-use crate::seat_map::codec::values::wire::{Reader, put_number};
-use crate::seat_map::codec::values::{history, layout};
+use crate::seat_map::encoding::error::DecodeError;
+use crate::seat_map::encoding::record::{get_record, put_record};
+use crate::seat_map::encoding::wire::{Reader, put_number};
+use crate::seat_map::encoding::{history, layout};
 use crate::seat_map::model::{ClusterVersion, Record};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::invariants::is_in_step_with_segments;

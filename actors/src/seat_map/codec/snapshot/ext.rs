@@ -2,10 +2,10 @@
 
 use proto::ids::{LogPosition, Timestamp};
 
-use crate::seat_map::codec::values::error::DecodeError;
-use crate::seat_map::codec::values::manage::StoredJoin;
-use crate::seat_map::codec::values::open::{Resolver, get_replaced, put_replaced};
-use crate::seat_map::codec::values::wire::{from_bytes, invalid, to_bytes};
+use crate::seat_map::encoding::error::DecodeError;
+use crate::seat_map::encoding::manage::StoredJoin;
+use crate::seat_map::encoding::open::{Resolver, get_replaced, put_replaced};
+use crate::seat_map::encoding::wire::{from_bytes, invalid, to_bytes};
 use crate::seat_map::model::bounds::check_channel;
 use crate::seat_map::model::limits::{MAX_CHANNELS, MAX_REVISIONS};
 use crate::seat_map::model::{

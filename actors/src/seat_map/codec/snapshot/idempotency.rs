@@ -4,10 +4,10 @@ use mutants::hook;
 use proto::ids::{CommandId, Timestamp};
 
 use super::state::{check_new, check_record};
-use crate::seat_map::codec::values::error::DecodeError;
-use crate::seat_map::codec::values::finished;
-use crate::seat_map::codec::values::finished::Finished;
-use crate::seat_map::codec::values::wire::{Reader, invalid, put_number};
+use crate::seat_map::encoding::error::DecodeError;
+use crate::seat_map::encoding::finished;
+use crate::seat_map::encoding::finished::Finished;
+use crate::seat_map::encoding::wire::{Reader, invalid, put_number};
 use crate::seat_map::model::limits::{MAX_PAGES, MAX_REMEMBERED, PAGE_ENTRIES};
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::registry::Registry;

@@ -1,0 +1,94 @@
+//! How parties share tables and compartments, before and after an update.
+
+use std::collections::BTreeSet;
+
+use proto::ids::{Legs, SeatNo};
+
+use crate::seat_map::model::{Layout, Record};
+use crate::seat_map::state::{Occupancy, SeatMap};
+
+/// The taken seats in the units of a layout.
+pub(crate) struct Occupants<'a> {
+    pub(crate) layout: &'a Layout,
+    parties: Occupancy,
+    blocks: Occupancy,
+}
+
+/// A party's part of one unit. Blocked seats are left out.
+pub(crate) struct Share {
+    pub(crate) own: Vec<SeatNo>,
+    /// The seats that are free on the party's whole ride.
+    pub(crate) free: Vec<SeatNo>,
+    has_others: bool,
+}
+
+impl<'a> Occupants<'a> {
+    pub(crate) fn none(layout: &'a Layout, legs: u16) -> Self {
+        let empty = || Occupancy::new(layout.seats().len(), legs);
+        Self { layout, parties: empty(), blocks: empty() }
+    }
+
+    pub(crate) fn of(map: &'a SeatMap) -> Self {
+        let mut occupants = Self::none(map.layout(), map.open.leg_count());
+        for (_, record) in map.registry.records() {
+            occupants.add(record, record.places.seats(), record.legs);
+        }
+        occupants
+    }
+
+    pub(crate) fn add(&mut self, record: &Record, seats: &[SeatNo], legs: Legs) {
+        let taken = if record.state.is_block() { &mut self.blocks } else { &mut self.parties };
+        let in_units = seats.iter().filter(|&&seat| self.layout.unit_of(seat).is_some());
+        in_units.for_each(|&seat| taken.mark_taken(seat, legs));
+    }
+
+    /// Reverses [`Occupants::add`].
+    pub(crate) fn remove(&mut self, record: &Record, seats: &[SeatNo], legs: Legs) {
+        let taken = if record.state.is_block() { &mut self.blocks } else { &mut self.parties };
+        let in_units = seats.iter().filter(|&&seat| self.layout.unit_of(seat).is_some());
+        in_units.for_each(|&seat| taken.mark_free(seat, legs));
+    }
+
+    pub(crate) fn has_party(&self, seats: &[SeatNo], legs: Legs) -> bool {
+        seats.iter().any(|&seat| !self.parties.is_free(seat, legs))
+    }
+
+    pub(crate) fn is_free(&self, seat: SeatNo, legs: Legs) -> bool {
+        self.parties.is_free(seat, legs) && self.blocks.is_free(seat, legs)
+    }
+
+    /// The units that a party has to itself. It need not fill them, because an earlier update may
+    /// have given it larger ones, but it has most of their seats.
+    pub(crate) fn private_units(&self, record: &Record) -> Vec<Share> {
+        let mut shares = self.shares(record.places.seats(), record.legs);
+        shares.retain(|it| {
+            !record.state.is_block() && !it.has_others && it.own.len() > it.free.len()
+        });
+        shares
+    }
+
+    /// How many of a party's seats are in units without another party.
+    pub(crate) fn private_seats(&self, seats: &[SeatNo], legs: Legs) -> usize {
+        seat_count(self.shares(seats, legs).iter().filter(|share| !share.has_others))
+    }
+
+    pub(crate) fn shares(&self, seats: &[SeatNo], legs: Legs) -> Vec<Share> {
+        let share = |unit: &[SeatNo]| {
+            let (own, mut free): (Vec<_>, Vec<_>) =
+                unit.iter().partition(|seat| seats.binary_search(seat).is_ok());
+            let has_others = self.has_party(&free, legs);
+            free.retain(|&seat| self.is_free(seat, legs));
+            Share { own, free, has_others }
+        };
+        units_of(self.layout, seats).into_iter().map(share).collect()
+    }
+}
+
+/// The units in which any of the seats are.
+pub(crate) fn units_of<'a>(layout: &'a Layout, seats: &[SeatNo]) -> BTreeSet<&'a [SeatNo]> {
+    seats.iter().filter_map(|&seat| layout.unit_of(seat)).collect()
+}
+
+pub(crate) fn seat_count<'a>(shares: impl IntoIterator<Item = &'a Share>) -> usize {
+    shares.into_iter().map(|share| share.own.len()).sum()
+}

@@ -1,0 +1,24 @@
+//! Restores one trip from a backup. The command line runs `ledger.rs` and `planner.rs`, and the
+//! replicas run `apply.rs`.
+
+mod apply;
+mod changes;
+mod ledger;
+mod notes;
+mod plan;
+mod planner;
+mod rearrange;
+mod report;
+mod room;
+mod run;
+mod seating;
+mod settings;
+
+pub(super) use apply::{apply, check_allowed, opened};
+pub use changes::TripChanges;
+pub use ledger::{Ledger, RevokedPart};
+pub use plan::RestorePlan;
+pub use planner::Choices;
+pub use report::{ItemAction, ItemKind, PlanError, PlanItem, PlanNote};
+pub use run::RestoreRun;
+pub use seating::Prefer;

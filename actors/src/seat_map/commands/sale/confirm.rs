@@ -1,0 +1,180 @@
+//! Confirm: turns a hold into a booking, applying the late policy if it has expired.
+
+use mutants::{InventoryMutant, Mutant, planted};
+use proto::ids::{Fence, HoldId, Timestamp};
+
+use super::{grant, lookup};
+use crate::seat_map::commands::fares::channel::Access;
+use crate::seat_map::commands::fares::class_limits;
+use crate::seat_map::commands::selection::{conflicts, entitlement};
+use crate::seat_map::model::{
+    ChangeKind, Confirm, HoldState, LatePolicy, Lateness, NONE, Outcome, Places, Record, Refusal,
+    Reply, Winners, stored_wording,
+};
+use crate::seat_map::state::registry::Found;
+use crate::seat_map::state::{ApplyContext, SeatMap};
+
+/// A hold that can be confirmed.
+#[derive(Clone, Copy)]
+pub(crate) struct Confirmable {
+    /// Valid only for a live hold.
+    pub(crate) slot: u32,
+    pub(crate) late: Lateness,
+}
+
+impl Confirmable {
+    pub(crate) fn in_time(slot: u32) -> Self {
+        Self { slot, late: Lateness::InTime }
+    }
+}
+
+/// Checks the hold, fence and expiry, and for a late confirm the buyer limit and availability.
+/// Freezes and closed sales do not apply, because the buyer has already paid.
+pub(crate) fn check(
+    map: &SeatMap,
+    at: Timestamp,
+    confirm: &Confirm,
+) -> Result<Confirmable, Refusal> {
+    let (found, state) = lookup::find(map, at, confirm.hold)?;
+    if state == HoldState::Sold {
+        return Err(Refusal::HoldConfirmed { fence: found.record.fence });
+    }
+    if found.record.bundle().is_some() {
+        return Err(stored_wording::confirm_of_part());
+    }
+    check_fence(&found.record, confirm.fence)?;
+    match state {
+        HoldState::Expired => check_expired(map, at, &found, confirm.late),
+        _ => Ok(Confirmable::in_time(found.slot)),
+    }
+}
+
+/// Like [`check`], for a part of a bundle that is not confirmed.
+pub(crate) fn check_part(
+    map: &SeatMap,
+    at: Timestamp,
+    hold: HoldId,
+    late: LatePolicy,
+) -> Result<Confirmable, Refusal> {
+    let (found, state) = lookup::find(map, at, hold)?;
+    match state {
+        HoldState::Expired => check_expired(map, at, &found, Some(late)),
+        _ => Ok(Confirmable::in_time(found.slot)),
+    }
+}
+
+fn check_expired(
+    map: &SeatMap,
+    at: Timestamp,
+    found: &Found<'_>,
+    late: Option<LatePolicy>,
+) -> Result<Confirmable, Refusal> {
+    if late != Some(LatePolicy::Reacquire) {
+        return Err(lookup::expired(map, at, &found.record));
+    }
+    if !planted(Mutant::TakesBackBlindly) {
+        check_still_free(map, at, found)?;
+    }
+    Ok(Confirmable { slot: found.slot, late: Lateness::Reacquired })
+}
+
+/// Books the hold's places.
+pub(crate) fn apply(map: &mut SeatMap, ctx: ApplyContext, confirm: &Confirm) -> Outcome {
+    let checked = check(map, ctx.at, confirm)?;
+    Ok(book(map, ctx, confirm.hold, checked))
+}
+
+/// Books a hold that has passed every check.
+#[inline]
+pub(crate) fn book(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    hold: HoldId,
+    checked: Confirmable,
+) -> Reply {
+    let Confirmable { slot, late } = checked;
+    let (slot, kind) = match late {
+        Lateness::InTime => {
+            map.deadlines.remove(slot);
+            (slot, ChangeKind::Confirmed)
+        }
+        Lateness::Reacquired => {
+            (reacquire(map, ctx, hold, HoldState::Sold), ChangeKind::Reacquired)
+        }
+    };
+    let record = map.registry.record(slot);
+    let (fence, places) = (record.fence, record.places.clone());
+    map.record_change(ctx.at, ctx.pos, kind, slot, places);
+    map.reclass(slot, HoldState::Sold);
+    Reply::Confirmed { hold, fence, late }
+}
+
+/// Refuses a fence that differs from the hold's current one.
+pub(crate) fn check_fence(record: &Record, fence: Option<Fence>) -> Result<(), Refusal> {
+    match fence {
+        Some(fence) if fence != record.fence && !planted(Mutant::IgnoresTheFence) => {
+            Err(Refusal::HoldFenced { fence: record.fence })
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks that an expired hold can reacquire its places.
+fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(), Refusal> {
+    // A plan does not list expired holds, so their buyers have not been told of new times.
+    let is_same_ride = |record: &Record| {
+        !map.cancelled && !map.trip_details.is_retimed(record.legs, record.deadline)
+    };
+    let Some(record) = &map.renumber(&found.record).filter(is_same_ride) else {
+        return Err(Refusal::HoldLost {
+            expired_at: found.record.deadline,
+            winners: Winners::new(),
+        });
+    };
+    let swept = found.slot == NONE;
+    let is_first = !record.is_continuation();
+    if map.terms.max_seats_per_buyer != 0 && !record.buyer.is_anonymous() && swept && is_first {
+        grant::check_buyer(map, record.buyer.borrowed(), record.places.count())?;
+    }
+    let winners = match &record.places {
+        Places::Seats(seats) => conflicts::winners(map, at, seats, record.legs),
+        Places::Quantity { .. } => Winners::new(),
+    };
+
+    let is_allowed = || {
+        if is_first {
+            grant::check_records(map)?;
+        }
+        if !InventoryMutant::ReacquiresOverClassLimit.is_planted() {
+            class_limits::check_record(map, record, &record.places, &Places::none())?;
+        }
+        grant::check_stops(map, record.legs)?;
+        Access::of(map, at, record).check(&record.places, record.legs)?;
+        entitlement::check_record(map, record, record.places.seats())
+    };
+    if !winners.is_empty() || swept && is_allowed().is_err() {
+        Err(Refusal::HoldLost { expired_at: record.deadline, winners })
+    } else {
+        Ok(())
+    }
+}
+
+/// Reacquires an expired hold's places under a new fence. Returns its slot.
+pub(crate) fn reacquire(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    hold: HoldId,
+    state: HoldState,
+) -> u32 {
+    let found = map.registry.find_hold(hold, ctx.at).and_then(|found| map.renumber(&found.record));
+    let slot = map.registry.revive(found.expect("the hold was checked"));
+    let record = map.registry.record_mut(slot);
+    record.keep_first_grant();
+    record.state = state;
+    if !planted(Mutant::KeepsTheOldFence) {
+        record.fence = ctx.pos.into();
+    }
+    let places = record.places.clone();
+    map.take_places(slot, &places);
+    slot
+}

@@ -1,0 +1,46 @@
+//! Finds the hold that a command refers to.
+
+use proto::ids::{HoldId, Timestamp};
+
+use crate::seat_map::commands::parts::pins;
+use crate::seat_map::commands::selection::conflicts;
+use crate::seat_map::model::{HoldState, Record, Refusal};
+use crate::seat_map::state::SeatMap;
+use crate::seat_map::state::registry::Found;
+
+/// The slot of a hold that is not finished, confirmed or pinned.
+pub(super) fn live(map: &SeatMap, at: Timestamp, hold: HoldId) -> Result<u32, Refusal> {
+    let (Found { slot, record }, state) = find(map, at, hold)?;
+    match state {
+        HoldState::Sold => Err(Refusal::HoldConfirmed { fence: record.fence }),
+        HoldState::Expired => Err(expired(map, at, &record)),
+        _ => pins::check_unpinned(&record).map(|()| slot),
+    }
+}
+
+/// A hold or booking that was neither released nor cancelled, and its state.
+pub(super) fn find(
+    map: &SeatMap,
+    at: Timestamp,
+    hold: HoldId,
+) -> Result<(Found<'_>, HoldState), Refusal> {
+    let found = map.registry.find_hold(hold, at).ok_or(Refusal::UnknownHold)?;
+    let state = found.record.state_at(at);
+    match state {
+        HoldState::Blocked | HoldState::Unblocked => Err(Refusal::UnknownHold),
+        HoldState::Released => Err(Refusal::HoldReleased),
+        HoldState::Cancelled => Err(Refusal::HoldCancelled),
+        HoldState::Held | HoldState::Paying | HoldState::Sold | HoldState::Expired => {
+            Ok((found, state))
+        }
+    }
+}
+
+/// Builds `HoldExpired` with the fences of the seats' current owners.
+pub(super) fn expired(map: &SeatMap, at: Timestamp, record: &Record) -> Refusal {
+    let winners = map
+        .renumber(record)
+        .map(|record| conflicts::winners(map, at, record.places.seats(), record.legs))
+        .unwrap_or_default();
+    Refusal::HoldExpired { expired_at: record.deadline, winners }
+}

@@ -1,0 +1,23 @@
+//! The commands for holds, bookings and blocks, one file each. A command has a `check` that can
+//! refuse, and an `apply` that calls it before mutating anything.
+
+mod availability;
+pub(super) mod block;
+pub(super) mod cancel;
+pub(super) mod confirm;
+pub(super) mod expire;
+pub(super) mod extend;
+pub(super) mod grant;
+pub(super) mod hold;
+pub(super) mod hold_best;
+pub(super) mod hold_quantity;
+mod lookup;
+pub(super) mod payment;
+pub(super) mod release;
+pub(super) mod sales;
+pub(super) mod segments;
+mod set_time_back;
+pub(super) mod swap;
+pub(super) mod transfer;
+
+pub use availability::{Availability, ClassStatus};

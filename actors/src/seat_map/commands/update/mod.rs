@@ -1,0 +1,17 @@
+//! Changes a trip's definition. `plan.rs` works out an update, `preview.rs` shows that plan, and
+//! `apply.rs` executes it.
+
+mod apply;
+mod carry_classes;
+mod effects;
+mod match_seats;
+mod match_stops;
+mod match_zones;
+pub(super) mod plan;
+mod preview;
+mod reallocate;
+mod unit_changes;
+
+pub(super) use apply::{apply, execute};
+pub use effects::{AllocationChange, ClassChange, Retiming, UnitChange, WaitlistChange};
+pub use preview::{Move, UpdatePreview};
