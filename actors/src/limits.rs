@@ -155,6 +155,12 @@ pub(crate) const LARGE_TRIP_PLACES: usize = 2_000;
 /// Trips scanned for passivation per tick.
 pub const PASSIVATION_STEP: usize = 512;
 
+/// Time slice for unloading idle trips. The last trip may overrun it.
+pub(crate) const PASSIVATION_STEP_MICROS: u64 = 500;
+
+/// The share of one core that a node's shards together use to unload idle trips.
+pub(crate) const PASSIVATION_CPU_PERCENT: u32 = 10;
+
 /// Records per snapshot step.
 pub const SNAPSHOT_STEP_RECORDS: usize = 32;
 
@@ -185,6 +191,12 @@ pub const MAX_WATCHERS_PER_TRIP: usize = 10_000;
 
 /// Time slice of an audit step. The last trip may overrun it.
 pub const AUDIT_STEP_MICROS: u64 = 500;
+
+/// The share of one core that the audit steps of a node's shards use together.
+pub(crate) const AUDIT_CPU_PERCENT: u32 = 20;
+
+/// The age from which an audit gets four times that share. A backup waits two minutes for it.
+pub(crate) const AUDIT_OVERDUE_MS: u64 = 60_000;
 
 /// Audit results retained per replica.
 pub const AUDITS_KEPT: usize = 8;

@@ -10,6 +10,7 @@ mod apply;
 mod audit;
 mod awaiting_leader;
 mod batch;
+mod cpu_budget;
 mod deletion;
 mod eviction;
 mod expire;
@@ -21,6 +22,7 @@ mod lease_backoff;
 mod lookahead;
 pub mod machine;
 mod mailbox;
+mod passivation;
 #[cfg(feature = "mutants")]
 mod planted;
 mod prefetch;
@@ -85,7 +87,7 @@ use crate::seat_map::{ClusterVersion, EntrySettings};
 use crate::telemetry::hot_trips::HotTrips;
 use crate::telemetry::metrics::ShardMetrics;
 use crate::telemetry::spans;
-use crate::trips::audit::Audit;
+use crate::trips::audit::{Audit, AuditProgress};
 use crate::trips::directory::Directory;
 use crate::trips::expiry::Expiry;
 
@@ -136,8 +138,12 @@ pub(crate) enum ShardMessage {
     StartAudit(oneshot::Sender<Result<u64, Failure>>),
     /// Requests the audit result for a mark.
     GetAudit(u64, oneshot::Sender<Option<Audit>>),
+    /// Requests the progress of the audit for a mark.
+    GetAuditProgress(u64, oneshot::Sender<Option<AuditProgress>>),
     /// Runs the next audit step.
     AuditStep,
+    /// Unloads the next idle trips.
+    PassivationStep,
     /// Requests statistics.
     Count(oneshot::Sender<Counts>),
     /// Requests statistics and metrics.
@@ -262,6 +268,7 @@ pub(crate) struct Shard {
     tick: u64,
     /// The next trip to scan for passivation.
     passivation_from: usize,
+    passivation: passivation::Passivation,
     passivate_after_ticks: u64,
     /// Reset at the start of each snapshot.
     snapshot_throttle: SnapshotThrottle,
@@ -335,6 +342,7 @@ impl Actor for ShardActor {
             audits: Audits::default(),
             tick: 0,
             passivation_from: 0,
+            passivation: Default::default(),
             passivate_after_ticks: args.passivate_after_ticks,
             snapshot_throttle: SnapshotThrottle::default(),
             writing: Vec::new(),
@@ -354,7 +362,10 @@ impl Actor for ShardActor {
         message: ShardMessage,
         shard: &mut Shard,
     ) -> Result<(), ActorProcessingErr> {
-        let is_step = matches!(message, ShardMessage::ReadStep | ShardMessage::AuditStep);
+        let is_step = matches!(
+            message,
+            ShardMessage::ReadStep | ShardMessage::AuditStep | ShardMessage::PassivationStep
+        );
         let done = shard.dispatch(message);
         shard.replies.send();
         done?;
@@ -399,10 +410,11 @@ impl Shard {
             ShardMessage::GetAudit(index, reply) => {
                 drop(reply.send(self.audits.get(index)));
             }
-            ShardMessage::AuditStep => {
-                self.audit_step();
-                self.schedule_audit_step();
+            ShardMessage::GetAuditProgress(index, reply) => {
+                let _ = reply.send(self.audits.progress(index));
             }
+            ShardMessage::AuditStep => self.audit_step(),
+            ShardMessage::PassivationStep => self.passivation_step(),
             ShardMessage::Count(reply) => drop(reply.send(self.count())),
             ShardMessage::SetBudgets(remember_bytes, feed_bytes) => {
                 self.eviction.set_limit(remember_bytes);

@@ -17,7 +17,10 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, interval_at};
 
 use super::ShardMessage;
-use crate::limits::TICK_MS;
+use super::cpu_budget::CpuBudget;
+use crate::limits::{
+    AUDIT_CPU_PERCENT, AUDIT_STEP_MICROS, PASSIVATION_CPU_PERCENT, PASSIVATION_STEP_MICROS, TICK_MS,
+};
 use crate::log::rounds::{Backlog, CpuClock, Rounds};
 
 /// The scheduler of one node's shards. Its tasks end when the last clone and shard are gone.
@@ -31,6 +34,8 @@ struct Shared {
     state: Mutex<State>,
     /// Wakes the task that runs the rounds.
     changed: Notify,
+    audit_budget: CpuBudget,
+    passivation_budget: CpuBudget,
 }
 
 struct State {
@@ -73,7 +78,12 @@ impl ShardScheduler {
             sealed: Vec::new(),
             alarm: None,
         };
-        let shared = Arc::new(Shared { state: Mutex::new(state), changed: Notify::new() });
+        let shared = Arc::new(Shared {
+            state: Mutex::new(state),
+            changed: Notify::new(),
+            audit_budget: CpuBudget::new(AUDIT_STEP_MICROS, AUDIT_CPU_PERCENT),
+            passivation_budget: CpuBudget::new(PASSIVATION_STEP_MICROS, PASSIVATION_CPU_PERCENT),
+        });
         let mut tasks = JoinSet::new();
         tasks.spawn(Arc::clone(&shared).run_rounds());
         tasks.spawn(Arc::clone(&shared).run_ticks());
@@ -102,6 +112,14 @@ fn cpu_clock() -> CpuClock {
 }
 
 impl Member {
+    pub(super) fn audit_budget(&self) -> &CpuBudget {
+        &self.scheduler.shared.audit_budget
+    }
+
+    pub(super) fn passivation_budget(&self) -> &CpuBudget {
+        &self.scheduler.shared.passivation_budget
+    }
+
     /// Notes the time from proposing an entry to applying it, for the next report.
     pub(super) fn committed(&mut self, time: Duration) {
         self.commit_time = Some(self.commit_time.map_or(time, |other| other.min(time)));

@@ -87,7 +87,7 @@ impl Shard {
         });
     }
 
-    /// Scans the next range of trips and unloads idle ones. The leader archives those that are due.
+    /// Scans the next range of trips for idle ones. The leader archives those that are due.
     fn scan_trips(&mut self, leads: bool) {
         // A backlog may already hold the commands of the previous scan.
         let may_archive = leads && self.sequencer.waiting() < MAX_ENTRY_COMMANDS;
@@ -102,14 +102,15 @@ impl Shard {
             };
             if archive_until.is_some_and(|now| archive_at().is_some_and(|at| at <= now)) {
                 self.propose_upkeep(number, Manage::ArchiveIfDue.into());
-            } else if let Slot::Active(trip) = &self.directory.cells()[number].slot
-                && self.tick - trip.touched_at_tick >= self.passivate_after_ticks
-            {
-                let number = u32::try_from(number).expect("a directory has fewer than 2^32 trips");
-                self.directory.passivate(number);
+                continue;
+            }
+            let number = u32::try_from(number).expect("a directory has fewer than 2^32 trips");
+            if self.is_due_for_passivation(number) {
+                self.passivation.due.insert(number);
             }
         }
         self.passivation_from = if end == trips { 0 } else { end };
+        self.start_passivation();
     }
 }
 

@@ -82,6 +82,16 @@ pub struct Audit {
     pub violations: Vec<String>,
 }
 
+/// How far a replica is with an audit. Both numbers may include removed trips.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct AuditProgress {
+    /// Trips that it has checked.
+    pub checked: u64,
+    /// Trips at the mark.
+    pub total: u64,
+}
+
 /// A trip's share of the digest: a sum of these does not depend on the order of the trips.
 pub(crate) fn share(trip: &TripId, digest: u64) -> u64 {
     xxh3_64_with_seed(trip.as_str().as_bytes(), digest)

@@ -222,6 +222,11 @@ impl Directory {
         self.removed.push(cell.id.clone());
     }
 
+    /// Whether a trip of this id was removed since the last snapshot.
+    pub(crate) fn has_removed(&self, id: &str) -> bool {
+        self.removed.iter().any(|removed| removed.as_str() == id)
+    }
+
     /// Registers the layout of an updated trip, since its snapshot record refers to it by digest.
     pub(crate) fn intern_layout(&mut self, number: u32) {
         if let Slot::Active(trip) = &mut self.cells[number as usize].slot {
@@ -304,18 +309,20 @@ impl Directory {
         true
     }
 
-    /// Passivates a trip if it is idle, has no watchers and its snapshot record is current.
-    pub(crate) fn passivate(&mut self, number: u32) -> bool {
-        let cell = &mut self.cells[number as usize];
-        let Slot::Active(trip) = &cell.slot else { return false };
+    /// Whether a trip is active and idle, has no watchers, and its snapshot record is current.
+    pub(crate) fn may_passivate(&self, number: u32) -> bool {
+        let Some(trip) = self.active_trip(number) else { return false };
         let recorded = trip.recorded == Recorded::Yes || planted(Mutant::PassivatesUnrecorded);
-        let may = recorded && trip.map().is_idle() && trip.watchers.is_empty();
-        if may {
-            self.load.change(Load::of(trip.map()), Load::default());
-            cell.slot = Slot::Passive(Box::new(Passive::of(trip.map())));
-            self.active -= 1;
-        }
-        may
+        recorded && trip.map().is_idle() && trip.watchers.is_empty()
+    }
+
+    /// Passivates a trip for which [`Directory::may_passivate`] holds.
+    pub(crate) fn passivate(&mut self, number: u32) {
+        let cell = &mut self.cells[number as usize];
+        let Slot::Active(trip) = &cell.slot else { return };
+        self.load.change(Load::of(trip.map()), Load::default());
+        cell.slot = Slot::Passive(Box::new(Passive::of(trip.map())));
+        self.active -= 1;
     }
 
     /// Fences a trip. The caller must already have subtracted its load.

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod background;
 mod gaps;
 mod leadership;
 mod long_commands;

@@ -7,6 +7,7 @@ use client_sdk::ids::ShardId;
 use client_sdk::{Client, Error, pb};
 use serde::Serialize;
 
+use super::progress::Progress;
 use crate::health::Health;
 use crate::node_problem::{self, NodeProblem};
 
@@ -66,6 +67,7 @@ impl From<&pb::GetAuditResponse> for Counts {
 pub(crate) async fn audit(client: &Client, wait: Duration) -> Result<Vec<ShardAudit>, Error> {
     let mut health = Health::read(client, client.options().deadline).await?;
     let (mut audits, mut skipped) = (Vec::new(), Skipped::new());
+    let mut progress = Progress::new(health.topology.shards.len(), wait);
     while let Some(shard) = health.topology.shards.get(audits.len()) {
         // Every further shard without a leader would take another timeout.
         let has_timed_out = audits.iter().any(|audit: &ShardAudit| audit.index == 0);
@@ -74,8 +76,9 @@ pub(crate) async fn audit(client: &Client, wait: Duration) -> Result<Vec<ShardAu
             audits.push(ShardAudit { shard: shard.shard, unchecked, ..ShardAudit::default() });
             continue;
         }
+        let nodes = &health.topology.nodes;
         let mut audit = tokio::select! {
-            audit = audit_shard(client, shard, &health.topology.nodes, wait, &mut skipped) => audit,
+            audit = audit_shard(client, shard, nodes, &mut progress, &mut skipped) => audit,
             // A replica that has moved away would never report.
             newer = voters_changed(client, shard) => {
                 health = newer;
@@ -110,7 +113,7 @@ async fn audit_shard(
     client: &Client,
     shard: &pb::ShardInfo,
     nodes: &[pb::NodeInfo],
-    wait: Duration,
+    progress: &mut Progress,
     skipped: &mut Skipped,
 ) -> ShardAudit {
     let number = ShardId::new(shard.shard);
@@ -121,7 +124,7 @@ async fn audit_shard(
             return ShardAudit { shard: shard.shard, unchecked, ..ShardAudit::default() };
         }
     };
-    let deadline = Instant::now() + wait;
+    progress.begin(shard.shard);
     let (mut answers, mut unchecked) = (Vec::new(), Vec::new());
     if shard.voters.is_empty() {
         unchecked.push("the members were not known yet; run the check again".to_owned());
@@ -135,7 +138,7 @@ async fn audit_shard(
             unchecked.push(problem.to_string());
             continue;
         }
-        match wait_for_audit(client, &info.endpoint, number, index, deadline).await {
+        match wait_for_audit(client, &info.endpoint, number, index, progress).await {
             Ok(answer) => answers.push((node, answer)),
             Err(cause) => {
                 let only = std::slice::from_ref(info);
@@ -148,21 +151,25 @@ async fn audit_shard(
     ShardAudit { unchecked, ..compare(shard.shard, index, &answers) }
 }
 
-/// Polls a replica until it has applied the audit entry or the deadline passes.
+/// Polls a replica until it has finished the audit, or has made no progress for too long.
 async fn wait_for_audit(
     client: &Client,
     endpoint: &str,
     shard: ShardId,
     index: u64,
-    deadline: Instant,
+    progress: &mut Progress,
 ) -> Result<pb::GetAuditResponse, String> {
     loop {
         let why = match client.get_audit(endpoint, shard, index).await {
             Ok(answer) if answer.ready => return Ok(answer),
+            Ok(answer) if answer.trips_to_check > 0 => {
+                progress.report(endpoint, answer.trips_checked, answer.trips_to_check);
+                format!("the audit has stalled after {} trips", answer.trips_checked)
+            }
             Ok(_) => "replica has not applied the audit entry".to_owned(),
             Err(error) => node_problem::cause(&error),
         };
-        if Instant::now() + POLL >= deadline {
+        if Instant::now() + POLL >= progress.deadline() {
             return Err(why);
         }
         tokio::time::sleep(POLL).await;

@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 mod ledger;
+mod progress;
 mod verify;
 
 use std::path::PathBuf;
@@ -23,7 +24,7 @@ pub(crate) struct Args {
     /// Verify the commands recorded by `load --ledger` against the cluster.
     #[arg(long, value_name = "FILE")]
     ledger: Option<PathBuf>,
-    /// Time allowed for replicas to apply the audit entry.
+    /// Time allowed for replicas to apply the audit entry, or to check their next trip.
     #[arg(long, default_value = "30s", value_parser = value::duration)]
     wait: Duration,
     /// Maximum number of ledger holds to look up individually. Booked seats are always checked.

@@ -29,10 +29,8 @@ const TICK: Duration = Duration::from_millis(250);
 /// The longest time between audits of a shard that has an alarm.
 const ALARM_INTERVAL_MS: u64 = 60_000;
 
-const START_TIMEOUT: Duration = Duration::from_secs(5);
-
 /// How long a replica may take to reach the audit entry and check its trips.
-const RESULT_TIMEOUT: Duration = Duration::from_secs(60);
+const RESULT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Violations that an alarm keeps.
 const MAX_VIOLATIONS: usize = 10;
@@ -95,7 +93,8 @@ pub(crate) async fn run(auditor: Auditor, interval: Duration) {
             }
             let Some(leader) = auditor.shards.live_leader(shard) else { continue };
             if leader == auditor.shards.node() || has_alarm {
-                let Some(index) = start(&auditor, shard, leader).await else { continue };
+                let started = results::start(&auditor.shards, &auditor.peers, leader, shard).await;
+                let Some(index) = started else { continue };
                 compare(&auditor, shard, index).await;
                 let Outcomes { alarms, file, .. } = auditor.outcomes.lock().clone();
                 if has_alarm || alarms.contains_key(&shard.get()) {
@@ -110,28 +109,6 @@ pub(crate) async fn run(auditor: Auditor, interval: Duration) {
 /// Counts a shard's slots up to a time. The shards' slots are spread evenly over the interval.
 fn round(at_ms: u64, interval_ms: u64, shard: u32, shards: u32) -> u64 {
     (at_ms + interval_ms * u64::from(shard) / u64::from(shards)) / interval_ms
-}
-
-/// Returns the index of a new audit entry.
-async fn start(auditor: &Auditor, shard: ShardId, leader: u64) -> Option<u64> {
-    let started = async {
-        if leader == auditor.shards.node() {
-            return auditor.shards.get(shard.get())?.handle.start_audit().await.ok();
-        }
-        let request = pb::StartAuditRequest { shard: shard.get() };
-        Some(
-            auditor
-                .peers
-                .client(leader)?
-                .cluster()
-                .start_audit(request)
-                .await
-                .ok()?
-                .get_ref()
-                .index,
-        )
-    };
-    timeout(START_TIMEOUT, started).await.ok()?
 }
 
 /// Collects the voters' results, and raises or clears the shard's alarm.
