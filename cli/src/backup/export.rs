@@ -12,12 +12,13 @@ use prost::Message as _;
 use super::errors::BackupError;
 use super::size_text;
 use crate::context::Context;
+use crate::escape;
 use crate::failure::Failure;
 
 /// Delay before a replica that lags is read again.
 const LAG_DELAY: Duration = Duration::from_millis(50);
 
-/// Exports of one shard before the backup fails.
+/// Exports of one shard from its leader, and cuts, before the backup fails.
 const ATTEMPTS: u32 = 4;
 
 /// Time for the shard to elect a leader before the next attempt.
@@ -120,29 +121,67 @@ impl Exporter<'_> {
         Ok(())
     }
 
+    /// Exports a shard from its leader. After the first failure it tries each follower, because the
+    /// leader's own copy may be damaged. Then it returns to the leader, which may be a new one.
     async fn export_with_retries(
         &self,
         context: &Context,
         shard: u32,
         mut attempt: u32,
     ) -> Result<ShardManifest, Failure> {
+        let mut followers = Vec::new();
+        let mut leader_failures = 0;
         loop {
             let mut copy = ShardManifest::new(shard, attempt);
-            match self.export(&mut copy).await {
+            let follower: Option<String> = followers.pop();
+            let error = match self.export(&mut copy, follower.as_deref()).await {
                 Ok(()) => return Ok(copy),
-                Err(BackupError::Cluster(error)) if error.is_retryable() && attempt < ATTEMPTS => {}
+                Err(BackupError::Cluster(error)) => error,
                 Err(error) => return Err(error.into()),
+            };
+            // A follower may be down or of an older release. Only the leader's error is final.
+            if follower.is_none() {
+                leader_failures += 1;
+                if !error.is_retryable() || leader_failures == ATTEMPTS {
+                    return Err(BackupError::Cluster(error).into());
+                }
+                if leader_failures == 1 {
+                    followers = self.followers(shard).await;
+                }
             }
-            let status = format!("the export of shard {shard} was interrupted; starting it again");
-            self.bar.suspend(|| context.output.status(&status));
+            let source = followers.last().map_or("the leader", String::as_str);
+            let status = format!(
+                "the export of shard {shard} was interrupted; starting it again from {source} \
+                 ({error})"
+            );
+            self.bar.suspend(|| context.output.status(&escape::inline(&status)));
             self.discard(&copy).await?;
             tokio::time::sleep(RETRY_DELAY).await;
             attempt += 1;
         }
     }
 
-    async fn export(&self, copy: &mut ShardManifest) -> Result<(), BackupError> {
-        let mut export = self.client.export_shard(ShardId::new(copy.shard), self.max_rate).await?;
+    /// The endpoints of a shard's voters other than its leader; none if no node answers.
+    async fn followers(&self, shard: u32) -> Vec<String> {
+        let Ok(topology) = self.client.topology().await else { return Vec::new() };
+        let Some(info) = topology.shards.iter().find(|it| it.shard == shard) else {
+            return Vec::new();
+        };
+        let is_follower = |id: u64| id != info.leader && info.voters.contains(&id);
+        let nodes = topology.nodes.iter().filter(|node| is_follower(node.node_id));
+        nodes.map(|node| node.endpoint.clone()).collect()
+    }
+
+    async fn export(
+        &self,
+        copy: &mut ShardManifest,
+        follower: Option<&str>,
+    ) -> Result<(), BackupError> {
+        let shard = ShardId::new(copy.shard);
+        let mut export = match follower {
+            Some(endpoint) => self.client.export_shard_from(endpoint, shard, self.max_rate).await?,
+            None => self.client.export_shard(shard, self.max_rate).await?,
+        };
         let pb::ExportHeader { snapshot_index, last_index, digest, trips, fenced_trips } =
             *export.header();
         (copy.snapshot_index, copy.last_index) = (snapshot_index, last_index);

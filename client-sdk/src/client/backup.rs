@@ -28,6 +28,13 @@ pub struct ShardExport {
 }
 
 impl ShardExport {
+    async fn begin(mut stream: Streaming<pb::ExportShardResponse>) -> Result<Self, Error> {
+        match receive(&mut stream).await? {
+            Part::Header(header) => Ok(Self { header, stream: Some(stream) }),
+            _ => Err(Error::protocol("the export has no header")),
+        }
+    }
+
     /// The range of the log, and the digest of the state at its end.
     #[must_use]
     pub fn header(&self) -> &pb::ExportHeader {
@@ -63,6 +70,7 @@ impl Client {
             shard: shard.get(),
             max_mib_per_second,
             accepts_fragments: true,
+            accepts_follower: false,
         };
         let call = move |target: Target| async move {
             // A record can be as large as in a snapshot transfer between nodes.
@@ -70,11 +78,29 @@ impl Client {
                 .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES);
             Ok(backup.export_shard(target.request(request)).await?.into_inner())
         };
-        let mut stream = self.shared.unary(shard, call).await?;
-        match receive(&mut stream).await? {
-            Part::Header(header) => Ok(ShardExport { header, stream: Some(stream) }),
-            _ => Err(Error::protocol("the export has no header")),
-        }
+        ShardExport::begin(self.shared.unary(shard, call).await?).await
+    }
+
+    /// Like [`Client::export_shard`], from the replica at `endpoint`, which may be a follower. The
+    /// call is not retried.
+    pub async fn export_shard_from(
+        &self,
+        endpoint: &str,
+        shard: ShardId,
+        max_mib_per_second: u32,
+    ) -> Result<ShardExport, Error> {
+        let node = self.node(endpoint)?;
+        // The timeout covers only the start of the stream.
+        let target = Target::only(&node, self.shared.options.deadline);
+        let request = target.request(pb::ExportShardRequest {
+            shard: shard.get(),
+            max_mib_per_second,
+            accepts_fragments: true,
+            accepts_follower: true,
+        });
+        let mut backup = BackupClient::new(target.channel.clone())
+            .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES);
+        ShardExport::begin(self.call_node(&node, backup.export_shard(request)).await?).await
     }
 
     /// Reads committed entries of a shard, starting at `from_index`. If no replica that responds
@@ -91,7 +117,21 @@ impl Client {
             backup.read_log(target.request(request)).await
         };
         let deadline = self.shared.options.deadline;
-        let mut best = self.shared.unary(shard, read).await?.into_inner();
+        let mut best = match self.shared.unary(shard, read).await {
+            Ok(log) => log.into_inner(),
+            // The leader may be unable to read its log. Every replica has the committed entries.
+            Err(error) if error.is_retryable() => {
+                let nodes = self.shared.topology.nodes();
+                let mut reads = Vec::new();
+                for node in &nodes {
+                    reads.push(self.call_node(node, read(Target::only(node, deadline))));
+                }
+                let logs = futures::future::join_all(reads).await;
+                let useful = logs.into_iter().flatten().filter(|log| !log.entries.is_empty());
+                useful.min_by_key(|log| log.entries[0].index).ok_or(error)?
+            }
+            Err(error) => return Err(error),
+        };
         let first_index = |log: &pb::ReadLogResponse| {
             log.entries.first().map_or(log.applied_index + 1, |entry| entry.index)
         };

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use actors::clock::Clock;
 use actors::entry::EntryReader;
+use actors::request::Failure;
 use actors::shard::ShardHandle;
 use prost::Message as _;
 use proto::limits::{MAX_WHOLE_RECORD_BYTES, RECORD_FRAGMENT_BYTES};
@@ -22,6 +23,7 @@ use tracing::{info, warn};
 
 use super::cut::{self, CutTaker};
 use super::records;
+use crate::audit::results;
 use crate::metadata::Metadata;
 use crate::net::closed;
 use crate::shards::{Shard, ShardTable};
@@ -89,9 +91,7 @@ impl BackupService {
         let permit = admit(&self.exports)?;
         // Pinned first, so that no record is newer than the audit entry.
         let export = replica.export();
-        let audit = handle.start_audit().await;
-        let last_index =
-            audit.map_err(|e| self.sources.shards.failure_problem(handle.shard(), e))?;
+        let last_index = self.append_audit_entry(&handle, request.accepts_follower).await?;
         let (messages, receiver) = mpsc::channel(1);
         let stream = ExportStream {
             handle,
@@ -120,6 +120,24 @@ impl BackupService {
             }
         });
         Ok(receiver)
+    }
+
+    /// Returns the index at which an export ends. A follower asks the leader for that entry.
+    async fn append_audit_entry(
+        &self,
+        handle: &ShardHandle,
+        accepts_follower: bool,
+    ) -> Result<u64, Problem> {
+        let shards = &self.sources.shards;
+        let shard = handle.shard();
+        match handle.start_audit().await {
+            Ok(index) => Ok(index),
+            Err(Failure::NotLeader { leader: Some(leader) }) if accepts_follower => {
+                let index = results::start(shards, &self.cuts.peers, leader, shard).await;
+                index.ok_or_else(|| unavailable(format!("node {leader} did not start an audit")))
+            }
+            Err(failure) => Err(shards.failure_problem(shard, failure)),
+        }
     }
 
     async fn read(&self, request: pb::ReadLogRequest) -> Result<pb::ReadLogResponse, Problem> {
