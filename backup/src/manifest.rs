@@ -110,7 +110,13 @@ impl Backup {
     pub async fn cluster_uid(&self) -> Result<Option<NonZeroU64>, Error> {
         let Objects { store, cipher } = &self.objects;
         let text = identity::read(store, identity::OF_BACKUP, cipher.id()).await?;
-        Ok(text.and_then(|text| NonZeroU64::new(u64::from_str_radix(&text, 16).ok()?)))
+        let Some(text) = text else { return Ok(None) };
+        let uid = u64::from_str_radix(&text, 16).map_err(|error| Error::Damaged {
+            location: store.location.clone(),
+            name: identity::OF_BACKUP.to_owned(),
+            why: error.to_string(),
+        })?;
+        Ok(NonZeroU64::new(uid))
     }
 
     /// The earliest log time that every shard can be restored to.

@@ -65,6 +65,7 @@ pub(super) fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
             }
         };
         let pages = std::mem::take(&mut pages);
+        let failed = |why: String| failed(format!("record \"{}\": {why}", key.escape_ascii()));
         match key.split_first() {
             Some((&key_prefix::TRIP, id)) => {
                 let id = std::str::from_utf8(id).ok().and_then(|id| TripId::new(id).ok());
@@ -107,7 +108,7 @@ pub(super) fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
     for (id, ActiveRecord { map, pages, mut earlier }) in busy {
         let layout = |digest| restored.layouts.iter().find(|l| l.digest() == digest).cloned();
         let trip = Trip::restored(&map, &layout, pages, |page| earlier.remove(&page));
-        let trip = trip.map_err(|e| failed(e.0))?;
+        let trip = trip.map_err(|e| failed(format!("trip {id}: {}", e.0)))?;
         restored.saw(trip.map().position());
         restored.trips.push((id, RestoredTrip::Active(Box::new(trip))));
     }

@@ -18,6 +18,11 @@ struct Alarms {
 #[derive(Clone, Default)]
 pub(super) struct AlarmFile(PathBuf);
 
+/// See [`durable_file::ensure_decodable`].
+pub(crate) fn ensure_decodable(data_dir: &Path) -> Result<(), String> {
+    durable_file::ensure_decodable::<Alarms>(&AlarmFile::of(data_dir).0)
+}
+
 impl AlarmFile {
     pub(super) fn of(data_dir: &Path) -> Self {
         Self(data_dir.join("AUDIT_ALARMS"))

@@ -1,6 +1,6 @@
 //! Comparison of a shard's replicas at one log index, on demand and periodically.
 
-mod alarm_file;
+pub(crate) mod alarm_file;
 pub(crate) mod periodic;
 pub(crate) mod results;
 

@@ -53,8 +53,11 @@ struct ArchiveRecord {
 }
 
 impl Records {
+    pub(crate) const KEY: &str = KEY;
+
     pub(crate) fn read(state: &State) -> Self {
-        state.get(KEY).and_then(|value| Self::decode(&value[..]).ok()).unwrap_or_default()
+        let Some(value) = state.get(KEY) else { return Self::default() };
+        Self::decode(&value[..]).expect("the metadata group holds only values that decode")
     }
 
     /// The time of the last complete backup, or 0.

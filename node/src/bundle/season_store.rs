@@ -20,7 +20,7 @@ use crate::wire::holds::fill_page;
 use crate::wire::query::page_size;
 use crate::wire::season::check_trips;
 
-const KEY_PREFIX: &str = "season/";
+pub(crate) const KEY_PREFIX: &str = "season/";
 
 /// Maximum seasons in a cluster, and their total size. Tokens and tenants share the space.
 const MAX_SEASONS: usize = 4_096;
@@ -108,8 +108,11 @@ impl SeasonStore {
         season: &pb::Season,
     ) -> Result<Vec<pb::Season>, Problem> {
         let state = self.state().await?;
-        let all = state.scan(KEY_PREFIX).filter_map(|(_, stored)| decode(stored).ok());
-        let others = all.filter(|other| other.name != season.name);
+        let all = state.scan(KEY_PREFIX).map(|(_, stored)| decode(stored));
+        let others = all
+            .collect::<Result<Vec<_>, _>>()?
+            .into_iter()
+            .filter(|other| other.name != season.name);
         Ok(others
             .filter(|it| it.trip_ids.iter().any(|trip| season.trip_ids.contains(trip)))
             .collect())

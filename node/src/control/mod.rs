@@ -13,6 +13,7 @@ pub(crate) mod rebalancer;
 pub(crate) mod reporter;
 pub(crate) mod service;
 pub(crate) mod shedding;
+mod stored_values;
 mod zone_returns;
 
 use std::collections::BTreeMap;
@@ -64,7 +65,7 @@ pub(crate) struct Control {
 impl Control {
     pub(crate) fn new(directory: Arc<Directory>, options: MembershipOptions) -> Arc<Self> {
         Arc::new(Self {
-            metadata: Metadata::new(Arc::clone(&directory)),
+            metadata: Metadata::new(Arc::clone(&directory), stored_values::decodes),
             directory,
             links: Links::new(),
             moves_completed: AtomicU64::new(0),

@@ -37,3 +37,14 @@ pub(crate) fn read_message<M: Message + Default>(path: &Path) -> io::Result<Opti
         _ => Err(io::Error::other("checksum mismatch")),
     }
 }
+
+/// Fails if the file has a valid checksum and cannot be decoded. For a file that may be ignored
+/// when it is damaged: this one is not, but comes from another release or a bug.
+pub(crate) fn ensure_decodable<M: Message + Default>(path: &Path) -> Result<(), String> {
+    let Err(error) = read_message::<M>(path) else { return Ok(()) };
+    if error.get_ref().is_some_and(|cause| cause.is::<prost::DecodeError>()) {
+        let path = path.display();
+        return Err(format!("{path} has a valid checksum, but cannot be decoded: {error}"));
+    }
+    Ok(())
+}

@@ -21,6 +21,11 @@ pub(crate) fn load(data_dir: &Path) -> Option<ClusterMap> {
     })
 }
 
+/// See [`durable_file::ensure_decodable`].
+pub(crate) fn ensure_decodable(data_dir: &Path) -> Result<(), String> {
+    durable_file::ensure_decodable::<ClusterMap>(&data_dir.join(FILE))
+}
+
 pub(crate) fn save(data_dir: &Path, map: &ClusterMap) -> io::Result<()> {
     durable_file::write_message(&data_dir.join(FILE), map)
 }
@@ -42,6 +47,15 @@ mod tests {
         for damaged in [&bytes[..], &bytes[..3]] {
             fs::write(dir.path().join(FILE), damaged).unwrap();
             assert_eq!(load(dir.path()), None);
+            assert_eq!(ensure_decodable(dir.path()), Ok(()));
         }
+    }
+
+    #[test]
+    fn a_copy_with_a_valid_checksum_that_does_not_decode_is_named() {
+        let dir = tempfile::tempdir().unwrap();
+        let bytes = [&[0xff][..], &crc32fast::hash(&[0xff]).to_le_bytes()].concat();
+        fs::write(dir.path().join(FILE), bytes).unwrap();
+        assert!(ensure_decodable(dir.path()).unwrap_err().contains(FILE));
     }
 }

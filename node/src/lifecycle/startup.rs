@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use tracing::warn;
 
+use crate::audit::alarm_file;
 use crate::config::{Config, NodeSpec, StartOptions};
 use crate::control::join::join;
 use crate::data_dir::identity::{self, Identity};
-use crate::data_dir::permissions;
+use crate::data_dir::{map_file, permissions};
 use crate::directory::Directory;
 use crate::error::StartError;
 use crate::faults::{Faults, Token};
@@ -50,6 +51,8 @@ pub(crate) async fn prepare(
     if !must_join || Identity::find(data_dir).map_err(StartError::Identity)?.is_some() {
         identity.claim(data_dir).map_err(StartError::Identity)?;
     }
+    map_file::ensure_decodable(data_dir).map_err(StartError::Identity)?;
+    alarm_file::ensure_decodable(data_dir).map_err(StartError::Identity)?;
     let faults = Arc::new(faults(config)?);
     let ports = bind(own).await?;
     let tls = NodeTls::open(options.tls.as_ref(), id)?;

@@ -102,6 +102,7 @@ impl UnsafeRecovery {
         // The cluster map is no less usable without tokens and tenants.
         let recreated = BTreeMap::from_iter(is_salvaged.then_some((0, RecoveryMode::SoleVoter)));
         let metadata = dir.join("wal").is_dir().then(|| open(&dir, 1, &recreated)).transpose()?;
+        map_file::ensure_decodable(data_dir).map_err(RecoveryError::Invalid)?;
         let map = map_file::load(data_dir).unwrap_or_default();
         let own = record::load(data_dir).map_err(RecoveryError::History)?;
 

@@ -58,10 +58,13 @@ impl State {
 /// If an export is malformed.
 pub fn metadata_at(before: &[u8], after: &[u8], time_ms: u64) -> io::Result<(Vec<u8>, bool)> {
     let (mut values, later) = (decode(before)?, decode(after)?);
-    let is_due = |key: &str| {
-        let time = later.get(&time_key(key)).and_then(|it| u64::decode(&it[..]).ok());
-        time.is_some_and(|written_ms| written_ms <= time_ms)
-    };
+    let mut times = BTreeMap::new();
+    for (key, value) in &later {
+        let Some(of_key) = key.strip_prefix(TIME_PREFIX) else { continue };
+        let named = |error| io::Error::other(format!("the metadata record {key:?}: {error}"));
+        times.insert(of_key, u64::decode(&value[..]).map_err(named)?);
+    }
+    let is_due = |key: &str| times.get(key).is_some_and(|&written_ms| written_ms <= time_ms);
     if is_due("") {
         values.retain(|key, _| !is_tracked(key) || later.contains_key(key));
     }

@@ -11,7 +11,7 @@ use tokio::sync::{broadcast, watch};
 use tracing::error;
 
 use super::ProposeError;
-use super::state::{Command, Entry, State};
+use super::state::{Command, Decodes, Entry, State};
 use crate::directory::Directory;
 
 /// The key of the only snapshot record.
@@ -25,12 +25,20 @@ pub(crate) struct MetadataMachine {
     /// The outcome of each applied entry, with its proposal id.
     outcomes: broadcast::Sender<(u64, Outcome)>,
     directory: Arc<Directory>,
+    decodes: Decodes,
 }
 
 impl MetadataMachine {
-    pub(super) fn new(directory: Arc<Directory>) -> Self {
+    pub(super) fn new(directory: Arc<Directory>, decodes: Decodes) -> Self {
         let outcomes = broadcast::Sender::new(OUTCOMES_QUEUED);
-        Self { state: watch::Sender::default(), outcomes, directory }
+        Self { state: watch::Sender::default(), outcomes, directory, decodes }
+    }
+
+    /// Returns the proposal id and the command of an entry whose values can all be decoded.
+    pub(super) fn decode(&self, entry: Bytes) -> Result<(u64, Command), String> {
+        let (proposal, command) = decode(entry)?;
+        command.check_values(self.decodes)?;
+        Ok((proposal, command))
     }
 
     /// Waits for the outcome of a proposal that is applied after this call.
@@ -78,7 +86,7 @@ impl Machine for MetadataMachine {
             if index <= state.index {
                 continue;
             }
-            let (proposal, command) = decode(payload).map_err(MachineFailed)?;
+            let (proposal, command) = self.decode(payload).map_err(MachineFailed)?;
             let mut outcome = Outcome { index, ..Outcome::default() };
             match state.apply(proposal, command) {
                 Ok(()) => {}
@@ -121,7 +129,9 @@ impl Machine for MetadataMachine {
             }
             Ok::<_, MachineFailed>(state)
         };
-        self.publish(raft::runtime::blocking(read).await.map_err(failed)??);
+        let state = raft::runtime::blocking(read).await.map_err(failed)??;
+        state.check_values(self.decodes).map_err(MachineFailed)?;
+        self.publish(state);
         Ok(())
     }
 }

@@ -69,8 +69,8 @@ pub(crate) struct Metadata {
 }
 
 impl Metadata {
-    pub(crate) fn new(directory: Arc<Directory>) -> Self {
-        let machine = Arc::new(MetadataMachine::new(Arc::clone(&directory)));
+    pub(crate) fn new(directory: Arc<Directory>, decodes: state::Decodes) -> Self {
+        let machine = Arc::new(MetadataMachine::new(Arc::clone(&directory), decodes));
         let log_time = Arc::new((SystemClock::start().wall_ms(), Instant::now()).into());
         Self { machine, replica: Arc::default(), directory, log_time }
     }
@@ -216,7 +216,7 @@ impl Metadata {
     /// On the leader, appends an encoded entry and waits for its outcome.
     pub(crate) async fn append(&self, entry: Bytes) -> Result<pb::ProposeMetadataResponse, String> {
         // An entry that cannot be stored or applied would stop every replica.
-        let proposal = match machine::decode(entry.clone()) {
+        let proposal = match self.machine.decode(entry.clone()) {
             Ok((proposal, _)) if entry.len() <= MAX_ENTRY_BYTES => proposal,
             decoded => {
                 let too_large =

@@ -136,7 +136,36 @@ impl Transaction {
     }
 }
 
+/// Whether a value has the type that belongs to its key. The state holds only such values, so a
+/// reader never takes one that does not decode for an absent one.
+pub(crate) type Decodes = fn(&str, &[u8]) -> bool;
+
+fn check_value(key: &str, value: &[u8], decodes: Decodes) -> Result<(), String> {
+    if decodes(key, value) {
+        return Ok(());
+    }
+    Err(format!("the metadata record {key:?} cannot be decoded"))
+}
+
+impl Command {
+    /// Names the first written value that does not decode.
+    pub(crate) fn check_values(&self, decodes: Decodes) -> Result<(), String> {
+        let Self::Transact(transaction) = self else { return Ok(()) };
+        for Pair { key, value } in &transaction.writes {
+            if let Some(value) = value {
+                check_value(key, value, decodes)?;
+            }
+        }
+        Ok(())
+    }
+}
+
 impl State {
+    /// Names the first value that does not decode.
+    pub(crate) fn check_values(&self, decodes: Decodes) -> Result<(), String> {
+        self.values.iter().try_for_each(|(key, value)| check_value(key, value, decodes))
+    }
+
     /// Whether the cluster has taken the metadata group into use.
     pub(crate) fn is_adopted(&self) -> bool {
         self.map.is_some()

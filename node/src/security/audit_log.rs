@@ -12,6 +12,7 @@ use tokio::time::timeout;
 use tracing::{info, warn};
 
 use super::audit_chain::{RETAINED_ENTRIES, link};
+use super::directory::{CHECKED, HEADS};
 use crate::metadata::{Metadata, ProposeError, State, Transaction};
 
 /// Entries that wait to be written; further actions are rejected.
@@ -137,10 +138,9 @@ async fn write_all(metadata: Metadata, mut queue: mpsc::Receiver<Queued>) {
 fn extend(state: &State, batch: &[Queued]) -> (Transaction, Vec<(AuditLog, AuditLogEntry)>) {
     let (mut transaction, mut linked) = (Transaction::default(), Vec::new());
     for log in [AuditLog::Cluster, AuditLog::Trips] {
-        let head_key = format!("audit/head/{}", name(log));
+        let head_key = format!("{HEADS}{}", name(log));
         let stored = state.get(&head_key).cloned();
-        let mut head =
-            AuditLogEntry::decode(stored.clone().unwrap_or_default()).unwrap_or_default();
+        let mut head = AuditLogEntry::decode(stored.clone().unwrap_or_default()).expect(CHECKED);
         let before = head.sequence;
         for queued in batch.iter().filter(|queued| queued.action.log == log) {
             head = link(&head, queued.action.entry.clone());

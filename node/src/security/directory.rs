@@ -19,6 +19,11 @@ pub(super) const TOKENS: &str = "auth/token/";
 pub(super) const REVOKED: &str = "auth/revoked/";
 pub(super) const TENANTS: &str = "auth/tenant/";
 
+/// Precedes the name of an audit log to form the key of its newest entry.
+pub(super) const HEADS: &str = "audit/head/";
+
+pub(super) const CHECKED: &str = "the metadata group holds only values that decode";
+
 #[derive(Clone, PartialEq, prost::Message)]
 pub(super) struct StoredToken {
     #[prost(message, required, tag = "1")]
@@ -95,12 +100,21 @@ impl Directory {
     }
 }
 
-/// An undecodable record grants nothing, and still revokes.
+/// Whether a value of the metadata group decodes, if it belongs to access control. An entry of the
+/// audit log is not checked here, because `audit verify` reports it.
+pub(crate) fn is_decodable(key: &str, value: &[u8]) -> bool {
+    match key {
+        _ if key.starts_with(TOKENS) => StoredToken::decode(value).is_ok(),
+        _ if key.starts_with(REVOKED) => pb::RevokedCertificate::decode(value).is_ok(),
+        _ if key.starts_with(TENANTS) => pb::Tenant::decode(value).is_ok(),
+        _ if key.starts_with(HEADS) => pb::AuditLogEntry::decode(value).is_ok(),
+        _ => true,
+    }
+}
+
 fn decode<T: Message + Default>(state: &State, prefix: &str) -> BTreeMap<String, T> {
     let record = |(key, value): (&str, &Bytes)| {
-        let decoded =
-            T::decode(value.clone()).ok().or_else(|| (prefix == REVOKED).then(T::default));
-        Some((key[prefix.len()..].to_owned(), decoded?))
+        (key[prefix.len()..].to_owned(), T::decode(value.clone()).expect(CHECKED))
     };
-    state.scan(prefix).filter_map(record).collect()
+    state.scan(prefix).map(record).collect()
 }

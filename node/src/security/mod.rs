@@ -18,6 +18,6 @@ pub(crate) mod scope;
 pub(crate) use access::Access;
 pub(crate) use audit_log::{AuditNote, entries as audit_entries};
 pub(crate) use caller::Caller;
-pub(crate) use directory::{Tenant, TripCount};
+pub(crate) use directory::{Tenant, TripCount, is_decodable};
 pub(crate) use layer::{AccessLayer, guard_admin_port};
 pub(crate) use rate::Priority;

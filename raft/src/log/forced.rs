@@ -6,6 +6,7 @@ use openraft::BasicNode;
 use prost::Message as _;
 
 use super::codec;
+use super::slots::CHECKED;
 use super::store::slot;
 use crate::log::epoch::{epoch_of, first_term_of};
 use crate::types::{Entry, EntryPayload, LogId, Membership, Vote, log_id};
@@ -27,7 +28,7 @@ pub(crate) struct Forced {
 
 impl Forced {
     fn read(wal: &Wal, group: GroupId) -> Option<Self> {
-        Self::decode(wal.meta(group, slot::FORCED)?).ok()
+        Some(Self::decode(wal.meta(group, slot::FORCED)?).expect(CHECKED))
     }
 
     /// Records a recovery. One that is repeated before an election adds to the earlier one.

@@ -10,4 +10,5 @@ mod planted;
 pub(crate) mod range;
 mod seed;
 pub(crate) mod shared;
+pub(crate) mod slots;
 pub(crate) mod store;

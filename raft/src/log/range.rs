@@ -8,6 +8,7 @@ use std::ops::Range;
 use prost::Message as _;
 use proto::pb::{GroupRange, LogId};
 
+use super::slots::CHECKED;
 use super::store::slot;
 use crate::log::marker::RecoveryMarker;
 use crate::wal::{GroupId, Op, Wal};
@@ -23,7 +24,8 @@ pub(crate) fn or_single(group: GroupId, sent: Option<GroupRange>) -> GroupRange 
 }
 
 pub(crate) fn read(wal: &Wal, group: GroupId) -> GroupRange {
-    let stored = wal.meta(group, slot::RANGE).and_then(|bytes| GroupRange::decode(bytes).ok());
+    let stored =
+        wal.meta(group, slot::RANGE).map(|bytes| GroupRange::decode(bytes).expect(CHECKED));
     let is_assumed =
         stored.as_ref().map_or_else(|| wal.first_last(group).is_none(), |it| it.provisional);
     let provisional = is_assumed && !RecoveryMarker::of(wal, group).is_intact();

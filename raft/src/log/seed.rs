@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 
+use super::slots::CHECKED;
 use super::store::slot;
 use crate::wal::{GroupId, Wal};
 
@@ -18,8 +19,8 @@ pub(crate) struct SeedState {
 
 impl SeedState {
     pub(crate) fn read(wal: &Wal, group: GroupId) -> Self {
-        let stored = wal.meta(group, slot::SEED).unwrap_or_default();
-        let Some((index, id)) = stored.split_first_chunk() else { return Self::default() };
+        let Some(stored) = wal.meta(group, slot::SEED) else { return Self::default() };
+        let (index, id) = stored.split_first_chunk().expect(CHECKED);
         let index = u64::from_le_bytes(*index);
         let is_current = wal.next_index(group) == index.checked_add(1);
         Self { id: stored.slice_ref(id), index, is_current }

@@ -18,6 +18,7 @@ use crate::log::codec;
 use crate::log::marker::RecoveryMarker;
 use crate::log::seed::SeedState;
 use crate::log::shared::payload_for;
+use crate::log::slots::CHECKED;
 use crate::types::{Entry, EntryPayload, LogId, Membership, TypeConfig, Vote};
 use crate::wal::{FlushFailed, GroupId, MAX_QUEUED_BYTES, MAX_RECORD_BYTES, Op, Wal};
 
@@ -113,8 +114,10 @@ impl LogStore {
 
     /// The value of [`slot::GRANTED_TIMEOUT`], or zero.
     pub(crate) fn granted_timeout(&self) -> Duration {
-        let bytes = self.wal.meta(self.group, slot::GRANTED_TIMEOUT).unwrap_or_default();
-        Duration::from_millis(bytes[..].try_into().map_or(0, u64::from_le_bytes))
+        let Some(bytes) = self.wal.meta(self.group, slot::GRANTED_TIMEOUT) else {
+            return Duration::ZERO;
+        };
+        Duration::from_millis(u64::from_le_bytes(bytes[..].try_into().expect(CHECKED)))
     }
 
     /// Raises the stored timeout to `timeout`, and blocks until that is durable.
@@ -151,10 +154,8 @@ impl LogStore {
     /// Completes an interrupted purge. Its two records may be in different batches, and openraft
     /// refuses a log that ends before the purged index.
     pub(crate) fn complete_purge(&self) -> Result<(), FlushFailed> {
-        let purged = self.wal.meta(self.group, slot::PURGED);
-        let Some(LogId { index, .. }) = purged.and_then(|id| codec::decode_log_id(&id).ok()) else {
-            return Ok(());
-        };
+        let Some(purged) = self.wal.meta(self.group, slot::PURGED) else { return Ok(()) };
+        let index = codec::decode_log_id(&purged).expect(CHECKED).index;
         let first = self.wal.first_last(self.group).map(|(first, _)| first);
         if first.or_else(|| self.wal.next_index(self.group)).is_some_and(|first| first <= index) {
             return self.wal.submit_wait(self.group, vec![Op::PurgeTo { index }]);

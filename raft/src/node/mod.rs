@@ -21,6 +21,7 @@ use crate::disk::Disk;
 use crate::election::heartbeat_ticker::HeartbeatTicker;
 pub use crate::error::OpenError;
 use crate::log::marker::RecoveryMarker;
+use crate::log::slots::{self, CHECKED};
 use crate::log::store::{LogStore, slot};
 use crate::log::{codec, range};
 use crate::machine::Machine;
@@ -39,7 +40,7 @@ type ReadAll<'a> = &'a dyn Fn(&SnapshotStore) -> Result<Vec<ShardSnapshots>, Sna
 fn reaches(wal: &Wal, group: GroupId, snapshot: Option<u64>) -> bool {
     let first = wal.first_last(group).map(|(first, _)| first);
     let purged = wal.meta(group, slot::PURGED);
-    let purged = purged.and_then(|bytes| codec::decode_log_id(&bytes).ok()).map(|id| id.index);
+    let purged = purged.map(|bytes| codec::decode_log_id(&bytes).expect(CHECKED).index);
     purged <= snapshot || first.is_some_and(|first| Some(first) <= snapshot)
 }
 
@@ -100,7 +101,10 @@ impl<M: Machine> RaftNode<M> {
         };
         let (node, recovery) = Self::assemble(config, disk, transport, Drive::Threads, snapshots)?;
         let (dir, groups) = (&node.config.data_dir, node.groups_to_rebuild()?);
-        let keep = || retained::keep(dir, &groups).and_then(|()| unopened::discard(&path, true));
+        node.release_finished_rebuilds()?;
+        let keep = || {
+            retained::keep(dir, &node.wal, &groups).and_then(|()| unopened::discard(&path, true))
+        };
         if groups.is_empty() { Ok(()) } else { keep() }.map_err(|error| {
             let why = format!("cannot copy its data before a rebuild from the peers: {error}");
             OpenError::Directory {
@@ -109,6 +113,21 @@ impl<M: Machine> RaftNode<M> {
             }
         })?;
         Ok((node, recovery))
+    }
+
+    /// Deletes the copies of the rebuilds that ended just before a crash.
+    fn release_finished_rebuilds(&self) -> Result<(), OpenError> {
+        for shards in self.local_groups() {
+            let group = shards.start;
+            let marker = RecoveryMarker::of(&self.wal, group);
+            let has_its_data = marker.is_intact() && !marker.needs_rebuild(&self.stores(shards)?);
+            // An unsafe recovery declares a replica intact, and the copy may have more than it has.
+            let was_forced = self.wal.meta(group, slot::FORCED).is_some();
+            if has_its_data && !was_forced {
+                retained::release_or_warn(&self.config.data_dir, group);
+            }
+        }
+        Ok(())
     }
 
     /// The groups that will discard their data when they start.
@@ -164,6 +183,7 @@ impl<M: Machine> RaftNode<M> {
         if let Some(why) = &recovery.damage {
             warn!(%why, "{QUARANTINED}");
         }
+        slots::check_all(&wal, config.shards)?;
         if recovery.has_past {
             (0..config.shards).try_for_each(|n| RecoveryMarker::of(&wal, n).note_loss())?;
         }
@@ -279,6 +299,8 @@ impl<M: Machine> RaftNode<M> {
 mod cluster_tests;
 #[cfg(test)]
 mod fault_tests;
+#[cfg(test)]
+mod stored_tests;
 #[cfg(test)]
 pub(crate) mod test_cluster;
 #[cfg(test)]

@@ -298,6 +298,11 @@ impl<M: Machine> RaftNode<M> {
         let local = self.local_groups().into_iter().find(|shards| shards.start == group);
         let why = || "it shares the log of an earlier shard".to_owned();
         let stores = self.stores(local.ok_or_else(|| OpenError::Group { group, why: why() })?)?;
+        if !is_simulated() {
+            // This comes first, because nothing would release the copy after a crash in between.
+            let dir = self.config.data_dir.clone();
+            let _ = blocking(move || retained::release_or_warn(&dir, group)).await;
+        }
         RecoveryMarker::of(&self.wal, group).remove(&stores).await?;
         info!(shard = group, "removed the replica");
         Ok(())

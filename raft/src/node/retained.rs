@@ -2,7 +2,10 @@
 //!
 //! A replica that cannot be restored must start empty, before it knows whether any peer has its
 //! data. So the node first copies both stores to `retained-N`. That directory has a file for each
-//! such group, and is deleted when the last of them has caught up.
+//! such group, and is deleted when the last of them has caught up or has been removed.
+//!
+//! That file says which entries the group's log had. A crash can leave it behind, and it must not
+//! make a later rebuild discard a newer log without a copy.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -10,7 +13,8 @@ use std::{fs, io};
 use tracing::{info, warn};
 
 use crate::disk::copy::{copy_path, named, remove_path};
-use crate::wal::{GroupId, scan};
+use crate::log::store::LogStore;
+use crate::wal::{GroupId, Wal, scan};
 
 const PREFIX: &str = "retained-";
 
@@ -21,16 +25,23 @@ const PARTIAL: &str = "retaining";
 const NEEDED_BY: &str = "needed-by-";
 
 /// Copies the stores in `dir`, unless earlier copies cover all `groups`. Nothing may write to them.
-pub(super) fn keep(dir: &Path, groups: &[GroupId]) -> io::Result<()> {
+pub(super) fn keep(dir: &Path, wal: &Wal, groups: &[GroupId]) -> io::Result<()> {
     let earlier = directories(dir)?;
-    let is_covered = |group: &GroupId| earlier.iter().any(|copy| marker(copy, *group).exists());
-    if groups.iter().all(is_covered) {
+    let mut logs = Vec::new();
+    for &group in groups {
+        logs.push((group, describe_log(wal, group)?));
+    }
+    let is_covered = |(group, log): &(GroupId, String)| {
+        let mut markers = earlier.iter().map(|copy| fs::read_to_string(marker(copy, *group)));
+        markers.any(|copied| copied.is_ok_and(|copied| copied == *log))
+    };
+    if logs.iter().all(is_covered) {
         return Ok(());
     }
     let partial = dir.join(PARTIAL);
     remove_path(&partial)?;
     // An incomplete copy must not use up the last free space.
-    copy_stores(dir, &partial, groups).inspect_err(|_| drop(remove_path(&partial)))?;
+    copy_stores(dir, &partial, &logs).inspect_err(|_| drop(remove_path(&partial)))?;
     let mut names = (1_u32..).map(|number| dir.join(format!("{PREFIX}{number}")));
     let copy = names.find(|name| !earlier.contains(name)).expect("there are enough numbers");
     fs::rename(&partial, &copy)?;
@@ -38,7 +49,15 @@ pub(super) fn keep(dir: &Path, groups: &[GroupId]) -> io::Result<()> {
     sync(dir)
 }
 
-fn copy_stores(dir: &Path, to: &Path, groups: &[GroupId]) -> io::Result<()> {
+/// Identifies the entries of a group's log.
+fn describe_log(wal: &Wal, group: GroupId) -> io::Result<String> {
+    let first = wal.first_last(group).map_or(0, |(first, _)| first);
+    let last = LogStore::new(wal.clone(), group).last_log_id()?;
+    let (term, index) = last.map_or((0, 0), |id| (id.leader_id.term, id.index));
+    Ok(format!("entries {first} to {index}, term {term}\n"))
+}
+
+fn copy_stores(dir: &Path, to: &Path, logs: &[(GroupId, String)]) -> io::Result<()> {
     let wal = to.join("wal");
     fs::create_dir_all(&wal)?;
     for log in scan::logs(&dir.join("wal"))?.iter().filter(|log| !log.is_quarantined) {
@@ -47,11 +66,21 @@ fn copy_stores(dir: &Path, to: &Path, groups: &[GroupId]) -> io::Result<()> {
     }
     sync(&wal)?;
     copy_store(&dir.join("snapshots"), &to.join("snapshots"))?;
-    groups.iter().try_for_each(|group| fs::File::create(marker(to, *group)).map(drop))?;
+    for (group, log) in logs {
+        fs::write(marker(to, *group), log)?;
+        sync(&marker(to, *group))?;
+    }
     sync(to)
 }
 
-/// Notes that `group` has caught up with its peers, and deletes the copies that no group needs.
+/// Like [`release`]. A copy that remains only takes space.
+pub(super) fn release_or_warn(dir: &Path, group: GroupId) {
+    if let Err(error) = release(dir, group) {
+        warn!(shard = group, %error, "cannot delete the copy from before the rebuild");
+    }
+}
+
+/// Notes that the peers have all data of `group`, and deletes the copies that no group needs.
 pub(crate) fn release(dir: &Path, group: GroupId) -> io::Result<()> {
     for copy in directories(dir)?.iter().filter(|copy| marker(copy, group).exists()) {
         fs::remove_file(marker(copy, group))?;

@@ -26,13 +26,13 @@ pub(crate) async fn drive(wal: Wal) {
 }
 
 /// Node 1 of two; the other one does not answer.
-fn config(dir: &Path) -> RaftConfig {
+pub(super) fn config(dir: &Path) -> RaftConfig {
     let peers = BTreeMap::from([(2, "nowhere".to_owned())]);
     RaftConfig { peers, shards: 2, ..alone(dir) }
 }
 
 /// Opens a node whose peer reports an intact log.
-fn open(dir: &Path) -> RaftNode<Number> {
+pub(super) fn open(dir: &Path) -> RaftNode<Number> {
     let whole = pb::RecallResponse { whole: true, term: 1, last_index: 20, ..Default::default() };
     let other =
         Arc::new(OfflineTransport { remembers: Some(whole), ..OfflineTransport::default() });
@@ -169,7 +169,7 @@ fn open_on(disk: &MemDisk) -> RaftNode<Number> {
     opened.expect("the node opens").0
 }
 
-fn entry(index: u64, bytes: usize) -> Op {
+pub(super) fn entry(index: u64, bytes: usize) -> Op {
     let payload = EntryPayload::Normal(bytes::Bytes::from(vec![0; bytes]).into());
     let entry = Entry { log_id: log_id(1, 1, index), payload };
     Op::Entry { index, data: codec::encode_entry(&entry) }

@@ -31,15 +31,31 @@ pub(super) struct UnsupportedFormat {
     pub(super) found: u32,
 }
 
-/// Fails if any manifest of `group` with a valid checksum has a newer format.
+/// A manifest that has a valid checksum and cannot be decoded. It is wrapped in the same way.
+#[derive(Debug, Error)]
+#[error(
+    "the manifest of snapshot generation {generation} of shard {group} has a valid checksum, but \
+     cannot be decoded"
+)]
+pub(super) struct UndecodableManifest {
+    group: u32,
+    generation: u64,
+}
+
+/// Fails if any manifest of `group` with a valid checksum has a newer format, or does not decode.
 pub(super) fn check(manifests: &Map, group: u32) -> sled::Result<()> {
     for pair in manifests.scan_prefix(record::key_prefix(&group.to_be_bytes())) {
         let (key, stored) = pair?;
-        if let Ok(Some(value)) = record::decode_value(&key, &stored)
-            && let Ok(Format { version: found }) = Format::decode(value.bytes)
+        let Ok(Some(value)) = record::decode_value(&key, &stored) else { continue };
+        if let Ok(Format { version: found }) = Format::decode(value.bytes)
             && found > FORMAT_VERSION
         {
             return Err(io::Error::other(UnsupportedFormat { group, found }).into());
+        }
+        if let Some((_, generation)) = record::split_version_key(&key)
+            && record::decode_manifest(value.bytes).is_none()
+        {
+            return Err(io::Error::other(UndecodableManifest { group, generation }).into());
         }
     }
     Ok(())
@@ -49,6 +65,22 @@ pub(super) fn check(manifests: &Map, group: u32) -> sled::Result<()> {
 mod tests {
     use super::*;
     use crate::snapshot::{Opened, SnapshotStore, tests};
+
+    #[test]
+    fn a_manifest_that_does_not_decode_is_named_and_not_taken_for_damage() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("snapshots");
+        let open = || SnapshotStore::open_and_read(&path, |it| Ok(vec![it.shard(1, |_| true)?]));
+        let shard = open().unwrap().1.remove(0);
+        tests::write(&shard, 10, &[("a", "1")], &[]);
+        let key = shard.manifest_key(1);
+        shard.manifests.insert(&key, record::encode_value(&key, Some(&[0xff]))).unwrap();
+        shard.sync().unwrap();
+        drop(shard);
+        let error = open().unwrap_err();
+        assert!(error.to_string().contains("generation 1 of shard 1"), "{error}");
+        assert_eq!(SnapshotStore::open(&path).unwrap().1, Opened::Kept);
+    }
 
     #[test]
     fn a_newer_version_is_refused_without_fallback_or_quarantine() {

@@ -164,10 +164,12 @@ impl SnapshotError {
         }
     }
 
-    /// Whether the store has a newer format than this build reads.
+    /// Whether the store has a format that this build does not read.
     pub(crate) fn is_unsupported_format(&self) -> bool {
         let Self::Store { source: sled::Error::Io(source), .. } = self else { return false };
-        source.get_ref().is_some_and(|inner| inner.is::<format::UnsupportedFormat>())
+        source.get_ref().is_some_and(|inner| {
+            inner.is::<format::UnsupportedFormat>() || inner.is::<format::UndecodableManifest>()
+        })
     }
 
     /// Whether the store is open elsewhere. sled reports this only as text.
