@@ -159,7 +159,8 @@ impl Shard {
             _ if repeated.is_some() => repeated,
             Some(number) => self.apply_to_trip(context, position, number, command, wanted)?,
             // The snapshot has every trip that existed at its index, so this one was deleted by then.
-            None if context.is_covered => None,
+            // Unless replay has deleted it: a salvaged record can be that of an earlier trip.
+            None if context.is_covered && !self.directory.has_removed(trip) => None,
             None => {
                 self.apply_to_missing_trip(context, position, trip, command)?.map(Response::from)
             }

@@ -107,6 +107,14 @@ struct Group {
     highest_index: Option<u64>,
     /// Trips whose snapshot records are damaged in every copy.
     lost_trips: Vec<String>,
+    truncated: Vec<Truncated>,
+}
+
+/// The feed or the idempotency records of a shard, which are lost up to a damaged page.
+#[derive(Serialize)]
+struct Truncated {
+    shard: u32,
+    what: &'static str,
 }
 
 impl Report {
@@ -145,11 +153,14 @@ impl From<&salvage::Part> for Part {
 impl From<&salvage::Group> for Group {
     fn from(group: &salvage::Group) -> Self {
         let trips = group.dropped.iter().filter_map(|key| salvage::trip_of(key));
+        let truncated =
+            group.truncated.iter().map(|it| Truncated { shard: it.shard, what: it.name });
         Self {
             shards: group.shards.clone().collect(),
             last_index: group.last_index,
             highest_index: group.highest_index,
             lost_trips: trips.map(str::to_owned).collect(),
+            truncated: truncated.collect(),
         }
     }
 }
@@ -157,6 +168,9 @@ impl From<&salvage::Group> for Group {
 impl Group {
     fn loss(&self) -> Option<String> {
         let mut losses = Vec::from_iter(self.lost_trips.iter().map(|trip| format!("trip {trip}")));
+        for Truncated { shard, what } in &self.truncated {
+            losses.push(format!("older {what} of shard {shard}"));
+        }
         match (self.last_index, self.highest_index) {
             (None, Some(_)) => losses.push("everything".to_owned()),
             (Some(last), Some(highest)) if last < highest => {

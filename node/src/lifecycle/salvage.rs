@@ -24,9 +24,6 @@ use crate::history::record;
 const MARKER: &str = "SALVAGED";
 const COMPLETE: &[u8] = b"complete\n";
 
-/// The metadata is restored whole or not at all.
-const METADATA_RECORDS: Records = Records { is_optional: |_| false, newest_index: |_, _| None };
-
 /// What can be verified in the directories of some nodes of one cluster.
 pub struct Salvage {
     /// The groups of the shards.
@@ -60,7 +57,7 @@ impl Salvage {
         };
         let none = || RecoveryError::Invalid("no data directory was given".to_owned());
         let shards = take("", identities.first().ok_or_else(none)?.shards, RECORDS)?;
-        let metadata = take(METADATA, 1, METADATA_RECORDS)?;
+        let metadata = take(METADATA, 1, Records::INDIVISIBLE)?;
         let first = dirs.iter().cloned().zip(identities).next().ok_or_else(none)?;
         let parts = Vec::from_iter(shards.parts.iter().chain(&metadata.parts));
         let missing = dirs.iter().flat_map(|dir| missing(dir, &parts)).collect();

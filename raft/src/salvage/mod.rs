@@ -2,10 +2,12 @@
 //! one.
 //!
 //! It reads the current, quarantined and retained parts of each directory, and changes none. The
-//! state of a group is one snapshot per shard and one sequence of entries that passes them all. Its
-//! pieces may come from different nodes.
+//! state of a group is one snapshot per shard and one sequence of entries that passes them all. Each
+//! record and each entry may come from a different node.
 
 mod entries;
+mod inventory;
+mod merge;
 mod sources;
 mod state;
 
@@ -27,10 +29,55 @@ use crate::wal::{MAX_BATCH_BYTES, Options, Wal};
 /// What the state machine knows about its snapshot records.
 #[derive(Clone, Copy)]
 pub struct Records {
-    /// Whether a snapshot can be restored without the record of this key.
-    pub is_optional: fn(&str) -> bool,
+    /// How the record of this key can be salvaged.
+    pub kind: fn(&[u8]) -> RecordKind,
     /// The newest log index that any record of the snapshot may include, if this record tells it.
     pub newest_index: fn(&[u8], &[u8]) -> Option<u64>,
+    /// Orders the states of a unit, and those of the essential records, in one sequence.
+    pub position: fn(&[u8], &[u8]) -> Option<u64>,
+    /// The value that a record needs after the queues with these names have lost their start.
+    pub after_truncation: Rewrite,
+}
+
+/// Takes a key, its value and the names of some queues, and returns the new value.
+pub type Rewrite = fn(&[u8], Vec<u8>, &[&str]) -> Vec<u8>;
+
+impl Records {
+    /// For a state that is restored whole or not at all.
+    pub const INDIVISIBLE: Self = Self {
+        kind: |_| RecordKind::Essential,
+        newest_index: |_, _| None,
+        position: |_, _| None,
+        after_truncation: |_, value, _| value,
+    };
+}
+
+/// How a record can be salvaged.
+pub enum RecordKind {
+    /// The other records can be used only together with those of this kind, from one snapshot.
+    Essential,
+    /// It belongs to the unit with this key, such as a trip. A unit can come from any snapshot that
+    /// the log continues, and can be left out.
+    Unit(Vec<u8>),
+    /// Its key determines its value, so it can come from any snapshot.
+    Immutable,
+    /// A page of a queue, which can lose its start. Keys ascend from the oldest page.
+    Page {
+        /// What the queue holds.
+        name: &'static str,
+        /// Tells apart the queues of one name.
+        queue: Vec<u8>,
+    },
+}
+
+/// A queue that has lost its pages up to a damaged one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TruncatedQueue {
+    /// Its shard.
+    pub shard: u32,
+    /// What it holds.
+    pub name: &'static str,
 }
 
 /// What can be salvaged of one group.
@@ -43,6 +90,8 @@ pub struct Group {
     pub highest_index: Option<u64>,
     /// The keys of the damaged records that the state lacks.
     pub dropped: Vec<String>,
+    /// The queues that lack their start.
+    pub truncated: Vec<TruncatedQueue>,
     range: GroupRange,
     state: Option<State>,
 }
@@ -54,6 +103,7 @@ pub struct Survey {
     /// Every group, in the order of its shards.
     pub groups: Vec<Group>,
     sources: Sources,
+    records: Records,
 }
 
 impl Survey {
@@ -78,13 +128,14 @@ impl Survey {
                 shards: first..range.end,
                 last_index: state.as_ref().map(|state| state.last.index),
                 highest_index: sources.highest_index(&range),
-                dropped: state.iter().flat_map(|state| state.dropped(&sources)).collect(),
+                dropped: state.iter().flat_map(State::dropped).collect(),
+                truncated: state.iter().flat_map(State::truncated).collect(),
                 range: range.clone(),
                 state,
             });
             first = range.end;
         }
-        Ok(Self { parts, groups, sources })
+        Ok(Self { parts, groups, sources, records })
     }
 
     /// Writes `wal` and `snapshots` into `dir`. The replicas may not vote.
@@ -102,7 +153,7 @@ impl Survey {
             ops.push(crate::log::marker::RecoveryMarker::lost());
             wal.submit_wait(range.first, ops)?;
             if let Some(state) = state {
-                state.write(&self.sources, &wal, &store, batch_bytes)?;
+                state.write(&self.sources, self.records, &wal, &store, batch_bytes)?;
             }
         }
         wal.close();

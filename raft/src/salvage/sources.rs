@@ -7,15 +7,14 @@ use prost::Message as _;
 use proto::pb::GroupRange;
 
 use super::entries::Entries;
+use super::inventory::Snapshot;
 use super::{ById, Records};
 use crate::disk::copy::{copy_path, named};
 use crate::error::OpenError;
 use crate::log::store::slot;
-use crate::log::{codec, range};
+use crate::log::{codec, range, slots};
 use crate::node::retained;
-use crate::snapshot::salvage::{self, Readable};
-use crate::snapshot::{Item, SnapshotError};
-use crate::types::LogId;
+use crate::snapshot::{SnapshotError, salvage};
 use crate::wal::Op;
 use crate::wal::scan::{self, Found, LogFiles};
 
@@ -41,14 +40,6 @@ pub struct Part {
     pub verified: u64,
     /// A description of each damaged place.
     pub damage: Vec<String>,
-}
-
-/// A usable generation of a shard.
-pub(super) struct Snapshot {
-    pub(super) content: Readable,
-    pub(super) last: LogId,
-    /// Its records may include entries up to this index.
-    pub(super) newest_index: u64,
 }
 
 #[derive(Default)]
@@ -100,8 +91,13 @@ impl Sources {
             log.paths().filter_map(|path| u32::try_from(fs::metadata(path).ok()?.len()).ok());
         self.segment_bytes = self.segment_bytes.max(sizes.filter(|it| it % (1 << 20) == 0).max());
         let mut verified = 0;
-        let damage = log.scan(|found| match found {
+        let mut undecodable = Vec::new();
+        let mut damage = log.scan(|found| match found {
             Found::Op(group, op) => {
+                if let Err(why) = check(&op) {
+                    undecodable.push(format!("shard {group}: {why}"));
+                    return;
+                }
                 verified += u64::from(matches!(op, Op::Entry { .. }));
                 self.note_metadata(group, &op);
                 self.entries.entry(group).or_default().add(&op);
@@ -110,6 +106,7 @@ impl Sources {
             Found::Gap => self.entries.values_mut().for_each(Entries::interrupt),
         });
         self.entries.values_mut().for_each(Entries::interrupt);
+        damage.append(&mut undecodable);
         let (path, is_current) = (log.path.clone(), !log.is_quarantined);
         Part { path, kind: PartKind::Log, is_current, verified, damage }
     }
@@ -161,14 +158,15 @@ impl Sources {
                     Ok(content) => content
                         .damaged
                         .iter()
-                        .map(|key| format!("record {key:?} is damaged"))
+                        .map(|key| format!("record {:?} is damaged", String::from_utf8_lossy(key)))
                         .collect(),
                     Err(why) => vec![why.clone()],
                 };
                 let place = |why| format!("shard {shard}, generation {number}: {why}");
                 part.damage.extend(damage.iter().map(place));
-                if let Some(snapshot) = content.ok().and_then(|it| Snapshot::of(it, records)) {
-                    part.verified += 1;
+                let Ok(content) = content else { continue };
+                if let Some(snapshot) = Snapshot::of(content, records)? {
+                    part.verified += u64::from(snapshot.has_essential_records);
                     self.snapshots.entry(shard).or_default().push(snapshot);
                 }
             }
@@ -187,16 +185,15 @@ impl Sources {
     }
 }
 
-impl Snapshot {
-    fn of(content: Readable, records: Records) -> Option<Self> {
-        let last = codec::log_id_from_wire(content.view.manifest().last?);
-        let told = content.view.records().filter_map(|item| match item {
-            Ok(Item::Record(key, value)) => (records.newest_index)(&key, &value),
-            _ => None,
-        });
-        let newest_index = told.fold(last.index, u64::max);
-        let is_usable = content.damaged.iter().all(|key| (records.is_optional)(key));
-        is_usable.then_some(Self { content, last, newest_index })
+/// Names a record that has passed its checksum and cannot be decoded.
+fn check(op: &Op) -> Result<(), String> {
+    match op {
+        Op::Meta { slot, data } => slots::check(*slot, data),
+        Op::Entry { index, data } => match codec::decode_entry(*index, data) {
+            Ok(_) => Ok(()),
+            Err(error) => Err(format!("entry {index}: {error}")),
+        },
+        Op::TruncateFrom { .. } | Op::PurgeTo { .. } => Ok(()),
     }
 }
 

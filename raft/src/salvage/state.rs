@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use proto::pb::GroupRange;
 
-use super::sources::{Snapshot, Sources};
+use super::merge::{Loss, Merge};
+use super::sources::Sources;
+use super::{Records, TruncatedQueue};
 use crate::error::OpenError;
 use crate::log::codec;
 use crate::log::store::slot;
@@ -14,8 +16,8 @@ use crate::wal::{Op, Wal};
 
 pub(super) struct State {
     group: u32,
-    /// The position of each shard's snapshot in [`Sources::snapshots`]. Empty for a whole log.
-    snapshots: Vec<usize>,
+    /// The snapshot of each shard. Empty for a whole log.
+    snapshots: Vec<Merge>,
     /// The end of the oldest of these snapshots.
     start: Option<LogId>,
     entries: Vec<LogId>,
@@ -23,7 +25,7 @@ pub(super) struct State {
 }
 
 impl State {
-    /// The state that ends last. Among equals, the one that lacks the fewest records.
+    /// The state that ends last. Among equals, the one with the least loss.
     pub(super) fn best(sources: &Sources, range: &GroupRange) -> Option<Self> {
         let snapshots = sources.snapshots.range(range.first..range.end).flat_map(|(_, all)| all);
         let mut starts = BTreeSet::from_iter(snapshots.map(|snapshot| Some(snapshot.last)));
@@ -31,18 +33,14 @@ impl State {
         // A shard's snapshots from before a split belong to the log of the parent.
         starts.retain(|start| start.map_or(0, |id| id.index) >= range.split_index);
         let states = starts.into_iter().filter_map(|start| Self::from(start, sources, range));
-        states.max_by_key(|it| (it.last, std::cmp::Reverse(it.dropped(sources).count()), it.start))
+        states.max_by_key(|it| (it.last, std::cmp::Reverse(it.loss()), it.start))
     }
 
     fn from(start: Option<LogId>, sources: &Sources, range: &GroupRange) -> Option<Self> {
         let entries = sources.entries.get(&range.first).map(|all| all.sequence(start));
         let entries = entries.unwrap_or_default();
         let is_passed = |id| start == Some(id) || entries.binary_search(&id).is_ok();
-        let choose = |shard| {
-            let all = sources.snapshots.get(&shard)?.iter().enumerate();
-            let usable = all.filter(|(_, snapshot)| is_passed(snapshot.last));
-            Some(usable.min_by_key(|(_, it)| (it.content.damaged.len(), it.last))?.0)
-        };
+        let choose = |shard| Merge::best(sources.snapshots.get(&shard)?, is_passed);
         let snapshots = match start {
             Some(_) => (range.first..range.end).map(choose).collect::<Option<_>>()?,
             None => Vec::new(),
@@ -51,25 +49,37 @@ impl State {
         Some(Self { group: range.first, snapshots, start, entries, last })
     }
 
-    fn chosen<'a>(&'a self, sources: &'a Sources) -> impl Iterator<Item = (u32, &'a Snapshot)> {
-        (self.group..)
-            .zip(&self.snapshots)
-            .map(|(shard, &n)| (shard, &sources.snapshots[&shard][n]))
+    fn by_shard(&self) -> impl Iterator<Item = (u32, &Merge)> {
+        (self.group..).zip(&self.snapshots)
     }
 
-    pub(super) fn dropped<'a>(&'a self, sources: &'a Sources) -> impl Iterator<Item = String> {
-        self.chosen(sources).flat_map(|(_, snapshot)| snapshot.content.damaged.iter().cloned())
+    fn loss(&self) -> Loss {
+        self.snapshots.iter().map(Merge::loss).sum()
+    }
+
+    pub(super) fn dropped(&self) -> impl Iterator<Item = String> {
+        let keys = self.snapshots.iter().flat_map(|merge| &merge.lost);
+        keys.map(|key| String::from_utf8_lossy(key).into_owned())
+    }
+
+    pub(super) fn truncated(&self) -> impl Iterator<Item = TruncatedQueue> {
+        self.by_shard().flat_map(|(shard, merge)| merge.truncated(shard))
     }
 
     pub(super) fn write(
         &self,
         sources: &Sources,
+        records: Records,
         wal: &Wal,
         store: &SnapshotStore,
         batch_bytes: usize,
     ) -> Result<(), OpenError> {
-        for (shard, snapshot) in self.chosen(sources) {
-            snapshot.content.copy_to(&store.shard(shard, |_| true)?)?;
+        let mut newest_index = 0;
+        for (shard, merge) in self.by_shard() {
+            let all = &sources.snapshots[&shard];
+            merge.write(all, records, &store.shard(shard, |_| true)?)?;
+            let indexes = merge.replayed(all).into_iter().map(|it| it.newest_index);
+            newest_index = indexes.fold(newest_index, u64::max);
         }
         let term = sources.terms.get(&self.group).copied().unwrap_or(0);
         let vote = codec::encode_vote(&Vote::new(term.max(self.last.leader_id.term), 0));
@@ -80,7 +90,6 @@ impl State {
         }
         let data = |id: &LogId| (id.index, sources.entries[&self.group].data(*id).clone());
         // A record would skip new entries at the indexes that it already includes.
-        let newest_index = self.chosen(sources).map(|(_, it)| it.newest_index).max().unwrap_or(0);
         let blank = |index| {
             let log_id = LogId::new(self.last.leader_id, index);
             (index, codec::encode_entry(&Entry { log_id, payload: EntryPayload::Blank }))

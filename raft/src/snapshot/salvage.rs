@@ -5,13 +5,14 @@ use std::path::Path;
 
 use super::open::catch_panic;
 use super::store::Generation;
-use super::{Item, ShardSnapshots, SnapshotError, SnapshotStore, SnapshotView};
+use super::{Item, SnapshotError, SnapshotStore, SnapshotView};
 
 /// A generation whose records are all accounted for: verified, or known to be damaged.
+#[derive(Clone)]
 pub(crate) struct Readable {
     pub(crate) view: SnapshotView,
     /// The keys of the damaged records.
-    pub(crate) damaged: BTreeSet<String>,
+    pub(crate) damaged: BTreeSet<Vec<u8>>,
 }
 
 /// Opens a copy of a store. sled changes the files that it opens.
@@ -48,9 +49,13 @@ pub(crate) fn generations(store: &SnapshotStore, shard: u32) -> Result<Generatio
 impl Readable {
     fn check(view: SnapshotView) -> Result<Result<Self, String>, SnapshotError> {
         let mut damaged = BTreeSet::new();
-        for error in view.records().filter_map(Result::err) {
+        let mut records = view.records();
+        while let Some(item) = records.next() {
+            let Err(error) = item else { continue };
             match error {
-                SnapshotError::Damaged { key, .. } => drop(damaged.insert(key)),
+                SnapshotError::Damaged { .. } => {
+                    damaged.insert(records.current_key().to_vec());
+                }
                 // The digest lacks the damaged records, except those with only a damaged part.
                 SnapshotError::Incomplete { expected, found, .. }
                     if (found + 1..=found + damaged.len() as u64).contains(&expected) => {}
@@ -61,24 +66,23 @@ impl Readable {
         Ok(Ok(Self { view, damaged }))
     }
 
-    /// Writes the verified records as the first generation of `to`.
-    pub(crate) fn copy_to(&self, to: &ShardSnapshots) -> Result<(), SnapshotError> {
-        let (mut writer, mut parts) = (futures::executor::block_on(to.begin())?, Vec::new());
-        for item in self.view.records() {
+    /// Passes the key, the value and the parts of each verified record to `visit`.
+    pub(crate) fn for_each_verified(
+        &self,
+        mut visit: impl FnMut(&[u8], Vec<u8>, &[(u64, Vec<u8>)]) -> Result<(), SnapshotError>,
+    ) -> Result<(), SnapshotError> {
+        let mut parts = Vec::new();
+        let mut records = self.view.records();
+        while let Some(item) = records.next() {
+            let is_damaged = self.damaged.contains(records.current_key());
             match item {
+                Ok(_) | Err(SnapshotError::Damaged { .. }) if is_damaged => {}
                 Ok(Item::Part(number, part)) => parts.push((number, part)),
-                Ok(Item::Record(key, value)) => {
-                    let parts = std::mem::take(&mut parts);
-                    if !self.damaged.contains(&*String::from_utf8_lossy(&key)) {
-                        writer.put_parts(&parts)?;
-                        writer.put(&key, &value)?;
-                    }
-                }
-                Err(SnapshotError::Damaged { key, .. }) if self.damaged.contains(&key) => {}
+                Ok(Item::Record(key, value)) => visit(&key, value, &std::mem::take(&mut parts))?,
                 Err(SnapshotError::Incomplete { .. }) if !self.damaged.is_empty() => {}
                 Err(error) => return Err(error),
             }
         }
-        writer.commit_blocking(self.view.manifest().clone()).map(drop)
+        Ok(())
     }
 }

@@ -98,6 +98,7 @@ impl SnapshotView {
             generation: self.generation.number,
             pending: None,
             rest: None,
+            current: IVec::default(),
             found: ScanResult::default(),
             expected: Some(self.generation.digest),
         }
@@ -149,6 +150,8 @@ pub struct ViewIter {
     /// The newest version so far of the key being read, and its head.
     pending: Option<Pair>,
     rest: Option<PendingRecord>,
+    /// The sled key of the version that was read last.
+    current: IVec,
     /// The scan result so far.
     found: ScanResult,
     /// The manifest's digest; `None` once checked.
@@ -156,8 +159,14 @@ pub struct ViewIter {
 }
 
 impl ViewIter {
+    /// The key of the record that the last item or damage belongs to. An error has it only as text.
+    pub(super) fn current_key(&self) -> &[u8] {
+        record::split_version_key(&self.current).map_or(&[][..], |(key, _)| key)
+    }
+
     /// Starts yielding a version, unless it is a tombstone.
     fn begin(&mut self, sled_key: IVec, head: IVec) -> Result<(), SnapshotError> {
+        self.current = sled_key.clone();
         let stored = self.shard.records.whole(head);
         let stored = stored.map_err(|e| self.shard.store.failed(e))?;
         let value = self.shard.check(&sled_key, &stored).map_err(|why| self.unless_gone(why))?;
@@ -235,7 +244,10 @@ impl Iterator for ViewIter {
                         }
                     }
                     Some(_) => {}
-                    None => return Some(Err(self.shard.damaged(&key))),
+                    None => {
+                        self.current = key;
+                        return Some(Err(self.shard.damaged(&self.current)));
+                    }
                 }
             }
             if let Some((key, head)) = done

@@ -37,7 +37,7 @@ fn flip_booking(dir: &Path, (_, hold): &Booking, nth: usize) {
 }
 
 /// Salvages `dirs`, recovers node 1 from the result, and starts the others empty.
-fn salvage(hosts: &mut Hosts, dirs: &str) -> Value {
+pub(super) fn salvage(hosts: &mut Hosts, dirs: &str) -> Value {
     hosts.nodes.clear();
     let all = || (1..=hosts.count).map(|id| contents(&hosts.data_dir(id))).collect::<Vec<_>>();
     let before = all();

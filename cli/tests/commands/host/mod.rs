@@ -5,6 +5,7 @@ mod damage;
 mod environment;
 mod io_errors;
 mod operator_commands;
+mod other_copies;
 mod preload;
 
 use std::collections::BTreeMap;
