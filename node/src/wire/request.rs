@@ -110,42 +110,70 @@ impl NewHold {
     }
 }
 
-/// Takes the options that all kinds of hold request have.
+/// The options and conditions of a hold request.
+///
+/// The caller lists the fields that only its message has. Neither the message nor the options are
+/// completed with `..`, so a field that is added to either does not compile until it is converted.
 macro_rules! hold_options {
-    ($request:ident) => {
-        hold_options!($request as HoldOptions)
-    };
-    ($request:ident as $options:ident) => {{
-        let mut options = $options::default();
-        (options.reference, options.channel) = ($request.reference, $request.channel);
-        options.after_departure = $request.after_departure;
-        options.fare_class = $request.fare_class;
-        options.cheapest_class = $request.cheapest_class;
-        options.override_rules = $request.override_rules;
-        options.after_close = $request.after_close;
-        options.override_buyer_limit = $request.override_buyer_limit;
-        options
-    }};
-}
-
-/// Takes the conditions that all kinds of hold request have.
-macro_rules! hold_conditions {
-    ($request:ident) => {{
-        let mut conditions = stops($request.from_stop.into(), $request.to_stop.into());
-        conditions.if_names = $request.if_names;
-        conditions
+    ($request:expr, $message:path { $($own:ident),* }, $entitlements:expr, $split_seats:expr) => {{
+        let $message {
+            reference,
+            channel,
+            fare_class,
+            after_departure,
+            cheapest_class,
+            override_rules,
+            after_close,
+            override_buyer_limit,
+            from_stop,
+            to_stop,
+            if_names,
+            $($own: _,)*
+        } = $request;
+        let options = OptionsRef {
+            reference,
+            channel,
+            fare_class,
+            entitlements: $entitlements,
+            after_departure: *after_departure,
+            cheapest_class: *cheapest_class,
+            override_rules: *override_rules,
+            split_seats: $split_seats,
+            after_close: *after_close,
+            override_buyer_limit: *override_buyer_limit,
+            // Only a bundle's coordinator and the seat map set these.
+            bundle: None,
+            split: None,
+        };
+        let mut conditions = stops(str::to_owned(from_stop), str::to_owned(to_stop));
+        conditions.if_names = *if_names;
+        (options, conditions)
     }};
 }
 
 pub(super) fn hold(r: pb::HoldRequest) -> Result<NewHold, Problem> {
+    let (options, conditions) = hold_options!(
+        &r,
+        pb::HoldRequest {
+            trip_id,
+            hold_id,
+            buyer_id,
+            seats,
+            seat_numbers,
+            legs,
+            ttl_ms,
+            entitlements
+        },
+        r.entitlements,
+        false
+    );
+    let options = options.to_hold_options();
     let names: Vec<_> = r.seats.into_iter().map(shorten).collect();
     let numbers = r.seat_numbers.into_iter().map(SeatNo::new).collect();
     let names = names.iter().map(|name| &**name).collect();
     let body =
         seat_hold(&r.buyer_id, names, numbers, r.legs, r.ttl_ms).map_err(|problem| *problem)?;
-    let mut options = hold_options!(r);
-    options.entitlements = r.entitlements;
-    Ok(NewHold { body: body.to_body(), options, conditions: hold_conditions!(r) })
+    Ok(NewHold { body: body.to_body(), options, conditions })
 }
 
 /// Validates the required fields of a hold. The error is boxed because it is larger than a command.
@@ -172,13 +200,34 @@ pub(super) fn set_optional_fields<'a>(
     body: &mut BodyRef<'a>,
     r: &OptionalFields<'a>,
 ) -> Result<(), InvalidOption> {
-    let mut options = hold_options!(r as OptionsRef);
-    options.entitlements = r.entitlements;
+    let (options, conditions) =
+        hold_options!(r, OptionalFields { entitlements }, r.entitlements, false);
     body.set_options(options)?;
-    body.set_conditions(hold_conditions!(r))
+    body.set_conditions(conditions)
 }
 
 pub(super) fn hold_best(r: pb::HoldBestRequest) -> Result<NewHold, Problem> {
+    let (options, conditions) = hold_options!(
+        &r,
+        pb::HoldBestRequest {
+            trip_id,
+            hold_id,
+            buyer_id,
+            quantity,
+            zone,
+            require,
+            prefer,
+            avoid,
+            adjacent,
+            legs,
+            ttl_ms,
+            entitlements,
+            split_seats
+        },
+        r.entitlements,
+        r.split_seats
+    );
+    let options = options.to_hold_options();
     let body = CommandBody::HoldBest(HoldBest {
         buyer: buyer_id(&r.buyer_id)?,
         quantity: r.quantity,
@@ -190,12 +239,17 @@ pub(super) fn hold_best(r: pb::HoldBestRequest) -> Result<NewHold, Problem> {
         legs: legs(r.legs)?,
         ttl_ms: r.ttl_ms,
     });
-    let mut options = hold_options!(r);
-    (options.entitlements, options.split_seats) = (r.entitlements, r.split_seats);
-    Ok(NewHold { body, options, conditions: hold_conditions!(r) })
+    Ok(NewHold { body, options, conditions })
 }
 
 pub(super) fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<NewHold, Problem> {
+    let (options, conditions) = hold_options!(
+        &r,
+        pb::HoldQuantityRequest { trip_id, hold_id, buyer_id, zone, quantity, legs, ttl_ms },
+        0,
+        false
+    );
+    let options = options.to_hold_options();
     let body = CommandBody::HoldQuantity(HoldQuantity {
         buyer: buyer_id(&r.buyer_id)?,
         zone: ZoneRef::Name(r.zone.into()),
@@ -203,7 +257,7 @@ pub(super) fn hold_quantity(r: pb::HoldQuantityRequest) -> Result<NewHold, Probl
         legs: legs(r.legs)?,
         ttl_ms: r.ttl_ms,
     });
-    Ok(NewHold { body, options: hold_options!(r), conditions: hold_conditions!(r) })
+    Ok(NewHold { body, options, conditions })
 }
 
 pub(super) fn stops(from: String, to: String) -> Conditions {

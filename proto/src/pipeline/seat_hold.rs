@@ -28,10 +28,10 @@ pub struct SeatHold<'a> {
     pub ttl_ms: u64,
 }
 
-/// The optional fields of a borrowed `HoldRequest`.
+/// The optional fields of a borrowed `HoldRequest`. It is exhaustive, so that the node's conversion
+/// does not compile if it misses one.
 #[doc(hidden)]
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct OptionalFields<'a> {
     pub reference: &'a str,
     pub channel: &'a str,

@@ -97,7 +97,8 @@ impl HoldOptions {
     }
 }
 
-/// The fields of [`HoldOptions`], with texts of type `T`.
+/// The fields of [`HoldOptions`], with texts of type `T`. It is exhaustive, so that the node's
+/// conversion does not compile if it misses one.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Options<T> {
@@ -111,8 +112,8 @@ pub struct Options<T> {
     pub split_seats: bool,
     pub after_close: bool,
     pub override_buyer_limit: bool,
-    pub(crate) bundle: Option<Arc<BundleMark>>,
-    pub(crate) split: Option<Arc<Split>>,
+    pub bundle: Option<Arc<BundleMark>>,
+    pub split: Option<Arc<Split>>,
 }
 
 /// The options of a command. Their texts stay in the request or log entry.
@@ -142,7 +143,8 @@ impl<T: Deref<Target = str>> Options<T> {
         }
     }
 
-    pub(crate) fn to_hold_options(&self) -> HoldOptions {
+    /// The same options with owned texts.
+    pub fn to_hold_options(&self) -> HoldOptions {
         HoldOptions {
             reference: self.reference.to_owned(),
             channel: self.channel.to_owned(),

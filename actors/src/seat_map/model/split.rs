@@ -10,7 +10,7 @@ use super::limits::MAX_SEGMENTS;
 
 /// Makes a record one segment of a split booking.
 #[derive(Clone, PartialEq, Eq, prost::Message)]
-pub(crate) struct Split {
+pub struct Split {
     /// The id of the booking, which is also that of its first segment.
     #[prost(bytes = "vec", tag = "1")]
     booking: Vec<u8>,
