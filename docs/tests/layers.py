@@ -164,7 +164,10 @@ mod tests {
 use super::super::e::*;"""
     paths = ["::".join(path) for path in used_paths(source, ("m", "n"))]
     assert paths == ["a::x", "a::y", "b", "c::g", "m::sibling", "m::parent", "d", "e::*"], paths
-    assert outline("a  text\n  b/\n    c.rs\n  d.rs\ne") == {"a": {"b": {"c": {}}, "d": {}}, "e": {}}
+    assert outline("a  text\n  b/\n    c.rs\n  d.rs\ne") == {
+        "a": {"b": {"c": {}}, "d": {}},
+        "e": {},
+    }
 
 
 def main() -> None:
