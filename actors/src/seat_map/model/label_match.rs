@@ -7,6 +7,10 @@
 //! 3. Sections that were renamed, divided or merged are found by their rows and numbers.
 //! 4. The remaining seats are matched by name, unless a name has passed to another seat.
 //! 5. A row with a new label is found by its place among the other rows.
+//!
+//! # Example
+//! Ann has `s17`, shown as Stalls, row B, seat 4. A new export lacks one seat of row A and counts
+//! its seats again, so Stalls B 4 is now `s16`. By step 2 Ann gets `s16`, and not the new `s17`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -71,11 +75,16 @@ fn is_unchanged([old, new]: &[Vec<Shown>; 2]) -> bool {
 /// The section and row of the seats that keep their names and places, and pass their labels along:
 /// row C becomes D, and D becomes E. By their labels, the seats of row C would be gone.
 fn renumbered_rows(seats: &[Vec<Shown>; 2]) -> BTreeSet<[Label; 2]> {
-    let steps = seats[OLD].iter().filter_map(|old| {
-        let new = &seats[NEW][old.namesake?.index()];
-        (old.stays_as(new) && old.labels() != new.labels()).then(|| (old.labels(), new.labels()))
-    });
-    let (mut steps, mut rows) = (BTreeMap::from_iter(steps), BTreeSet::new());
+    // The new labels of each seat that stays, by its old ones.
+    let mut steps = BTreeMap::new();
+    for old in &seats[OLD] {
+        let Some(namesake) = old.namesake else { continue };
+        let new = &seats[NEW][namesake.index()];
+        if old.stays_as(new) && old.labels() != new.labels() {
+            steps.insert(old.labels(), new.labels());
+        }
+    }
+    let mut rows = BTreeSet::new();
     if steps.is_empty() {
         return rows;
     }
@@ -84,11 +93,16 @@ fn renumbered_rows(seats: &[Vec<Shown>; 2]) -> BTreeSet<[Label; 2]> {
     for first in vanished {
         let chain = Vec::from_iter(std::iter::successors(Some(first), |last| steps.remove(last)));
         let last = chain[chain.len() - 1];
-        // A plain rename is left to the later steps, which find all seats of the section or row.
+        let passes_labels_along = chain.len() > 2;
         let changes_section =
             first[0] != last[0] && has_section(&new, first[0]) && has_section(&old, last[0]);
+        // A plain rename is left to the later steps, which find all seats of the section or row.
+        if !passes_labels_along && !changes_section {
+            continue;
+        }
         // Without a new label at its end, a seat was deleted and ids that count seats moved up.
-        if (chain.len() > 2 || changes_section) && !old.contains(&last) {
+        let ends_with_new_label = !old.contains(&last);
+        if ends_with_new_label {
             rows.extend(chain.into_iter().map(|[section, row, _]| [section, row]));
         }
     }
@@ -124,8 +138,11 @@ impl<'a> Matcher<'a> {
         let [old, new] = self.seats;
         old.iter().all(|seat| {
             let Some(namesake) = seat.namesake else { return true };
-            self.links.partner(OLD, seat).is_none_or(|it| it == namesake)
-                && self.links.partner(NEW, &new[namesake.index()]).is_none_or(|it| it == seat.seat)
+            let old_partner = self.links.partner(OLD, seat);
+            let new_partner = self.links.partner(NEW, &new[namesake.index()]);
+            let gives_name_away = old_partner.is_some_and(|it| it != namesake);
+            let name_is_taken = new_partner.is_some_and(|it| it != seat.seat);
+            !gives_name_away && !name_is_taken
         })
     }
 
@@ -151,7 +168,9 @@ impl<'a> Matcher<'a> {
         }
         let same = groups(&free, |side, seat| Some(without_leading_zeros(name(side, seat))));
         for (old, new) in unambiguous_pairs(same) {
-            if !old.has_label || !new.has_label {
+            // Where both have labels, those have decided.
+            let both_have_labels = old.has_label && new.has_label;
+            if !both_have_labels {
                 self.links.link(old, new);
             }
         }
@@ -161,7 +180,9 @@ impl<'a> Matcher<'a> {
     fn link_renamed_rows(&mut self) {
         let mut seen = [BTreeSet::new(), BTreeSet::new()];
         for [old, new] in std::mem::take(&mut self.pairs) {
-            if seen[OLD].insert(old.label) & seen[NEW].insert(new.label) {
+            let is_first_of_old = seen[OLD].insert(old.label);
+            let is_first_of_new = seen[NEW].insert(new.label);
+            if is_first_of_old && is_first_of_new {
                 self.link_rows_between([old, new].map(rows));
             }
         }
@@ -171,9 +192,11 @@ impl<'a> Matcher<'a> {
     fn link_rows_between(&mut self, rows: [Vec<Row<'a>>; 2]) {
         let labels = rows.each_ref().map(|rows| BTreeSet::from_iter(rows.iter().map(|row| row.0)));
         let unmatched = [OLD, NEW].map(|side| {
-            let (mut previous, mut unmatched) = (None, Vec::new());
+            let mut previous = None;
+            let mut unmatched = Vec::new();
             for (label, seats) in &rows[side] {
-                if labels.iter().all(|labels| labels.contains(label)) {
+                let lasts = labels.iter().all(|labels| labels.contains(label));
+                if lasts {
                     previous = Some(*label);
                 } else if seats.iter().all(|seat| self.links.is_free(side, seat)) {
                     unmatched.push((previous, seats));
@@ -185,6 +208,7 @@ impl<'a> Matcher<'a> {
         for ((_, old), (_, new)) in unambiguous_pairs(gaps) {
             let seats = groups(&[old.clone(), new.clone()], |_, seat| Some(seat.number));
             let shared = seats.iter().map(|[old, new]| old.len().min(new.len())).sum();
+            // Numbers alone are no evidence, because most rows have the same ones.
             let is_related = seats.iter().any(|[old, new]| {
                 self.is_same_hall || old[0].has_zone_of(new[0]) || old[0].has_position_of(new[0])
             });

@@ -1,4 +1,16 @@
-//! Finds the places of one layout in another.
+//! Decides whether the owner of a place keeps it in a new layout.
+//!
+//! A zone is kept if the new layout has one of its name, or of the name that it is mapped to, and
+//! both are of one kind. A seat is kept if all of these hold, in this order:
+//!
+//! 1. The new layout has the same seat: by [`SeatMatch::renamed`], or else by name.
+//! 2. It has the same restrictions, apart from the waived ones. In the same hall it may also become
+//!    an accessible or companion seat.
+//! 3. It is in the matching zone. In the same hall any zone will do.
+//!
+//! # Example
+//! Ann has 1A in the zone First. Another coach has 1A in the zone Second, so she does not keep it.
+//! If row 1 of her hall passes from Stalls to Premium, `across_zones` is set and she does.
 
 use std::collections::BTreeMap;
 
@@ -36,7 +48,11 @@ impl SeatMatch {
 
     /// The same seat in the new layout, whatever its zone and restrictions.
     pub(crate) fn find(&self, old: &Layout, new: &Layout, seat: SeatNo) -> Option<SeatNo> {
-        self.renamed.get(&seat).copied().unwrap_or_else(|| new.find_seat(&old.seat(seat)?.name))
+        match self.renamed.get(&seat) {
+            // Even if it is gone: its name then belongs to another seat.
+            Some(&renamed) => renamed,
+            None => new.find_seat(&old.seat(seat)?.name),
+        }
     }
 }
 
@@ -57,13 +73,20 @@ impl<'a> LayoutMatch<'a> {
 
     /// The inverse of [`LayoutMatch::places`]. Of several merged zones it returns one.
     pub(crate) fn old_places(self, places: &Places) -> Option<Places> {
-        let old_zone = |zone| {
-            let name = &*self.new.zone(zone)?.name;
-            let renamed = || self.zones.iter().find(|(_, new)| *new == name);
-            let same = self.old.find_zone(name).filter(|&old| self.zone(old) == Some(zone));
-            same.or_else(|| self.old.find_zone(renamed()?.0))
-        };
-        convert(places, |seat| self.old.find_seat(&self.new.seat(seat)?.name), old_zone)
+        let old_seat = |seat| self.old.find_seat(&self.new.seat(seat)?.name);
+        convert(places, old_seat, |zone| self.old_zone(zone))
+    }
+
+    fn old_zone(self, zone: ZoneNo) -> Option<ZoneNo> {
+        let name = &*self.new.zone(zone)?.name;
+        // The old zone of this name can be mapped to another one.
+        if let Some(namesake) = self.old.find_zone(name)
+            && self.zone(namesake) == Some(zone)
+        {
+            return Some(namesake);
+        }
+        let (old_name, _) = self.zones.iter().find(|(_, new_name)| *new_name == name)?;
+        self.old.find_zone(old_name)
     }
 
     /// Whether feed readers, who follow seats by their exact names, get from `old` to `new`, and
@@ -87,26 +110,49 @@ impl<'a> LayoutMatch<'a> {
     /// The same seat, if it has restrictions and a zone with which its owner can keep it.
     pub(crate) fn seat(self, seat: SeatNo) -> Option<SeatNo> {
         let old = self.old.seat(seat)?;
-        if self.old == self.new && self.zones.is_empty() {
+        let is_unchanged = self.old == self.new && self.zones.is_empty();
+        if is_unchanged {
             return Some(seat);
         }
-        let number = self.find_seat(seat)?;
+        let same = self.find_seat(seat)?;
+        // A buyer may need the kind of seat that they chose.
+        if !self.keeps_restrictions(seat, same) {
+            return None;
+        }
+        // In the same hall, a seat stays where it is whatever its zone is called.
+        if self.seats.across_zones {
+            return Some(same);
+        }
+        // Vehicles share seat names, and a buyer keeps the zone that they paid for.
         let wanted = self.zone_name(old.zone)?;
-        let zone = &*self.new.zone(self.new.zone_of(number))?.name;
-        let was = self.old.restrictions(seat).without(self.seats.waived);
-        let is = self.new.restrictions(number);
-        let only_gains = is.contains(was) && !is.without(was).contains(Attributes::WOMEN_ONLY);
-        let is_alike = was == is || self.seats.across_zones && only_gains;
-        (is_alike && (self.seats.across_zones || wanted == zone || wanted.nfc().eq(zone.nfc())))
-            .then_some(number)
+        let zone = &*self.new.zone(self.new.zone_of(same))?.name;
+        let stays_in_zone = wanted == zone || wanted.nfc().eq(zone.nfc());
+        if stays_in_zone { Some(same) } else { None }
+    }
+
+    fn keeps_restrictions(self, old: SeatNo, new: SeatNo) -> bool {
+        let was = self.old.restrictions(old).without(self.seats.waived);
+        let is = self.new.restrictions(new);
+        if was == is {
+            return true;
+        }
+        if !self.seats.across_zones {
+            return false;
+        }
+        // Its owner can stay on a seat that becomes accessible or a companion seat, but may not be
+        // allowed on one that becomes women-only.
+        let loses_one = !is.contains(was);
+        let becomes_women_only = is.without(was).contains(Attributes::WOMEN_ONLY);
+        !loses_one && !becomes_women_only
     }
 
     /// The matching zone, if it is of the same kind.
     pub(crate) fn zone(self, zone: ZoneNo) -> Option<ZoneNo> {
         let number = self.new.find_zone(self.zone_name(zone)?)?;
-        let [was, is] = [self.old.zone(zone)?, self.new.zone(number)?]
-            .map(|zone| zone.kind == ZoneKind::Numbered);
-        (was == is).then_some(number)
+        // A quantity cannot become seats, nor seats a quantity.
+        let was_numbered = self.old.zone(zone)?.kind == ZoneKind::Numbered;
+        let is_numbered = self.new.zone(number)?.kind == ZoneKind::Numbered;
+        if was_numbered == is_numbered { Some(number) } else { None }
     }
 
     fn zone_name(self, zone: ZoneNo) -> Option<&'a str> {
@@ -124,7 +170,9 @@ fn convert(
         Places::Seats(seats) => {
             let mut seats: Vec<_> = seats.iter().copied().map(to_seat).collect::<Option<_>>()?;
             seats.sort_unstable();
-            seats.is_sorted_by(|a, b| a < b).then(|| Places::Seats(seats.into()))
+            // Two names in different Unicode forms can lead to one seat.
+            let are_distinct = seats.is_sorted_by(|a, b| a < b);
+            if are_distinct { Some(Places::Seats(seats.into())) } else { None }
         }
         &Places::Quantity { zone, count } => Some(Places::Quantity { zone: to_zone(zone)?, count }),
     }

@@ -1,4 +1,12 @@
-//! Pairs the sections of two layouts. A section that was divided or merged is in several pairs.
+//! Decides which sections of two layouts are the same. A section that was divided or merged is in
+//! several pairs.
+//!
+//! `label_match.rs` asks for pairs in this order, each time among the seats that are unmatched:
+//! chains of renames, equal labels, equal seat names, equal seats, and then similar seats.
+//!
+//! # Example
+//! The section Balcony has the seats A1 to A10. The new layout has no Balcony, but a new section
+//! Circle with A1 to A9 in the same zone. They share most seats, so Ann keeps her A4 in Circle.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -57,14 +65,15 @@ impl<'a> Sections<'a> {
         let labels =
             [OLD, NEW].map(|side| BTreeSet::from_iter(labelled(side).map(|it| it.section)));
         let sides = [OLD, NEW].map(|side| {
-            let (mut sections, mut indexes) = (Vec::new(), BTreeMap::new());
+            let mut sections = Vec::new();
+            let mut indexes = BTreeMap::new();
             for seat in labelled(side) {
-                let (label, index) = (seat.section, sections.len());
-                let index = *indexes.entry(label).or_insert_with(|| {
+                let label = seat.section;
+                let index = *indexes.entry(label).or_insert(sections.len());
+                if index == sections.len() {
                     let lasts = labels.iter().all(|labels| labels.contains(&label));
                     sections.push(Section { label, index, lasts, seats: BTreeMap::new() });
-                    index
-                });
+                }
                 sections[index].seats.entry(seat.key()).or_default().push(seat);
             }
             sections
@@ -87,12 +96,15 @@ impl<'a> Sections<'a> {
     /// The unchanged sections of a chain of renames, in which each takes the label of the next:
     /// `Top` becomes `Circle`, and `Circle` becomes `Dress`.
     pub(super) fn with_passed_labels(&'a self) -> Vec<SectionPair<'a>> {
-        if self.sides.iter().any(|sections| sections.iter().all(|section| section.lasts)) {
+        // A chain begins with a label that is gone, and ends with a new one.
+        let has_own_label = |sections: &Vec<Section<'_>>| sections.iter().any(|it| !it.lasts);
+        if !self.sides.iter().all(has_own_label) {
             return Vec::new();
         }
         let same = self.with_same_label().into_iter().filter(|[old, new]| old.form() == new.form());
         let same = BTreeSet::from_iter(same.map(|[old, _]| old.label));
-        let renames = self.pairs_by(|_, it| (!same.contains(&it.label)).then(|| it.form()));
+        let renames =
+            self.pairs_by(|_, it| if same.contains(&it.label) { None } else { Some(it.form()) });
         let mut by_old_label = BTreeMap::from_iter(renames.iter().map(|&it| (it[OLD].label, it)));
         let mut pairs = Vec::new();
         for &first in renames.iter().filter(|[old, new]| !old.lasts && new.lasts) {
@@ -127,7 +139,8 @@ impl<'a> Sections<'a> {
     }
 
     /// The renamed sections with the same rows and numbers, and the same `detail` of each seat.
-    /// Unlike [`Sections::most_similar`], this also handles an arena whose sections are all renamed.
+    /// Unlike [`Sections::most_similar`], this also handles an arena whose sections are all
+    /// renamed.
     pub(super) fn with_same_seats<K: Ord>(
         &'a self,
         links: &Links,
@@ -135,8 +148,11 @@ impl<'a> Sections<'a> {
     ) -> Vec<SectionPair<'a>> {
         self.pairs_by(|side, section| {
             let describe = |seat: &Shown| {
-                let is_open = !section.lasts && links.is_free(side, seat);
-                Some((seat.key(), detail(seat).filter(|_| is_open)?))
+                // A section that keeps its label, or has a matched seat, was not simply renamed.
+                if section.lasts || !links.is_free(side, seat) {
+                    return None;
+                }
+                Some((seat.key(), detail(seat)?))
             };
             section.all_seats().map(describe).collect::<Option<Vec<_>>>()
         })
@@ -162,7 +178,8 @@ impl<'a> Sections<'a> {
         if rivals.iter().map(|[old, new]| old.len() * new.len()).sum::<usize>() > MAX_COMPARISONS {
             return Vec::new();
         }
-        let (scores, mut counts) = (self.scores(&rivals, is_same_hall), BTreeMap::new());
+        let scores = self.scores(&rivals, is_same_hall);
+        let mut counts = BTreeMap::new();
         for [old, new] in &rivals {
             let targets = old.iter().map(|from| highest(new.iter().map(|to| scores[from.0][to.0])));
             let sources = new.iter().map(|to| highest(old.iter().map(|from| scores[from.0][to.0])));
@@ -194,13 +211,19 @@ impl<'a> Sections<'a> {
             }
         }
         let score = |old: &Section<'_>, new: &Section<'_>| {
-            let (overlap, sizes) =
-                (overlaps[old.index][new.index], [old, new].map(|it| it.seats.len()));
+            // Two sections that both keep their labels are different ones.
+            if old.lasts && new.lasts {
+                return None;
+            }
+            let overlap = overlaps[old.index][new.index];
+            let sizes = [old, new].map(|it| it.seats.len());
             // One train's first class must not be taken for the second class of another.
             let is_related = is_same_hall || overlap.same_position + overlap.same_zone > 0;
+            if !is_related || !is_most(overlap.seats, sizes) {
+                return None;
+            }
             let share = ((overlap.seats as u64) << 32) / (sizes[OLD] + sizes[NEW]) as u64;
-            (is_related && !(old.lasts && new.lasts) && is_most(overlap.seats, sizes))
-                .then_some(Score { share, overlap })
+            Some(Score { share, overlap })
         };
         let row = |old| new_sections.iter().map(|new| score(old, new)).collect();
         old_sections.iter().map(row).collect()
@@ -208,11 +231,14 @@ impl<'a> Sections<'a> {
 
     /// `counts` has a number of seats for the indexes of an old and a new section.
     fn with_most_seats(&'a self, counts: BTreeMap<[usize; 2], usize>) -> Vec<SectionPair<'a>> {
-        let pairs = counts.into_iter().filter_map(|(indexes, count)| {
+        let mut pairs = Vec::new();
+        for (indexes, count) in counts {
             let pair = [OLD, NEW].map(|side| &self.sides[side][indexes[side]]);
-            is_most(count, pair.map(|section| section.seats.len())).then_some(pair)
-        });
-        pairs.collect()
+            if is_most(count, pair.map(|section| section.seats.len())) {
+                pairs.push(pair);
+            }
+        }
+        pairs
     }
 }
 
