@@ -1,6 +1,9 @@
-//! Finds places for holds, bookings and blocks in another layout. `planner.rs` has the order of
-//! the rules. Updates and restores both use it.
+//! Finds places for holds, bookings and blocks in another layout, for updates and restores.
+//!
+//! Start with `attempts.rs`, which decides who loses if there is too little room. `planner.rs`
+//! decides who keeps their places, and `party.rs` which seats the others get.
 
+mod attempts;
 pub(super) mod companions;
 pub(super) mod occupants;
 pub(super) mod party;
@@ -10,4 +13,4 @@ mod remaining;
 pub(super) mod split;
 pub(super) mod units;
 
-pub(super) use planner::place_all;
+pub(super) use attempts::place_all;

@@ -1,4 +1,12 @@
-//! How parties share tables and compartments, before and after an update.
+//! Decides whether a party has a table or compartment, called a unit, to itself.
+//!
+//! 1. Blocked seats are left out, and a block has no unit.
+//! 2. No other party may have a seat of the unit on any of the party's legs.
+//! 3. The party must have more of its seats than are free.
+//!
+//! # Example
+//! A table has the seats K1 to K4. A party on K1, K2 and K3 has it to itself. A party on K1 and K2
+//! does not, unless K3 or K4 is blocked.
 
 use std::collections::BTreeSet;
 
@@ -57,12 +65,16 @@ impl<'a> Occupants<'a> {
         self.parties.is_free(seat, legs) && self.blocks.is_free(seat, legs)
     }
 
-    /// The units that a party has to itself. It need not fill them, because an earlier update may
-    /// have given it larger ones, but it has most of their seats.
+    /// The units that a party has to itself.
     pub(crate) fn private_units(&self, record: &Record) -> Vec<Share> {
+        if record.state.is_block() {
+            return Vec::new();
+        }
         let mut shares = self.shares(record.places.seats(), record.legs);
-        shares.retain(|it| {
-            !record.state.is_block() && !it.has_others && it.own.len() > it.free.len()
+        shares.retain(|share| {
+            // It need not fill the unit, because an earlier update may have given it a larger one.
+            let has_most_seats = share.own.len() > share.free.len();
+            has_most_seats && !share.has_others
         });
         shares
     }
@@ -74,10 +86,10 @@ impl<'a> Occupants<'a> {
 
     pub(crate) fn shares(&self, seats: &[SeatNo], legs: Legs) -> Vec<Share> {
         let share = |unit: &[SeatNo]| {
-            let (own, mut free): (Vec<_>, Vec<_>) =
+            let (own, others): (Vec<_>, Vec<_>) =
                 unit.iter().partition(|seat| seats.binary_search(seat).is_ok());
-            let has_others = self.has_party(&free, legs);
-            free.retain(|&seat| self.is_free(seat, legs));
+            let has_others = self.has_party(&others, legs);
+            let free = others.into_iter().filter(|&seat| self.is_free(seat, legs)).collect();
             Share { own, free, has_others }
         };
         units_of(self.layout, seats).into_iter().map(share).collect()

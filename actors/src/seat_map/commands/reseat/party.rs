@@ -1,4 +1,18 @@
-//! Searches new seats for one hold or booking.
+//! Decides which new seats one hold or booking gets.
+//!
+//! 1. Each table or compartment that the party had to itself is replaced by another, if possible.
+//! 2. Its other seats are grouped by kind and zone. A restricted kind that has run out becomes an
+//!    ordinary seat, unless it needs an entitlement.
+//! 3. The groups are seated in turn, restricted kinds first, each near the first seat that was
+//!    found. If one group finds no seats, the whole party does not fit.
+//!
+//! Every search prefers the seats of the party's own channel. Where units are sold whole, it then
+//! prefers seats outside units.
+//!
+//! # Example
+//! Ann had the accessible seat 1A, the companion seat 1B and the ordinary seat 1C. The new coach
+//! has accessible seats at 2A and 7A, and a companion seat at 7B. She gets 7A, because it has a
+//! companion seat beside it, then 7B, and then the nearest ordinary seat, 7C.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,8 +31,17 @@ use crate::seat_map::model::{
 };
 use crate::seat_map::state::SeatMap;
 
-/// A party's seats by whether they are ordinary, their restrictions and their new zone.
-type Groups = BTreeMap<(bool, u32, ZoneNo), HoldBest>;
+/// What the seats of a group have in common. The order of the fields is the order of seating.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Kind {
+    is_ordinary: bool,
+    restrictions: u32,
+    /// In the new layout.
+    zone: ZoneNo,
+}
+
+/// A request for each kind of seat that a party needs.
+type Groups = BTreeMap<Kind, HoldBest>;
 
 /// A record that needs other seats.
 pub(crate) struct Party<'a> {
@@ -39,44 +62,71 @@ pub(crate) struct Party<'a> {
 impl Party<'_> {
     /// Seats each kind of seat in turn, close to `near` or else to the first.
     pub(crate) fn reseat(&self, mut near: Option<SeatNo>) -> Result<Places, &'static str> {
-        let (mut places, mut rest) = (Places::none(), self.seats.to_vec());
-        if let Some(units) = self.units.filter(|_| near.is_none()) {
+        let mut places = Places::none();
+        let mut rest = self.seats.to_vec();
+        // A party that must sit near a given seat cannot take a unit elsewhere.
+        if near.is_none()
+            && let Some(units) = self.units
+        {
             for share in self.lost_units() {
+                // Without a replacement, these seats are searched like all others.
                 let Some(seats) = self.replace_unit(units, &share.own, &places) else { continue };
                 rest.retain(|seat| !share.own.contains(seat));
                 near.get_or_insert(seats[0]);
                 places = places.with(&Places::Seats(seats.into_sorted()));
             }
         }
-        for ((is_ordinary, _, zone), group) in self.groups(&rest)? {
-            let is_unused = |seat| places.seats().binary_search(&seat).is_err();
-            let search = |group: &HoldBest| self.search(group, zone, near, &is_unused);
-            let seats = match (group.required, near) {
-                _ if !self.new.has(gate::RESEAT_BY_NEEDS) => search(&group),
-                (Attributes::NONE, _) => self
-                    .formerly_restricted(&group, zone)
-                    .filter(|_| near.is_none())
-                    .or_else(|| search(&group))
-                    .or_else(|| search(&self.widened(&group))),
-                (Attributes::ACCESSIBLE, None) if self.is_accompanied => {
-                    self.beside_companion(&group, zone).or_else(|| search(&group))
-                }
-                (Attributes::COMPANION, Some(seat)) if self.is_accompanied => {
-                    self.beside_accessible(&group, seat, search)
-                }
-                _ => search(&group),
+        for (kind, group) in self.groups(&rest)? {
+            let Some(seats) = self.seat_group(&group, kind.zone, near, &places) else {
+                return Err(if kind.is_ordinary { NO_ROOM } else { NO_SEAT_OF_KIND });
             };
-            let seats = seats.ok_or(if is_ordinary { NO_ROOM } else { NO_SEAT_OF_KIND })?;
             near.get_or_insert(seats[0]);
             places = places.with(&Places::Seats(seats));
         }
         Ok(places)
     }
 
+    /// Seats for one group, other than those that are `assigned` to the party already.
+    fn seat_group(
+        &self,
+        group: &HoldBest,
+        zone: ZoneNo,
+        near: Option<SeatNo>,
+        assigned: &Places,
+    ) -> Option<SeatList> {
+        let is_unused = |seat| assigned.seats().binary_search(&seat).is_err();
+        let search = |group: &HoldBest| self.search(group, zone, near, &is_unused);
+        if !self.new.has(gate::RESEAT_BY_NEEDS) {
+            return search(group);
+        }
+        match (group.required, near) {
+            (Attributes::NONE, _) => {
+                // A seat that only loses its restriction is kept.
+                if near.is_none()
+                    && let Some(same) = self.formerly_restricted(group, zone)
+                {
+                    return Some(same);
+                }
+                // A booking takes a spare accessible or companion seat rather than end.
+                search(group).or_else(|| search(&self.widened(group)))
+            }
+            // The accessible seat is chosen first, so it must leave room for the companion.
+            (Attributes::ACCESSIBLE, None) if self.is_accompanied => {
+                self.beside_companion(group, zone).or_else(|| search(group))
+            }
+            (Attributes::COMPANION, Some(accessible)) if self.is_accompanied => {
+                self.beside_accessible(group, accessible, search)
+            }
+            _ => search(group),
+        }
+    }
+
     /// The units that the party has to itself, and in which it keeps no seat.
     pub(crate) fn lost_units(&self) -> Vec<Share> {
-        let mut shares = self.units.map_or_else(Vec::new, |it| it.old.private_units(self.record));
-        shares.retain(|share| share.own.iter().all(|seat| self.seats.binary_search(seat).is_ok()));
+        let Some(units) = self.units else { return Vec::new() };
+        let needs_replacement = |seat: &SeatNo| self.seats.binary_search(seat).is_ok();
+        let mut shares = units.old.private_units(self.record);
+        shares.retain(|share| share.own.iter().all(needs_replacement));
         shares
     }
 
@@ -87,36 +137,46 @@ impl Party<'_> {
         seats: &[SeatNo],
         assigned: &Places,
     ) -> Option<Vec<SeatNo>> {
-        let (old, legs) = (self.layouts.old, self.legs);
+        let old = self.layouts.old;
         let zone = self.layouts.zone(old.zone_of(seats[0]))?;
         let kinds = &Vec::from_iter(seats.iter().map(|&seat| old.restrictions(seat)));
         let former = self.layouts.find_seat(seats[0]);
-        self.own_channel_first(&|seat| assigned.seats().binary_search(&seat).is_err(), |allowed| {
-            units.private(&UnitRequest { zone, legs, kinds, allowed }, former)
+        let is_unused = |seat| assigned.seats().binary_search(&seat).is_err();
+        self.own_channel_first(&is_unused, |allowed| {
+            units.private(&UnitRequest { zone, legs: self.legs, kinds, allowed }, former)
         })
     }
 
     /// Restricted seats that are not available become ordinary ones, where the rules allow it.
     fn groups(&self, seats: &[SeatNo]) -> Result<Groups, &'static str> {
-        let (mut groups, mut available) = (Groups::new(), BTreeMap::new());
+        let mut groups = Groups::new();
+        // The free seats of each restricted kind and zone that this party has not yet asked for.
+        let mut available = BTreeMap::new();
         for &seat in seats {
             let spec = &self.layouts.old.seats()[seat.index()];
             let zone = self.layouts.zone(spec.zone).or(self.spare_zone).ok_or(NO_ZONE)?;
             let mut one = self.request(spec.attributes);
-            if !one.required.is_empty() && self.may_give_up(one.required) {
+
+            let is_restricted = !one.required.is_empty();
+            if is_restricted && self.may_give_up(one.required) {
                 let left = available.entry((one.required.bits(), zone));
-                match left.or_insert_with(|| self.count_free(&one, zone)) {
-                    0 => one = ordinary(&one),
-                    left => *left -= 1,
+                let left = left.or_insert_with(|| self.count_free(&one, zone));
+                if *left == 0 {
+                    one = ordinary(&one);
+                } else {
+                    *left -= 1;
                 }
             }
-            groups
-                .entry((one.required.is_empty(), one.required.bits(), zone))
-                .and_modify(|group| {
-                    group.quantity += 1;
-                    group.wanted = group.wanted.shared_with(one.wanted);
-                })
-                .or_insert(one);
+
+            let restrictions = one.required.bits();
+            let kind = Kind { is_ordinary: one.required.is_empty(), restrictions, zone };
+            if let Some(group) = groups.get_mut(&kind) {
+                group.quantity += 1;
+                // The group prefers only the attributes that all of its old seats had.
+                group.wanted = group.wanted.shared_with(one.wanted);
+            } else {
+                groups.insert(kind, one);
+            }
         }
         Ok(groups)
     }
@@ -138,9 +198,11 @@ impl Party<'_> {
 
     /// Without an entitlement rule any buyer could take such a seat, so it implies no need.
     fn may_give_up(&self, kind: Attributes) -> bool {
-        self.new.has(gate::RESEAT_BY_NEEDS) && self.new.policy.entitlements & kind.bits() == 0
+        let needs_entitlement = self.new.policy.entitlements & kind.bits() != 0;
+        self.new.has(gate::RESEAT_BY_NEEDS) && !needs_entitlement
     }
 
+    /// Stops counting once there are enough seats for the whole party.
     fn count_free(&self, request: &HoldBest, zone: ZoneNo) -> usize {
         let mut count = 0;
         for run in Search::new(self.new, request, zone, &|_| true).runs() {
@@ -154,28 +216,38 @@ impl Party<'_> {
 
     /// The party's seats by name, if they have only lost their restrictions and are side by side.
     fn formerly_restricted(&self, group: &HoldBest, zone: ZoneNo) -> Option<SeatList> {
-        let (old, seats) = (self.layouts.old, self.seats);
-        seats.iter().find(|&&seat| !old.restrictions(seat).is_empty())?;
-        let same = seats.iter().map(|&seat| self.layouts.find_seat(seat));
+        let was_restricted = |&seat: &SeatNo| !self.layouts.old.restrictions(seat).is_empty();
+        if !self.seats.iter().any(was_restricted) {
+            return None;
+        }
+        let same = self.seats.iter().map(|&seat| self.layouts.find_seat(seat));
         let same: BTreeSet<_> = same.collect::<Option<_>>()?;
         let is_same = |seat| same.contains(&seat);
-        Some(choose::side_by_side(&Search::new(self.new, group, zone, &is_same)).ok()?.1)
+        let (_, seats) =
+            choose::side_by_side(&Search::new(self.new, group, zone, &is_same)).ok()?;
+        Some(seats)
     }
 
     /// Also accepts the accessible and companion seats that the rules sell to any buyer.
     fn widened(&self, group: &HoldBest) -> HoldBest {
-        let open = match self.new.policy.companion_needs_accessible {
-            true => Attributes::ACCESSIBLE,
-            false => Attributes::ACCESSIBLE | Attributes::COMPANION,
+        let policy = &self.new.policy;
+        let spare = if policy.companion_needs_accessible {
+            Attributes::ACCESSIBLE
+        } else {
+            Attributes::ACCESSIBLE | Attributes::COMPANION
         };
-        let open = open.without(Attributes::from_bits(self.new.policy.entitlements));
-        HoldBest { wanted: group.wanted | open, ..group.clone() }
+        let spare = spare.without(Attributes::from_bits(policy.entitlements));
+        HoldBest { wanted: group.wanted | spare, ..group.clone() }
     }
 
     /// Accessible seats with a free companion seat close by, or else a free ordinary one.
     fn beside_companion(&self, group: &HoldBest, zone: ZoneNo) -> Option<SeatList> {
-        let (layout, companion) = (self.layouts.new, Attributes::COMPANION);
-        let choices = [(companion, 1), (companion, ROW_DISTANCE), (Attributes::NONE, 1)];
+        let layout = self.layouts.new;
+        let choices = [
+            (Attributes::COMPANION, 1),
+            (Attributes::COMPANION, ROW_DISTANCE),
+            (Attributes::NONE, 1),
+        ];
         choices.into_iter().find_map(|(kind, reach)| {
             let suits = |other| {
                 layout.restrictions(other) == kind && self.new.occupancy.is_free(other, self.legs)
@@ -197,14 +269,17 @@ impl Party<'_> {
             seats.iter().map(|&seat| companions::distance(self.layouts.new, seat, accessible)).min()
         };
         let seats = search(group)?;
-        if distance(&seats) <= Some(ROW_DISTANCE) || !self.may_give_up(group.required) {
+        let is_close = distance(&seats) <= Some(ROW_DISTANCE);
+        if is_close || !self.may_give_up(group.required) {
             return Some(seats);
         }
-        search(&ordinary(group))
-            .filter(|closer| distance(closer) < distance(&seats))
-            .or(Some(seats))
+        match search(&ordinary(group)) {
+            Some(others) if distance(&others) < distance(&seats) => Some(others),
+            _ => Some(seats),
+        }
     }
 
+    /// The best seats for the group among those that suit.
     fn search(
         &self,
         group: &HoldBest,
@@ -212,33 +287,63 @@ impl Party<'_> {
         near: Option<SeatNo>,
         suits: &dyn Fn(SeatNo) -> bool,
     ) -> Option<SeatList> {
+        // The counters rule out a full zone without visiting its seats.
         let taken = self.new.counters.most_taken(zone, self.legs);
         if taken + group.quantity > self.layouts.new.capacity(zone) {
             return None;
         }
-        let among = |allowed: &dyn Fn(SeatNo) -> bool| {
-            let search = Search::new(self.new, group, zone, allowed);
-            match near {
-                Some(seat) => together::near(&search, seat),
-                None => choose::side_by_side(&search)
-                    .ok()
-                    .map(|(_, seats)| seats)
-                    .or_else(|| Some(together::closest(&search, 1)?.1)),
-            }
-        };
-        self.own_channel_first(suits, |allowed| {
+        self.own_channel_first(suits, |allowed| match self.units {
             // A companion's distance matters more than a unit.
-            let units = self.units.filter(|units| units.sells_whole && !self.is_accompanied);
-            let Some(units) = units else { return among(allowed) };
+            Some(units) if units.sells_whole && !self.is_accompanied => {
+                self.sparing_units(units, group, zone, near, allowed)
+            }
+            _ => self.closest(group, zone, near, allowed),
+        })
+    }
+
+    /// A unit in which a party has a seat can no longer be sold, so this touches few of them.
+    fn sparing_units(
+        &self,
+        units: &UnitSeating<'_>,
+        group: &HoldBest,
+        zone: ZoneNo,
+        near: Option<SeatNo>,
+        allowed: &dyn Fn(SeatNo) -> bool,
+    ) -> Option<SeatList> {
+        let outside_units = |seat| self.layouts.new.unit_of(seat).is_none() && allowed(seat);
+        if let Some(seats) = self.closest(group, zone, near, &outside_units) {
+            return Some(seats);
+        }
+        // The best single unit can be anywhere, so it is no choice for the rest of a party.
+        if near.is_none() {
             let kinds = &vec![group.required; group.quantity as usize];
             let in_one_unit = UnitRequest { zone, legs: self.legs, kinds, allowed };
-            among(&|seat| self.layouts.new.unit_of(seat).is_none() && allowed(seat))
-                .or_else(|| {
-                    Some(units.shared(&in_one_unit).filter(|_| near.is_none())?.into_sorted())
-                })
-                .or_else(|| among(&|seat| !units.is_private(seat) && allowed(seat)))
-                .or_else(|| among(allowed))
-        })
+            if let Some(seats) = units.shared(&in_one_unit) {
+                return Some(seats.into_sorted());
+            }
+        }
+        // Another party loses its private unit only if this one would otherwise end.
+        let outside_private_units = |seat| !units.is_private(seat) && allowed(seat);
+        self.closest(group, zone, near, &outside_private_units)
+            .or_else(|| self.closest(group, zone, near, allowed))
+    }
+
+    /// Seats around `near`. Without one, seats side by side, or else close to each other.
+    fn closest(
+        &self,
+        group: &HoldBest,
+        zone: ZoneNo,
+        near: Option<SeatNo>,
+        allowed: &dyn Fn(SeatNo) -> bool,
+    ) -> Option<SeatList> {
+        let search = Search::new(self.new, group, zone, allowed);
+        if let Some(seat) = near {
+            return together::near(&search, seat);
+        }
+        if let Ok((_, seats)) = choose::side_by_side(&search) {
+            return Some(seats);
+        }
+        together::closest(&search, 1).map(|(_, seats)| seats)
     }
 
     /// Takes seats of another channel only as a last resort. Release times are ignored, so that a

@@ -1,9 +1,20 @@
-//! Finds places for a trip's holds, bookings and blocks under a new definition.
+//! Decides, in one attempt, who keeps their places under a new definition, and in which order the
+//! others choose new ones.
 //!
-//! A record keeps the seats that still exist for it, unless that splits its party or a unit. The
-//! others are reseated, restricted seats and large parties first. If a booking or payment does not
-//! fit, the search is repeated with bookings first, then payments, then holds and blocks.
-//! In an edited hall a party may be split; see `remaining.rs`.
+//! Each record meets the first of these rules that applies:
+//!
+//! 1. A split booking that loses the stop of a seat change gets new segments (`split.rs`).
+//! 2. A record that can no longer board or alight does not fit.
+//! 3. General admission stays in its zone, and a block keeps the seats that exist. Neither gets
+//!    other places.
+//! 4. A party keeps its seats, unless that separates it, its companion or a unit.
+//! 5. In an edited hall, a party keeps the seats that remain (`remaining.rs`).
+//! 6. Once all who stay have their places, the others are reseated (`party.rs`), in the order of
+//!    [`Priority`].
+//!
+//! # Example
+//! A smaller coach lacks row 12. Ann keeps 1A. Bob had 12A, and a couple had 12C and 12D. Only 3C
+//! and 3D are free. The larger party chooses first, so the couple gets them and Bob does not fit.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,91 +22,47 @@ use std::sync::Arc;
 
 use proto::ids::{Legs, SeatNo};
 
-use super::companions;
-use super::companions::Partner;
+use super::companions::{self, Partner};
 use super::occupants::Occupants;
 use super::party::Party;
-use super::placement::{Placed, Placement};
+use super::placement::{Movement, Placed, Placement};
 use super::units::UnitSeating;
 use crate::seat_map::commands::selection::together;
 use crate::seat_map::model::limits::MAX_RESEAT_WORK;
 use crate::seat_map::model::stored_wording::{NO_BLOCKED_SEAT, NO_ROOM, NO_STOP, NO_ZONE};
 use crate::seat_map::model::{
-    Attributes, Channel, Class, HoldState, Layout, LayoutMatch, Open, Places, Record, Refusal,
-    SeatMatch, TripPolicy, gate, stored_wording,
+    Attributes, Channel, Class, Layout, LayoutMatch, Open, Places, Record, Refusal, SeatMatch,
+    TripPolicy, gate, stored_wording,
 };
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::channels::by_zone;
 use crate::seat_map::state::revisions::map_legs;
 
-/// Places every live record.
-pub(crate) fn place_all(
-    old: &SeatMap,
-    open: &Arc<Open>,
-    policy: TripPolicy,
-    stops: &[Option<u16>],
-    layouts: LayoutMatch<'_>,
-) -> Result<Vec<Placed>, Refusal> {
-    let tier = |slot: &u32| match old.registry.record(*slot).state {
-        HoldState::Sold => 0,
-        HoldState::Paying if old.has(gate::RESEAT_BY_NEEDS) => 1,
-        _ => 2,
-    };
-    let mut slots = old.live_slots();
-    slots.sort_by_cached_key(tier);
-    let partners = match old.has(gate::RESEAT_BY_NEEDS) && layouts.old != layouts.new {
-        true => companions::separated(old, &slots, layouts),
-        false => BTreeMap::new(),
-    };
-    let occupants =
-        (old.has(gate::RESEAT_UNITS) && open.layout.has_units()).then(|| Occupants::of(old));
-    let attempt = |tiers: &[&[u32]], occupants: Option<&Occupants<'_>>| {
-        let mut planner = Planner {
-            old,
-            new: SeatMap::empty(Arc::clone(open), old.opened_by),
-            stops,
-            units: occupants.map(|old| UnitSeating::new(old, open, policy.whole_units)),
-            layouts,
-            partners: &partners,
-            pair_seats: BTreeMap::new(),
-            placed: Vec::new(),
-        };
-        (planner.new.policy, planner.new.settings) = (policy, old.settings);
-        planner.new.set_channels(renamed_channels(old, layouts));
-        tiers.iter().try_for_each(|tier| planner.place(tier)).map(|()| planner.placed)
-    };
-    let lost = |placed: &[Placed]| {
-        [0, 1, 2]
-            .map(|of| placed.iter().filter(|(slot, to)| to.is_err() && tier(slot) == of).count())
-    };
-    let tiers: Vec<_> = slots.chunk_by(|a, b| tier(a) == tier(b)).collect();
-    let best = |occupants: Option<&Occupants<'_>>| -> Result<_, Refusal> {
-        let first = attempt(&[&slots], occupants)?;
-        if lost(&first)[..2] == [0, 0] || tiers.len() == 1 {
-            return Ok(first);
-        }
-        let second = attempt(&tiers, occupants)?;
-        Ok(if lost(&second)[..2] < lost(&first)[..2] { second } else { first })
-    };
-    let placed = best(occupants.as_ref())?;
-    if occupants.is_none() || lost(&placed) == [0; 3] {
-        return Ok(placed);
-    }
-    // No record ends for the sake of a unit.
-    Ok(best(None).ok().filter(|plain| lost(plain) < lost(&placed)).unwrap_or(placed))
+/// What all attempts have in common.
+#[derive(Clone, Copy)]
+pub(super) struct Task<'a> {
+    pub(super) old: &'a SeatMap,
+    pub(super) open: &'a Arc<Open>,
+    pub(super) policy: TripPolicy,
+    pub(super) stops: &'a [Option<u16>],
+    pub(super) layouts: LayoutMatch<'a>,
+    pub(super) partners: &'a BTreeMap<u32, Partner>,
 }
 
-/// The channels with the new names of their seats, so that other parties avoid those seats.
-fn renamed_channels(map: &SeatMap, layouts: LayoutMatch<'_>) -> Vec<Channel> {
-    let mut channels = map.channel_specs();
-    if map.has(gate::SEATS_BY_LABEL) && !layouts.seats.renamed.is_empty() {
-        for Channel { seats, .. } in &mut channels {
-            let same =
-                seats.iter().filter_map(|name| layouts.find_seat(layouts.old.find_seat(name)?));
-            *seats = same.map(|seat| layouts.new.seats()[seat.index()].name.to_string()).collect();
-        }
-    }
-    channels
+/// The order in which parties choose. Compared field by field; lower and `false` come first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Priority {
+    /// Restricted seats are replaced first, before other parties take the spare ones.
+    has_only_ordinary_seats: bool,
+    /// An accessible seat with a companion needs two particular seats close to each other.
+    is_unaccompanied: bool,
+    /// The pair's order, and whether this is its companion, who needs the other's new seat.
+    pair: Option<(usize, bool)>,
+    /// A party that needs a unit chooses before others divide the free ones.
+    had_no_unit: bool,
+    /// Large parties are the hardest to seat together.
+    size: Reverse<u32>,
+    boarding_stop: u16,
 }
 
 pub(super) struct Planner<'a> {
@@ -114,15 +81,41 @@ pub(super) struct Planner<'a> {
     placed: Vec<Placed>,
 }
 
-impl Planner<'_> {
-    fn place(&mut self, slots: &[u32]) -> Result<(), Refusal> {
-        let old = self.old;
-        let (mut moving, mut rides, mut count) = (Vec::new(), Vec::new(), 0);
+impl<'a> Planner<'a> {
+    /// `occupants` are those of the old units, or `None` to disregard units.
+    pub(super) fn new(task: Task<'a>, occupants: Option<&'a Occupants<'a>>) -> Self {
+        let Task { old, open, policy, stops, layouts, partners } = task;
+        let mut new = SeatMap::empty(Arc::clone(open), old.opened_by);
+        new.policy = policy;
+        new.settings = old.settings;
+        new.set_channels(renamed_channels(old, layouts));
+        Self {
+            old,
+            new,
+            stops,
+            units: occupants.map(|old| UnitSeating::new(old, open, policy.whole_units)),
+            layouts,
+            partners,
+            pair_seats: BTreeMap::new(),
+            placed: Vec::new(),
+        }
+    }
+
+    pub(super) fn finish(self) -> Vec<Placed> {
+        self.placed
+    }
+
+    /// Places the records on what is still free. Refuses to search for too many seats.
+    pub(super) fn place(&mut self, slots: &[u32]) -> Result<(), Refusal> {
+        let mut rides = Vec::new();
+        let mut moving = Vec::new();
+        let mut searched_seats = 0;
         for &slot in slots {
-            let record = old.registry.record(slot);
+            let record = self.old.registry.record(slot);
             if let Some(ride) = self.interrupted_ride(record) {
+                // The first segment stands for the whole booking.
                 if !record.is_continuation() {
-                    count += ride.searches() * record.places.seats().len();
+                    searched_seats += ride.searches() * record.places.seats().len();
                     rides.push(ride);
                 }
                 continue;
@@ -131,37 +124,35 @@ impl Planner<'_> {
                 self.commit(slot, Err(NO_STOP));
                 continue;
             };
-            if let Some(places) = self.keep(record, legs).filter(|_| !self.moves_as_pair(slot)) {
-                self.commit(slot, places.map(|places| (places, legs)));
+            if !self.moves_as_pair(slot)
+                && let Some(kept) = self.keep(record, legs)
+            {
+                self.commit(slot, kept.map(|places| (places, legs)));
                 continue;
             }
-            let keeps_each_seat = self.layouts.seats.keeps_each_seat;
-            let remaining = keeps_each_seat.then(|| self.reserve_remaining(slot, legs)).flatten();
-            count += remaining.as_ref().map_or(record.places.seats().len(), |it| it.gone.len());
-            moving.push((slot, record, legs, remaining));
+            let remaining = if self.layouts.seats.keeps_each_seat {
+                self.reserve_remaining(slot, legs)
+            } else {
+                None
+            };
+            searched_seats += match &remaining {
+                Some(remaining) => remaining.gone.len(),
+                None => record.places.seats().len(),
+            };
+            moving.push((slot, legs, remaining));
         }
+
+        // A search can visit the whole layout, and the shard's other trips wait meanwhile.
         let max = MAX_RESEAT_WORK / self.layout().seats().len().max(1);
-        if count > max {
-            return Err(stored_wording::too_many_moves(count, max));
+        if searched_seats > max {
+            return Err(stored_wording::too_many_moves(searched_seats, max));
         }
-        rides.iter().for_each(|ride| self.place_ride(ride));
-        moving.sort_by_cached_key(|(slot, record, legs, _)| {
-            let is_ordinary = record
-                .places
-                .seats()
-                .iter()
-                .all(|&seat| old.layout().restrictions(seat).is_empty());
-            let pair = self.partners.get(slot).map(|pair| (pair.order, pair.accessible != *slot));
-            (
-                is_ordinary,
-                !self.is_accompanied(*slot),
-                pair,
-                !self.units.as_ref().is_some_and(|units| units.had_unit(record)),
-                Reverse(record.places.count()),
-                legs.from(),
-            )
-        });
-        for (slot, _, legs, remaining) in moving {
+
+        for ride in &rides {
+            self.place_ride(ride);
+        }
+        moving.sort_by_cached_key(|&(slot, legs, _)| self.priority(slot, legs));
+        for (slot, legs, remaining) in moving {
             let found = match remaining {
                 Some(remaining) => self.complete(slot, legs, &remaining),
                 None => self.reseat(slot, legs),
@@ -175,31 +166,66 @@ impl Planner<'_> {
         Ok(())
     }
 
+    fn priority(&self, slot: u32, legs: Legs) -> Priority {
+        let record = self.old.registry.record(slot);
+        let is_ordinary = |&seat: &SeatNo| self.old.layout().restrictions(seat).is_empty();
+        Priority {
+            has_only_ordinary_seats: record.places.seats().iter().all(is_ordinary),
+            is_unaccompanied: !self.is_accompanied(slot),
+            pair: self.partners.get(&slot).map(|pair| (pair.order, pair.accessible != slot)),
+            had_no_unit: !self.units.as_ref().is_some_and(|units| units.had_unit(record)),
+            size: Reverse(record.places.count()),
+            boarding_stop: legs.from(),
+        }
+    }
+
     /// Whether the record must be reseated together with its partner.
     fn moves_as_pair(&self, slot: u32) -> bool {
-        self.partners.contains_key(&slot)
-            && (!self.layouts.seats.keeps_each_seat || self.follows_accessible_seat(slot))
+        if !self.partners.contains_key(&slot) {
+            return false;
+        }
+        if self.layouts.seats.keeps_each_seat {
+            // In an edited hall, a greater distance alone moves nobody.
+            return self.follows_accessible_seat(slot);
+        }
+        true
     }
 
     fn layout(&self) -> &Layout {
         &self.new.open.layout
     }
 
+    /// Takes the places that were found for a record, or notes why it has none.
     pub(super) fn commit(&mut self, slot: u32, found: Result<(Places, Legs), &'static str>) {
+        let (places, legs) = match found {
+            Ok(found) => found,
+            Err(reason) => return self.placed.push((slot, Err(reason))),
+        };
         let record = self.old.registry.record(slot);
-        let placement = found.map(|(places, legs)| {
-            self.occupy(record, &places, legs);
-            if let Some(partner) = self.partners.get(&slot).filter(|_| places.count() > 0) {
-                let seat =
-                    companions::seat_with(self.layouts.new, places.seats(), Attributes::ACCESSIBLE);
-                self.pair_seats.entry(partner.order).or_insert(seat.unwrap_or(places.seats()[0]));
-            }
-            let same_ride = map_legs(self.stops, record.legs) == Some(legs);
-            let moved = !self.is_same(&record.places, &places) || !same_ride;
-            let same_seats = same_ride && (!moved || self.are_same_seats(&record.places, &places));
-            Placement { places, legs, moved, same_seats }
-        });
-        self.placed.push((slot, placement));
+        self.occupy(record, &places, legs);
+        // The second record of a pair searches near this seat. A joined segment has none.
+        if let Some(partner) = self.partners.get(&slot)
+            && places.count() > 0
+        {
+            let seats = places.seats();
+            let accessible = companions::seat_with(self.layouts.new, seats, Attributes::ACCESSIBLE);
+            self.pair_seats.entry(partner.order).or_insert(accessible.unwrap_or(seats[0]));
+        }
+        let movement = self.movement(record, &places, legs);
+        self.placed.push((slot, Ok(Placement { places, legs, movement })));
+    }
+
+    fn movement(&self, record: &Record, places: &Places, legs: Legs) -> Movement {
+        let is_same_ride = map_legs(self.stops, record.legs) == Some(legs);
+        if !is_same_ride {
+            Movement::Reseated
+        } else if self.is_only_renumbered(&record.places, places) {
+            Movement::None
+        } else if self.are_same_seats(&record.places, places) {
+            Movement::SameSeats
+        } else {
+            Movement::Reseated
+        }
     }
 
     pub(super) fn occupy(&mut self, record: &Record, places: &Places, legs: Legs) {
@@ -222,94 +248,151 @@ impl Planner<'_> {
     }
 
     fn are_same_seats(&self, old: &Places, new: &Places) -> bool {
-        let (old, new) = (old.seats(), new.seats());
         let is_kept = |&seat: &SeatNo| {
-            self.layouts.find_seat(seat).is_some_and(|same| new.binary_search(&same).is_ok())
+            let same = self.layouts.find_seat(seat);
+            same.is_some_and(|same| new.seats().binary_search(&same).is_ok())
         };
-        !old.is_empty() && old.iter().all(is_kept)
+        let has_seats = !old.seats().is_empty();
+        has_seats && old.seats().iter().all(is_kept)
     }
 
-    /// Whether only the numbering differs.
-    fn is_same(&self, old: &Places, new: &Places) -> bool {
+    fn is_only_renumbered(&self, old: &Places, new: &Places) -> bool {
         let by_name = LayoutMatch { seats: SeatMatch::BY_NAME, ..self.layouts };
-        by_name.places(old).as_ref() == Some(new)
-            && (!self.old.has(gate::RESEAT_BY_NEEDS) || self.layouts.is_traceable(old, new))
+        let has_same_names = by_name.places(old).as_ref() == Some(new);
+        if !has_same_names {
+            return false;
+        }
+        // Feed readers follow names. From cluster version 4 on, they get a swap if that fails.
+        !self.old.has(gate::RESEAT_BY_NEEDS) || self.layouts.is_traceable(old, new)
     }
 
-    /// A block of the whole trip stays one. Other blocks shrink to their remaining stops. From
-    /// cluster version 5 on, they include a stop that replaces the first or last one.
+    /// The record's legs in the new numbering; `None` if the trip no longer has its ride.
     fn legs(&self, record: &Record) -> Option<Legs> {
-        if !record.state.is_block() {
-            let (stops, legs) = (&self.new.open.stops, map_legs(self.stops, record.legs)?);
-            // A party stays on board where it changes seats.
-            let split = record.split().filter(|_| self.old.has(gate::RESEAT_SPLITS));
-            let boards = stops[usize::from(legs.from())].boarding
-                || split.is_some_and(|split| split.index > 0);
-            let alights = stops[usize::from(legs.to())].alighting
-                || split.is_some_and(|split| split.index + 1 < split.count);
-            return (boards && alights).then_some(legs);
+        if record.state.is_block() {
+            return self.legs_of_block(record.legs);
         }
-        if record.legs == self.old.legs() {
+        let legs = map_legs(self.stops, record.legs)?;
+        let stops = &self.new.open.stops;
+        let mut can_begin = stops[usize::from(legs.from())].boarding;
+        let mut can_end = stops[usize::from(legs.to())].alighting;
+        // A party stays on board where it changes seats.
+        if self.old.has(gate::RESEAT_SPLITS)
+            && let Some(split) = record.split()
+        {
+            can_begin |= split.index > 0;
+            can_end |= split.index + 1 < split.count;
+        }
+        if can_begin && can_end { Some(legs) } else { None }
+    }
+
+    /// A block of the whole trip stays one. Other blocks shrink to their remaining stops.
+    fn legs_of_block(&self, legs: Legs) -> Option<Legs> {
+        if legs == self.old.legs() {
             return Some(self.new.legs());
         }
-        let ends = [(0, 0), (self.old.legs().to(), self.new.legs().to())];
-        let mut remaining = (record.legs.from()..=record.legs.to()).filter_map(|stop| {
-            let end = ends.iter().find(|(old, _)| *old == stop && self.old.has(gate::ROUTE_ENDS));
-            self.stops[usize::from(stop)].or(end.map(|(_, new)| *new))
-        });
-        Legs::new(remaining.next()?, remaining.next_back()?).ok()
+        let mut remaining = (legs.from()..=legs.to()).filter_map(|stop| self.stop_of_block(stop));
+        let from = remaining.next()?;
+        let to = remaining.next_back()?;
+        Legs::new(from, to).ok()
     }
 
-    /// The places that a record gets without a search. `None` if it must be reseated.
-    pub(super) fn keep(&self, record: &Record, legs: Legs) -> Option<Result<Places, &'static str>> {
-        let new = self.layout();
-        let is_free = |seat: &SeatNo| self.new.occupancy.is_free(*seat, legs);
-        match (&record.places, self.layouts.places(&record.places)) {
-            (_, Some(places @ Places::Quantity { zone, count })) => {
-                let fits = self.new.counters.most_taken(zone, legs) + count <= new.capacity(zone);
-                Some(fits.then_some(places).ok_or(NO_ROOM))
-            }
-            (Places::Quantity { .. }, _) => Some(Err(NO_ZONE)),
-            (Places::Seats(seats), _) if record.state.is_block() => {
-                let mut left: Vec<_> = seats
-                    .iter()
-                    .filter_map(|&seat| self.layouts.find_seat(seat))
-                    .filter(is_free)
-                    .collect();
-                left.sort_unstable();
-                left.dedup();
-                Some((!left.is_empty()).then(|| Places::Seats(left.into())).ok_or(NO_BLOCKED_SEAT))
-            }
-            (Places::Seats(_), same) => {
-                let SeatMatch { across_zones, keeps_each_seat, .. } = self.layouts.seats;
-                let units = self.units.as_ref().filter(|_| !across_zones && !keeps_each_seat);
-                same.filter(|same| self.can_sit(record, same.seats(), legs))
-                    .filter(|same| units.is_none_or(|units| units.may_keep(record, same.seats())))
-                    .map(Ok)
-            }
+    fn stop_of_block(&self, stop: u16) -> Option<u16> {
+        let matched = self.stops[usize::from(stop)];
+        if matched.is_some() || !self.old.has(gate::ROUTE_ENDS) {
+            return matched;
         }
+        // A block that reached an end of the route also reaches the stop that replaces it.
+        if stop == 0 {
+            Some(0)
+        } else if stop == self.old.legs().to() {
+            Some(self.new.legs().to())
+        } else {
+            None
+        }
+    }
+
+    /// The places that a record gets without a search, or why it has none. `None` if it must be
+    /// reseated.
+    pub(super) fn keep(&self, record: &Record, legs: Legs) -> Option<Result<Places, &'static str>> {
+        match &record.places {
+            Places::Quantity { .. } => Some(self.keep_quantity(&record.places, legs)),
+            Places::Seats(seats) if record.state.is_block() => Some(self.keep_blocked(seats, legs)),
+            Places::Seats(_) => self.keep_party(record, legs).map(Ok),
+        }
+    }
+
+    fn keep_quantity(&self, places: &Places, legs: Legs) -> Result<Places, &'static str> {
+        let Some(same @ Places::Quantity { zone, count }) = self.layouts.places(places) else {
+            return Err(NO_ZONE);
+        };
+        let taken = self.new.counters.most_taken(zone, legs);
+        if taken + count > self.layout().capacity(zone) {
+            return Err(NO_ROOM);
+        }
+        Ok(same)
+    }
+
+    /// A block keeps the seats that still exist, in any zone, and gets no others.
+    fn keep_blocked(&self, seats: &[SeatNo], legs: Legs) -> Result<Places, &'static str> {
+        let mut left = Vec::from_iter(seats.iter().filter_map(|&it| self.layouts.find_seat(it)));
+        left.retain(|&seat| self.new.occupancy.is_free(seat, legs));
+        if left.is_empty() {
+            return Err(NO_BLOCKED_SEAT);
+        }
+        left.sort_unstable();
+        left.dedup();
+        Ok(Places::Seats(left.into()))
+    }
+
+    fn keep_party(&self, record: &Record, legs: Legs) -> Option<Places> {
+        let same = self.layouts.places(&record.places)?;
+        if !self.can_sit(record, same.seats(), legs) {
+            return None;
+        }
+        // In another vehicle, seats of the same names can belong to other tables or compartments.
+        // In the same hall, owners keep their seats whatever happens to the units.
+        let is_same_hall = self.layouts.seats.across_zones || self.layouts.seats.keeps_each_seat;
+        if !is_same_hall
+            && let Some(units) = &self.units
+            && !units.may_keep(record, same.seats())
+        {
+            return None;
+        }
+        Some(same)
     }
 
     /// Whether the new seats are free, and keep the party together where that is required.
     fn can_sit(&self, record: &Record, seats: &[SeatNo], legs: Legs) -> bool {
-        seats.iter().all(|&seat| self.new.occupancy.is_free(seat, legs))
-            && (self.layouts.seats.keeps_each_seat
-                || neighbours(self.layout(), seats)
-                    >= neighbours(self.layouts.old, record.places.seats()))
+        let are_free = seats.iter().all(|&seat| self.new.occupancy.is_free(seat, legs));
+        if !are_free {
+            return false;
+        }
+        // A new aisle moves a party only in another vehicle.
+        if self.layouts.seats.keeps_each_seat {
+            return true;
+        }
+        neighbours(self.layout(), seats) >= neighbours(self.layouts.old, record.places.seats())
     }
 
+    /// Searches seats for the whole party.
     pub(super) fn reseat(&self, slot: u32, legs: Legs) -> Result<Places, &'static str> {
-        let party @ Party { record, units, .. } = self.party(slot, legs);
+        let party = self.party(slot, legs);
         let found = party.reseat(self.partner_seat(slot))?;
-        // A party that has found no unit need not exchange its open seats for others.
-        let is_open = |places: &Places| {
+        let are_outside_units = |places: &Places| {
             places.seats().iter().all(|&seat| self.layout().unit_of(seat).is_none())
         };
-        let may_stay = units.is_some() && !self.partners.contains_key(&slot) && is_open(&found);
-        let same = may_stay.then(|| self.layouts.places(&record.places)).flatten();
-        Ok(same
-            .filter(|same| is_open(same) && self.can_sit(record, same.seats(), legs))
-            .unwrap_or(found))
+        // A party that has found no unit need not exchange its open seats for others. One with a
+        // partner has to, because it moves in order to stay close.
+        let found_no_unit = self.units.is_some() && are_outside_units(&found);
+        if found_no_unit
+            && !self.partners.contains_key(&slot)
+            && let Some(same) = self.layouts.places(&party.record.places)
+            && are_outside_units(&same)
+            && self.can_sit(party.record, same.seats(), legs)
+        {
+            return Ok(same);
+        }
+        Ok(found)
     }
 
     /// A record that needs a replacement for every seat.
@@ -332,14 +415,27 @@ impl Planner<'_> {
         self.pair_seats.get(&self.partners.get(&slot)?.order).copied()
     }
 
+    /// Whether the record has an accessible and a companion seat, alone or with its partner.
     pub(super) fn is_accompanied(&self, slot: u32) -> bool {
+        if self.partners.contains_key(&slot) {
+            return true;
+        }
         let seats = self.old.registry.record(slot).places.seats();
-        let has = |kind| companions::seat_with(self.layouts.old, seats, kind).is_some();
-        self.partners.contains_key(&slot)
-            || self.old.has(gate::RESEAT_BY_NEEDS)
-                && has(Attributes::ACCESSIBLE)
-                && has(Attributes::COMPANION)
+        self.old.has(gate::RESEAT_BY_NEEDS) && companions::has_both_kinds(self.layouts.old, seats)
     }
+}
+
+/// The channels with the new names of their seats, so that other parties avoid those seats.
+fn renamed_channels(map: &SeatMap, layouts: LayoutMatch<'_>) -> Vec<Channel> {
+    let mut channels = map.channel_specs();
+    if map.has(gate::SEATS_BY_LABEL) && !layouts.seats.renamed.is_empty() {
+        for Channel { seats, .. } in &mut channels {
+            let same =
+                seats.iter().filter_map(|name| layouts.find_seat(layouts.old.find_seat(name)?));
+            *seats = same.map(|seat| layouts.new.seats()[seat.index()].name.to_string()).collect();
+        }
+    }
+    channels
 }
 
 /// The number of pairs of adjacent seats.

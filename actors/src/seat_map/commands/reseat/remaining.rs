@@ -1,7 +1,13 @@
-//! Reseating in an edited hall, from cluster version 6 on: only a seat that is gone is replaced.
+//! Decides which seats a party keeps in an edited hall, from cluster version 6 on.
 //!
-//! A party's other seats are reserved for it before any search, so that no other party gets them.
-//! The one exception is a companion seat, which follows its accessible seat.
+//! 1. A companion seat is given up if all accessible seats that it belongs to are gone.
+//! 2. Every other seat that still exists and is free is reserved for its party before any search,
+//!    so that no other party gets it.
+//! 3. Each seat that is gone is replaced near the party's other seats. If that fails, the party
+//!    does not fit, and its reserved seats become free.
+//!
+//! # Example
+//! A party has B4 and B5, and B5 is removed. It keeps B4 and gets the nearest free seat, B3.
 
 use proto::ids::{Legs, SeatNo};
 
@@ -31,28 +37,34 @@ impl Planner<'_> {
     pub(super) fn follows_accessible_seat(&self, slot: u32) -> bool {
         let owner = self.partners.get(&slot).map_or(slot, |partner| partner.accessible);
         let seats = self.old.registry.record(owner).places.seats();
-        let mut accessible = seats
-            .iter()
-            .filter(|&&seat| self.layouts.old.restrictions(seat).contains(Attributes::ACCESSIBLE));
-        accessible.clone().next().is_some()
-            && accessible.all(|&seat| self.layouts.seat(seat).is_none())
+        let is_accessible = |&&seat: &&SeatNo| self.was(seat, Attributes::ACCESSIBLE);
+        let is_gone = |&seat: &SeatNo| self.layouts.seat(seat).is_none();
+        let had_one = seats.iter().any(|seat| is_accessible(&seat));
+        had_one && seats.iter().filter(is_accessible).all(is_gone)
     }
 
     /// Takes the seats that a record can keep. `None` if there is none.
     pub(super) fn reserve_remaining(&mut self, slot: u32, legs: Legs) -> Option<Remaining> {
-        let (record, follows) =
-            (self.old.registry.record(slot), self.follows_accessible_seat(slot));
+        let record = self.old.registry.record(slot);
+        let companions_follow = self.follows_accessible_seat(slot);
         let mut remaining = Remaining { kept: Vec::new(), gone: Vec::new() };
         for &seat in record.places.seats() {
-            let is_companion = self.layouts.old.restrictions(seat).contains(Attributes::COMPANION);
-            let same = self.layouts.seat(seat).filter(|_| !(follows && is_companion));
-            match same.filter(|&same| self.new.occupancy.is_free(same, legs)) {
-                Some(same) => remaining.kept.push((seat, same)),
-                None => remaining.gone.push(seat),
+            let must_follow = companions_follow && self.was(seat, Attributes::COMPANION);
+            // A seat that exists can be taken, if bookings were placed before holds.
+            if !must_follow
+                && let Some(same) = self.layouts.seat(seat)
+                && self.new.occupancy.is_free(same, legs)
+            {
+                remaining.kept.push((seat, same));
+            } else {
+                remaining.gone.push(seat);
             }
         }
+        if remaining.kept.is_empty() {
+            return None;
+        }
         self.occupy(record, &remaining.places(), legs);
-        (!remaining.kept.is_empty()).then_some(remaining)
+        Some(remaining)
     }
 
     /// Adds replacements to the reserved seats, and ends the reservation.
@@ -63,32 +75,42 @@ impl Planner<'_> {
         remaining: &Remaining,
     ) -> Result<Places, &'static str> {
         let kept = remaining.places();
+        // A seat whose zone is gone is replaced beside its party.
         let spare_zone = Some(self.layouts.new.zone_of(kept.seats()[0]));
         let party = Party { seats: &remaining.gone, spare_zone, ..self.party(slot, legs) };
         // A whole table is replaced by another, wherever that is.
-        let centre = self.search_centre(slot, remaining).filter(|_| party.lost_units().is_empty());
+        let has_lost_unit = !party.lost_units().is_empty();
+        let centre = if has_lost_unit { None } else { self.search_centre(slot, remaining) };
         let found = party.reseat(centre);
+        // The caller takes all seats again if the party fits.
         self.vacate(self.old.registry.record(slot), &kept, legs);
         found.map(|found| found.with(&kept))
     }
 
     /// The new seat around which replacements are searched.
     fn search_centre(&self, slot: u32, Remaining { kept, gone }: &Remaining) -> Option<SeatNo> {
-        let old = self.layouts.old;
-        let has = |seat, kind| old.restrictions(seat).contains(kind);
         if self.is_accompanied(slot) {
-            if gone.iter().any(|&seat| has(seat, Attributes::ACCESSIBLE)) {
+            let has_lost = |kind| gone.iter().any(|&seat| self.was(seat, kind));
+            if has_lost(Attributes::ACCESSIBLE) {
                 // Without a centre, the search finds a place with a free companion seat beside it.
                 return None;
             }
-            let accessible = kept.iter().find(|&&(seat, _)| has(seat, Attributes::ACCESSIBLE));
-            let centre = accessible.map(|&(_, new)| new).or_else(|| self.partner_seat(slot));
-            if centre.is_some() && gone.iter().any(|&seat| has(seat, Attributes::COMPANION)) {
-                return centre;
+            // A companion sits by the accessible seat, which may be in the partner's record.
+            if has_lost(Attributes::COMPANION) {
+                let own = kept.iter().find(|&&(seat, _)| self.was(seat, Attributes::ACCESSIBLE));
+                if let Some(seat) = own.map(|&(_, new)| new).or_else(|| self.partner_seat(slot)) {
+                    return Some(seat);
+                }
             }
         }
-        let first = *gone.first()?;
-        let nearest = kept.iter().min_by_key(|&&(seat, _)| companions::distance(old, seat, first));
-        nearest.map(|&(_, new)| new)
+        let first_gone = *gone.first()?;
+        let distance = |seat| companions::distance(self.layouts.old, seat, first_gone);
+        let &(_, nearest) = kept.iter().min_by_key(|&&(seat, _)| distance(seat))?;
+        Some(nearest)
+    }
+
+    /// Whether a seat of the old layout is of this kind.
+    fn was(&self, seat: SeatNo, kind: Attributes) -> bool {
+        self.layouts.old.restrictions(seat).contains(kind)
     }
 }

@@ -1,14 +1,24 @@
-//! Split bookings in reseating, from cluster version 5 on.
+//! Decides the segments of a split booking after an update.
 //!
-//! A booking that loses the stop of a seat change gets new segments, and segments on the same seats
-//! are joined. The ids of segments derive from their position, so the last records are left over.
+//! 1. A booking that can no longer board at its origin or alight at its destination does not fit.
+//! 2. One that loses the stop of a seat change gets new segments, and never more than it had.
+//! 3. If one segment does not fit, all of them end.
+//! 4. Consecutive segments on the same seats are joined. The ids of segments derive from their
+//!    position, so the last records are left over, without places.
+//!
+//! Rules 2 and 4 apply from cluster version 5 on.
+//!
+//! # Example
+//! Ann rides from Aachen to Bonn on 1A, and on to Celle on 2A. An update removes Bonn. She gets 1A
+//! for the whole ride if it is free, or else 2A, or else another seat. Her second segment is left
+//! over.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use mutants::InventoryMutant;
 use proto::ids::Legs;
 
-use super::placement::{Placed, Placement};
+use super::placement::{Movement, Placed, Placement};
 use super::planner::Planner;
 use crate::seat_map::model::stored_wording::OTHER_SEGMENT;
 use crate::seat_map::model::{Places, Record, Stop, gate};
@@ -33,57 +43,96 @@ impl Ride {
 impl Planner<'_> {
     /// The ride of a segment, if the update removes, closes or reorders a stop of its seat changes.
     pub(super) fn interrupted_ride(&self, record: &Record) -> Option<Ride> {
-        let (old, stops) = (self.old, &self.new.open.stops);
-        let ids = record.split().filter(|_| old.has(gate::RESEAT_SPLITS))?.ids();
-        let slots = Vec::from_iter(ids.filter_map(|id| old.registry.live_slot(id)));
-        let legs = map_legs(self.stops, whole_ride(old, record)?)?;
-        let is_served = |stop: &Stop| stop.boarding && stop.alighting;
-        let is_intact = |&slot: &u32| {
-            let was = old.registry.record(slot).legs;
-            map_legs(self.stops, was).is_some_and(|is| {
-                is.to() == legs.to()
-                    || is_served(&stops[usize::from(is.to())])
-                    || !is_served(&old.open.stops[usize::from(was.to())])
-            })
-        };
+        if !self.old.has(gate::RESEAT_SPLITS) {
+            return None;
+        }
+        let ids = record.split()?.ids();
+        let legs = map_legs(self.stops, whole_ride(self.old, record)?)?;
+        let stops = &self.new.open.stops;
         let keeps_ends =
             stops[usize::from(legs.from())].boarding && stops[usize::from(legs.to())].alighting;
-        (keeps_ends && !slots.iter().all(is_intact)).then_some(Ride { slots, legs })
+        if !keeps_ends {
+            return None;
+        }
+        let slots = Vec::from_iter(ids.filter_map(|id| self.old.registry.live_slot(id)));
+        if slots.iter().all(|&slot| self.is_intact(self.old.registry.record(slot), legs)) {
+            return None;
+        }
+        Some(Ride { slots, legs })
     }
 
+    /// Whether a segment can still end at its stop. `ride` is in the new numbering.
+    fn is_intact(&self, segment: &Record, ride: Legs) -> bool {
+        let Some(legs) = map_legs(self.stops, segment.legs) else { return false };
+        let is_last = legs.to() == ride.to();
+        if is_last {
+            return true;
+        }
+        // An earlier update can have put the change at a closed stop. Only closing one counts.
+        let is_served = |stop: &Stop| stop.boarding && stop.alighting;
+        let was_served = is_served(&self.old.open.stops[usize::from(segment.legs.to())]);
+        let is_still_served = is_served(&self.new.open.stops[usize::from(legs.to())]);
+        is_still_served || !was_served
+    }
+
+    /// Gives the new segments to the booking's records, in travel order.
     pub(super) fn place_ride(&mut self, ride: &Ride) {
-        let mut found = self.new_segments(ride).map(Vec::into_iter);
-        for &slot in &ride.slots {
-            let next = found.as_mut().map(Iterator::next).map_err(|reason| *reason);
-            self.commit(slot, next.map(|next| next.unwrap_or((Places::none(), ride.legs))));
+        match self.new_segments(ride) {
+            Ok(mut segments) => {
+                // The records that are left over get no places.
+                segments.resize(ride.slots.len(), (Places::none(), ride.legs));
+                for (&slot, segment) in ride.slots.iter().zip(segments) {
+                    self.commit(slot, Ok(segment));
+                }
+            }
+            Err(reason) => {
+                for &slot in &ride.slots {
+                    self.commit(slot, Err(reason));
+                }
+            }
         }
     }
 
     /// Rides as far as possible before each change, which gives the fewest changes.
     fn new_segments(&self, ride: &Ride) -> Result<Vec<(Places, Legs)>, &'static str> {
-        let (mut segments, mut from, end) = (Vec::new(), ride.legs.from(), ride.legs.to());
+        let mut segments = Vec::new();
+        let mut rest = ride.legs;
         loop {
-            let up_to = |to| {
-                let legs = Legs::new(from, to).expect("the stop is a later one");
-                self.seats_on(ride, legs).map(|places| (places, legs))
-            };
-            let reason = match up_to(end) {
-                Ok(last) => return Ok(segments.into_iter().chain([last]).collect()),
-                Err(reason) if segments.len() + 1 == ride.slots.len() => return Err(reason),
+            let reason = match self.seats_on(ride, rest) {
+                Ok(places) => {
+                    segments.push((places, rest));
+                    return Ok(segments);
+                }
                 Err(reason) => reason,
             };
-            // The result is replicated, so it must not depend on a library's order of probing.
-            let (mut furthest, mut reached, mut missed) = (None, from, end);
-            while reached + 1 < missed {
-                let stop = reached.midpoint(missed);
-                match up_to(stop) {
-                    Ok(segment) => (furthest, reached) = (Some(segment), stop),
-                    Err(_) => missed = stop,
-                }
+            // An update creates no records, so the last one has to reach the destination.
+            let is_last_record = segments.len() + 1 == ride.slots.len();
+            if is_last_record {
+                return Err(reason);
             }
-            segments.push(furthest.ok_or(reason)?);
-            from = reached;
+            let (places, legs) = self.longest_start(ride, rest).ok_or(reason)?;
+            segments.push((places, legs));
+            rest = Legs::new(legs.to(), rest.to()).expect("the segment ends before the ride");
         }
+    }
+
+    /// The longest first part of `rest` that has seats, given that the whole of it has none.
+    fn longest_start(&self, ride: &Ride, rest: Legs) -> Option<(Places, Legs)> {
+        // The result is replicated, so it must not depend on a library's order of probing.
+        let mut longest = None;
+        let mut reached = rest.from();
+        let mut missed = rest.to();
+        while reached + 1 < missed {
+            let stop = reached.midpoint(missed);
+            let legs = Legs::new(rest.from(), stop).expect("the stop is a later one");
+            if let Ok(places) = self.seats_on(ride, legs) {
+                longest = Some((places, legs));
+                reached = stop;
+            } else {
+                missed = stop;
+            }
+        }
+        longest
     }
 
     /// The seats of one of the segments, or else others.
@@ -97,7 +146,9 @@ impl Planner<'_> {
 /// The legs of all segments of a split booking.
 pub(crate) fn whole_ride(map: &SeatMap, segment: &Record) -> Option<Legs> {
     let mut all = map.segment_records(segment);
-    Legs::new(all.next()?.legs.from(), all.last()?.legs.to()).ok()
+    let first = all.next()?;
+    let last = all.last()?;
+    Legs::new(first.legs.from(), last.legs.to()).ok()
 }
 
 /// Marks every segment as unfit whose booking has one that is.
@@ -129,19 +180,20 @@ pub(crate) fn join_segments(map: &SeatMap, placements: &mut [Placed]) {
     for segments in bookings.into_values() {
         let mut joined = Vec::<(Places, Legs)>::new();
         for to in segments.values().filter(|to| !to.is_joined()) {
-            match joined.last_mut().filter(|(places, _)| *places == to.places) {
-                Some((_, legs)) => {
+            match joined.last_mut() {
+                Some((places, legs)) if *places == to.places => {
                     *legs = Legs::new(legs.from(), to.legs.to()).expect("segments are in order");
                 }
-                None => joined.push((to.places.clone(), to.legs)),
+                _ => joined.push((to.places.clone(), to.legs)),
             }
         }
         let mut joined = joined.into_iter();
         for to in segments.into_values() {
             let (places, legs) = joined.next().unwrap_or((Places::none(), to.legs));
-            let moved = to.moved || (&places, legs) != (&to.places, to.legs);
-            let same_seats = to.same_seats && (&places, legs) == (&to.places, to.legs);
-            *to = Placement { places, legs, moved, same_seats };
+            let is_changed = places != to.places || legs != to.legs;
+            if is_changed {
+                *to = Placement { places, legs, movement: Movement::Reseated };
+            }
         }
     }
 }

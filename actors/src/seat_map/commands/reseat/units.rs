@@ -1,7 +1,16 @@
-//! Tables and compartments in reseating, from cluster version 5 on.
+//! Decides which table or compartment, called a unit, a reseated party gets. It applies from
+//! cluster version 5 on.
 //!
-//! A party that had a unit to itself gets another. Where units are sold whole, other parties get
-//! open seats first, and then as few units as possible.
+//! 1. Where units are sold whole, a party keeps seats of the same names only if it neither loses a
+//!    unit nor divides another ([`UnitSeating::may_keep`]).
+//! 2. A party that had a unit to itself gets the smallest empty one that fits, or else several that
+//!    it fills ([`UnitSeating::private`]).
+//! 3. Another party that finds no seats outside units gets one that it fills, or that is divided
+//!    anyway ([`UnitSeating::shared`]).
+//!
+//! # Example
+//! A family had the compartment A1 to A4. In the new train, A1 to A6 are one compartment and B1 to
+//! B4 another. Its old seats would divide the first, so it gets B1 to B4.
 
 use proto::ids::{Legs, SeatNo, ZoneNo};
 
@@ -57,12 +66,21 @@ impl<'a> UnitSeating<'a> {
 
     /// Whether a party on these new seats neither loses a unit nor divides another.
     pub(crate) fn may_keep(&self, record: &Record, seats: &[SeatNo]) -> bool {
+        if !self.sells_whole {
+            return true;
+        }
         let new = filling(self.new.layout, seats);
-        let in_units: usize = new.iter().map(|(own, _)| own).sum();
-        !self.sells_whole
-            || new == filling(self.old.layout, record.places.seats())
-            || new.iter().all(|(own, all)| own == all)
-                && in_units >= seat_count(&self.old.private_units(record))
+        // An update need not repair a unit that was divided before.
+        let is_as_before = new == filling(self.old.layout, record.places.seats());
+        if is_as_before {
+            return true;
+        }
+        let divides_a_unit = new.iter().any(|(own, size)| own != size);
+        if divides_a_unit {
+            return false;
+        }
+        let seats_in_units: usize = new.iter().map(|(own, _)| own).sum();
+        seats_in_units >= seat_count(&self.old.private_units(record))
     }
 
     /// Seats in the smallest unit without another party, or else in several that the party fills.
@@ -72,59 +90,85 @@ impl<'a> UnitSeating<'a> {
         request: &UnitRequest<'_>,
         former: Option<SeatNo>,
     ) -> Option<Vec<SeatNo>> {
-        let (layout, quantity) = (self.new.layout, request.kinds.len());
-        let is_empty = |unit: &[SeatNo]| !self.new.has_party(unit, request.legs);
         let one = self.best(request, |unit, spare| {
-            is_empty(unit).then(|| (spare, former.is_none_or(|seat| !unit.contains(&seat))))
+            if self.new.has_party(unit, request.legs) {
+                return None;
+            }
+            let is_another_unit = former.is_none_or(|seat| !unit.contains(&seat));
+            Some((spare, is_another_unit))
         });
-        one.or_else(|| {
-            let kind = request.kinds[0];
-            let suits = |&seat: &SeatNo| {
-                layout.restrictions(seat) == kind
-                    && self.new.is_free(seat, request.legs)
-                    && (request.allowed)(seat)
-            };
-            let free = layout.units_in(request.zone).filter(|unit| unit.iter().all(suits));
-            let seats = units::combine(&Vec::from_iter(free.map(<[_]>::to_vec)), quantity);
-            let is_alike = request.kinds.iter().all(|&other| other == kind);
-            (is_alike && seats.len() == quantity).then_some(seats)
-        })
+        one.or_else(|| self.several(request))
     }
 
-    /// Seats in a unit that is not private: if possible, one that they fill or that is divided anyway.
+    /// Free units that have exactly the requested seats between them.
+    fn several(&self, request: &UnitRequest<'_>) -> Option<Vec<SeatNo>> {
+        let layout = self.new.layout;
+        let quantity = request.kinds.len();
+        // Units are combined by their sizes alone, which cannot provide a mix of kinds.
+        let kind = request.kinds[0];
+        if request.kinds.iter().any(|&other| other != kind) {
+            return None;
+        }
+        let suits = |&seat: &SeatNo| {
+            layout.restrictions(seat) == kind
+                && self.new.is_free(seat, request.legs)
+                && (request.allowed)(seat)
+        };
+        let free = layout.units_in(request.zone).filter(|unit| unit.iter().all(suits));
+        let seats = units::combine(&Vec::from_iter(free.map(<[_]>::to_vec)), quantity);
+        if seats.len() == quantity { Some(seats) } else { None }
+    }
+
+    /// Seats in a unit that is not private: if possible, one that they fill or that is divided
+    /// anyway.
     pub(crate) fn shared(&self, request: &UnitRequest<'_>) -> Option<Vec<SeatNo>> {
         self.best(request, |unit, spare| {
-            let divides = spare > 0 && !self.new.has_party(unit, request.legs);
-            (!self.is_private(unit[0])).then_some((divides, spare))
+            if self.is_private(unit[0]) {
+                return None;
+            }
+            let divides_empty_unit = spare > 0 && !self.new.has_party(unit, request.legs);
+            Some((divides_empty_unit, spare))
         })
     }
 
-    /// Seats in the unit with the lowest cost, given the seats that would stay free in it.
+    /// Seats in the unit with the lowest cost, given the seats that would stay free in it. Ties go
+    /// to the better rank, and then to the earlier unit.
     fn best<C: Ord>(
         &self,
         request: &UnitRequest<'_>,
         cost: impl Fn(&[SeatNo], usize) -> Option<C>,
     ) -> Option<Vec<SeatNo>> {
-        let (layout, mut best, mut free) = (self.new.layout, None, Vec::new());
+        let layout = self.new.layout;
+        let mut best = None;
+        let mut free = Vec::new();
         for unit in layout.units_in(request.zone) {
             free.clear();
             free.extend(unit.iter().copied().filter(|&seat| self.new.is_free(seat, request.legs)));
-            let spare = free.len().checked_sub(request.kinds.len());
-            let Some(cost) = spare.and_then(|spare| cost(unit, spare)) else { continue };
+            let Some(spare) = free.len().checked_sub(request.kinds.len()) else { continue };
+            let Some(cost) = cost(unit, spare) else { continue };
             let cost = (cost, rank_cost(layout.ranks(), unit[0]));
-            if best.as_ref().is_some_and(|(lowest, _)| *lowest <= cost) {
+            let is_better = best.as_ref().is_none_or(|(lowest, _)| cost < *lowest);
+            if !is_better {
                 continue;
             }
-            let take = |&kind: &Attributes| {
-                let suits = |&seat| layout.restrictions(seat) == kind && (request.allowed)(seat);
-                let index = free.iter().position(suits)?;
-                Some(free.remove(index))
-            };
-            if let Some(seats) = request.kinds.iter().map(take).collect() {
+            let seats = self.take_kinds(request, &mut free);
+            if let Some(seats) = seats {
                 best = Some((cost, seats));
             }
         }
         best.map(|(_, seats)| seats)
+    }
+
+    /// Takes the first allowed seat of each requested kind out of `free`.
+    fn take_kinds(&self, request: &UnitRequest<'_>, free: &mut Vec<SeatNo>) -> Option<Vec<SeatNo>> {
+        let mut seats = Vec::new();
+        for &kind in request.kinds {
+            let suits =
+                |&seat| self.new.layout.restrictions(seat) == kind && (request.allowed)(seat);
+            let index = free.iter().position(suits)?;
+            seats.push(free.remove(index));
+        }
+        Some(seats)
     }
 }
 

@@ -1,7 +1,16 @@
-//! Applies the steps of a restore, and keeps other commands from taking places meanwhile.
+//! Decides whether a step of a restore is applied, and which other commands may run meanwhile.
+//!
+//! 1. A step that its run has applied before succeeds again, and changes nothing.
+//! 2. `Begin` takes the trip off sale, unless it was reopened or another run has begun since the
+//!    caller read it.
+//! 3. Any other step must be the next one of the running restore.
 //!
 //! While a restore runs, places are only freed. Its plan therefore stays valid, and a step is
 //! refused only if a record that it moves or ends has changed.
+//!
+//! # Example
+//! Ann's booking of 1A is about to return. Bob's hold of 1A gets `TripFrozen`. So does Ann's
+//! cancel, which could not stop the return. Carl can still cancel his live booking of 2A.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,8 +22,8 @@ use crate::seat_map::commands::sale::{grant, sales};
 use crate::seat_map::commands::waitlist;
 use crate::seat_map::encoding::history;
 use crate::seat_map::model::{
-    BodyRef, BundleAction, ChangeKind, Claim, Manage, OpRef, Receipt, Refusal, RestoreAction,
-    RestoreStatus, RestoreStep, WaitlistEntry,
+    BodyRef, BundleAction, ChangeKind, Claim, HoldBest, Manage, OpRef, Receipt, Refusal,
+    RestoreAction, RestoreStatus, RestoreStep, WaitlistEntry,
 };
 use crate::seat_map::state::invariants::is_in_step_with_segments;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -33,7 +42,10 @@ pub(crate) fn check_allowed(
     at: Timestamp,
     body: &BodyRef<'_>,
 ) -> Result<(), Refusal> {
-    if map.is_restoring() && !is_allowed(map, at, body) { Err(Refusal::TripFrozen) } else { Ok(()) }
+    if map.is_restoring() && !is_allowed(map, at, body) {
+        return Err(Refusal::TripFrozen);
+    }
+    Ok(())
 }
 
 #[cold]
@@ -42,16 +54,21 @@ fn is_allowed(map: &SeatMap, at: Timestamp, body: &BodyRef<'_>) -> bool {
         map.registry.live_slot(id).is_some_and(|slot| !map.registry.record(slot).is_due(at))
     };
     match (&body.op, body.manage()) {
+        // A late confirm would take places.
         (OpRef::Confirm(confirm), _) => is_live(confirm.hold),
+        // A booking that has ended may return, so "already cancelled" would be a wrong answer.
         (OpRef::Cancel(cancel), _) => is_live(cancel.hold),
-        (OpRef::BeginPayment(_) | OpRef::Release(_), _) => true,
-        (OpRef::Expire | OpRef::ExpireNow(_) | OpRef::Forget { .. }, _) => true,
-        (_, Some(Manage::Restore(_) | Manage::Delete { .. } | Manage::ArchiveIfDue)) => true,
+        // Likewise for a party that may rejoin the waitlist.
         (_, Some(&Manage::LeaveWaitlist(id))) => is_live(id) || map.waitlist_entry(id).is_some(),
         (_, Some(Manage::Bundle(step))) => {
             use BundleAction::{Confirm, Join, Pin};
-            is_live(step.bundle) || !matches!(step.action, Pin(_) | Confirm | Join(_))
+            let can_take_places = matches!(step.action, Pin(_) | Confirm | Join(_));
+            is_live(step.bundle) || !can_take_places
         }
+        // These take no places.
+        (OpRef::BeginPayment(_) | OpRef::Release(_), _) => true,
+        (OpRef::Expire | OpRef::ExpireNow(_) | OpRef::Forget { .. }, _) => true,
+        (_, Some(Manage::Restore(_) | Manage::Delete { .. } | Manage::ArchiveIfDue)) => true,
         _ => false,
     }
 }
@@ -79,37 +96,50 @@ pub(crate) fn apply(
 ) -> Result<Receipt, Refusal> {
     step.check()?;
     let mut status = map.restore_status().unwrap_or_default();
-    let is_own = map.restore.is_some() && status.run == step.run;
-    if is_own && step.number <= status.last_step {
+    let is_own_run = map.restore.is_some() && status.run == step.run;
+    let is_repeated = is_own_run && step.number <= status.last_step;
+    if is_repeated {
         return Ok(Receipt::default());
     }
-    let is_next = is_own && status.running && step.number - 1 == status.last_step;
+
+    if let RestoreAction::Begin { incarnation, previous_run } = step.action {
+        // A delayed `Begin` must not freeze a reopened trip, or interrupt a later run.
+        let is_as_read = incarnation == map.opened_at.packed() && previous_run == status.run;
+        if !is_as_read {
+            return Err(outdated());
+        }
+        // An interrupted run has frozen the trip itself. Its record of the sale and its plan stay.
+        if !status.running {
+            status.was_frozen = map.frozen;
+            status.plan_id = 0;
+        }
+        start(map, ctx, step.run, status);
+        return Ok(Receipt::default());
+    }
+
+    let is_next = is_own_run && status.running && step.number - 1 == status.last_step;
+    if !is_next {
+        return Err(outdated());
+    }
     let mut receipt = Receipt::default();
     match &step.action {
-        &RestoreAction::Begin { incarnation, previous_run }
-            if (incarnation, previous_run) == (map.opened_at.packed(), status.run) =>
-        {
-            if !status.running {
-                (status.was_frozen, status.plan_id) = (map.frozen, 0);
-            }
-            start(map, ctx, step.run, status);
-            return Ok(receipt);
-        }
-        RestoreAction::Rearrange(rearrangement) if is_next => {
+        RestoreAction::Rearrange(rearrangement) => {
             receipt = rearrange::apply(map, ctx, rearrangement)?;
+            // It has added its source to the status.
             status = map.restore_status().unwrap_or_default();
         }
-        RestoreAction::Return(claims) if is_next => return_all(map, ctx, claims)?,
-        RestoreAction::Rejoin(entries) if is_next => rejoin(map, ctx, entries),
-        RestoreAction::Finish { thaw } if is_next => {
-            (status.running, status.plan_id) = (false, 0);
+        RestoreAction::Return(claims) => return_all(map, ctx, claims)?,
+        RestoreAction::Rejoin(entries) => rejoin(map, ctx, entries),
+        RestoreAction::Finish { thaw } => {
+            status.running = false;
+            status.plan_id = 0;
             // It makes watchers and feed readers read the trip, and so its status, again.
             map.record_update(ctx, None, Vec::new());
             if *thaw && !status.was_frozen {
                 sales::thaw(map, ctx)?;
             }
         }
-        _ => return Err(outdated()),
+        RestoreAction::Open { .. } | RestoreAction::Begin { .. } => return Err(outdated()),
     }
     map.restore = Some(Box::new(RestoreStatus { last_step: step.number, ..status }));
     Ok(receipt)
@@ -127,19 +157,24 @@ fn return_all(map: &mut SeatMap, ctx: ApplyContext, claims: &[Claim]) -> Result<
     let had_splits = map.has_splits;
     map.has_splits |= claims.iter().any(|claim| claim.options.split.is_some());
     let savepoint = map.savepoint(claims.iter().map(|claim| claim.id).collect());
-    let slots: Result<Vec<_>, _> = claims.iter().map(|claim| return_one(map, ctx, claim)).collect();
-    let is_whole = |slot: &u32| is_in_step_with_segments(map, map.registry.record(*slot));
-    match slots {
-        Ok(slots) if slots.iter().all(is_whole) => {
-            map.commit(savepoint);
-            Ok(())
-        }
-        refused => {
-            map.roll_back(savepoint);
-            map.has_splits = had_splits;
-            Err(refused.err().unwrap_or_else(outdated))
-        }
+    let result = return_each(map, ctx, claims);
+    if result.is_ok() {
+        map.commit(savepoint);
+    } else {
+        map.roll_back(savepoint);
+        map.has_splits = had_splits;
     }
+    result
+}
+
+fn return_each(map: &mut SeatMap, ctx: ApplyContext, claims: &[Claim]) -> Result<(), Refusal> {
+    let mut slots = Vec::new();
+    for claim in claims {
+        slots.push(return_one(map, ctx, claim)?);
+    }
+    // A split booking returns with all its segments in one step.
+    let is_whole = |&slot: &u32| is_in_step_with_segments(map, map.registry.record(slot));
+    if slots.iter().all(is_whole) { Ok(()) } else { Err(outdated()) }
 }
 
 /// The sale rules do not apply, because the places were sold under them before.
@@ -176,25 +211,39 @@ fn rejoin(map: &mut SeatMap, ctx: ApplyContext, entries: &[WaitlistEntry]) {
     let mut all = BTreeMap::from_iter(map.waitlist().iter().map(|it| (it.position, it.clone())));
     let mut ids = BTreeSet::from_iter(all.values().map(|entry| entry.join.hold));
     for mut entry in entries.iter().cloned() {
-        let (id, request) = (entry.join.hold, &mut entry.join.request);
-        let can_wait = map.opened_by != id.into()
-            && map.registry.find(id.into(), Timestamp::default()).is_none()
-            && entry.position <= ctx.pos
-            && !all.contains_key(&entry.position)
-            && request.quantity > 0
-            && map.canonical_best(request).is_ok()
-            && grant::check_legs(map, request.legs.legs()).is_ok()
-            && waitlist::check_room(map, request).is_ok();
-        if can_wait && ids.insert(id) {
-            map.record_waitlist_change(ctx, ChangeKind::WaitlistJoined, &entry.join);
-            // Out of order until the list is rebuilt, so that the limits count it.
-            map.waitlist.get_or_insert_default().push(entry.clone());
-            all.insert(entry.position, entry);
+        let id = entry.join.hold;
+        // Its offer will be a hold with this id.
+        let is_id_in_use = ids.contains(&id)
+            || map.opened_by == id.into()
+            || map.registry.find(id.into(), Timestamp::default()).is_some();
+        // The list is ordered by the positions at which the parties joined.
+        let has_own_position = entry.position <= ctx.pos && !all.contains_key(&entry.position);
+        if is_id_in_use || !has_own_position {
+            continue;
         }
+        let Some(request) = admit(map, &entry.join.request) else { continue };
+        entry.join.request = request;
+        map.record_waitlist_change(ctx, ChangeKind::WaitlistJoined, &entry.join);
+        // Out of order until the list is rebuilt, so that the limits count it.
+        map.waitlist.get_or_insert_default().push(entry.clone());
+        ids.insert(id);
+        all.insert(entry.position, entry);
     }
     map.waitlist = None;
     for entry in all.into_values() {
         map.waitlist.get_or_insert_default().push(entry);
     }
     map.schedule_waitlist_scan();
+}
+
+/// The request in canonical form, if the trip has its zone and legs and the waitlist has room.
+fn admit(map: &SeatMap, request: &HoldBest) -> Option<HoldBest> {
+    if request.quantity == 0 {
+        return None;
+    }
+    let mut request = request.clone();
+    map.canonical_best(&mut request).ok()?;
+    grant::check_legs(map, request.legs.legs()).ok()?;
+    waitlist::check_room(map, &request).ok()?;
+    Some(request)
 }

@@ -1,6 +1,16 @@
-//! The part of the change feed from which a restore is planned.
+//! Decides whether the change feed leads from a trip's backup to exactly its present state.
+//!
+//! 1. Each change has the next version of its incarnation. After a deletion, only an opening can
+//!    follow, with version 1.
+//! 2. Each opening and update has its definition.
+//! 3. The last change leaves the incarnation and version that the trip has, or deletes a trip that
+//!    is missing.
+//!
+//! # Example
+//! The backup has version 7. Ann's cancel of 1A is version 8, and Bob's hold of 1A version 9.
+//! Without version 8 changes are missing, and the restore would bring Ann's booking back.
 
-use proto::ids::{HoldId, Timestamp};
+use proto::ids::{HoldId, LogPosition, Timestamp};
 
 use super::report::PlanError;
 use crate::seat_map::encoding::error::DecodeError;
@@ -44,24 +54,50 @@ impl TripChanges {
         let end = |map: &SeatMap| self.0.partition_point(|one| one.change.pos <= map.position);
         let changes = self.0.get(end(backup)..present.map_or(self.0.len(), end));
         let changes = changes.ok_or(PlanError::ChangesMissing)?;
-        // The incarnation and its version, while the trip exists.
-        let mut state = Some((backup.opened_at, backup.version));
-        for TripChange { change, definition, .. } in changes {
-            let Change { version, pos, kind, hold, .. } = change;
-            let (incarnation, last) = match state {
-                None if *kind == ChangeKind::Opened => (*pos, 0),
-                _ => state.ok_or(PlanError::ChangesMissing)?,
-            };
-            let redefines = matches!(kind, ChangeKind::Opened | ChangeKind::Updated);
-            if *version != last + 1 || redefines && definition.is_none() {
-                return Err(PlanError::ChangesMissing);
-            }
-            let removes = matches!(kind, ChangeKind::Deleted | ChangeKind::Archived);
-            state = (!removes || hold.is_some()).then_some((incarnation, *version));
+        let mut reached = Some(Progress::of(backup));
+        for change in changes {
+            reached = advance(reached, change)?;
         }
-        match state == present.map(|map| (map.opened_at, map.version)) {
-            true => Ok(changes),
-            false => Err(PlanError::Outdated),
+        if reached != present.map(Progress::of) {
+            return Err(PlanError::Outdated);
         }
+        Ok(changes)
     }
+}
+
+/// How far a trip that exists has come.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Progress {
+    incarnation: LogPosition,
+    version: u64,
+}
+
+impl Progress {
+    fn of(map: &SeatMap) -> Self {
+        Self { incarnation: map.opened_at, version: map.version }
+    }
+}
+
+/// The progress after one more change. It is `None` while the trip is deleted.
+fn advance(before: Option<Progress>, next: &TripChange) -> Result<Option<Progress>, PlanError> {
+    let Change { version, pos, kind, hold, .. } = next.change;
+    let before = match before {
+        Some(before) => before,
+        None if kind == ChangeKind::Opened => Progress { incarnation: pos, version: 0 },
+        None => return Err(PlanError::ChangesMissing),
+    };
+    if version != before.version + 1 {
+        return Err(PlanError::ChangesMissing);
+    }
+    // Changes from before cluster version 4 have no definition.
+    let redefines = matches!(kind, ChangeKind::Opened | ChangeKind::Updated);
+    if redefines && next.definition.is_none() {
+        return Err(PlanError::ChangesMissing);
+    }
+    // Archiving also has a change for each booking.
+    let removes_trip = matches!(kind, ChangeKind::Deleted | ChangeKind::Archived) && hold.is_none();
+    if removes_trip {
+        return Ok(None);
+    }
+    Ok(Some(Progress { version, ..before }))
 }

@@ -1,19 +1,27 @@
-//! Follows the bookings of a backup, and those made since, through the trip's later changes.
+//! Decides what has become of each booking of a backup, and of those made since, by following the
+//! trip's later changes. The changes of one command share its log position.
 //!
-//! What a buyer did stays. What a command of an operator did to a booking is undone: a deletion, an
-//! update, or the cancellation of the trip. The changes of one command share its log position.
-//! The places that an earlier restore has assigned count as chosen by their buyers.
+//! 1. What a buyer did stays: a cancellation, a seat change or a transfer.
+//! 2. What a command of an operator did to a booking is to be undone: a deletion, an update, or the
+//!    cancellation of the trip.
+//! 3. The first such command that ends or moves anything, or changes the places, is the
+//!    *disruption*. Places that are chosen after it are *later* ones.
+//! 4. A restore from before the disruption ends it. The places that it has assigned count as chosen
+//!    by their buyers.
+//!
+//! # Example
+//! The backup has Ann on 1A and Carl on 2A. Carl cancels. The trip is deleted and opened again, and
+//! Bob buys 1A. Ann is revoked, Carl is cancelled, and Bob is live, new and later.
 
 use std::collections::BTreeMap;
 
 use proto::ids::{BuyerId, HoldId, Legs, LogPosition, Timestamp, TripId};
 
 use super::changes::TripChanges;
+use super::entry::{Entry, State};
 use super::report::{NamedPlaces, PlanError};
 use super::settings::Timeline;
-use crate::seat_map::model::{
-    Change, ChangeKind, Claim, Layout, NewDefinition, Places, Seating, TripChange, WaitlistEntry,
-};
+use crate::seat_map::model::{Change, ChangeKind, Claim, Seating, TripChange, WaitlistEntry};
 use crate::seat_map::state::SeatMap;
 
 fn by_command(changes: &[TripChange]) -> impl Iterator<Item = &[TripChange]> {
@@ -72,38 +80,6 @@ pub(super) struct Sale {
     pub(super) closed: bool,
 }
 
-/// A hold, booking or block.
-#[derive(Clone, Debug)]
-pub(super) struct Entry {
-    /// With the places that its buyer chose last, less those given back.
-    pub(super) claim: Claim,
-    /// The layout and stops of the [`Timeline`] that those places refer to; `None` if unknown.
-    pub(super) basis: Option<usize>,
-    /// The places that it had last, wherever updates have moved it.
-    pub(super) last: NamedPlaces,
-    pub(super) is_unpaid: bool,
-    /// Whether the backup lacks it.
-    pub(super) is_new: bool,
-    /// Whether its places were chosen after the disruption.
-    pub(super) is_later: bool,
-    pub(super) fate: Fate,
-    /// When a command for the whole trip first ended it.
-    revoked_at: Option<Timestamp>,
-    /// Its legs and their basis, if an operator has moved it since its buyer chose its places.
-    moved_to: Option<(Legs, usize)>,
-    /// Its last transfer since the backup; 0 if there was none.
-    transferred_at: Timestamp,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
-    Live,
-    /// A command for this very booking or block has ended it.
-    Cancelled,
-    /// A command for the whole trip has ended it.
-    Revoked,
-}
-
 /// A party that has neither left the waitlist nor had its offer.
 #[derive(Debug)]
 pub(super) struct Waiting<'a> {
@@ -129,9 +105,16 @@ impl<'a> Ledger<'a> {
 
     /// The parts that may have missed the cancellation of their bundle.
     pub fn revoked_parts(&self) -> impl Iterator<Item = RevokedPart> {
-        self.entries.values().filter(|it| !it.is_new && !it.is_unpaid).filter_map(|entry| {
-            let is_spared = entry.fate == Fate::Cancelled || entry.claim.is_transferred();
-            let ended_at = entry.revoked_at.filter(|_| !is_spared)?;
+        self.entries.values().filter_map(|entry| {
+            let ended_at = entry.revoked_at?;
+            // These do not return anyway.
+            if entry.is_new || entry.state.is_unpaid() || entry.state == State::Cancelled {
+                return None;
+            }
+            // Cancelling a bundle spares a part that belongs to another buyer.
+            if entry.claim.is_transferred() {
+                return None;
+            }
             let mark = entry.claim.options.bundle.as_ref()?;
             let trips = match &mark.links {
                 Some(links) => Vec::from_iter(links.trips()),
@@ -149,21 +132,12 @@ impl<'a> Ledger<'a> {
     }
 
     fn of_backup(backup: &'a SeatMap, present: Option<&'a SeatMap>) -> Self {
-        let entries = backup.registry.records().map(|(_, record)| Entry {
-            claim: Claim::of(record),
-            basis: Some(0),
-            last: NamedPlaces::of(backup.layout(), &record.places),
-            is_unpaid: record.state.can_expire(),
-            is_new: false,
-            is_later: false,
-            fate: Fate::Live,
-            revoked_at: None,
-            moved_to: None,
-            transferred_at: Timestamp::default(),
-        });
+        let records = backup.registry.records();
+        let entries = records.map(|(_, record)| Entry::of_backup(backup.layout(), record));
         let waiting = backup.waitlist().iter().map(|entry| {
             let join = &entry.join;
-            let (buyer, reference) = (join.request.buyer.clone(), join.options.reference.clone());
+            let buyer = join.request.buyer.clone();
+            let reference = join.options.reference.clone();
             (join.hold, Waiting { entry: Some(entry), buyer, reference, is_revoked: false })
         });
         Self {
@@ -188,8 +162,9 @@ impl<'a> Ledger<'a> {
         let has = |kinds: &[ChangeKind]| changes.iter().any(|one| kinds.contains(&one.change.kind));
         let by_operator = is_by_operator(changes);
         self.position = changes[0].change.pos;
-        if by_operator && has(&[Deleted, Archived, TripCancelled, Cancelled, Unblocked, SwappedOut])
-        {
+        let ends_or_moves =
+            has(&[Deleted, Archived, TripCancelled, Cancelled, Unblocked, SwappedOut]);
+        if by_operator && ends_or_moves {
             self.disrupted_at.get_or_insert(self.position);
         }
         let opens = has(&[Opened]);
@@ -199,29 +174,32 @@ impl<'a> Ledger<'a> {
             self.sale = if self.is_replacement { Sale::default() } else { self.deleted_sale };
         }
         for one in changes {
-            match (one.change.kind, one.change.hold.zip(one.change.legs)) {
-                (kind @ (Opened | Updated), _) => {
-                    let updated_at = (kind == Updated).then_some(one.change.at);
-                    one.definition.iter().for_each(|new| self.redefine(new, updated_at));
-                }
-                (Deleted | Archived, None) => {
-                    if !self.is_replacement {
-                        self.deleted_sale = self.sale;
-                    }
-                    self.timeline.delete(one.change.at);
-                }
+            let record = one.change.hold.zip(one.change.legs);
+            match (one.change.kind, record) {
+                (Opened, _) => self.redefine(one, None),
+                (Updated, _) => self.redefine(one, Some(one.change.at)),
+                (Deleted | Archived, None) => self.delete(one.change.at),
+                // The freeze with which a restore opens a trip says nothing about its sale.
                 (kind @ (Frozen | Thawed), _) if !opens => self.sale.frozen = kind == Frozen,
-                (SalesClosed, _) => self.sale.closed |= !by_operator,
+                // Cancelling the trip closes its sale, and that is undone with it.
+                (SalesClosed, _) if by_operator => {}
+                (SalesClosed, _) => self.sale.closed = true,
                 (_, None) => {}
+
+                (WaitlistJoined, Some((id, _))) => self.join(id, one),
                 (WaitlistDropped, Some((id, _))) if by_operator => {
                     self.waiting.entry(id).and_modify(|party| party.is_revoked = true);
                 }
                 (WaitlistOffered | WaitlistLeft | WaitlistDropped, Some((id, _))) => {
                     self.waiting.remove(&id);
                 }
-                (WaitlistJoined, Some((id, _))) => self.join(id, one),
+
                 (Held | Blocked | Reacquired, Some((id, legs))) => self.grant(id, legs, one),
-                (kind @ (Expired | Released), Some((id, _))) if kind == Expired || !by_operator => {
+                // Any command can begin by expiring holds, so that is never an operator's doing.
+                (Expired, Some((id, _))) => {
+                    self.entries.remove(&id);
+                }
+                (Released, Some((id, _))) if !by_operator => {
                     self.entries.remove(&id);
                 }
                 (_, Some((id, legs))) => self.change(id, legs, one, by_operator),
@@ -229,56 +207,84 @@ impl<'a> Ledger<'a> {
         }
     }
 
-    fn redefine(&mut self, new: &NewDefinition, updated_at: Option<Timestamp>) {
+    fn delete(&mut self, at: Timestamp) {
+        // A restore brings back the original trip, not one that replaced it.
+        if !self.is_replacement {
+            self.deleted_sale = self.sale;
+        }
+        self.timeline.delete(at);
+    }
+
+    fn redefine(&mut self, one: &TripChange, updated_at: Option<Timestamp>) {
+        let Some(new) = &one.definition else { return };
         self.timeline.redefine(new, updated_at);
+        // Sales of places that the backup lacks count as later ones, even if nobody was moved.
         if self.timeline.has_other_places() {
             self.disrupted_at.get_or_insert(self.position);
         }
-        let Some(source) = new.restored_from else { return };
+        let Some(backup_position) = new.restored_from else { return };
         self.is_replacement = false;
-        if self.timeline.is_as_in_backup() && self.disrupted_at.is_none_or(|at| source < at) {
+        // A restore from a backup that contains the mistake has not undone it.
+        let precedes_mistake = self.disrupted_at.is_none_or(|at| backup_position < at);
+        if precedes_mistake && self.timeline.is_as_in_backup() {
             self.end_disruption();
         }
     }
 
     /// A restore has placed every live record, so all precede the next mistake.
     fn end_disruption(&mut self) {
-        (self.disrupted_at, self.was_restored) = (None, true);
-        for entry in self.entries.values_mut().filter(|entry| entry.fate == Fate::Live) {
-            entry.is_later &= !entry.can_move_alone();
-            let moved_to = entry.moved_to.take().filter(|_| entry.claim.options.split.is_none());
+        self.disrupted_at = None;
+        self.was_restored = true;
+        for entry in self.entries.values_mut().filter(|entry| entry.state.is_live()) {
+            if entry.can_move_alone() {
+                entry.is_later = false;
+            }
+            let moved_to = entry.moved_to.take();
+            let is_segment = entry.claim.options.split.is_some();
             // One that the restore moves has no places until its next change.
-            if let Some((legs, basis)) = moved_to.filter(|_| entry.last.count > 0) {
+            let has_places = entry.last.count > 0;
+            if let Some((legs, basis)) = moved_to
+                && !is_segment
+                && has_places
+            {
                 entry.choose_last(legs, basis, &self.timeline);
             }
         }
     }
 
     fn join(&mut self, id: HoldId, one: &TripChange) {
-        let (buyer, reference) = (one.change.buyer.clone(), one.options.reference.clone());
+        let buyer = one.change.buyer.clone();
+        let reference = one.options.reference.clone();
+        // A party that an earlier restore has brought back keeps its entry of the backup.
         let entry = self.waiting.get(&id).and_then(|party| party.entry);
         self.waiting.insert(id, Waiting { entry, buyer, reference, is_revoked: false });
     }
 
+    /// Follows a new hold or block, a late confirm, or a return by an earlier restore.
     fn grant(&mut self, id: HoldId, legs: Legs, one: &TripChange) {
         let Change { kind, buyer, places, .. } = &one.change;
-        let last = NamedPlaces::of_change(one);
         let seating = Seating { places: places.clone(), legs };
-        // A segment that an update has joined with another has no places.
-        let can_return = |it: &Entry| it.fate == Fate::Revoked || it.last.count == 0;
-        match self.entries.remove(&id).filter(can_return) {
-            // An earlier run of the restore has brought it back.
-            Some(mut entry) if *kind != ChangeKind::Held && !entry.is_unpaid => {
+        let is_hold = *kind == ChangeKind::Held;
+
+        let earlier = self.entries.remove(&id);
+        if let Some(mut entry) = earlier {
+            // A segment that an update has joined with another has no places.
+            let was_joined = entry.last.count == 0;
+            let can_return = !entry.state.is_unpaid() && (entry.state.is_revoked() || was_joined);
+            // A restore returns bookings and blocks, so a hold with this id is another one.
+            if can_return && !is_hold {
+                entry.bring_back(one);
                 if self.disrupted_at.is_none() {
-                    (entry.claim.seating, entry.basis, entry.is_later) = (seating, Some(0), false);
-                    // Another backup can have other segments.
-                    entry.claim.options.split.clone_from(&one.options.split);
+                    entry.settle(seating, one);
                 }
-                self.entries.insert(id, Entry { last, fate: Fate::Live, moved_to: None, ..entry });
+                self.entries.insert(id, entry);
                 return;
             }
-            other => self.superseded.extend(other.filter(|it| it.fate == Fate::Revoked)),
+            if entry.state.is_revoked() {
+                self.superseded.push(entry);
+            }
         }
+
         let claim = Claim {
             id,
             buyer: buyer.clone(),
@@ -291,11 +297,10 @@ impl<'a> Ledger<'a> {
         let entry = Entry {
             claim,
             basis: Some(self.timeline.basis()),
-            last,
-            is_unpaid: *kind == ChangeKind::Held,
+            last: NamedPlaces::of_change(one),
+            state: if is_hold { State::Held } else { State::Booked },
             is_new: true,
             is_later: self.disrupted_at.is_some(),
-            fate: Fate::Live,
             revoked_at: None,
             moved_to: None,
             transferred_at: Timestamp::default(),
@@ -303,83 +308,35 @@ impl<'a> Ledger<'a> {
         self.entries.insert(id, entry);
     }
 
+    /// Follows any other change of a record.
     fn change(&mut self, id: HoldId, legs: Legs, one: &TripChange, by_operator: bool) {
         use ChangeKind::*;
         let Some(entry) = self.entries.get_mut(&id) else { return };
-        let layout = |basis| &*self.timeline.get(basis).open.layout;
+        let is_disrupted = self.disrupted_at.is_some();
         let places = NamedPlaces::of_change(one);
-        let is_chosen_anew = match one.change.kind {
-            Cancelled | Unblocked | Released | Archived if by_operator => {
-                entry.fate = Fate::Revoked;
-                entry.revoked_at.get_or_insert(one.change.at);
-                entry.claim.set_history(one.history.clone());
-                false
+        let mut is_chosen_anew = false;
+        match one.change.kind {
+            Cancelled | Unblocked | Released | Archived if by_operator => entry.revoke(one),
+            Cancelled | Unblocked => {
+                let knows_chosen_places = entry.give_back(&places, &self.timeline);
+                is_chosen_anew = !knows_chosen_places;
             }
-            Cancelled | Unblocked => !entry.give_back(entry.basis.map(layout), &places),
-            SwappedOut => {
-                entry.last.remove(&places);
-                false
-            }
+            SwappedOut => entry.last.remove(&places),
             SwappedIn => {
                 entry.last.add(places);
                 entry.moved_to = Some((legs, self.timeline.basis()));
-                !by_operator || self.disrupted_at.is_none() && entry.can_move_alone()
+                // An update that moves anybody is a disruption, unless it is the restore that ends
+                // one.
+                let is_by_restore = by_operator && !is_disrupted;
+                is_chosen_anew = if is_by_restore { entry.can_move_alone() } else { !by_operator };
             }
-            Transferred => {
-                entry.transferred_at = one.change.at;
-                let previous = std::mem::replace(&mut entry.claim.buyer, one.change.buyer.clone());
-                entry.claim.history.first_buyer.get_or_insert(previous);
-                entry.claim.options.entitlements = one.options.entitlements;
-                false
-            }
-            kind => {
-                entry.is_unpaid &= kind != Confirmed;
-                false
-            }
-        };
+            Transferred => entry.transfer(one),
+            Confirmed => entry.confirm(),
+            _ => {}
+        }
         if is_chosen_anew {
-            entry.is_later |= self.disrupted_at.is_some();
+            entry.is_later |= is_disrupted;
             entry.choose_last(legs, self.timeline.basis(), &self.timeline);
-        }
-    }
-}
-
-impl Entry {
-    /// Takes the places that it had last as its choice.
-    fn choose_last(&mut self, legs: Legs, basis: usize, timeline: &Timeline) {
-        let places = self.last.find(&timeline.get(basis).open.layout);
-        (self.basis, self.moved_to) = (places.as_ref().map(|_| basis), None);
-        self.claim.seating = Seating { places: places.unwrap_or_else(Places::none), legs };
-    }
-
-    /// Whether it can take places of the backup's layout as its choice. The segments of a split
-    /// booking must all refer to one layout.
-    fn can_move_alone(&self) -> bool {
-        self.claim.options.split.is_none() || self.basis == Some(0)
-    }
-
-    /// Applies a cancellation. Returns false if it cannot tell which of the chosen places remain.
-    fn give_back(&mut self, layout: Option<&Layout>, freed: &NamedPlaces) -> bool {
-        if freed.count >= self.last.count {
-            self.fate = Fate::Cancelled;
-            return true;
-        }
-        self.last.remove(freed);
-        let Some(layout) = layout else { return true };
-        match &mut self.claim.seating.places {
-            Places::Quantity { count, .. } => {
-                *count = count.saturating_sub(freed.count);
-                *count > 0
-            }
-            Places::Seats(seats) => {
-                let left = seats.len().saturating_sub(freed.seats.len());
-                let is_kept = |name: &str| !freed.seats.contains(name);
-                let kept = seats.iter().filter(|seat| is_kept(&layout.seats()[seat.index()].name));
-                let kept = Vec::from_iter(kept.copied());
-                // A party that was moved gives back other seats than it chose, but as many.
-                *seats = kept.iter().copied().take(left).collect();
-                left > 0 && (kept.len() == left || !self.claim.is_block)
-            }
         }
     }
 }

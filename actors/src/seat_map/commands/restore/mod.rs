@@ -3,6 +3,10 @@
 
 mod apply;
 mod changes;
+mod chosen_units;
+mod claims;
+mod entry;
+mod group;
 mod ledger;
 mod notes;
 mod plan;
@@ -11,6 +15,7 @@ mod rearrange;
 mod report;
 mod room;
 mod run;
+mod seater;
 mod seating;
 mod settings;
 
@@ -21,4 +26,4 @@ pub use plan::RestorePlan;
 pub use planner::Choices;
 pub use report::{ItemAction, ItemKind, PlanError, PlanItem, PlanNote};
 pub use run::RestoreRun;
-pub use seating::Prefer;
+pub use seater::Prefer;

@@ -1,4 +1,15 @@
-//! What a restore does to a trip as a whole that its operator may not expect.
+//! Decides which effects of a restore on the whole trip need the operator's consent.
+//!
+//! After the commands that it undoes, the notes list, in this order:
+//!
+//! 1. the channels and classes that the trip has now and the backup lacks;
+//! 2. the channels whose places later sales have taken;
+//! 3. the classes that later sales take above their limit;
+//! 4. a sale that was frozen or closed before the deletion, and stays open.
+//!
+//! # Example
+//! The backup reserves 1A for the box office. The trip is deleted and opened again without that
+//! channel, and Bob buys 1A. He keeps it, and a note says that the box office lacks places.
 
 use std::collections::BTreeSet;
 
@@ -9,6 +20,7 @@ use super::report::{ItemAction, ItemKind, PlanItem, PlanNote};
 use crate::seat_map::model::Record;
 use crate::seat_map::state::SeatMap;
 use crate::seat_map::state::channels::ChannelState;
+use crate::seat_map::state::classes::ClassState;
 
 const RESUMED: &str = "the deleted trip was frozen or closed, but the reopened one stays on sale";
 const REBOOKED: &str = "a later booking has the same buyer and reference; cancel one afterwards";
@@ -20,24 +32,43 @@ pub(super) fn all(ledger: &Ledger<'_>, restored: &SeatMap) -> Vec<PlanNote> {
     let later = Vec::from_iter(records.filter(is_later));
     let was_off_sale = ledger.deleted_sale.closed || ledger.deleted_sale.frozen;
     let is_on_sale = !restored.closed && !restored.restore_status().is_some_and(|it| it.was_frozen);
-    let losses = ledger.present.into_iter().flat_map(|present| removals(present, restored));
-    let losses = losses
-        .chain(channel_losses(restored, &later))
-        .chain(oversold_classes(restored, &later))
-        .chain((was_off_sale && is_on_sale).then(|| RESUMED.to_owned()));
-    let losses = losses.map(|text| PlanNote { at: None, text, is_loss: true });
+
+    let mut losses = Vec::new();
+    if let Some(present) = ledger.present {
+        losses.extend(removals(present, restored));
+    }
+    for channel in restored.channels.iter() {
+        if has_lost_places(restored, channel, &later) {
+            losses.push(format!("channel {} lacks places that were sold since", channel.spec.name));
+        }
+    }
+    for class in restored.classes.iter() {
+        if is_oversold(restored, class, &later) {
+            losses.push(format!("class {} is sold above its limit", class.spec.name));
+        }
+    }
+    if was_off_sale && is_on_sale {
+        losses.push(RESUMED.to_owned());
+    }
+    let losses = losses.into_iter().map(|text| PlanNote { at: None, text, is_loss: true });
     ledger.timeline.notes().chain(losses).collect()
 }
 
 /// Marks the returning bookings that were probably booked again by hand after the mistake.
 pub(super) fn mark_rebooked(items: &mut [PlanItem]) {
     let order = |item: &PlanItem| (item.buyer.clone(), item.reference.clone());
+    // Without a reference, two bookings of one buyer need not be the same order.
     let is_order = |item: &PlanItem| item.kind == ItemKind::Booking && !item.reference.is_empty();
-    let live = items.iter().filter(|it| matches!(it.action, ItemAction::Stays | ItemAction::Moves));
-    let later = BTreeSet::from_iter(live.filter(|it| it.is_later && is_order(it)).map(order));
-    for item in items.iter_mut().filter(|it| it.action == ItemAction::Returns && is_order(it)) {
-        if later.contains(&order(item)) {
-            (item.is_loss, item.reason) = (true, REBOOKED);
+    let is_later_order = |item: &&PlanItem| {
+        let remains = matches!(item.action, ItemAction::Stays | ItemAction::Moves);
+        remains && item.is_later && is_order(item)
+    };
+    let later_orders = BTreeSet::from_iter(items.iter().filter(is_later_order).map(order));
+    for item in items {
+        let is_returning_order = item.action == ItemAction::Returns && is_order(item);
+        if is_returning_order && later_orders.contains(&order(item)) {
+            item.is_loss = true;
+            item.reason = REBOOKED;
         }
     }
 }
@@ -52,18 +83,18 @@ fn removals(present: &SeatMap, restored: &SeatMap) -> BTreeSet<String> {
     &names(present) - &names(restored)
 }
 
-/// The channels whose places were sold by others while the trip lacked them.
-fn channel_losses(map: &SeatMap, later: &[&Record]) -> impl Iterator<Item = String> {
-    let active = map.channels.iter().filter(|channel| channel.is_active(map.clock));
-    active.filter_map(|channel| {
-        let name = &channel.spec.name;
-        let mut others = later.iter().filter(|record| record.channel() != name);
-        let is_listed = |seat| channel.seats.binary_search(seat).is_ok();
-        let is_short = lacks_quota(map, channel);
-        others
-            .any(|record| is_short || record.places.seats().iter().any(is_listed))
-            .then(|| format!("channel {name} lacks places that were sold since"))
-    })
+/// Whether others have sold places of the channel while the trip lacked it.
+fn has_lost_places(map: &SeatMap, channel: &ChannelState, later: &[&Record]) -> bool {
+    // The places of a released channel are on general sale anyway.
+    if !channel.is_active(map.clock) {
+        return false;
+    }
+    let is_short = lacks_quota(map, channel);
+    let has_listed_seat = |record: &Record| {
+        record.places.seats().iter().any(|seat| channel.seats.binary_search(seat).is_ok())
+    };
+    let mut by_others = later.iter().filter(|record| record.channel() != channel.spec.name);
+    by_others.any(|record| is_short || has_listed_seat(record))
 }
 
 /// Whether fewer places are free on some leg than the channel has left of its quota.
@@ -75,16 +106,17 @@ fn lacks_quota(map: &SeatMap, channel: &ChannelState) -> bool {
     })
 }
 
-/// The classes that later sales take above their limit. Nested ones may borrow places.
-fn oversold_classes(map: &SeatMap, later: &[&Record]) -> impl Iterator<Item = String> {
-    map.classes.iter().filter(|class| !class.spec.nested).filter_map(|class| {
-        let is_over = |leg: u16| {
-            let used = Legs::new(leg, leg + 1).map_or(0, |leg| class.used(leg));
-            class.spec.limit_on(leg).is_some_and(|limit| used > limit)
-        };
-        let name = &class.spec.name;
-        (later.iter().any(|record| record.fare_class() == name)
-            && (0..map.terms.leg_count).any(is_over))
-        .then(|| format!("class {name} is sold above its limit"))
-    })
+/// Whether later sales take the class above its limit.
+fn is_oversold(map: &SeatMap, class: &ClassState, later: &[&Record]) -> bool {
+    // A nested class may borrow places.
+    if class.spec.nested {
+        return false;
+    }
+    // A class can be above a lowered limit without any later sale.
+    let was_sold_later = later.iter().any(|record| record.fare_class() == class.spec.name);
+    let is_over = |leg: u16| {
+        let used = Legs::new(leg, leg + 1).map_or(0, |leg| class.used(leg));
+        class.spec.limit_on(leg).is_some_and(|limit| used > limit)
+    };
+    was_sold_later && (0..map.terms.leg_count).any(is_over)
 }

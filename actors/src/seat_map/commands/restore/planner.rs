@@ -1,24 +1,37 @@
-//! Works out what a restore does, without changing the trip.
+//! Decides what a restore does, without changing the trip.
+//!
+//! 1. A trip that is cancelled, or would be archived at once, is refused.
+//! 2. Live records ask for places (`claims.rs`). Parts of cancelled bundles end instead.
+//! 3. Each ended record asks for its places too, unless [`verdict`] rules its return out.
+//! 4. All of them are seated in the layout of the backup (`seating.rs`).
+//! 5. The steps are tried on a copy, which shows the effects on the waitlist and the whole trip.
+//!
+//! # Example
+//! When the trip was deleted, Ann had booked 1A, Bob held 2A, and Carl had cancelled 3A. Ann
+//! returns to 1A. Bob's hold is listed as lost, but needs no consent. Carl stays cancelled.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use proto::ids::{HoldId, Timestamp, TripId};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::ledger::{Entry, Fate, Ledger, Sale};
+use super::claims::{Bases, Chosen, is_later, live_groups};
+use super::entry::{Entry, State};
+use super::group::{Conflict, Group, Presence, Seated, Segment};
+use super::ledger::{Ledger, Sale};
 use super::plan::{BUNDLE_CANCELLED, RestorePlan};
 use super::rearrange::{redefinition, unmoved};
 use super::report::{ItemAction, ItemKind, NamedPlaces, PlanError, PlanItem};
-use super::seating::{Group, Prefer, Seated, Segment, seat_all};
+use super::seater::Prefer;
+use super::seating::seat_all;
 use super::settings::{Settings, ride_times};
 use super::{notes, run};
-use crate::seat_map::commands::update::plan::Redefinition;
-use crate::seat_map::encoding::history;
+use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::encoding::open::Layouts;
 use crate::seat_map::encoding::restore::{put_claim, put_rearrangement};
 use crate::seat_map::model::{
-    Claim, Class, HoldState, Rearrangement, Record, RestoreAction, Seating, Source, derived_id,
+    Claim, Class, Rearrangement, Record, RestoreAction, Seating, Source, derived_id,
 };
 use crate::seat_map::state::SeatMap;
 
@@ -29,9 +42,6 @@ const RETIMED: &str = "it was sold for other times than the backup has";
 const ID_REUSED: &str = "its id was used for another hold";
 const NEW_PARTY: &str = "it joined the waitlist after the backup";
 const CANNOT_WAIT: &str = "the restored trip cannot serve it, or its waitlist is full";
-
-/// How each layout and list of stops that an entry refers to relates to those of the backup.
-type Bases = BTreeMap<usize, Redefinition>;
 
 /// The operator's decisions, and what other trips say.
 #[derive(Clone, Debug, Default)]
@@ -51,33 +61,34 @@ impl RestorePlan {
         choices: &Choices,
         now: Timestamp,
     ) -> Result<Self, PlanError> {
-        let (backup, present) = (ledger.backup, ledger.present);
-        if backup.cancelled {
-            return Err(PlanError::CancelledInBackup);
-        } else if present.is_some_and(|map| map.cancelled) {
-            return Err(PlanError::Cancelled);
-        } else if backup.archive_at().is_some_and(|due| due <= now) {
-            return Err(PlanError::DueForArchiving);
-        }
+        check_restorable(ledger, now)?;
+        let backup = ledger.backup;
         let mut plan = Self::without_items(trip, ledger);
         let source = &plan.rearrangement.source;
-        let new = redefinition(present.unwrap_or(backup), source)?;
+        let new = redefinition(ledger.present.unwrap_or(backup), source)?;
         let mut bases = Bases::new();
         for basis in BTreeSet::from_iter(ledger.entries.values().filter_map(|entry| entry.basis)) {
             bases.insert(basis, redefinition(&ledger.timeline.get(basis).to_map(backup), source)?);
         }
-        let mut groups = live_groups(ledger, &bases, &new);
-        let is_cancelled =
-            |group: &mut Group<'_>| choices.cancelled_bundles.contains(&group.segments[0].claim.id);
-        for group in groups.extract_if(.., is_cancelled) {
+
+        let mut groups = Vec::new();
+        for group in live_groups(ledger, &bases, &new) {
             let id = group.segments[0].claim.id;
-            plan.rearrangement.ends.push((id, Class::Sold));
-            let item = |entry| ended_item(entry, ItemAction::Ends, BUNDLE_CANCELLED);
-            plan.items.extend(ledger.entries.get(&id).map(item));
+            // An earlier run has brought it back, after the cancellation of its bundle missed it.
+            if choices.cancelled_bundles.contains(&id) {
+                plan.rearrangement.ends.push((id, Class::Sold));
+                let item = |entry| ended_item(entry, ItemAction::Ends, BUNDLE_CANCELLED);
+                plan.items.extend(ledger.entries.get(&id).map(item));
+            } else {
+                groups.push(group);
+            }
         }
         groups.extend(plan.sort_ended(ledger, &bases, choices));
         let seated = seat_all(backup, &new, &groups, choices.prefer);
-        groups.iter().zip(seated).for_each(|(group, to)| plan.add(ledger, &new, group, &to));
+        for (group, to) in groups.iter().zip(&seated) {
+            plan.add(ledger, &new, group, to);
+        }
+
         let revoked = ledger.waiting.values().filter(|party| party.is_revoked);
         plan.rejoining = revoked.filter_map(|party| party.entry.cloned()).collect();
         plan.rejoining.sort_by_key(|entry| entry.position);
@@ -91,7 +102,8 @@ impl RestorePlan {
     }
 
     fn without_items(trip: &TripId, ledger: &Ledger<'_>) -> Self {
-        let (backup, settings) = (ledger.backup, ledger.timeline.get(0));
+        let backup = ledger.backup;
+        let settings = ledger.timeline.get(0);
         let source = Source {
             open: Arc::clone(&backup.open),
             policy: backup.policy,
@@ -101,20 +113,28 @@ impl RestorePlan {
             plan_id: 0,
         };
         let Sale { frozen, closed } = ledger.deleted_sale;
-        let opening = RestoreAction::Open { source: source.clone(), frozen, closed };
-        let (channels, classes) = (backup.channel_specs(), backup.class_specs());
-        let differences = |present| settings.differences(&Settings::of(present));
-        let (moves, ends) = Default::default();
+        let mut opening = None;
+        let mut definition = Vec::new();
+        match ledger.present {
+            Some(present) => definition = settings.differences(&Settings::of(present)),
+            None => opening = Some(RestoreAction::Open { source: source.clone(), frozen, closed }),
+        }
+        let has_derived_id = backup.opened_by == derived_id::of_open(trip.as_str());
         Self {
             id: 0,
-            definition: ledger.present.map(differences).unwrap_or_default(),
+            definition,
             notes: Vec::new(),
             items: Vec::new(),
             kept: 0,
-            opening: ledger.present.is_none().then_some(opening),
-            opened_as: (backup.opened_by == derived_id::of_open(trip.as_str()))
-                .then(|| trip.clone()),
-            rearrangement: Rearrangement { source, channels, classes, moves, ends },
+            opening,
+            opened_as: if has_derived_id { Some(trip.clone()) } else { None },
+            rearrangement: Rearrangement {
+                source,
+                channels: backup.channel_specs(),
+                classes: backup.class_specs(),
+                moves: Vec::new(),
+                ends: Vec::new(),
+            },
             returning: Vec::new(),
             rejoining: Vec::new(),
         }
@@ -131,45 +151,34 @@ impl RestorePlan {
             self.items.push(ended_item(entry, ItemAction::Lost, ID_REUSED));
         }
         let mut groups = Vec::new();
-        for first in ledger.entries.values().filter(|entry| entry.fate != Fate::Live) {
-            let Claim { id, options, history, .. } = &first.claim;
+        for first in ledger.entries.values().filter(|entry| !entry.state.is_live()) {
+            // These are none for a later segment, which is decided with the first.
             let ids = first.claim.segment_ids();
-            let is_waiting = ledger.present.is_some_and(|map| map.waitlist_entry(*id).is_some());
-            let (action, reason) = match chosen_claims(ledger, first) {
-                _ if first.fate == Fate::Cancelled => (ItemAction::StaysCancelled, ""),
-                _ if first.is_unpaid => (ItemAction::Lost, UNPAID),
-                _ if choices.cancelled_bundles.contains(id) || history.is_bundle_cancelled => {
-                    (ItemAction::StaysCancelled, BUNDLE_CANCELLED)
+            match verdict(ledger, first, choices) {
+                Verdict::Asks(Chosen { claims, basis }) => groups.push(Group {
+                    segments: claims.into_iter().map(Segment::returning).collect(),
+                    basis: &bases[&basis],
+                    is_later: is_later(ledger, &ids),
+                    presence: Presence::Ended,
+                }),
+                Verdict::StaysEnded(action, reason) => {
+                    let entries = ids.iter().filter_map(|id| ledger.entries.get(id));
+                    let ended = entries.filter(|entry| !entry.state.is_live());
+                    self.items.extend(ended.map(|entry| ended_item(entry, action, reason)));
                 }
-                _ if first.is_new && options.bundle.is_some() => (ItemAction::Lost, NEW_PART),
-                _ if is_waiting => (ItemAction::Lost, ID_REUSED),
-                None => (ItemAction::Lost, UNTRACEABLE),
-                Some((claims, basis)) => {
-                    let segments = claims.into_iter().map(|claim| Segment { claim, present: None });
-                    let (segments, is_later) = (segments.collect(), is_later(ledger, &ids));
-                    groups.push(Group {
-                        segments,
-                        basis: &bases[&basis],
-                        joined: Vec::new(),
-                        is_later,
-                        is_unpaid: false,
-                        stays: false,
-                    });
-                    continue;
-                }
-            };
-            let entries = ids.iter().filter_map(|id| ledger.entries.get(id));
-            let ended = entries.filter(|entry| entry.fate != Fate::Live);
-            self.items.extend(ended.map(|entry| ended_item(entry, action, reason)));
+            }
         }
         groups
     }
 
     /// Adds the steps and items for a group that has been seated.
     fn add(&mut self, ledger: &Ledger<'_>, new: &Redefinition, group: &Group<'_>, to: &Seated) {
+        if let Presence::Joined(records) = &group.presence {
+            self.rearrangement.ends.extend(records.iter().map(|it| (it.id, Class::Sold)));
+        }
         let mut returning = Vec::new();
-        self.rearrangement.ends.extend(group.joined.iter().map(|it| (it.id, Class::Sold)));
-        for (index, Segment { claim, present }) in group.segments.iter().enumerate() {
+        for (index, segment) in group.segments.iter().enumerate() {
+            let Segment { claim, present } = segment;
             let seating = to.seatings.as_ref().map(|all| &all[index]);
             let action = match (present, seating) {
                 (Some(record), Some(seating)) => self.place(new, record, seating),
@@ -181,37 +190,40 @@ impl RestorePlan {
                     returning.push(Claim { seating: seating.clone(), ..claim.clone() });
                     ItemAction::Returns
                 }
-                (None, None) if group.joined.is_empty() => ItemAction::Lost,
-                (None, None) => ItemAction::Ends,
+                (None, None) if matches!(group.presence, Presence::Joined(_)) => ItemAction::Ends,
+                (None, None) => ItemAction::Lost,
             };
-            let entry = ledger.entries.get(&claim.id);
-            let is_new = entry.is_none_or(|entry| entry.is_new);
-            if action == ItemAction::Stays && to.conflict.is_empty() && !is_new {
+
+            // Most bookings of the backup are in place, and listing them would hide the others.
+            let is_in_backup = ledger.entries.get(&claim.id).is_some_and(|entry| !entry.is_new);
+            let is_in_place = action == ItemAction::Stays && to.conflict.is_none();
+            if is_in_backup && is_in_place {
                 self.kept += 1;
                 continue;
             }
+
             let names = |layout, places| NamedPlaces::of(layout, places).texts();
             let from = match present {
                 Some(record) => names(&new.replaced.open.layout, &record.places),
                 None => names(&group.basis.replaced.open.layout, &claim.seating.places),
             };
-            let shrinks = |to: &Seating| to.places.count() < claim.seating.places.count();
-            let is_retimed = seating.zip(entry).is_some_and(|(to, entry)| {
-                let times = ride_times(&new.open, to.legs);
-                is_sold_for_other_times(ledger, entry, times)
-                    && present.is_none_or(|it| ride_times(&new.replaced.open, it.legs) != times)
-            });
+            let is_retimed = seating.is_some_and(|to| gets_other_times(ledger, new, segment, to));
+            let loses_places =
+                seating.is_none_or(|to| to.places.count() < claim.seating.places.count());
+            let loses_unit = to.conflict == Some(Conflict::LostUnit);
             self.items.push(PlanItem {
                 is_later: group.is_later,
-                is_conflict: !to.conflict.is_empty(),
-                is_loss: is_retimed || to.loses_unit || seating.is_none_or(shrinks),
+                is_conflict: to.conflict.is_some(),
+                is_loss: is_retimed || loses_unit || loses_places,
                 from,
                 to: seating.map(|to| names(&new.open.layout, &to.places)).unwrap_or_default(),
-                reason: if is_retimed { RETIMED } else { to.conflict },
-                ..PlanItem::new(claim, ItemKind::of(claim, group.is_unpaid), action)
+                reason: if is_retimed { RETIMED } else { to.conflict.map_or("", Conflict::reason) },
+                ..PlanItem::new(claim, ItemKind::of(claim, group.is_unpaid()), action)
             });
         }
-        self.returning.extend((!returning.is_empty()).then_some(returning));
+        if !returning.is_empty() {
+            self.returning.push(returning);
+        }
     }
 
     fn place(&mut self, new: &Redefinition, record: &Record, seating: &Seating) -> ItemAction {
@@ -255,85 +267,83 @@ impl RestorePlan {
     }
 }
 
-/// The live records, oldest first. Those from before the disruption ask for the places that they
-/// had then, and the others for those that they have.
-fn live_groups<'a>(
-    ledger: &Ledger<'a>,
-    bases: &'a Bases,
-    present: &'a Redefinition,
-) -> Vec<Group<'a>> {
-    let Some(map) = ledger.present else { return Vec::new() };
-    let mut firsts = Vec::from_iter(map.registry.records().map(|(_, record)| record));
-    firsts.retain(|record| !record.is_continuation());
-    firsts.sort_unstable_by_key(|record| (record.granted_at, record.id));
-    let group = |first: &'a Record| {
-        let ids = Claim::of(first).segment_ids();
-        let slots = ids.iter().filter_map(|&id| map.registry.live_slot(id));
-        let records = Vec::from_iter(slots.map(|slot| map.registry.record(slot)));
-        let is_alike = |(claims, _): &(Vec<Claim>, usize)| {
-            let is_same_size = |(claim, record): (&Claim, &&Record)| {
-                claim.is_block || claim.seating.places.count() == record.places.count()
-            };
-            claims.len() == records.len() && claims.iter().zip(&records).all(is_same_size)
-        };
-        let is_later = is_later(ledger, &ids);
-        let entry = ledger.entries.get(&first.id).filter(|_| !is_later);
-        let chosen = match entry.and_then(|entry| chosen_claims(ledger, entry)) {
-            Some((mut claims, basis))
-                if first.state == HoldState::Sold && claims.len() > ids.len() =>
-            {
-                claims[0].history = history::summarize(first);
-                let segments = claims.into_iter().map(|claim| Segment { claim, present: None });
-                let (segments, basis) = (segments.collect(), &bases[&basis]);
-                let joined = records;
-                return Group { segments, basis, joined, is_later, is_unpaid: false, stays: false };
-            }
-            chosen => chosen.filter(is_alike),
-        };
-        let (is_later, is_unpaid) = (chosen.is_none(), first.state.can_expire());
-        let (claims, basis) = match chosen {
-            Some((claims, basis)) => (claims, &bases[&basis]),
-            None => (records.iter().copied().map(Claim::of).collect(), present),
-        };
-        let segments = claims.into_iter().zip(records);
-        let segments = segments.map(|(claim, record)| Segment { claim, present: Some(record) });
-        let (segments, stays) = (segments.collect(), ledger.is_settled());
-        Group { segments, basis, joined: Vec::new(), is_later, is_unpaid, stays }
-    };
-    firsts.into_iter().map(group).collect()
+fn check_restorable(ledger: &Ledger<'_>, now: Timestamp) -> Result<(), PlanError> {
+    if ledger.backup.cancelled {
+        return Err(PlanError::CancelledInBackup);
+    }
+    // A cancellation is final for its incarnation. The operator can delete the trip first.
+    if ledger.present.is_some_and(|map| map.cancelled) {
+        return Err(PlanError::Cancelled);
+    }
+    if ledger.backup.archive_at().is_some_and(|due| due <= now) {
+        return Err(PlanError::DueForArchiving);
+    }
+    Ok(())
 }
 
-fn is_later(ledger: &Ledger<'_>, ids: &[HoldId]) -> bool {
-    ids.iter().any(|id| ledger.entries.get(id).is_none_or(|entry| entry.is_later))
+/// What becomes of a record that has ended.
+enum Verdict {
+    /// It returns if there is room.
+    Asks(Chosen),
+    /// With the action and reason that the plan lists.
+    StaysEnded(ItemAction, &'static str),
 }
 
-/// Whether a booking that the backup lacks was sold with planned times other than these.
-fn is_sold_for_other_times(
+fn verdict(ledger: &Ledger<'_>, first: &Entry, choices: &Choices) -> Verdict {
+    let Claim { id, options, history, .. } = &first.claim;
+    // What a buyer did stays.
+    if first.state == State::Cancelled {
+        return Verdict::StaysEnded(ItemAction::StaysCancelled, "");
+    }
+    if first.state == State::RevokedHold {
+        return Verdict::StaysEnded(ItemAction::Lost, UNPAID);
+    }
+    // A bundle is all or nothing, even if this part had ended before the cancellation came.
+    let is_bundle_cancelled = choices.cancelled_bundles.contains(id) || history.is_bundle_cancelled;
+    if is_bundle_cancelled {
+        return Verdict::StaysEnded(ItemAction::StaysCancelled, BUNDLE_CANCELLED);
+    }
+    // A part returns only from a backup that has it, so the operator needs a later `--to`.
+    let is_new_part = first.is_new && options.bundle.is_some();
+    if is_new_part {
+        return Verdict::StaysEnded(ItemAction::Lost, NEW_PART);
+    }
+    // The id of a waiting party is reserved for its offer.
+    let is_id_reserved = ledger.present.is_some_and(|map| map.waitlist_entry(*id).is_some());
+    if is_id_reserved {
+        return Verdict::StaysEnded(ItemAction::Lost, ID_REUSED);
+    }
+    match Chosen::of(ledger, first) {
+        Some(chosen) => Verdict::Asks(chosen),
+        None => Verdict::StaysEnded(ItemAction::Lost, UNTRACEABLE),
+    }
+}
+
+/// Whether the restore gives a hold or booking other planned times than its buyer has agreed to.
+fn gets_other_times(
     ledger: &Ledger<'_>,
-    entry: &Entry,
-    times: [Option<Timestamp>; 2],
+    new: &Redefinition,
+    segment: &Segment<'_>,
+    to: &Seating,
 ) -> bool {
-    let sold = |basis| ride_times(&ledger.timeline.get(basis).open, entry.claim.seating.legs);
-    entry.is_new && !entry.claim.is_block && entry.basis.is_some_and(|basis| sold(basis) != times)
-}
-
-/// All segments as their buyer chose them, and their basis. `None` also for a later segment.
-fn chosen_claims(ledger: &Ledger<'_>, first: &Entry) -> Option<(Vec<Claim>, usize)> {
-    let basis = first.basis?;
-    let claim = |id: &HoldId| {
-        let entry = ledger.entries.get(id).filter(|entry| entry.basis == Some(basis))?;
-        Some(Claim { buyer: first.claim.buyer.clone(), ..entry.claim.clone() })
-    };
-    let claims = first.claim.segment_ids().iter().map(claim).collect::<Option<Vec<_>>>()?;
-    let follows = |a: &&Seating, b: &&Seating| {
-        a.legs.to() == b.legs.from() && a.places.count() == b.places.count()
-    };
-    let is_one_ride = claims.iter().map(|claim| &claim.seating).is_sorted_by(follows);
-    (is_one_ride && !claims.is_empty()).then_some((claims, basis))
+    let Some(entry) = ledger.entries.get(&segment.claim.id) else { return false };
+    // A record of the backup gets its own times back, and a block has no passenger.
+    if !entry.is_new || entry.claim.is_block {
+        return false;
+    }
+    let Some(basis) = entry.basis else { return false };
+    let restored = ride_times(&new.open, to.legs);
+    let sold = ride_times(&ledger.timeline.get(basis).open, entry.claim.seating.legs);
+    // If it has these times already, the change is not this restore's.
+    let has_them_already =
+        segment.present.is_some_and(|it| ride_times(&new.replaced.open, it.legs) == restored);
+    sold != restored && !has_them_already
 }
 
 fn ended_item(entry: &Entry, action: ItemAction, reason: &'static str) -> PlanItem {
-    let item = PlanItem::new(&entry.claim, ItemKind::of(&entry.claim, entry.is_unpaid), action);
-    let is_loss = item.is_loss && !entry.is_unpaid;
+    let is_unpaid = entry.state.is_unpaid();
+    let item = PlanItem::new(&entry.claim, ItemKind::of(&entry.claim, is_unpaid), action);
+    // A hold that has ended already is no loss.
+    let is_loss = item.is_loss && !is_unpaid;
     PlanItem { is_later: entry.is_later, is_loss, from: entry.last.texts(), reason, ..item }
 }

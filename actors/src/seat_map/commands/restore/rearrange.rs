@@ -1,4 +1,14 @@
-//! The step of a restore that changes the definition. It is an update whose placements are given.
+//! Decides whether the step of a restore that changes the definition still fits the trip. It is an
+//! update whose placements are given.
+//!
+//! 1. A booking that the step ends must still be live. Any other listed record may have ended.
+//! 2. A record that it ends must be unpinned, and in the state that the plan saw.
+//! 3. A record that it moves must have as many places as planned. All others stay by their names.
+//! 4. No two records may share a place, and split bookings must remain whole.
+//!
+//! # Example
+//! The plan moves Ann from 3C and 3D to 12A and 12B. If she gives 3D back before the step, it is
+//! refused as outdated. If she cancels both seats, it is applied without her.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -7,9 +17,10 @@ use proto::ids::{HoldId, Legs};
 
 use super::room::{is_free, occupy, outdated};
 use crate::seat_map::commands::parts::pins;
-use crate::seat_map::commands::reseat::placement::{Placed, Placement};
+use crate::seat_map::commands::reseat::placement::{Movement, Placed, Placement};
 use crate::seat_map::commands::update;
-use crate::seat_map::commands::update::plan::{Redefinition, UpdatePlan};
+use crate::seat_map::commands::update::plan::UpdatePlan;
+use crate::seat_map::commands::update::redefinition::Redefinition;
 use crate::seat_map::model::{
     Cause, Channel, Class, LayoutMatch, Places, Rearrangement, Receipt, Record, Refusal, SeatMatch,
     Seating, Source, Update,
@@ -30,7 +41,8 @@ pub(super) fn apply(
     check_segments(map, &placements)?;
     if let Some(status) = &mut map.restore {
         let Source { incarnation, position, plan_id, .. } = all.source;
-        (status.source_incarnation, status.plan_id) = (incarnation, plan_id);
+        status.source_incarnation = incarnation;
+        status.plan_id = plan_id;
         status.source_position = position.packed();
     }
     let channels = channel_changes(&map.channel_specs(), &all.channels);
@@ -59,6 +71,7 @@ pub(super) fn redefinition(map: &SeatMap, source: &Source) -> Result<Redefinitio
     let update = Update {
         title: Some(open.title.clone()),
         stops: Some(open.stops.clone()),
+        // With the same names, other ids or times must not move anybody to another stop.
         rename_stops: old_names.eq(names),
         stop_details: details.stops.clone(),
         rules: Some((open.rules.clone(), *policy)),
@@ -74,11 +87,13 @@ pub(super) fn unmoved(new: &Redefinition, record: &Record) -> Option<Seating> {
     let layouts = new.layouts();
     let places = LayoutMatch { seats: SeatMatch::BY_NAME, ..layouts }.places(&record.places)?;
     let legs = map_legs(&new.replaced.stops, record.legs)?;
-    layouts.is_traceable(&record.places, &places).then_some(Seating { places, legs })
+    if !layouts.is_traceable(&record.places, &places) {
+        return None;
+    }
+    Some(Seating { places, legs })
 }
 
-/// A listed record that has ended since the plan is no obstacle, unless it is a booking that a
-/// later step might bring back.
+/// The placement of every live record.
 fn place_all(
     map: &SeatMap,
     new: &Redefinition,
@@ -86,46 +101,75 @@ fn place_all(
 ) -> Result<Vec<Placed>, Refusal> {
     let moves = BTreeMap::from_iter(all.moves.iter().map(|(id, seating)| (*id, seating)));
     let ends = BTreeMap::from_iter(all.ends.iter().copied());
-    if ends.iter().any(|(&id, &class)| class == Class::Sold && map.registry.live_slot(id).is_none())
-    {
-        return Err(outdated());
-    }
-    let mut room = SeatMap::empty(Arc::clone(&new.open), map.opened_by);
-    let place = |slot| {
-        let record = map.registry.record(slot);
-        if let Some(&class) = ends.get(&record.id) {
-            pins::check_unpinned(record)?;
-            let is_as_planned = record.state.class() == Some(class);
-            return is_as_planned.then_some((slot, Err("a restore ends it"))).ok_or_else(outdated);
+    for (&id, &class) in &ends {
+        // A later step might bring back a booking that its buyer has cancelled since the plan.
+        let has_ended = map.registry.live_slot(id).is_none();
+        if class == Class::Sold && has_ended {
+            return Err(outdated());
         }
-        let seating = match moves.get(&record.id) {
-            Some(&seating) => is_same_size(record, &seating.places).then(|| seating.clone()),
-            None => unmoved(new, record),
+    }
+
+    let mut room = SeatMap::empty(Arc::clone(&new.open), map.opened_by);
+    let mut placements = Vec::new();
+    for slot in map.live_slots() {
+        let record = map.registry.record(slot);
+        if let Some(&planned_class) = ends.get(&record.id) {
+            pins::check_unpinned(record)?;
+            // Consent to ending a hold does not cover the payment or booking that it has become.
+            if record.state.class() != Some(planned_class) {
+                return Err(outdated());
+            }
+            placements.push((slot, Err("a restore ends it")));
+            continue;
+        }
+        let (seating, movement) = match moves.get(&record.id) {
+            Some(&to) if is_same_size(record, &to.places) => (to.clone(), Movement::Reseated),
+            Some(_) => return Err(outdated()),
+            None => (unmoved(new, record).ok_or_else(outdated)?, Movement::None),
         };
-        let seating = seating.filter(|seating| is_free(&room, seating)).ok_or_else(outdated)?;
+        if !is_free(&room, &seating) {
+            return Err(outdated());
+        }
         occupy(&mut room, &seating);
-        let (Seating { places, legs }, moved) = (seating, moves.contains_key(&record.id));
-        Ok((slot, Ok(Placement { places, legs, moved, same_seats: !moved })))
-    };
-    map.live_slots().into_iter().map(place).collect()
+        let Seating { places, legs } = seating;
+        placements.push((slot, Ok(Placement { places, legs, movement })));
+    }
+    Ok(placements)
 }
 
-/// Only a block can regain or lose places.
 fn is_same_size(record: &Record, places: &Places) -> bool {
-    record.places.seats().is_empty() == places.seats().is_empty()
-        && (record.state.is_block() || record.places.count() == places.count())
+    let had_seats = !record.places.seats().is_empty();
+    let gets_seats = !places.seats().is_empty();
+    if had_seats != gets_seats {
+        return false;
+    }
+    // Only a block can regain or lose places.
+    record.state.is_block() || record.places.count() == places.count()
 }
 
 /// The segments of a split booking must all end, or all remain consecutive.
 fn check_segments(map: &SeatMap, placements: &[Placed]) -> Result<(), Refusal> {
-    let records = placements.iter().map(|(slot, to)| (map.registry.record(*slot), to));
-    let segments = records.filter(|(record, _)| record.split().is_some());
-    let legs: BTreeMap<HoldId, Option<Legs>> =
-        segments.clone().map(|(one, to)| (one.id, to.as_ref().ok().map(|to| to.legs))).collect();
-    let is_whole = segments.filter_map(|(record, _)| record.split()).all(|split| {
-        split.ids().map(|id| legs[&id]).is_sorted_by(|a, b| a.map(Legs::to) == b.map(Legs::from))
-    });
-    if is_whole { Ok(()) } else { Err(outdated()) }
+    let mut splits = Vec::new();
+    // `None` for a segment that ends.
+    let mut legs = BTreeMap::<HoldId, Option<Legs>>::new();
+    for (slot, to) in placements {
+        let record = map.registry.record(*slot);
+        if let Some(split) = record.split() {
+            splits.push(split);
+            legs.insert(record.id, to.as_ref().ok().map(|to| to.legs));
+        }
+    }
+    let are_in_step = |first: &Option<Legs>, next: &Option<Legs>| match (first, next) {
+        (Some(first), Some(next)) => first.to() == next.from(),
+        (None, None) => true,
+        _ => false,
+    };
+    for split in splits {
+        if !split.ids().map(|id| legs[&id]).is_sorted_by(are_in_step) {
+            return Err(outdated());
+        }
+    }
+    Ok(())
 }
 
 /// The channels that differ, each as it is and as it will be. One without places does not exist.

@@ -1,4 +1,9 @@
-//! What the plan of a restore tells the operator.
+//! What the plan of a restore tells the operator. `planner.rs` and `notes.rs` decide the contents.
+//!
+//! # Example
+//! Ann had 1A when the trip was deleted, and Bob has bought it since. If the earlier booking is
+//! preferred, her item `Returns` to 1A. His `Moves` to 1B, and is later and a conflict, but no
+//! loss.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -92,10 +97,12 @@ impl ItemKind {
     }
 
     pub(super) fn of(claim: &Claim, is_unpaid: bool) -> Self {
-        match (claim.is_block, is_unpaid) {
-            (true, _) => Self::Block,
-            (_, true) => Self::Hold,
-            _ => Self::Booking,
+        if claim.is_block {
+            Self::Block
+        } else if is_unpaid {
+            Self::Hold
+        } else {
+            Self::Booking
         }
     }
 }
@@ -212,7 +219,8 @@ impl NamedPlaces {
     }
 
     pub(super) fn of_change(one: &TripChange) -> Self {
-        let (names, count) = (one.names.iter().cloned(), one.change.places.count());
+        let names = one.names.iter().cloned();
+        let count = one.change.places.count();
         match one.change.places {
             Places::Seats(_) => Self { seats: names.collect(), count, ..Self::default() },
             Places::Quantity { .. } => Self { zone: names.collect(), count, ..Self::default() },
@@ -221,7 +229,8 @@ impl NamedPlaces {
 
     pub(super) fn add(&mut self, more: Self) {
         self.seats.extend(more.seats);
-        (self.zone, self.count) = (more.zone, self.count + more.count);
+        self.zone = more.zone;
+        self.count += more.count;
     }
 
     pub(super) fn remove(&mut self, freed: &Self) {
@@ -243,9 +252,9 @@ impl NamedPlaces {
 
     /// The seat names, or one text for a quantity.
     pub(super) fn texts(&self) -> Vec<String> {
-        match self.seats.is_empty() {
-            true => vec![format!("{} × {}", self.count, self.zone)],
-            false => self.seats.iter().cloned().collect(),
+        if self.seats.is_empty() {
+            return vec![format!("{} × {}", self.count, self.zone)];
         }
+        self.seats.iter().cloned().collect()
     }
 }

@@ -1,4 +1,10 @@
-//! Checks and takes the places that the steps of a restore assign.
+//! Decides whether the places that a step of a restore assigns are available.
+//!
+//! The seat map trusts no plan, so the legs, seats and zone must exist before they are looked up.
+//! No sale rule applies.
+//!
+//! # Example
+//! Bob has 1A from stop 0 to 1. Ann can return to 1A from stop 1 to 2, but not from 0 to 2.
 
 use crate::seat_map::model::{Cause, Class, Places, Refusal, Seating};
 use crate::seat_map::state::SeatMap;
@@ -10,18 +16,21 @@ pub(super) fn outdated() -> Refusal {
 
 /// Whether the trip has these places and legs, and no record has taken them.
 pub(super) fn is_free(map: &SeatMap, Seating { places, legs }: &Seating) -> bool {
+    if legs.to() > map.terms.leg_count {
+        return false;
+    }
     let layout = map.layout();
-    legs.to() <= map.terms.leg_count
-        && match places {
-            Places::Seats(seats) => seats
-                .iter()
-                .all(|&seat| layout.seat(seat).is_some() && map.occupancy.is_free(seat, *legs)),
-            &Places::Quantity { zone, count } => {
-                layout.zone(zone).is_some()
-                    && !layout.is_numbered(zone)
-                    && map.counters.most_taken(zone, *legs) + count <= layout.capacity(zone)
-            }
+    match *places {
+        Places::Seats(ref seats) => seats.iter().all(|&seat| {
+            let exists = layout.seat(seat).is_some();
+            exists && map.occupancy.is_free(seat, *legs)
+        }),
+        Places::Quantity { zone, count } => {
+            let is_general_admission = layout.zone(zone).is_some() && !layout.is_numbered(zone);
+            is_general_admission
+                && map.counters.most_taken(zone, *legs) + count <= layout.capacity(zone)
         }
+    }
 }
 
 /// Takes free places in a trip that has no records, and only serves to find or check room.

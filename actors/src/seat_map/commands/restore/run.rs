@@ -1,4 +1,14 @@
-//! Turns the plan of a restore into commands of bounded size.
+//! Decides the commands that carry out the plan of a restore. Each has a bounded size.
+//!
+//! 0. `Begin` takes the trip off sale, or `Open` creates a missing one.
+//! 1. `Rearrange` sets the definition, and moves or ends live records. It cannot be divided.
+//! 2. Each `Return` brings back a batch of bookings, every one with all its segments.
+//! 3. Each `Rejoin` brings back a batch of waiting parties.
+//! 4. `Finish` resumes the sale.
+//!
+//! # Example
+//! Ann is to return to 1A, which Bob has bought since. `Rearrange` moves Bob to 1B, so that the
+//! seat is free when `Return` gives it to Ann.
 
 use std::num::NonZeroU64;
 
@@ -95,8 +105,10 @@ pub(super) fn try_out(
         return Err(PlanError::TooManyMoves(rearrangement.moves.len() + rearrangement.ends.len()));
     }
     let last_run = ledger.present.and_then(SeatMap::restore_status).map_or(0, |it| it.run);
+    // 1 or 2, whichever differs from the last run. Its steps would otherwise count as repeated.
     let run = RestoreRun(NonZeroU64::MIN.saturating_add(last_run % 2));
     let mut steps = run.steps(plan);
+    // Without `Finish`, no waiting party gets an offer.
     steps.pop();
     let next = |position: LogPosition| LogPosition::from_packed(position.packed() + 1);
     let mut map = match ledger.present {
@@ -114,22 +126,25 @@ pub(super) fn try_out(
     Ok(map)
 }
 
+/// Divides the bookings into steps, without separating the segments of one.
 fn batches(bookings: &[Vec<Claim>]) -> Vec<Vec<Claim>> {
-    let (mut batches, mut bytes) = (Vec::<Vec<Claim>>::new(), Vec::new());
+    let mut batches = Vec::new();
+    let mut batch = Vec::new();
+    let mut bytes = Vec::new();
     for segments in bookings {
-        match batches.last_mut() {
-            Some(batch)
-                if batch.len() + segments.len() <= MAX_RESTORE_BATCH
-                    && bytes.len() < RETURN_BYTES =>
-            {
-                batch.extend_from_slice(segments);
-            }
-            _ => {
-                batches.push(segments.clone());
-                bytes.clear();
-            }
+        let has_room =
+            batch.len() + segments.len() <= MAX_RESTORE_BATCH && bytes.len() < RETURN_BYTES;
+        if !has_room && !batch.is_empty() {
+            batches.push(std::mem::take(&mut batch));
+            bytes.clear();
         }
-        segments.iter().for_each(|claim| put_claim(&mut bytes, claim));
+        for claim in segments {
+            put_claim(&mut bytes, claim);
+            batch.push(claim.clone());
+        }
+    }
+    if !batch.is_empty() {
+        batches.push(batch);
     }
     batches
 }

@@ -1,4 +1,15 @@
-//! Follows a trip's definition, channels and classes since its backup.
+//! Decides which of an operator's commands a restore undoes, by following the trip's definition,
+//! channels and classes since its backup.
+//!
+//! 1. Each other pair of layout and stops gets a number, its *basis*. A booking's places refer to
+//!    the basis under which they were chosen.
+//! 2. Each deletion, and each update that changes anything, is undone.
+//! 3. An update that returns to the settings of the backup clears that list.
+//! 4. Undoing an update together with another command needs consent.
+//!
+//! # Example
+//! The title is corrected, and then a wrong coach is assigned, in which Bob buys 3C. His seat has
+//! basis 1. The restore undoes both updates, so it needs consent.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -36,10 +47,11 @@ impl Settings {
 
     /// The names of the parts in which they differ.
     pub(super) fn differences(&self, other: &Self) -> Vec<&'static str> {
-        let (own, open) = (&self.open, &other.open);
+        let own = &self.open;
+        let open = &other.open;
         let parts = [
             ("layout", own.layout != open.layout),
-            ("stops", own.stops != open.stops || self.details.stops != other.details.stops),
+            ("stops", !self.has_stops_of(other)),
             ("title", own.title != open.title),
             ("rules", own.rules != open.rules || self.policy != other.policy),
             ("source", self.details.source_key != other.details.source_key),
@@ -49,10 +61,15 @@ impl Settings {
         parts.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name).collect()
     }
 
+    fn has_stops_of(&self, other: &Self) -> bool {
+        self.open.stops == other.open.stops && self.details.stops == other.details.stops
+    }
+
     /// A trip with this definition and nothing else.
     pub(super) fn to_map(&self, like: &SeatMap) -> SeatMap {
         let mut map = SeatMap::empty(Arc::clone(&self.open), like.opened_by);
-        (map.policy, map.trip_details) = (self.policy, Arc::clone(&self.details));
+        map.policy = self.policy;
+        map.trip_details = Arc::clone(&self.details);
         map.configure(ClusterVersion::LATEST.into());
         map
     }
@@ -60,6 +77,7 @@ impl Settings {
     fn updated(&self, new: &NewDefinition) -> Self {
         let NewDefinition { title, stops, rules, layout, .. } = new.clone();
         let layout = layout.unwrap_or_else(|| Arc::clone(&self.open.layout));
+        // The feed lists only the channels that change, and a removed one without places.
         let mut channels = self.channels.clone();
         channels.extend(new.channels.iter().map(|one| (one.name.clone(), one.clone())));
         channels.retain(|_, channel| channel.places() > 0);
@@ -80,8 +98,16 @@ pub(super) struct Timeline {
     bases: Vec<Settings>,
     basis: usize,
     current: Settings,
-    /// The commands since the trip last had the settings of the backup. A deletion has no parts.
-    undone: Vec<(Timestamp, Vec<&'static str>)>,
+    /// The commands since the trip last had the settings of the backup.
+    undone: Vec<(Timestamp, Undone)>,
+}
+
+/// A command of an operator that the restore undoes.
+#[derive(Debug)]
+enum Undone {
+    Deletion,
+    /// With the names of the parts that it changed.
+    Update(Vec<&'static str>),
 }
 
 impl Timeline {
@@ -113,36 +139,44 @@ impl Timeline {
 
     pub(super) fn delete(&mut self, at: Timestamp) {
         self.current.channels.clear();
-        self.undone.push((at, Vec::new()));
+        self.undone.push((at, Undone::Deletion));
     }
 
     /// Follows an update that was made at a time, or an opening.
     pub(super) fn redefine(&mut self, new: &NewDefinition, updated_at: Option<Timestamp>) {
         let next = self.current.updated(new);
         let parts = self.current.differences(&next);
-        let is_alike = |base: &Settings| {
-            !base.differences(&next).iter().any(|part| matches!(*part, "layout" | "stops"))
-        };
-        self.basis = self.bases.iter().position(is_alike).unwrap_or(self.bases.len());
-        if self.basis == self.bases.len() {
+        let has_same_places =
+            |base: &Settings| base.open.layout == next.open.layout && base.has_stops_of(&next);
+        if let Some(known) = self.bases.iter().position(has_same_places) {
+            self.basis = known;
+        } else {
+            self.basis = self.bases.len();
             self.bases.push(next.clone());
         }
         self.current = next;
-        match updated_at {
-            Some(_) if self.is_as_in_backup() => self.undone.clear(),
-            Some(at) if !parts.is_empty() => self.undone.push((at, parts)),
-            _ => {}
+
+        // An opening follows a deletion, which is listed already.
+        let Some(at) = updated_at else { return };
+        if self.is_as_in_backup() {
+            self.undone.clear();
+        } else if !parts.is_empty() {
+            self.undone.push((at, Undone::Update(parts)));
         }
     }
 
-    /// One command is the mistake. If there are more, some update was probably wanted.
+    /// A note for each command that the restore undoes.
     pub(super) fn notes(&self) -> impl Iterator<Item = PlanNote> {
-        self.undone.iter().map(|(at, parts)| PlanNote {
-            at: Some(*at),
-            is_loss: !parts.is_empty() && self.undone.len() > 1,
-            text: match parts.is_empty() {
-                true => "undoes the deletion".to_owned(),
-                false => format!("undoes the update of the {}", parts.join(", ")),
+        // One command is the mistake. If there are more, some update was probably wanted.
+        let are_several = self.undone.len() > 1;
+        self.undone.iter().map(move |(at, command)| match command {
+            Undone::Deletion => {
+                PlanNote { at: Some(*at), text: "undoes the deletion".to_owned(), is_loss: false }
+            }
+            Undone::Update(parts) => PlanNote {
+                at: Some(*at),
+                text: format!("undoes the update of the {}", parts.join(", ")),
+                is_loss: are_several,
             },
         })
     }

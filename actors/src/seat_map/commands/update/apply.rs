@@ -1,4 +1,21 @@
-//! Update: changes a trip's definition, including its layout, and keeps its bookings.
+//! Decides whether an update is applied, and executes its plan.
+//!
+//! An update is refused, in this order, if:
+//!
+//! 1. the trip does not have the required version;
+//! 2. it cannot be planned;
+//! 3. its plan is not the one that the caller has seen;
+//! 4. it is not forced, and loses a record, places of a channel or block, a fare class, a unit or a
+//!    waiting party;
+//! 5. it would end a pinned part of a bundle, even if it is forced.
+//!
+//! The feed gets the records that end or leave their places, then the update, and then the new
+//! places. Each change therefore uses the names of the definition that is current.
+//!
+//! # Example
+//! A coach loses row 12. Ann can move from 12A to 3C, but Bob on 12B finds no seat, so the update
+//! needs `force`. The feed then has Ann's `SwappedOut` of 12A, Bob's `Cancelled`, `Updated`, and
+//! Ann's `SwappedIn` of 3C.
 
 use std::sync::Arc;
 
@@ -8,9 +25,10 @@ use super::plan::UpdatePlan;
 use crate::seat_map::commands::dedup::definition_fingerprint;
 use crate::seat_map::commands::fares::channel;
 use crate::seat_map::commands::parts::pins;
+use crate::seat_map::commands::reseat::placement::{Placed, Placement};
 use crate::seat_map::commands::{lifecycle, waitlist};
 use crate::seat_map::model::{
-    ChangeKind, Channel, Open, Receipt, Refusal, Replaced, Update, gate, stored_wording,
+    ChangeKind, Channel, Open, Places, Receipt, Refusal, Replaced, Update, gate, stored_wording,
 };
 use crate::seat_map::state::revisions::Revision;
 use crate::seat_map::state::{ApplyContext, SeatMap};
@@ -24,7 +42,50 @@ pub(crate) fn apply(
     Ok(execute(map, ctx, plan))
 }
 
-/// Moved holds keep their fences, so that a payment in progress can still be confirmed.
+fn check(map: &SeatMap, update: &Update) -> Result<UpdatePlan, Refusal> {
+    if let Some(version) = update.if_version {
+        lifecycle::check_version(map, version)?;
+    }
+    let plan = UpdatePlan::new(map, update)?;
+    if let Some(accepted) = update.if_plan
+        && accepted != plan.id(map)
+    {
+        return Err(stored_wording::plan_differs());
+    }
+    if !update.force {
+        check_lossless(map, &plan)?;
+    }
+    // The other parts of its bundle may be confirmed already.
+    let ended = plan.placements.iter().filter(|(_, to)| to.is_err());
+    pins::check_all_unpinned(ended.map(|(slot, _)| map.registry.record(*slot)))?;
+    Ok(plan)
+}
+
+/// Refuses a plan that has any loss. The refusal is stored, so the order is fixed.
+fn check_lossless(map: &SeatMap, plan: &UpdatePlan) -> Result<(), Refusal> {
+    let unfit = plan.moves().filter_map(|(slot, to)| Some((*slot, *to.as_ref().err()?)));
+    let unfit = Vec::from_iter(unfit);
+    if let Some(&(slot, reason)) = unfit.first() {
+        let first = map.registry.record(slot).id;
+        return Err(stored_wording::records_do_not_fit(unfit.len(), first, reason));
+    }
+    if let Some(loss) = plan.allocations(map).iter().find(|change| change.shrinks()) {
+        let places = [loss.places, loss.new_places];
+        return Err(stored_wording::allocation_shrinks(loss.block, &loss.channel, places));
+    }
+    if let Some(loss) = plan.class_changes.iter().find(|change| change.needs_force) {
+        return Err(stored_wording::class_loss(&loss.old, loss.new.is_some()));
+    }
+    if let Some(loss) = plan.unit_changes.iter().find(|change| change.needs_force) {
+        return Err(stored_wording::unit_loss(loss.hold));
+    }
+    if !plan.displaced.is_empty() {
+        return Err(stored_wording::waitlist_loss(plan.displaced.len()));
+    }
+    Ok(())
+}
+
+/// Changes the trip as planned. Nothing can refuse this any more.
 pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) -> Receipt {
     let UpdatePlan {
         open,
@@ -38,30 +99,16 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
         classes,
         ..
     } = plan;
+
+    // Under the old definition.
     waitlist::redefine(map, ctx, &open, &replaced);
-    let (mut joined, placements): (Vec<_>, Vec<_>) =
-        placements.into_iter().partition(|(_, to)| to.as_ref().is_ok_and(|to| to.is_joined()));
-    joined.sort_by_key(|(slot, _)| map.registry.record(*slot).split().map(|split| split.index));
-    joined.iter().rev().for_each(|(slot, _)| map.drop_last_segment(ctx, *slot));
-    let (mut moved, mut ended) = (Vec::new(), 0);
+    let (joined, placements): (Vec<_>, Vec<_>) =
+        placements.into_iter().partition(|(_, to)| to.as_ref().is_ok_and(Placement::is_joined));
+    drop_joined(map, ctx, &joined);
     let revision = map.revision() + u32::from(is_revision);
-    for (slot, placement) in placements {
-        let Ok(to) = placement else {
-            map.revoke(ctx, slot);
-            ended += 1;
-            continue;
-        };
-        if to.moved {
-            let places = map.registry.record(slot).places.clone();
-            map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedOut, slot, places);
-            moved.push((slot, to.places.clone()));
-        }
-        let record = map.registry.record_mut(slot);
-        if (&record.places, record.legs) != (&to.places, to.legs) {
-            record.keep_first_grant();
-        }
-        (record.places, record.legs, record.revision) = (to.places, to.legs, revision);
-    }
+    let Renumbered { moved, ended } = renumber_records(map, ctx, placements, revision);
+
+    // A retry of the command that opened the trip must still be recognised.
     map.first_definition.get_or_insert_with(|| {
         definition_fingerprint(&replaced.open, replaced.policy, &replaced.details)
     });
@@ -77,11 +124,14 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
     if map.has(gate::STOP_DETAILS) {
         Arc::make_mut(&mut details).retimed_at_ms = retimed_at_ms(&replaced, &open, ctx.at);
     }
-    (map.policy, map.trip_details) = (policy, details);
+    map.policy = policy;
+    map.trip_details = details;
     map.redefine(open);
     if !keeps_all {
         map.rebuild_indexes(classes);
     }
+
+    // Under the new definition.
     map.record_update(ctx, Some(replaced), channels);
     let receipt =
         Receipt { moved: (moved.len() + joined.len()) as u32, ended, ..Receipt::default() };
@@ -91,60 +141,77 @@ pub(crate) fn execute(map: &mut SeatMap, ctx: ApplyContext, plan: UpdatePlan) ->
     receipt
 }
 
-fn check(map: &SeatMap, update: &Update) -> Result<UpdatePlan, Refusal> {
-    update.if_version.map_or(Ok(()), |version| lifecycle::check_version(map, version))?;
-    let plan = UpdatePlan::new(map, update)?;
-    if update.if_plan.is_some_and(|id| id != plan.id(map)) {
-        return Err(stored_wording::plan_differs());
+/// Removes the segments that their bookings no longer need, each booking's last one first.
+fn drop_joined(map: &mut SeatMap, ctx: ApplyContext, joined: &[Placed]) {
+    let mut slots = Vec::from_iter(joined.iter().map(|(slot, _)| *slot));
+    slots.sort_by_key(|&slot| map.registry.record(slot).split().map(|split| split.index));
+    for slot in slots.into_iter().rev() {
+        map.drop_last_segment(ctx, slot);
     }
-    if !update.force {
-        check_lossless(map, &plan)?;
-    }
-    let ended = plan.placements.iter().filter(|(_, to)| to.is_err());
-    pins::check_all_unpinned(ended.map(|(slot, _)| map.registry.record(*slot)))?;
-    Ok(plan)
 }
 
-/// Refuses a plan that has any loss.
-fn check_lossless(map: &SeatMap, plan: &UpdatePlan) -> Result<(), Refusal> {
-    let mut unfit = plan.moves().filter_map(|(slot, to)| Some((*slot, *to.as_ref().err()?)));
-    Err(if let Some((slot, reason)) = unfit.next() {
-        stored_wording::records_do_not_fit(1 + unfit.count(), map.registry.record(slot).id, reason)
-    } else if let Some(loss) = plan.allocations(map).iter().find(|change| change.shrinks()) {
-        stored_wording::allocation_shrinks(
-            loss.block,
-            &loss.channel,
-            [loss.places, loss.new_places],
-        )
-    } else if let Some(loss) = plan.class_changes.iter().find(|change| change.needs_force) {
-        stored_wording::class_loss(&loss.old, loss.new.is_some())
-    } else if let Some(loss) = plan.unit_changes.iter().find(|change| change.needs_force) {
-        stored_wording::unit_loss(loss.hold)
-    } else if !plan.displaced.is_empty() {
-        stored_wording::waitlist_loss(plan.displaced.len())
-    } else {
-        return Ok(());
-    })
+struct Renumbered {
+    /// The slots and new places of the records that have left their old ones.
+    moved: Vec<(u32, Places)>,
+    ended: u32,
 }
 
-/// When each new stop last had a known planned time changed.
+/// Ends the records that do not fit, and gives the others their new places and legs. They keep
+/// their fences, so that a payment in progress can still be confirmed.
+fn renumber_records(
+    map: &mut SeatMap,
+    ctx: ApplyContext,
+    placements: Vec<Placed>,
+    revision: u32,
+) -> Renumbered {
+    let mut result = Renumbered { moved: Vec::new(), ended: 0 };
+    for (slot, placement) in placements {
+        let Ok(to) = placement else {
+            map.revoke(ctx, slot);
+            result.ended += 1;
+            continue;
+        };
+        if to.is_move() {
+            let places = map.registry.record(slot).places.clone();
+            map.record_change(ctx.at, ctx.pos, ChangeKind::SwappedOut, slot, places);
+            result.moved.push((slot, to.places.clone()));
+        }
+        let record = map.registry.record_mut(slot);
+        // A retry of the hold gets its first answer, with the numbers of that time.
+        let changes_numbers = record.places != to.places || record.legs != to.legs;
+        if changes_numbers {
+            record.keep_first_grant();
+        }
+        record.places = to.places;
+        record.legs = to.legs;
+        record.revision = revision;
+    }
+    result
+}
+
+/// When each new stop last had a known planned time changed. A late confirm needs this, so that it
+/// does not book a ride whose new times its buyer has not seen.
 fn retimed_at_ms(old: &Replaced, new: &Open, now: Timestamp) -> Vec<u64> {
     let mut times = vec![0; new.stops.len()];
     for (index, (was, new_index)) in old.open.stops.iter().zip(&old.stops).enumerate() {
         let Some(new_index) = new_index.map(usize::from) else { continue };
         let is = &new.stops[new_index];
         let known = [was.arrives_at.zip(is.arrives_at), was.departs_at.zip(is.departs_at)];
-        times[new_index] = match known.into_iter().flatten().any(|(was, is)| was != is) {
-            true => now.as_unix_ms(),
-            false => old.details.retimed_at_ms.get(index).copied().unwrap_or(0),
+        let is_retimed = known.into_iter().flatten().any(|(was, is)| was != is);
+        times[new_index] = if is_retimed {
+            now.as_unix_ms()
+        } else {
+            old.details.retimed_at_ms.get(index).copied().unwrap_or(0)
         };
     }
-    while times.pop_if(|last| *last == 0).is_some() {}
+    while times.last() == Some(&0) {
+        times.pop();
+    }
     times
 }
 
-/// Replaces or removes channels ahead of [`SeatMap::redefine`], which resolves them. Returns them as
-/// the feed reports them.
+/// Replaces or removes channels ahead of [`SeatMap::redefine`], which resolves them. Returns them
+/// as the feed reports them.
 fn change_channels(map: &mut SeatMap, changes: Vec<(Channel, Channel)>) -> Vec<Channel> {
     let change = |(_, new): (Channel, Channel)| {
         if new.places() == 0 {

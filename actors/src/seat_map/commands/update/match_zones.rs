@@ -1,4 +1,13 @@
-//! Finds a trip's zones in a new layout.
+//! Decides which zone of a new layout replaces each old zone.
+//!
+//! The caller's mapping comes first, and may merge zones. Each [`Criterion`] is then tried in turn
+//! on the zones that are left. It matches two zones only if they are of one kind, and no other
+//! remaining zone of either layout meets it in the same way.
+//!
+//! # Example
+//! A coach has the zones `first` (1A, 1B) and `Economy` (2A, 2B). The new one has `First` (1A) and
+//! `Standard` (2A, 2B). `first` matches by its folded name, and `Economy` by its seat names. If
+//! `Standard` also had 2C, `Economy` would need a mapping.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,8 +18,45 @@ use crate::seat_map::model::{
     Layout, Refusal, SeatMatch, SeatSpec, ZoneKind, ZoneMapping, stored_wording,
 };
 
-/// What two zones must have in common to match. `None` matches nothing.
-type Criterion<'a> = &'a dyn Fn(&Layout, ZoneNo) -> Option<Vec<String>>;
+/// What two zones must have in common to match.
+#[derive(Clone, Copy)]
+enum Criterion {
+    ExactName,
+    /// The name, whatever its case and Unicode form.
+    FoldedName,
+    /// Each is the only zone of its layout, or has all of its seats.
+    OnlyZone,
+    /// The names that their seats have in the new layout.
+    SeatNames,
+}
+
+impl Criterion {
+    /// The strongest evidence comes first.
+    const ALL: [Self; 4] = [Self::ExactName, Self::FoldedName, Self::OnlyZone, Self::SeatNames];
+
+    /// Equal for zones that match. `None` matches nothing.
+    fn key<'a>(
+        self,
+        layout: &Layout,
+        zone: ZoneNo,
+        new_seat: impl Fn(SeatNo) -> Option<&'a SeatSpec>,
+    ) -> Option<Vec<String>> {
+        match self {
+            Self::ExactName => Some(vec![name(layout, zone).to_owned()]),
+            Self::FoldedName => Some(vec![folded(name(layout, zone))]),
+            Self::OnlyZone if is_only_zone(layout, zone) => Some(Vec::new()),
+            Self::OnlyZone => None,
+            Self::SeatNames => seat_names(layout, zone, new_seat),
+        }
+    }
+}
+
+/// The zones of one kind that have the same key.
+#[derive(Default)]
+struct Candidates {
+    old: Vec<ZoneNo>,
+    new: Vec<ZoneNo>,
+}
 
 /// The zones that get another name: those of `given`, and those with one evident replacement.
 pub(super) fn renamed(
@@ -21,39 +67,32 @@ pub(super) fn renamed(
 ) -> Result<ZoneMapping, Refusal> {
     let mut matched: BTreeMap<_, _> =
         given.iter().map(|(from, to)| resolve(old, new, from, to)).collect::<Result<_, _>>()?;
-    // A zone that `given` merges others into still matches its old self.
+    // This begins empty, so a zone that `given` merges others into still matches its old self.
     let mut taken = BTreeSet::new();
-    let own_names =
-        |layout: &Layout, zone: ZoneNo| seat_names(layout, zone, |seat| layout.seat(seat));
-    let new_names = |layout: &Layout, zone: ZoneNo| {
-        seat_names(layout, zone, |seat| match seats.renamed.get(&seat) {
-            Some(&renamed) => new.seat(renamed?),
-            None => layout.seat(seat),
-        })
+    let renamed_seat = |seat| match seats.renamed.get(&seat) {
+        Some(&renamed) => new.seat(renamed?),
+        None => old.seat(seat),
     };
-    // Each for an old and for a new zone.
-    let criteria: [[Criterion<'_>; 2]; 4] = [
-        [&exact_name, &exact_name],
-        [&folded_name, &folded_name],
-        [&is_only_zone, &is_only_zone],
-        [&new_names, &own_names],
-    ];
-    for criterion in criteria {
+    for criterion in Criterion::ALL {
         if matched.len() == old.zones().len() {
             break;
         }
-        let mut groups = BTreeMap::<_, [Vec<ZoneNo>; 2]>::new();
-        let old_zones = zones(old).filter(|zone| !matched.contains_key(zone));
-        let new_zones = zones(new).filter(|zone| !taken.contains(zone));
-        for (side, zone) in old_zones.map(|zone| (0, zone)).chain(new_zones.map(|zone| (1, zone))) {
-            let layout = [old, new][side];
-            if let Some(key) = criterion[side](layout, zone) {
-                groups.entry((is_numbered(layout, zone), key)).or_default()[side].push(zone);
+        let mut groups = BTreeMap::<_, Candidates>::new();
+        for zone in zones(old).filter(|zone| !matched.contains_key(zone)) {
+            if let Some(key) = criterion.key(old, zone, renamed_seat) {
+                groups.entry((is_numbered(old, zone), key)).or_default().old.push(zone);
             }
         }
-        for [from, to] in groups.values() {
-            if let (&[from], &[to]) = (&from[..], &to[..]) {
-                matched.insert(from, to);
+        for zone in zones(new).filter(|zone| !taken.contains(zone)) {
+            if let Some(key) = criterion.key(new, zone, |seat| new.seat(seat)) {
+                groups.entry((is_numbered(new, zone), key)).or_default().new.push(zone);
+            }
+        }
+        for group in groups.values() {
+            // A guess could put buyers in another class than they paid for.
+            let is_unambiguous = group.old.len() == 1 && group.new.len() == 1;
+            if is_unambiguous {
+                matched.insert(group.old[0], group.new[0]);
             }
         }
         taken.extend(matched.values().copied());
@@ -62,31 +101,29 @@ pub(super) fn renamed(
     Ok(names.filter(|(from, to)| from != to).map(|(from, to)| (from.into(), to.into())).collect())
 }
 
+/// Checks one entry of the caller's mapping.
 fn resolve(old: &Layout, new: &Layout, from: &str, to: &str) -> Result<(ZoneNo, ZoneNo), Refusal> {
-    match (old.find_zone(from), new.find_zone(to)) {
-        (Some(from), Some(to)) if is_numbered(old, from) == is_numbered(new, to) => Ok((from, to)),
-        (None, _) => Err(stored_wording::unknown_old_zone(from)),
-        (_, None) => Err(stored_wording::unknown_new_zone(to)),
-        _ => Err(stored_wording::zone_kinds_differ(from, to)),
+    let old_zone = old.find_zone(from).ok_or_else(|| stored_wording::unknown_old_zone(from))?;
+    let new_zone = new.find_zone(to).ok_or_else(|| stored_wording::unknown_new_zone(to))?;
+    if is_numbered(old, old_zone) != is_numbered(new, new_zone) {
+        return Err(stored_wording::zone_kinds_differ(from, to));
     }
-}
-
-fn exact_name(layout: &Layout, zone: ZoneNo) -> Option<Vec<String>> {
-    Some(vec![name(layout, zone).to_owned()])
+    Ok((old_zone, new_zone))
 }
 
 /// Unicode case tables change with the compiler, so this folds only ASCII base letters.
-fn folded_name(layout: &Layout, zone: ZoneNo) -> Option<Vec<String>> {
-    Some(vec![name(layout, zone).nfd().map(|letter| letter.to_ascii_lowercase()).collect()])
+fn folded(name: &str) -> String {
+    name.nfd().map(|letter| letter.to_ascii_lowercase()).collect()
 }
 
 /// General admission beside seats does not count: it may be for standing or for bicycles.
-fn is_only_zone(layout: &Layout, zone: ZoneNo) -> Option<Vec<String>> {
+fn is_only_zone(layout: &Layout, zone: ZoneNo) -> bool {
     let has_all_seats =
         is_numbered(layout, zone) && layout.capacity(zone) as usize == layout.seats().len();
-    (has_all_seats || layout.zones().len() == 1).then(Vec::new)
+    has_all_seats || layout.zones().len() == 1
 }
 
+/// `None` for a zone without seats, because all of those would be equal.
 fn seat_names<'a>(
     layout: &Layout,
     zone: ZoneNo,
@@ -95,7 +132,7 @@ fn seat_names<'a>(
     let seats = layout.runs_of(zone).iter().cloned().flatten().map(SeatNo::new);
     let mut names: Vec<_> = seats.filter_map(spec).map(|seat| seat.name.to_string()).collect();
     names.sort_unstable();
-    (!names.is_empty()).then_some(names)
+    if names.is_empty() { None } else { Some(names) }
 }
 
 fn zones(layout: &Layout) -> impl Iterator<Item = ZoneNo> {

@@ -8,8 +8,10 @@ mod match_seats;
 mod match_stops;
 mod match_zones;
 pub(super) mod plan;
+mod plan_id;
 mod preview;
 mod reallocate;
+pub(super) mod redefinition;
 mod unit_changes;
 
 pub(super) use apply::{apply, execute};

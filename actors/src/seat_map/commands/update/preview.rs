@@ -1,4 +1,12 @@
-//! The dry run of an update.
+//! The dry run of an update: its plan, as the caller sees it.
+//!
+//! 1. The update is adapted to the cluster version, as admission would do.
+//! 2. It is planned like a real one. Losses are listed, and are no reason to refuse.
+//! 3. If parties are waiting, the plan runs on a copy to find those that leave the waitlist.
+//!
+//! # Example
+//! Ann has the accessible seat 1A, and the new coach has no accessible seats. The preview has her
+//! move to an ordinary seat, with `ACCESSIBLE` among its `lost_attributes`.
 
 use std::sync::Arc;
 
@@ -7,6 +15,7 @@ use proto::ids::{Legs, SeatNo};
 use super::apply;
 use super::effects::{AllocationChange, ClassChange, Retiming, UnitChange, WaitlistChange};
 use super::plan::UpdatePlan;
+use crate::seat_map::commands::reseat::placement::{Movement, Placed};
 use crate::seat_map::commands::waitlist;
 use crate::seat_map::commands::waitlist::offer;
 use crate::seat_map::model::{
@@ -81,29 +90,16 @@ impl SeatMap {
             return Err(stored_wording::update_needs_version_4());
         }
         let plan = UpdatePlan::new(self, update)?;
-        let moves = plan.moves().map(|(slot, to)| {
-            let record = self.registry.record(*slot);
-            let joined = to.as_ref().is_ok_and(|to| to.is_joined());
-            let same_seats = to.as_ref().is_ok_and(|to| to.same_seats);
-            let legs = to.as_ref().ok().filter(|_| !joined).map(|to| to.legs);
-            let to = to.as_ref().map(|to| to.places.clone()).map_err(|reason| *reason);
-            let lost_attributes = match &to {
-                Ok(new) if !record.state.is_block() && !joined => {
-                    let old = RestrictedSeats::among(self.layout(), record.places.seats());
-                    old.lost_in(&RestrictedSeats::among(&plan.open.layout, new.seats()))
-                }
-                _ => Attributes::NONE,
-            };
-            Move { from: self.details(record), to, legs, joined, lost_attributes, same_seats }
-        });
-        let mut moves: Vec<_> = moves.collect();
+        let mut moves =
+            Vec::from_iter(plan.moves().map(|one| self.describe(one, &plan.open.layout)));
         moves.sort_by_key(|one| one.to.is_ok());
+        let plan_id = if self.has(gate::UPDATE_PLANS) { Some(plan.id(self)) } else { None };
         let mut preview = UpdatePreview {
             kept: self.registry.record_count() - moves.len(),
             moves,
             allocations: plan.allocations(self),
             retimings: plan.retimings(self).collect(),
-            plan_id: self.has(gate::UPDATE_PLANS).then(|| plan.id(self)),
+            plan_id,
             classes: plan.class_changes.clone(),
             units: plan.unit_changes.clone(),
             zone_mapping: plan.replaced.zones.clone(),
@@ -116,25 +112,59 @@ impl SeatMap {
         Ok(preview)
     }
 
-    /// Runs the plan on a copy, because offers depend on every sale rule. Only a whole `apply` writes
-    /// to the spill store that the copy shares.
+    fn describe(&self, (slot, placement): &Placed, new: &Layout) -> Move<'_> {
+        let record = self.registry.record(*slot);
+        let mut described = Move {
+            from: self.details(record),
+            to: placement.as_ref().map(|to| to.places.clone()).map_err(|reason| *reason),
+            legs: None,
+            joined: false,
+            lost_attributes: Attributes::NONE,
+            same_seats: false,
+        };
+        let Ok(to) = placement else { return described };
+        described.same_seats = to.movement != Movement::Reseated;
+        if to.is_joined() {
+            // Its party stays on the seats of another segment, so it loses nothing.
+            described.joined = true;
+            return described;
+        }
+        described.legs = Some(to.legs);
+        if !record.state.is_block() {
+            let old = RestrictedSeats::among(self.layout(), record.places.seats());
+            described.lost_attributes =
+                old.lost_in(&RestrictedSeats::among(new, to.places.seats()));
+        }
+        described
+    }
+
+    /// Runs the plan on a copy, because offers depend on every sale rule. Only a whole `apply`
+    /// writes to the spill store that the copy shares.
     fn waitlist_changes(&self, plan: UpdatePlan) -> Vec<WaitlistChange<'_>> {
         if self.waitlist().is_empty() {
             return Vec::new();
         }
         let reasons = waitlist::drop_reasons(self, &plan.open, &plan.replaced);
-        let (mut after, displaced) = (self.clone(), plan.displaced.clone());
+        let displaced = plan.displaced.clone();
+        let mut after = self.clone();
         let ctx = ApplyContext { at: self.clock, pos: self.position, fingerprint: 0 };
         apply::execute(&mut after, ctx, plan);
         offer::scan_if_due(&mut after, ctx);
-        let entries = self.waitlist().iter().zip(reasons);
-        let gone = entries.filter(|(entry, _)| after.waitlist_entry(entry.join.hold).is_none());
-        let changes = gone.map(|(entry, reason)| WaitlistChange {
-            entry,
-            drop_reason: after.registry.live_slot(entry.join.hold).is_none().then_some(reason),
-            needs_force: displaced.contains(&entry.join.hold),
-        });
-        changes.collect()
+        let mut changes = Vec::new();
+        for (entry, reason) in self.waitlist().iter().zip(reasons) {
+            let id = entry.join.hold;
+            if after.waitlist_entry(id).is_some() {
+                continue;
+            }
+            let has_offer = after.registry.live_slot(id).is_some();
+            let drop_reason = if has_offer { None } else { Some(reason) };
+            changes.push(WaitlistChange {
+                entry,
+                drop_reason,
+                needs_force: displaced.contains(&id),
+            });
+        }
+        changes
     }
 }
 

@@ -1,4 +1,14 @@
-//! What an update does to the parties in tables and compartments.
+//! Decides which parties an update lists because of tables and compartments, called units.
+//!
+//! 1. If units were sold whole, a party that gets fewer seats in units of its own has a loss.
+//! 2. If units will be sold whole, a party that keeps more free seats from sale is listed too. That
+//!    is no loss.
+//!
+//! # Example
+//! A family had the table K1 to K4, which was sold whole. If it gets L1 to L4 at a table for six,
+//! the plan lists L5 and L6 as unsellable. If it gets the open seats A1 to A4, it needs `force`.
+
+use proto::ids::SeatNo;
 
 use super::effects::UnitChange;
 use crate::seat_map::commands::reseat::occupants::{Occupants, Share, seat_count};
@@ -15,29 +25,42 @@ pub(super) fn find(
 ) -> Vec<UnitChange> {
     let was_whole = map.policy.whole_units && map.layout().has_units();
     let is_whole = policy.whole_units && new.layout.has_units();
-    if placed.is_empty() || !was_whole && !is_whole {
+    let concerns_units = was_whole || is_whole;
+    if placed.is_empty() || !concerns_units {
         return Vec::new();
     }
     let old = Occupants::of(map);
     let placed = placed
         .iter()
         .filter_map(|(slot, to)| Some((map.registry.record(*slot), to.as_ref().ok()?)));
-    placed.clone().for_each(|(record, to)| new.add(record, to.places.seats(), to.legs));
-    let unsellable = |shares: Vec<Share>, is_whole: bool| {
-        Vec::from_iter(shares.into_iter().filter(|_| is_whole).flat_map(|share| share.free))
-    };
-    let parties = placed.filter(|(record, to)| !record.state.is_block() && !to.is_joined());
-    let changes = parties.filter_map(|(record, to)| {
-        let shares = new.shares(to.places.seats(), to.legs);
-        let private = new.private_seats(to.places.seats(), to.legs);
-        let needs_force = was_whole && private < seat_count(&old.private_units(record));
-        let before = unsellable(old.shares(record.places.seats(), record.legs), was_whole);
-        let unsellable = unsellable(shares, is_whole);
-        (needs_force || unsellable.len() > before.len()).then_some(UnitChange {
-            hold: record.id,
-            needs_force,
-            unsellable,
-        })
-    });
-    changes.collect()
+    for (record, to) in placed.clone() {
+        new.add(record, to.places.seats(), to.legs);
+    }
+
+    let mut changes = Vec::new();
+    for (record, to) in placed {
+        let is_party = !record.state.is_block() && !to.is_joined();
+        if !is_party {
+            continue;
+        }
+        let mut change = UnitChange { hold: record.id, needs_force: false, unsellable: Vec::new() };
+        let mut unsellable_before = 0;
+        if was_whole {
+            // The party has paid for a unit without strangers.
+            let private_before = seat_count(&old.private_units(record));
+            change.needs_force = new.private_seats(to.places.seats(), to.legs) < private_before;
+            unsellable_before = free_seats(old.shares(record.places.seats(), record.legs)).len();
+        }
+        if is_whole {
+            change.unsellable = free_seats(new.shares(to.places.seats(), to.legs));
+        }
+        if change.needs_force || change.unsellable.len() > unsellable_before {
+            changes.push(change);
+        }
+    }
+    changes
+}
+
+fn free_seats(shares: Vec<Share>) -> Vec<SeatNo> {
+    shares.into_iter().flat_map(|share| share.free).collect()
 }
