@@ -1,4 +1,18 @@
-//! Deduplication: a retry gets the outcome of the first command with its id.
+//! Decides whether a command is a retry, which gets the outcome of the first command with its id.
+//!
+//! 1. The id is looked up among the records and stored outcomes, and then in the history of the
+//!    booking that the command changes.
+//! 2. If it is found with the same fingerprint, the command is a retry. With another, it gets
+//!    `IdReused`.
+//! 3. The id of a waiting party also gets `IdReused`, and that of the opening matches by
+//!    definition.
+//!
+//! Every outcome is stored, with three exceptions: a new hold or block, whose record implies it;
+//! the refusals `Pinned` and `NamesChanged`; and most refusals of a command with a derived id.
+//!
+//! # Example
+//! Ann holds 1A under the id 7, and later releases it. A delayed copy of her hold gets the first
+//! reply, and takes no seat. A hold of 1B under the id 7 gets `IdReused`.
 
 use std::sync::Arc;
 
@@ -36,10 +50,15 @@ impl SeatMap {
         at: Timestamp,
         command: &CommandRef<'_>,
     ) -> Option<(LogPosition, Outcome)> {
-        let known = |id| self.known_as(at, id, &command.body);
-        let Some(variant) = self.variant_id(command) else { return known(command.id) };
+        let Some(variant) = self.variant_id(command) else {
+            return self.known_as(at, command.id, &command.body);
+        };
         // A success under the plain id was recorded before cluster version 3.
-        known(command.id).filter(|(_, outcome)| outcome.is_ok()).or_else(|| known(variant))
+        let plain = self.known_as(at, command.id, &command.body);
+        if matches!(plain, Some((_, Ok(_)))) {
+            return plain;
+        }
+        self.known_as(at, variant, &command.body)
     }
 
     /// The derived id of a cancel or payment depends only on the hold. Such commands are recorded
@@ -47,8 +66,10 @@ impl SeatMap {
     #[inline]
     pub(super) fn variant_id(&self, command: &CommandRef<'_>) -> Option<CommandId> {
         let has_variants = matches!(command.body.op, OpRef::Cancel(_) | OpRef::BeginPayment(_));
-        (has_variants && self.has(gate::DERIVED_ID_VARIANTS) && command.has_derived_id())
-            .then(|| derived_id::variant(command.id, fingerprint::of(&command.body)))
+        if has_variants && self.has(gate::DERIVED_ID_VARIANTS) && command.has_derived_id() {
+            return Some(derived_id::variant(command.id, fingerprint::of(&command.body)));
+        }
+        None
     }
 
     fn known_as(
@@ -62,39 +83,54 @@ impl SeatMap {
             if let Some((_, entry)) = self.waitlist_entry(id.into()) {
                 return Some((entry.position, Err(Refusal::IdReused)));
             }
-            return (id == self.opened_by).then(|| (self.opened_at, self.opened_again(body)));
-        };
-        let created = |record: &Record| {
-            let position = record.decided_at();
-            let same = self.has_fingerprint(body, position, record.fingerprint)
-                || planted(Mutant::ForgetsTheFingerprint);
-            (position, if same { Ok(record.first_reply()) } else { Err(Refusal::IdReused) })
+            // The opening has no stored outcome, and is known for as long as the trip exists.
+            if id == self.opened_by {
+                return Some((self.opened_at, self.opened_again(body)));
+            }
+            return None;
         };
         Some(match stored {
+            // A derived id opens every incarnation of a trip, so it can be retired and in use.
             Stored::Retired if id == self.opened_by => (self.opened_at, self.opened_again(body)),
+            // A late retry for the deleted trip must not run on the reopened one.
             Stored::Retired => (self.opened_at, Err(Refusal::IdReused)),
-            Stored::Live(slot) => created(self.registry.record(slot)),
-            Stored::Finished(Finished::Record(record)) => created(&record),
+            Stored::Live(slot) => self.created_again(self.registry.record(slot), body),
+            Stored::Finished(Finished::Record(record)) => self.created_again(&record, body),
             Stored::Finished(Finished::Command { fingerprint, position, answer, .. }) => {
-                let same = self.has_fingerprint(body, position, fingerprint);
-                (position, if same { answer.outcome(body) } else { Err(Refusal::IdReused) })
+                let is_retry = self.has_fingerprint(body, position, fingerprint);
+                (position, if is_retry { answer.outcome(body) } else { Err(Refusal::IdReused) })
             }
         })
     }
 
-    /// A command that had no canonical form was fingerprinted as it was sent.
+    /// The position and outcome for a command that has the id of a hold or block.
+    fn created_again(&self, record: &Record, body: &BodyRef<'_>) -> (LogPosition, Outcome) {
+        let position = record.decided_at();
+        let is_retry = self.has_fingerprint(body, position, record.fingerprint)
+            || planted(Mutant::ForgetsTheFingerprint);
+        (position, if is_retry { Ok(record.first_reply()) } else { Err(Refusal::IdReused) })
+    }
+
+    /// Whether the body is that of the command which was decided at `position`.
     fn has_fingerprint(&self, body: &BodyRef<'_>, position: LogPosition, expected: u64) -> bool {
-        let matches = |body: &BodyRef<'_>| fingerprint::of(body) == expected;
-        matches(body)
-            || !is_canonical(body)
-                && self.canonical_at(position, body).as_ref().is_some_and(matches)
+        // A command that had no canonical form was fingerprinted as it was sent.
+        if fingerprint::of(body) == expected {
+            return true;
+        }
+        if is_canonical(body) {
+            return false;
+        }
+        // An update may have changed the seat numbers, stops or defaults since.
+        let as_then = self.canonical_at(position, body);
+        as_then.is_some_and(|body| fingerprint::of(&body) == expected)
     }
 
     /// Looks for the outcome in the histories of the live records that the command changes. A new
     /// hold changes none.
     #[inline]
     fn pinned(&self, wanted: CommandId, body: &BodyRef<'_>) -> Option<Stored> {
-        if body.buyer().is_some() {
+        let is_new_hold = body.buyer().is_some();
+        if is_new_hold {
             return None;
         }
         let slots = pin_targets(body).filter_map(|(_, hold)| self.registry.live_slot(hold));
@@ -105,17 +141,23 @@ impl SeatMap {
     /// The outcome of a command that has the id of `Open`, with the first or current definition.
     fn opened_again(&self, body: &BodyRef<'_>) -> Outcome {
         let opening = body.opening().ok_or(Refusal::IdReused)?;
-        let (open, details) = (opening.open, opening.details_or_default());
-        let given = |open: &Arc<Open>| definition_fingerprint(open, opening.policy, &details);
-        let matches = |open: &Arc<Open>, current: &Arc<Open>| {
+        let open = opening.open;
+        let details = opening.details_or_default();
+        let matches = |given: &Arc<Open>, current: &Arc<Open>| {
+            let given = definition_fingerprint(given, opening.policy, &details);
             let current = definition_fingerprint(current, self.policy, &self.trip_details);
-            [Some(current), self.first_definition].contains(&Some(given(open)))
+            given == current || Some(given) == self.first_definition
         };
+        if matches(open, &self.open) {
+            return Ok(opened(open));
+        }
         // Seats are not ranked by the stage before version 5, or if a client sends no geometry.
-        let same = matches(open, &self.open)
-            || self.has(gate::STAGE_RANKS)
-                && matches(&without_stage_ranks(open), &without_stage_ranks(&self.open));
-        if same { Ok(opened(open)) } else { Err(Refusal::IdReused) }
+        let differs_only_in_ranks = self.has(gate::STAGE_RANKS)
+            && matches(&without_stage_ranks(open), &without_stage_ranks(&self.open));
+        if differs_only_in_ranks {
+            return Ok(opened(open));
+        }
+        Err(Refusal::IdReused)
     }
 
     /// Records an outcome, unless it can be derived from the hold or block that was created.
@@ -141,10 +183,9 @@ impl SeatMap {
             answer: StoredOutcome::of(outcome),
         };
         self.registry.remember(ctx.at, id, &finished);
-        if outcome.is_ok()
-            && self.has(gate::IDEMPOTENCY_WINDOW)
-            && !planted(Mutant::DropsBookingOutcomes)
-        {
+        // A booking outlives the idempotency window, and a late retry must not change it twice.
+        let lasts_with_booking = outcome.is_ok() && self.has(gate::IDEMPOTENCY_WINDOW);
+        if lasts_with_booking && !planted(Mutant::DropsBookingOutcomes) {
             self.pin(&command.body, &finished);
         }
     }
@@ -152,20 +193,25 @@ impl SeatMap {
     /// Adds an outcome to the histories of the live records that the command changed.
     fn pin(&mut self, body: &BodyRef<'_>, outcome: &Finished) {
         let is_batch = matches!(body.op, OpRef::Batch(_));
-        let mut slots: SmallVec<[u32; 4]> = pin_targets(body)
-            .filter(|(index, _)| {
-                !is_batch || self.report.replayed_parts().iter().all(|(part, _)| part != index)
-            })
-            .filter_map(|(_, hold)| self.registry.live_slot(hold))
-            .collect();
+        let mut slots = SmallVec::<[u32; 4]>::new();
+        for (index, hold) in pin_targets(body) {
+            // A replayed part has changed nothing, so batches of retries must not grow a history.
+            let was_replayed =
+                is_batch && self.report.replayed_parts().iter().any(|(part, _)| *part == index);
+            if !was_replayed && let Some(slot) = self.registry.live_slot(hold) {
+                slots.push(slot);
+            }
+        }
         slots.sort_unstable();
         slots.dedup();
         for slot in slots {
             let history = &mut self.registry.record_mut(slot).extra_mut().history;
             // The outcome of a batch can be large, and those of its parts are kept anyway.
-            if !is_batch || history.len() < MAX_HISTORY_BYTES {
-                history::put_outcome(history, outcome);
+            let is_full = history.len() >= MAX_HISTORY_BYTES;
+            if is_batch && is_full {
+                continue;
             }
+            history::put_outcome(history, outcome);
         }
     }
 }

@@ -1,4 +1,20 @@
-//! Entry points: `check` before a command is proposed, and `apply` once it is committed.
+//! The entry points: `check` before a command is proposed, and `apply` once it is committed.
+//!
+//! `apply` works in this order:
+//!
+//! 1. Holds that are due expire, and their places are offered to the waitlist.
+//! 2. A retry gets its first outcome.
+//! 3. Names, stops and defaults are resolved.
+//! 4. A running restore refuses most commands.
+//! 5. The command's handler runs, on every segment of a split booking.
+//! 6. The outcome is recorded, and the places that the command freed are offered to the waitlist.
+//!
+//! `check` takes steps 2 to 5 without changing anything. It refuses a command only if the refusal
+//! is certain and need not be logged.
+//!
+//! # Example
+//! Ann's hold of 1A has expired, and Bob has the seat. `check` refuses Carl's hold of 1A. It
+//! proposes Ann's late confirm, because she is refunded after `HoldLost` and a copy must fail too.
 
 use mutants::{Mutant, hook, planted};
 use proto::ids::{CommandId, HoldId, LogPosition, Timestamp};
@@ -22,8 +38,8 @@ impl SeatMap {
     /// Checks, without mutation, whether a command is a duplicate, is refused or must be proposed.
     ///
     /// A [`Check::Refuse`] matches what [`SeatMap::apply`] would return for the same time and
-    /// state, except that its alternatives omit the seats of holds that are due. A confirm that lost
-    /// its seats is always proposed: its refusal leads to a refund, so it must be logged.
+    /// state, except that its alternatives omit the seats of holds that are due. A confirm that
+    /// lost its seats is always proposed: its refusal leads to a refund, so it must be logged.
     pub fn check(&self, at: Timestamp, command: &Command) -> Check {
         self.check_ref(at, &command.borrowed())
     }
@@ -41,13 +57,21 @@ impl SeatMap {
             .to_canonical(&command.body, &mut None)
             .and_then(|body| self.refuse(at, command.id, body));
         let Err(refusal) = checked else { return Check::Propose };
-        let counts = refusal.rests_on_counts();
-        let lost_money = matches!(command.body.op, OpRef::Confirm(_))
-            && (counts || matches!(refusal, Refusal::HoldLost { .. }));
-        let due = self.next_deadline().is_some_and(|deadline| deadline <= at);
-        // Offers that are about to be made can change any refusal.
-        let may_change = due && (counts || self.waitlist.is_some());
-        if lost_money || may_change { Check::Propose } else { Check::Refuse(refusal) }
+        let rests_on_counts = refusal.rests_on_counts();
+        let is_confirm = matches!(command.body.op, OpRef::Confirm(_));
+        let leads_to_refund =
+            is_confirm && (rests_on_counts || matches!(refusal, Refusal::HoldLost { .. }));
+        if leads_to_refund {
+            return Check::Propose;
+        }
+        // The counts still include the holds that are due, and the offers that their expiry leads
+        // to can change any refusal.
+        let has_due_holds = self.next_deadline().is_some_and(|deadline| deadline <= at);
+        let may_change = has_due_holds && (rests_on_counts || self.waitlist.is_some());
+        if may_change {
+            return Check::Propose;
+        }
+        Check::Refuse(refusal)
     }
 
     /// Checks a command at the trip's log time. Returns whether it has already succeeded.
@@ -94,8 +118,10 @@ impl SeatMap {
     pub(super) fn before_command(&mut self, at: Timestamp, pos: LogPosition) -> ApplyContext {
         let at = at.max(self.clock);
         self.clock = at;
-        (self.position, self.decided_at) = (pos, pos);
-        (self.replayed, self.has_stalled) = (false, false);
+        self.position = pos;
+        self.decided_at = pos;
+        self.replayed = false;
+        self.has_stalled = false;
         expire::credit_outage(self);
         self.swept = expire::sweep(self, at, pos);
         let ctx = ApplyContext { at, pos, fingerprint: 0 };
@@ -184,11 +210,16 @@ impl SeatMap {
         }
         let mut copy = None;
         let canonical = self.to_canonical(&command.body, &mut copy);
-        // Earlier stop ids are not kept, so a retry could not be resolved like the original.
-        let hashed = canonical.as_deref().ok().filter(|_| !command.body.names_stops());
-        let fingerprint = fingerprint::of(hashed.unwrap_or(&command.body));
+        let hashed = match canonical {
+            // Earlier stop ids are not kept, so a retry could not be resolved like the original.
+            Ok(_) if command.body.names_stops() => &command.body,
+            Ok(canonical) => canonical,
+            Err(_) => &command.body,
+        };
+        let fingerprint = fingerprint::of(hashed);
         let ctx = ApplyContext { at, pos, fingerprint };
         let outcome = canonical.and_then(|canonical| {
+            // The commands of a batch are deduplicated one by one, as they were sent.
             let is_batch = matches!(command.body.op, OpRef::Batch(_));
             self.decide(ctx, command.id.into(), if is_batch { &command.body } else { canonical })
         });
@@ -201,6 +232,7 @@ impl SeatMap {
     pub(super) fn decide(&mut self, ctx: ApplyContext, id: HoldId, body: &BodyRef<'_>) -> Outcome {
         restore::check_allowed(self, ctx.at, body)?;
         let later = self.later_segments(ctx.at, body)?;
+        // All segments change or none, so all are checked before the first is changed.
         if !later.is_empty() {
             self.refuse(ctx.at, id.into(), body)?;
         }
@@ -208,6 +240,7 @@ impl SeatMap {
         for body in &later {
             // Segments share no leg, so one cannot change the checks of another.
             let reply = self.decide_one(ctx, id, body).expect("every segment was checked");
+            // A receipt has the version after the last segment.
             if matches!(reply, Reply::Managed(_)) {
                 outcome = Ok(reply);
             }

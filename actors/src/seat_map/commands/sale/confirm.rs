@@ -1,4 +1,14 @@
-//! Confirm: turns a hold into a booking, applying the late policy if it has expired.
+//! Confirm: decides whether a hold becomes a booking.
+//!
+//! 1. The hold must exist, be unconfirmed, be no part of a bundle, and have the given fence.
+//! 2. A hold that has not expired is booked.
+//! 3. An expired one is refused, unless the late policy lets it reacquire its places.
+//! 4. It then needs the same ride, room under its buyer's limit and free places. The limits of
+//!    channels, classes and entitlements apply again.
+//!
+//! # Example
+//! Ann's hold of 1A expires while she pays. If 1A is still free, she gets it under a new fence. If
+//! Bob holds it, she gets `HoldLost` with his fence.
 
 use mutants::{InventoryMutant, Mutant, planted};
 use proto::ids::{Fence, HoldId, Timestamp};
@@ -103,7 +113,8 @@ pub(crate) fn book(
         }
     };
     let record = map.registry.record(slot);
-    let (fence, places) = (record.fence, record.places.clone());
+    let fence = record.fence;
+    let places = record.places.clone();
     map.record_change(ctx.at, ctx.pos, kind, slot, places);
     map.reclass(slot, HoldState::Sold);
     Reply::Confirmed { hold, fence, late }
@@ -121,42 +132,43 @@ pub(crate) fn check_fence(record: &Record, fence: Option<Fence>) -> Result<(), R
 
 /// Checks that an expired hold can reacquire its places.
 fn check_still_free(map: &SeatMap, at: Timestamp, found: &Found<'_>) -> Result<(), Refusal> {
+    let lost = |winners| Refusal::HoldLost { expired_at: found.record.deadline, winners };
+    let Some(record) = &map.renumber(&found.record) else { return Err(lost(Winners::new())) };
     // A plan does not list expired holds, so their buyers have not been told of new times.
-    let is_same_ride = |record: &Record| {
-        !map.cancelled && !map.trip_details.is_retimed(record.legs, record.deadline)
-    };
-    let Some(record) = &map.renumber(&found.record).filter(is_same_ride) else {
-        return Err(Refusal::HoldLost {
-            expired_at: found.record.deadline,
-            winners: Winners::new(),
-        });
-    };
-    let swept = found.slot == NONE;
-    let is_first = !record.is_continuation();
-    if map.terms.max_seats_per_buyer != 0 && !record.buyer.is_anonymous() && swept && is_first {
+    let is_retimed = map.trip_details.is_retimed(record.legs, record.deadline);
+    if map.cancelled || is_retimed {
+        return Err(lost(Winners::new()));
+    }
+
+    // A hold that is due but not yet swept is still counted under every limit.
+    let is_swept = found.slot == NONE;
+    // Only the first segment of a split booking counts for its buyer.
+    let counts_for_buyer = !record.buyer.is_anonymous() && !record.is_continuation();
+    if is_swept && counts_for_buyer {
         grant::check_buyer(map, record.buyer.borrowed(), record.places.count())?;
     }
-    let winners = match &record.places {
-        Places::Seats(seats) => conflicts::winners(map, at, seats, record.legs),
-        Places::Quantity { .. } => Winners::new(),
-    };
 
-    let is_allowed = || {
-        if is_first {
-            grant::check_records(map)?;
-        }
-        if !InventoryMutant::ReacquiresOverClassLimit.is_planted() {
-            class_limits::check_record(map, record, &record.places, &Places::none())?;
-        }
-        grant::check_stops(map, record.legs)?;
-        Access::of(map, at, record).check(&record.places, record.legs)?;
-        entitlement::check_record(map, record, record.places.seats())
-    };
-    if !winners.is_empty() || swept && is_allowed().is_err() {
-        Err(Refusal::HoldLost { expired_at: record.deadline, winners })
-    } else {
-        Ok(())
+    let winners = conflicts::winners(map, at, record.places.seats(), record.legs);
+    if !winners.is_empty() {
+        return Err(lost(winners));
     }
+    if is_swept && check_limits(map, at, record).is_err() {
+        return Err(lost(Winners::new()));
+    }
+    Ok(())
+}
+
+/// The rules that an expired hold must pass again, because others may have used up its share.
+fn check_limits(map: &SeatMap, at: Timestamp, record: &Record) -> Result<(), Refusal> {
+    if !record.is_continuation() {
+        grant::check_records(map)?;
+    }
+    if !InventoryMutant::ReacquiresOverClassLimit.is_planted() {
+        class_limits::check_record(map, record, &record.places, &Places::none())?;
+    }
+    grant::check_stops(map, record.legs)?;
+    Access::of(map, at, record).check(&record.places, record.legs)?;
+    entitlement::check_record(map, record, record.places.seats())
 }
 
 /// Reacquires an expired hold's places under a new fence. Returns its slot.
