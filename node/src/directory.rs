@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use proto::limits::MAX_PEER_MESSAGE_BYTES;
+use proto::metadata::ClusterName;
 use proto::pb::control_client::ControlClient;
 use proto::pb::{ClusterMap, Member, MemberState, NodeAddress};
 use raft::network::Transport;
@@ -104,6 +105,15 @@ impl Directory {
             0 => self.cluster_id.clone(),
             history => format!("{}@{history}", self.cluster_id),
         }
+    }
+
+    /// The name by which clients tell this cluster from others.
+    pub(crate) fn cluster_name(&self) -> ClusterName {
+        let uid = match self.map.borrow().cluster_uid {
+            0 => String::new(),
+            uid => format!("{uid:016x}"),
+        };
+        ClusterName::new(&self.cluster_id, uid)
     }
 
     pub(crate) fn map(&self) -> Arc<ClusterMap> {

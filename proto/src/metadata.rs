@@ -1,6 +1,6 @@
 //! Request metadata of unary calls.
 
-use tonic::metadata::{MetadataMap, MetadataValue};
+use tonic::metadata::{BinaryMetadataValue, MetadataMap, MetadataValue};
 
 use crate::ids::ShardId;
 
@@ -52,12 +52,54 @@ impl NodeName {
     }
 }
 
+/// The [`ClusterName`] that a call is meant for. A node of another cluster refuses the call.
+#[doc(hidden)]
+pub const CLUSTER_KEY: &str = "seatgrid-cluster-bin";
+
+/// Tells a cluster from others, including those with the same configured id.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ClusterName {
+    /// `GetTopologyResponse.cluster_id`.
+    pub id: String,
+    /// `GetTopologyResponse.cluster_uid`, which is empty while it is not known.
+    pub uid: String,
+}
+
+impl ClusterName {
+    pub fn new(id: impl Into<String>, uid: impl Into<String>) -> Self {
+        Self { id: id.into(), uid: uid.into() }
+    }
+
+    /// Reads the decoded value of [`CLUSTER_KEY`].
+    pub fn parse(value: &[u8]) -> Option<Self> {
+        let (uid, id) = std::str::from_utf8(value).ok()?.split_once('/')?;
+        Some(Self::new(id, uid))
+    }
+
+    /// The value of [`CLUSTER_KEY`].
+    pub fn to_value(&self) -> BinaryMetadataValue {
+        MetadataValue::from_bytes(format!("{}/{}", self.uid, self.id).as_bytes())
+    }
+
+    /// Whether the two names prove that they belong to different clusters.
+    pub fn differs_from(&self, other: &Self) -> bool {
+        // A node that is starting, or is of an earlier release, has no uid to compare.
+        let has_both_uids = !self.uid.is_empty() && !other.uid.is_empty();
+        self.id != other.id || (has_both_uids && self.uid != other.uid)
+    }
+}
+
 /// Makes `GetStatus` start a write, so that a later status shows whether an idle disk hangs.
 #[doc(hidden)]
 pub const PROBE_DISK_KEY: &str = "seatgrid-probe-disk";
 
 /// Says that the client reads an unknown refusal code as a refusal.
 const EXACT_CODES_KEY: &str = "seatgrid-exact-codes";
+
+/// Says that the client decides by `Problem.is_final` whether a refusal completes a call.
+const FINALITY_KEY: &str = "seatgrid-finality";
 
 /// Set by gRPC libraries on automatic retries. The C core strips it if the application sets it.
 const ATTEMPTS_KEY: &str = "grpc-previous-rpc-attempts";
@@ -95,6 +137,19 @@ pub fn wants_exact_codes(metadata: &MetadataMap) -> bool {
 /// Exempts the call from a node's `legacy_codes`.
 pub fn request_exact_codes(metadata: &mut MetadataMap) {
     metadata.insert(EXACT_CODES_KEY, MetadataValue::from_static("1"));
+}
+
+/// Whether the client reads `Problem.is_final`.
+#[doc(hidden)]
+#[must_use]
+pub fn reads_finality(metadata: &MetadataMap) -> bool {
+    is_set(metadata, FINALITY_KEY)
+}
+
+/// Declares that the client reads `Problem.is_final`, so that a node sends every refusal as it is.
+#[doc(hidden)]
+pub fn declare_finality(metadata: &mut MetadataMap) {
+    metadata.insert(FINALITY_KEY, MetadataValue::from_static("1"));
 }
 
 /// Sets [`SHARDS_KEY`]. Nodes that predate it answer for all shards.

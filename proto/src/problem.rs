@@ -112,6 +112,9 @@ impl Problem {
         if self.replayed {
             put("replayed", "true".to_owned());
         }
+        if self.is_final {
+            put("is_final", "true".to_owned());
+        }
         pairs
     }
 }

@@ -91,6 +91,7 @@ impl SimNode {
         let view = GetTopologyResponse {
             cluster_id: "simulation".to_owned(),
             drill: false,
+            cluster_uid: String::new(),
             history: 0,
             shard_count: self.world.shards,
             nodes: nodes.collect(),

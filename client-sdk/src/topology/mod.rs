@@ -337,6 +337,7 @@ mod tests {
         GetTopologyResponse {
             cluster_id: "c".into(),
             drill: false,
+            cluster_uid: String::new(),
             history: 0,
             shard_count: leaders.len() as u32,
             nodes: (1..=3).map(|n| NodeInfo { node_id: n, endpoint: endpoint(n) }).collect(),

@@ -66,6 +66,7 @@ impl Monitor {
             cluster_id: directory.cluster_id.clone(),
             history: directory.history.id(),
             drill: directory.history.own().drill,
+            cluster_uid: directory.cluster_name().uid,
             shard_count: table.count(),
             nodes: table.routing().endpoints.iter().map(node).collect(),
             shards: match selected {
