@@ -10,8 +10,9 @@
 // and calls with the metadata `seatgrid-no-forward: 1` get NOT_LEADER from other nodes instead.
 //
 // Retries: when resending after a lost response, set `resent` on a pipeline, or the metadata
-// `seatgrid-resent: 1` on a unary call. The server then also stores a refusal. Otherwise
-// the retry could be refused and the delayed original granted afterwards.
+// `seatgrid-resent: 1` on a unary call. The server then stores a refusal if it can. While an earlier
+// attempt can still arrive, trust only a refusal with `Problem.is_final` or `Problem.replayed`. After
+// any other, the delayed attempt could still be granted.
 //
 // Limits: a request is at most 4 MiB, and its repeated fields may take at most 32 MiB once decoded.
 // A name counts as 24 bytes, a place or row as about 40, a stop as 136 and a command as under 400. A
@@ -3965,8 +3966,9 @@ type GetTripRequest struct {
 	// Asks for `seat_states` and `layout_id`, which cost far less than `seats`.
 	SeatStates bool `protobuf:"varint,10,opt,name=seat_states,json=seatStates,proto3" json:"seat_states,omitempty"`
 	// The `Position.index` of a command of this trip's shard, or 0 for none. The read includes that
-	// command, and any replica that has applied it may answer. Leave `mode` linearizable, so that
-	// nodes before 0.4.0 answer from the leader.
+	// command, and any replica that has applied it and has a leader may answer. Fails with
+	// HISTORY_CHANGED if a restore or unsafe recovery has lost the command. Leave `mode` linearizable,
+	// so that nodes before 0.4.0 answer from the leader.
 	MinPosition   uint64 `protobuf:"varint,11,opt,name=min_position,json=minPosition,proto3" json:"min_position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

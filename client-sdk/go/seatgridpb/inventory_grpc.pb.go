@@ -10,8 +10,9 @@
 // and calls with the metadata `seatgrid-no-forward: 1` get NOT_LEADER from other nodes instead.
 //
 // Retries: when resending after a lost response, set `resent` on a pipeline, or the metadata
-// `seatgrid-resent: 1` on a unary call. The server then also stores a refusal. Otherwise
-// the retry could be refused and the delayed original granted afterwards.
+// `seatgrid-resent: 1` on a unary call. The server then stores a refusal if it can. While an earlier
+// attempt can still arrive, trust only a refusal with `Problem.is_final` or `Problem.replayed`. After
+// any other, the delayed attempt could still be granted.
 //
 // Limits: a request is at most 4 MiB, and its repeated fields may take at most 32 MiB once decoded.
 // A name counts as 24 bytes, a place or row as about 40, a stop as 136 and a command as under 400. A
