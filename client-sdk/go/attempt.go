@@ -43,16 +43,22 @@ type attempt struct {
 	failure   *failure
 }
 
-// start does not block. Only a unary attempt needs a goroutine.
-func (a *attempt) start(ctx context.Context, connectedSince time.Time) {
-	isPipelined := a.call.command != nil && !a.route.isForwarded && !a.isProbe
+func (a *attempt) isPipelined() bool {
+	return a.call.command != nil && !a.route.isForwarded && !a.isProbe
+}
+
+func (a *attempt) acquireConnection(connectedSince time.Time) {
 	link := &a.route.node.calls
-	if isPipelined {
+	if a.isPipelined() {
 		link = &a.route.node.commands
 	}
 	a.conn = link.acquire(connectedSince)
-	a.startedAt, a.repliesBefore = time.Now(), a.conn.replies.Load()
-	if isPipelined {
+	a.repliesBefore = a.conn.replies.Load()
+}
+
+// transmit does not block. Only a unary attempt needs a goroutine.
+func transmit(ctx context.Context, a *attempt) {
+	if a.isPipelined() {
 		a.isQueued = a.conn.pipeline().submit(a)
 		return
 	}
@@ -78,7 +84,7 @@ func (a *attempt) rpc() rpc {
 // needsProbe is true if a command must not go to the node until its release is known.
 func needsProbe(c *call, n *node) bool {
 	_, hasTrip := c.request.(onTrip)
-	return hasTrip && !c.isRead && !n.isCurrent.Load()
+	return hasTrip && !c.isRead() && !n.isCurrent.Load()
 }
 
 // probeResult keeps commands from nodes before 0.2.0, which would ignore fields such as from_stop.
@@ -123,7 +129,10 @@ func (a *attempt) publish(f *failure) {
 }
 
 // mayExecute is false if the attempt is known not to deliver a command.
-func (a *attempt) mayExecute() bool { return !a.call.isRead && !a.isProbe && !a.endedUnsent() }
+func (a *attempt) mayExecute() bool { return !a.call.isRead() && !a.isProbe && !a.endedUnsent() }
+
+// isInFlight is true for a command that has been sent and has no result.
+func (a *attempt) isInFlight() bool { return a.mayExecute() && a.stage.Load() == stageSent }
 
 func (a *attempt) endedUnsent() bool {
 	return a.hasResult.Load() && a.failure != nil && a.failure.unsent

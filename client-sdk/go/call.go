@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	pb "seatgrid/seatgridpb"
@@ -20,7 +22,9 @@ type call struct {
 	request, response proto.Message
 	traceparent       string
 	shard             uint32
-	isRead            bool
+	class             class
+	// wantsFinalRefusal marks every attempt as resent.
+	wantsFinalRefusal bool
 	// hasPosition is set for a read that any replica may answer once it has applied a position.
 	hasPosition bool
 	// isHedged is set if an attempt is overdue after the hedge delay, and not only after
@@ -32,22 +36,35 @@ type call struct {
 	hasResult chan struct{}
 }
 
+func (c *call) isRead() bool { return c.class == classRead }
+
 // invoke makes any unary call: it assigns ids, routes, retries, and checks a replayed result. If
 // interruption is not nil, the call fails with it and sends nothing.
-func (s *session) invoke(ctx context.Context, method string, request, response proto.Message, interruption error) error {
+func (s *session) invoke(
+	ctx context.Context, method string, request, response proto.Message, options []grpc.CallOption, interruption error,
+) error {
 	call, f := s.newCall(ctx, method, request, response)
 	if f != nil {
 		return f.toError(false)
 	}
-	wasInDoubt := !call.isRead && s.unanswered.hasKeys.Load() && s.unanswered.has(call.identity())
+	call.wantsFinalRefusal = slices.ContainsFunc(options, isFinalRefusal)
+	wasInDoubt := !call.isRead() && s.unanswered.hasKeys.Load() && s.unanswered.has(call.identity())
 	if interruption != nil {
 		return interrupted(interruption, wasInDoubt)
 	}
-	retrier := retrier{session: s, call: call, inDoubt: wasInDoubt}
+	retrier := retrier{session: s, call: call, finality: finality{followsUnknownOutcome: wasInDoubt}}
 	err := retrier.run(ctx)
-	if !call.isRead && (errors.Is(err, ErrUnknownOutcome) || errors.Is(err, ErrInternal)) {
+	switch {
+	case call.isRead():
+	case errors.Is(err, ErrUnknownOutcome):
+		// If only the earlier call is in doubt, its entry must be left to expire. Otherwise a
+		// caller that repeats a refused command would never get the refusal.
+		if retrier.hasLostAttempt {
+			s.unanswered.add(call.identity())
+		}
+	case errors.Is(err, ErrInternal):
 		s.unanswered.add(call.identity())
-	} else if wasInDoubt {
+	case wasInDoubt:
 		s.unanswered.remove(call.identity())
 	}
 	if _, isFeed := request.(onShard); isFeed {
@@ -64,7 +81,7 @@ func (s *session) newCall(ctx context.Context, method string, request, response 
 	}
 	complete(request, NewID)
 	c := &call{
-		request: request, response: response, traceparent: traceparent(ctx), isRead: isRead(method),
+		request: request, response: response, traceparent: traceparent(ctx), class: classOf(method, request),
 		hasResult: make(chan struct{}, 1),
 	}
 	var f *failure
@@ -81,7 +98,7 @@ func (s *session) newCall(ctx context.Context, method string, request, response 
 	if !c.isHedged && c.isLong() {
 		c.attemptTimeout = max(c.attemptTimeout, s.options.Timeout/2)
 	}
-	c.deadline = time.Now().Add(s.options.Timeout).Add(feedWait(request))
+	c.deadline = s.now().Add(s.options.Timeout).Add(feedWait(request))
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(c.deadline) {
 		c.deadline = deadline
 	}
@@ -122,7 +139,7 @@ func (c *call) isLong() bool {
 	case *pb.UpdateGroupRequest, *pb.JoinWaitlistRequest, *pb.LeaveWaitlistRequest:
 		return false
 	}
-	return !c.isRead && c.command == nil
+	return !c.isRead() && c.command == nil
 }
 
 func feedWait(request proto.Message) time.Duration {

@@ -11,8 +11,9 @@ import (
 // A Client calls one cluster. It is safe for concurrent use; create one per process.
 //
 // Its methods include the unary calls of the embedded services, such as Hold, Confirm, HoldBundle
-// and ListHolds. They ignore gRPC call options, and all outgoing metadata but "traceparent". The
-// client itself uses Pipeline and OpenTripStream where they apply, and they cannot be called.
+// and ListHolds. They ignore all call options but [FinalRefusal], and all outgoing metadata but
+// "traceparent". The client itself uses Pipeline and OpenTripStream where they apply, and they
+// cannot be called.
 type Client struct {
 	pb.InventoryClient
 	pb.ManagementClient
@@ -32,6 +33,10 @@ func Connect(ctx context.Context, endpoints []string, options Options) (*Client,
 	if f != nil {
 		return nil, f.toError(false)
 	}
+	return s.connect(ctx, endpoints)
+}
+
+func (s *session) connect(ctx context.Context, endpoints []string) (*Client, error) {
 	if f := s.topology.discover(ctx, endpoints); f != nil {
 		s.close()
 		return nil, withCause(f.toError(false), ctx.Err())
@@ -69,11 +74,10 @@ func (c *Client) History(ctx context.Context) (uint64, error) {
 		return 0, interrupted(ErrClosed, false)
 	}
 	defer c.handle.calls.end()
-	history, f := c.handle.topology.latestHistory(ctx)
-	if f != nil {
+	if f := c.handle.topology.refreshAll(ctx); f != nil {
 		return 0, withCause(f.toError(false), ctx.Err())
 	}
-	return history, nil
+	return c.handle.topology.knownHistory(), nil
 }
 
 // GetTripAfter reads a state of the trip that includes the command with this Position. Any replica

@@ -24,6 +24,7 @@ func TestClient(t *testing.T) {
 		"watch":         aWatchOutlivesTheContextOfNext,
 		"close":         closeEndsBlockedCalls,
 		"batch":         aBatchMayEndItsOwnHold,
+		"final-refusal": aFinalRefusalOutlastsItsCause,
 		"names":         aRefusedRideIsTranslated,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -56,6 +57,23 @@ func sendingARequestAgainIsARetry(t *testing.T, c *seatgrid.Client, trip string)
 	var refused *seatgrid.RefusedError
 	if _, err := c.Hold(ctx, hold(trip, "A")); !errors.As(err, &refused) || refused.Code != pb.Code_CODE_SEAT_TAKEN {
 		t.Errorf("a new request got %v", err)
+	}
+}
+
+func aFinalRefusalOutlastsItsCause(t *testing.T, c *seatgrid.Client, trip string) {
+	rival := hold(trip, "A")
+	_, err := c.Hold(ctx, rival)
+	check(t, err)
+	order := hold(trip, "A")
+	order.HoldId = seatgrid.DeriveID("order-17")
+	var refused *seatgrid.RefusedError
+	if _, err := c.Hold(ctx, order, seatgrid.FinalRefusal()); !errors.As(err, &refused) || !refused.IsFinal {
+		t.Fatalf("got %v, want a final refusal", err)
+	}
+	_, err = c.Release(ctx, &pb.ReleaseRequest{TripId: trip, HoldId: rival.HoldId})
+	check(t, err)
+	if _, err := c.Hold(ctx, order); !errors.As(err, &refused) || !refused.Replayed {
+		t.Errorf("a late request of the order got %v", err)
 	}
 }
 

@@ -20,12 +20,16 @@ import (
 // A connection is one gRPC channel to a node. It closes when its last user has released it.
 type connection struct {
 	channel  *grpc.ClientConn
+	node     *node
 	address  string
 	metadata metadata.MD
 	// createdAt is not after the start of the channel's first TCP connection.
 	createdAt time.Time
 	// pipeline opens the connection's Pipeline stream when it is first called.
 	pipeline func() *pipeline
+
+	// remote is the IP address and port of the latest TCP connection.
+	remote atomic.Pointer[string]
 
 	// users counts the calls and streams, and the link while this is its current connection.
 	users atomic.Int64
@@ -65,7 +69,14 @@ type rpc struct {
 
 // open starts a call, without its messages. It replaces the metadata of ctx.
 func (c *connection) open(ctx context.Context, r rpc, kind *grpc.StreamDesc) (grpc.ClientStream, *failure) {
+	// Only a topology request can show that the address leads to the client's cluster again.
+	if f := c.node.foreign.Load(); f != nil && r.method != pb.Cluster_GetTopology_FullMethodName {
+		return nil, f
+	}
 	var pairs []string
+	if cluster := c.node.dialer.cluster.Load(); cluster != nil {
+		pairs = append(pairs, clusterKey, cluster.header())
+	}
 	if !r.mayForward {
 		// The client learns leaders from NOT_LEADER replies, which forwarding would hide.
 		pairs = append(pairs, noForwardKey, "1")
@@ -117,9 +128,14 @@ func (c *connection) ask(
 		return f
 	}
 	deadline := time.Now().Add(timeout)
-	ctx, cancel := context.WithDeadline(ctx, deadline)
+	limited, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	f = c.exchange(ctx, rpc{method: method, messages: [][]byte{body}}, func() bool { return true }, response)
+	f = c.exchange(limited, rpc{method: method, messages: [][]byte{body}}, func() bool { return true }, response)
+	isUnanswered := f != nil && !f.isReply && ctx.Err() == nil
+	if remote := c.remote.Load(); remote != nil && isUnanswered {
+		// A host can accept connections and never answer, as a paused node does.
+		c.node.order.recordFailure(*remote)
+	}
 	if f != nil && !time.Now().Before(deadline) {
 		c.discard()
 	}
@@ -167,8 +183,7 @@ func (c *connection) receive(stream grpc.ClientStream, response any) *failure {
 // A link has the current connection to an address, and replaces it when it is no longer trusted.
 type link struct {
 	// ctx ends when the node is closed.
-	ctx    context.Context
-	dialer *dialer
+	ctx context.Context
 
 	mu      sync.Mutex
 	current *connection
@@ -186,12 +201,19 @@ func (l *link) acquireEvenIfSilent() *connection {
 	return l.replaceIf(func(*connection) bool { return false })
 }
 
+// discard has the current connection replaced before its next use.
+func (l *link) discard() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.current.discard()
+}
+
 func (l *link) replaceIf(isUnfit func(*connection) bool) *connection {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if old := l.current; old.isDiscarded.Load() || isUnfit(old) {
 		// Only an invalid address fails, and this one has been dialled before.
-		if fresh, f := l.dialer.dial(l.ctx, old.address); f == nil {
+		if fresh, f := old.node.dialer.dial(l.ctx, old.node); f == nil {
 			l.current = fresh
 			old.release()
 		}

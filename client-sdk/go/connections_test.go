@@ -36,68 +36,75 @@ func overlap(t *testing.T, n *fakeNode) (first, later *receivedHold) {
 	return first, later
 }
 
-func codeOf(err error) pb.Code {
-	var refused *seatgrid.RefusedError
-	if errors.As(err, &refused) {
-		return refused.Code
+// grantAll grants the node's holds until a call has ended, and returns its result.
+func grantAll(n *fakeNode, result <-chan error) error {
+	for {
+		select {
+		case attempt := <-n.holds:
+			attempt.reply(nil)
+		case err := <-result:
+			return err
+		}
 	}
-	return pb.Code_CODE_UNSPECIFIED
 }
 
-func TestOnlyADefiniteReplyEndsOverlappingAttempts(t *testing.T) {
-	taken := &pb.Problem{Code: pb.Code_CODE_SEAT_TAKEN}
-	for name, c := range map[string]struct {
-		toFirst, isDefinite bool
-		problem             *pb.Problem
-	}{
-		"late success":      {true, true, nil},
-		"unmarked refusal":  {true, false, taken},
-		"replayed refusal":  {true, true, &pb.Problem{Code: pb.Code_CODE_SEAT_TAKEN, Replayed: true}},
-		"marked refusal":    {false, true, taken},
-		"marked, no trip":   {false, false, &pb.Problem{Code: pb.Code_CODE_TRIP_NOT_FOUND}},
-		"marked, no quota":  {false, false, &pb.Problem{Code: pb.Code_CODE_QUOTA_EXCEEDED}},
-		"marked, no access": {false, false, &pb.Problem{Code: pb.Code_CODE_PERMISSION_DENIED}},
-	} {
+func TestALateReplyToAnEarlierAttemptCompletesTheCall(t *testing.T) {
+	n := startFakeNode(t)
+	result, _ := startHold(t, n.connect(t))
+	first, later := overlap(t, n)
+	for _, attempt := range []*receivedHold{first, later} {
+		if got := attempt.headers["seatgrid-finality"]; len(got) != 1 || got[0] != "1" {
+			t.Errorf("an attempt has the headers %v", attempt.headers)
+		}
+	}
+	later.reply(&pb.Problem{Code: pb.Code_CODE_SEAT_TAKEN})
+	first.reply(nil)
+	check(t, receive(t, result))
+}
+
+func TestFinalRefusalMarksTheFirstAttempt(t *testing.T) {
+	n := startFakeNode(t)
+	client := n.connect(t)
+	result := make(chan error, 1)
+	go func() {
+		_, err := client.Hold(t.Context(), hold("coach", "A"), seatgrid.FinalRefusal())
+		result <- err
+	}()
+	attempt := receive(t, n.holds)
+	attempt.reply(&pb.Problem{Code: pb.Code_CODE_SEAT_TAKEN, IsFinal: true})
+	var refused *seatgrid.RefusedError
+	if err := receive(t, result); !attempt.isResent || !errors.As(err, &refused) || !refused.IsFinal {
+		t.Errorf("got %v for an attempt that is marked %v", err, attempt.isResent)
+	}
+}
+
+func TestAClientFollowsItsEndpointToARecreatedCluster(t *testing.T) {
+	n := startFakeNode(t)
+	client := n.connect(t)
+	n.uid.Store("b")
+	result, _ := startHold(t, client)
+	check(t, grantAll(n, result))
+}
+
+func TestAClientConnectsToANameWhoseFirstAddressIsDead(t *testing.T) {
+	for name, dropsPackets := range map[string]bool{"drops packets": true, "never answers": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := startFakeNode(t)
-			result, _ := startHold(t, n.connect(t))
-			other, answered := overlap(t, n)
-			if c.toFirst {
-				other, answered = answered, other
+			addresses := []string{listen(t).Addr().String(), n.address}
+			options := seatgrid.Options{Timeout: testTimeout}
+			dead := ""
+			if dropsPackets {
+				dead = addresses[0]
+				// The client must not need this timeout.
+				options.ConnectTimeout = 2 * testTimeout
 			}
-			answered.reply(c.problem)
-			want := c.problem
-			if !c.isDefinite {
-				// The other attempt is still granted, a round trip later.
-				n.connect(t)
-				other.reply(nil)
-				want = nil
-			}
-			if err := receive(t, result); codeOf(err) != want.GetCode() || (err == nil) != (want == nil) {
-				t.Errorf("got %v, want %v", err, want)
-			}
+			client, err := seatgrid.ConnectByName(ctx, "cluster.test:7001", addresses, dead, options)
+			check(t, err)
+			t.Cleanup(func() { client.Close() })
+			result, _ := startHold(t, client)
+			check(t, grantAll(n, result))
 		})
-	}
-}
-
-func TestARefusalThatIsNeverStoredEndsTheCallWithItsLastAttempt(t *testing.T) {
-	n := startFakeNode(t)
-	result, _ := startHold(t, n.connect(t))
-	missing := &pb.Problem{Code: pb.Code_CODE_TRIP_NOT_FOUND}
-	first, later := overlap(t, n)
-	later.reply(missing)
-	first.reply(missing)
-	for {
-		select {
-		case another := <-n.holds:
-			another.reply(missing)
-		case err := <-result:
-			if codeOf(err) != missing.Code {
-				t.Errorf("got %v", err)
-			}
-			return
-		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -48,6 +49,7 @@ type member struct {
 	cancel     context.CancelFunc
 	stopped    chan struct{}
 	deliveries chan item[*Delivery]
+	delivered  *deliveredOffsets
 	// Only the goroutine that balances uses leases.
 	leases map[uint32]*lease
 }
@@ -66,6 +68,7 @@ func (c *Client) Consume(ctx context.Context, options ConsumerOptions) (*Consume
 	m := &member{
 		session: s, options: options, name: fmt.Sprintf("%d-%s", os.Getpid(), rand.Text()),
 		stopped: make(chan struct{}), deliveries: make(chan item[*Delivery]), leases: map[uint32]*lease{},
+		delivered: newDeliveredOffsets(s),
 	}
 	m.ctx, m.cancel = context.WithCancel(s.streamsCtx)
 	if err := m.balance(ctx); err != nil {
@@ -80,18 +83,57 @@ func (c *Client) Consume(ctx context.Context, options ConsumerOptions) (*Consume
 
 // Next returns the next changes of any of its shards. That shard delivers nothing more until they
 // are committed or abandoned. It waits through outages. After an error such as a
-// [*CursorExpiredError], the other shards continue.
+// [*CursorExpiredError], the other shards continue. It also returns that error, once per shard, if a
+// restore has lost a change that this consumer has delivered.
 func (c *Consumer) Next(ctx context.Context) (*Delivery, error) {
+	m := c.member
+	// Close also interrupts a check of the delivered offsets.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(m.ctx, cancel)()
 	for {
-		delivery, err := take(ctx, c.member.deliveries, c.member.ctx.Done())
-		if err != nil {
+		delivery, err := m.next(ctx)
+		switch {
+		case err != nil && m.ctx.Err() != nil:
+			return nil, ErrClosed
+		case err != nil:
 			return nil, err
-		}
-		if !delivery.Revoked() {
+		case delivery != nil:
 			delivery.owner = c.owner
 			return delivery, nil
 		}
 	}
+}
+
+// next handles one event. It returns neither a delivery nor an error if Next has to go on waiting.
+func (m *member) next(ctx context.Context) (*Delivery, error) {
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-m.delivered.checkIsDue:
+		return nil, m.delivered.check(ctx)
+	case it := <-m.deliveries:
+		var expired *CursorExpiredError
+		if errors.As(it.err, &expired) && expired.LostHistory {
+			m.delivered.forget(expired.Shard)
+		}
+		if it.err != nil {
+			return nil, it.err
+		}
+		return m.admit(ctx, it.value)
+	}
+}
+
+// admit abandons a delivery that must not reach the application now.
+func (m *member) admit(ctx context.Context, delivery *Delivery) (*Delivery, error) {
+	err := m.delivered.check(ctx)
+	if err == nil && !delivery.Revoked() {
+		if isRecorded := m.delivered.recordDelivery(delivery.FeedBatch); isRecorded {
+			return delivery, nil
+		}
+	}
+	delivery.Abandon()
+	return nil, err
 }
 
 // Close hands the shards to the other members, which get the uncommitted changes again. A lease
@@ -110,6 +152,7 @@ func (m *member) run() {
 		} else if err != nil {
 			put(m.ctx, m.deliveries, nil, err)
 		}
+		m.delivered.wakeIfDue()
 	}
 	// A member that is still joining creates the join group again.
 	_ = m.endJoin(m.session.ctx)

@@ -33,6 +33,9 @@ func Retryable(err error) bool {
 
 // A RefusedError is a business "no", such as a seat that is taken. The request was not executed,
 // unless Superseded is set. A newer node can send a Code that has no constant yet.
+//
+// IsFinal is set if no attempt of the command can execute, not even one from another process. See
+// [FinalRefusal].
 type RefusedError struct {
 	*pb.Problem
 	// Superseded is set if this is a retry of a command that succeeded, but whose places have since
@@ -154,15 +157,8 @@ func (f *failure) deniesAccess() bool {
 	return f.Code == pb.Code_CODE_UNAUTHENTICATED || f.Code == pb.Code_CODE_PERMISSION_DENIED
 }
 
-// isNeverStored is true for the refusals that a node does not store even for a resent command. They
-// do not keep another attempt from being granted.
-func (f *failure) isNeverStored() bool {
-	switch f.Code {
-	case pb.Code_CODE_TRIP_NOT_FOUND, pb.Code_CODE_QUOTA_EXCEEDED, pb.Code_CODE_HISTORY_CHANGED:
-		return true
-	}
-	return f.deniesAccess() || f.unimplemented
-}
+// isFinal reports whether no other attempt of the command can execute.
+func (f *failure) isFinal() bool { return f.IsFinal || f.Replayed }
 
 func (f *failure) isInvalid() bool {
 	switch f.Code {
@@ -179,14 +175,18 @@ func (f *failure) isRefusal() bool {
 		f.Code == pb.Code_CODE_QUOTA_EXCEEDED || f.Code == pb.Code_CODE_HISTORY_CHANGED
 }
 
-// toError converts the failure of a call's last attempt. inDoubt means that one may have executed.
+// toError converts the failure that ends a call. inDoubt means that another attempt can still arrive.
 func (f *failure) toError(inDoubt bool) error {
-	// These come from a node that has not looked for the result of an earlier attempt.
-	isInconclusive := f.retryable() || f.deniesAccess() || f.Code == pb.Code_CODE_HISTORY_CHANGED
+	if f.Replayed {
+		// Nodes before 0.5.0 do not set this.
+		f.IsFinal = true
+	}
 	kind := ErrInternal
 	switch {
-	case inDoubt && isInconclusive:
+	case inDoubt && f.retryable():
 		kind = ErrUnknownOutcome
+	case inDoubt && !f.isFinal():
+		return fmt.Errorf("%w: %s; an earlier attempt got no reply and can still run", ErrUnknownOutcome, describe(f.Problem))
 	case f.Code == pb.Code_CODE_OVERLOADED:
 		kind = ErrOverloaded
 	case f.retryable():

@@ -22,9 +22,9 @@ func ExampleDeriveID() {
 
 func ExampleRetryable() {
 	request := &pb.HoldBestRequest{TripId: "coach-101", HoldId: seatgrid.DeriveID("order-17"), Quantity: 2}
-	best, err := client.HoldBest(ctx, request)
+	best, err := client.HoldBest(ctx, request, seatgrid.FinalRefusal())
 	for seatgrid.Retryable(err) && ctx.Err() == nil {
-		best, err = client.HoldBest(ctx, request)
+		best, err = client.HoldBest(ctx, request, seatgrid.FinalRefusal())
 	}
 	if err != nil {
 		log.Fatal(err)

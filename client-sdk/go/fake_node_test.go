@@ -3,6 +3,7 @@ package seatgrid_test
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -31,6 +32,8 @@ type fakeNode struct {
 	address string
 	// The leader has this node id and this term.
 	leader atomic.Uint64
+	// uid is that of the node's cluster. It refuses calls that name another.
+	uid atomic.Value
 	// topologyFailures is the number of topology requests that are yet to fail.
 	topologyFailures atomic.Int64
 	holds            chan *receivedHold
@@ -39,6 +42,7 @@ type fakeNode struct {
 
 type receivedHold struct {
 	isForwarded, isResent bool
+	headers               metadata.MD
 	timeout               time.Duration
 	// reply grants the hold if the problem is nil.
 	reply func(*pb.Problem)
@@ -62,6 +66,7 @@ func startFakeNode(t *testing.T) *fakeNode {
 		address: listener.Addr().String(), holds: make(chan *receivedHold, 100), watches: make(chan *receivedWatch, 100),
 	}
 	n.leader.Store(1)
+	n.uid.Store("a")
 	pb.RegisterClusterServer(server, n)
 	pb.RegisterInventoryServer(server, n)
 	pb.RegisterManagementServer(server, n)
@@ -85,6 +90,7 @@ func (n *fakeNode) GetTopology(context.Context, *pb.GetTopologyRequest) (*pb.Get
 	}
 	leader := n.leader.Load()
 	return &pb.GetTopologyResponse{
+		ClusterId: "fake", ClusterUid: n.uid.Load().(string),
 		ShardCount: 1, Nodes: []*pb.NodeInfo{{NodeId: leader, Endpoint: n.address}},
 		Shards: []*pb.ShardInfo{{Leader: leader, Term: leader}},
 	}, nil
@@ -94,8 +100,26 @@ func (*fakeNode) ListBlocks(context.Context, *pb.ListBlocksRequest) (*pb.ListBlo
 	return &pb.ListBlocksResponse{}, nil
 }
 
+func refuse(ctx context.Context, problem *pb.Problem) error {
+	trailer, _ := proto.Marshal(problem)
+	grpc.SetTrailer(ctx, metadata.Pairs("seatgrid-problem-bin", string(trailer)))
+	return status.Error(codes.FailedPrecondition, "")
+}
+
+func (n *fakeNode) checkCluster(ctx context.Context) error {
+	named := metadata.ValueFromIncomingContext(ctx, "seatgrid-cluster-bin")
+	if slices.Equal(named, []string{n.uid.Load().(string) + "/fake"}) {
+		return nil
+	}
+	return refuse(ctx, &pb.Problem{Code: pb.Code_CODE_UNAVAILABLE, OtherCluster: true})
+}
+
 func (n *fakeNode) Pipeline(stream pb.Inventory_PipelineServer) error {
 	var sending sync.Mutex
+	headers, _ := metadata.FromIncomingContext(stream.Context())
+	if err := n.checkCluster(stream.Context()); err != nil {
+		return err
+	}
 	stream.SendHeader(nil)
 	for {
 		request, err := stream.Recv()
@@ -104,7 +128,7 @@ func (n *fakeNode) Pipeline(stream pb.Inventory_PipelineServer) error {
 		}
 		for _, command := range request.Commands {
 			timeout := time.Duration(command.TimeoutMs) * time.Millisecond
-			n.holds <- &receivedHold{isResent: command.Resent, timeout: timeout, reply: func(problem *pb.Problem) {
+			n.holds <- &receivedHold{isResent: command.Resent, headers: headers, timeout: timeout, reply: func(problem *pb.Problem) {
 				reply := &pb.PipelineReply{Tag: command.Tag, Reply: &pb.PipelineReply_Held{Held: &pb.HoldResponse{}}}
 				if problem != nil {
 					reply.Reply = &pb.PipelineReply_Problem{Problem: problem}
@@ -119,20 +143,21 @@ func (n *fakeNode) Pipeline(stream pb.Inventory_PipelineServer) error {
 
 func (n *fakeNode) Hold(ctx context.Context, _ *pb.HoldRequest) (*pb.HoldResponse, error) {
 	headers, _ := metadata.FromIncomingContext(ctx)
+	if err := n.checkCluster(ctx); err != nil {
+		return nil, err
+	}
 	deadline, _ := ctx.Deadline()
 	problems := make(chan *pb.Problem, 1)
 	n.holds <- &receivedHold{
 		isForwarded: headers["seatgrid-no-forward"] == nil, isResent: headers["seatgrid-resent"] != nil,
-		timeout: time.Until(deadline), reply: func(problem *pb.Problem) { problems <- problem },
+		headers: headers, timeout: time.Until(deadline), reply: func(problem *pb.Problem) { problems <- problem },
 	}
 	select {
 	case problem := <-problems:
 		if problem == nil {
 			return &pb.HoldResponse{}, nil
 		}
-		trailer, _ := proto.Marshal(problem)
-		grpc.SetTrailer(ctx, metadata.Pairs("seatgrid-problem-bin", string(trailer)))
-		return nil, status.Error(codes.FailedPrecondition, "")
+		return nil, refuse(ctx, problem)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

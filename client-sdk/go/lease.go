@@ -86,6 +86,7 @@ func startLease(member *member, shard uint32, claimed *pb.GroupState) *lease {
 	l.ctx, l.end = context.WithCancel(member.ctx)
 	var reading context.Context
 	reading, l.handOver = context.WithCancel(l.ctx)
+	member.delivered.recordClaim(l)
 	go func() {
 		l.deliver(reading)
 		l.end()

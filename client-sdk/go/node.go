@@ -18,6 +18,9 @@ const (
 // A node is an address of the cluster, with its connections and its health.
 type node struct {
 	address string
+	dialer  *dialer
+	// order is for an address whose host name has several IP addresses.
+	order addressOrder
 	// The pipeline has its own connection, so that a large read cannot delay holds.
 	calls, commands link
 	close           context.CancelFunc
@@ -26,6 +29,8 @@ type node struct {
 
 	// isVerified is set if the node's last topology was that of the client's cluster and history.
 	isVerified atomic.Bool
+	// foreign is what calls fail with while the address leads to another cluster.
+	foreign atomic.Pointer[failure]
 	// isCurrent is set once the node is known to read all request fields; see probeResult.
 	isCurrent atomic.Bool
 	// isShared is set if the address leads to several nodes, like that of a load balancer.
@@ -40,14 +45,15 @@ type node struct {
 
 func newNode(ctx context.Context, dialer *dialer, address string) (*node, *failure) {
 	ctx, cancel := context.WithCancel(ctx)
-	n := &node{address: address, close: cancel}
+	n := &node{address: address, dialer: dialer, close: cancel}
 	for _, l := range []*link{&n.calls, &n.commands} {
-		conn, f := dialer.dial(ctx, address)
+		conn, f := dialer.dial(ctx, n)
 		if f != nil {
 			cancel()
 			return nil, f
 		}
-		l.ctx, l.dialer, l.current = ctx, dialer, conn
+		l.ctx = ctx
+		l.current = conn
 	}
 	return n, nil
 }
@@ -57,6 +63,9 @@ func (n *node) ask(ctx context.Context, timeout time.Duration, method string, re
 	conn := n.calls.acquire(time.Time{})
 	defer conn.release()
 	f := conn.ask(ctx, timeout, method, request, response)
+	if f != nil && f.isReply && f.OtherCluster {
+		return n.markForeign(describe(f.Problem))
+	}
 	if f == nil || f.isReply {
 		n.recordReply()
 	} else if ctx.Err() == nil {

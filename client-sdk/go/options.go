@@ -3,6 +3,8 @@ package seatgrid
 import (
 	"cmp"
 	"time"
+
+	"google.golang.org/grpc"
 )
 
 const maxWindow = 8192
@@ -39,6 +41,19 @@ type Credentials struct {
 	KeyFile string
 	// Token is a bearer token. It takes precedence over the certificate.
 	Token string
+}
+
+// FinalRefusal is an option for a call whose hold or bundle id the caller has chosen. It makes the
+// cluster store a refusal under that id, so that a delayed request from another process cannot be
+// granted afterwards. That costs a log write. The error's IsFinal is false if the cluster cannot
+// store the refusal, as for a trip that does not exist.
+func FinalRefusal() grpc.CallOption { return finalRefusal{} }
+
+type finalRefusal struct{ grpc.EmptyCallOption }
+
+func isFinalRefusal(option grpc.CallOption) bool {
+	_, ok := option.(finalRefusal)
+	return ok
 }
 
 func (o Options) withDefaults() (Options, *failure) {

@@ -28,10 +28,9 @@ type retryBudget struct {
 	filledAt time.Time
 }
 
-func (b *retryBudget) withdraw() bool {
+func (b *retryBudget) withdraw(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	now := time.Now()
 	earned := now.Sub(b.filledAt).Seconds()*retriesPerSecond + float64(b.calls.Swap(0))*retriesPerCall
 	b.tokens, b.filledAt = min(b.tokens+earned, retryBurst), now
 	if b.tokens < 1 {

@@ -21,7 +21,7 @@ func errorOf(code pb.Code, inDoubt bool) error {
 
 func TestUnknownCodesAreRefusalsInTheReservedRanges(t *testing.T) {
 	for _, code := range []pb.Code{59, 100, 499} {
-		if err := errorOf(code, true); !isRefusal(err, code) {
+		if err := errorOf(code, false); !isRefusal(err, code) {
 			t.Errorf("code %d: got %v, want a refusal", code, err)
 		}
 	}
@@ -64,7 +64,7 @@ func TestNoCommandCountsAsARead(t *testing.T) {
 			for j := range methods.Len() {
 				method := methods.Get(j)
 				hasID := method.Input().Fields().ByName(protoreflect.Name("command_id")) != nil
-				if hasID && isRead("/service/"+string(method.Name())) {
+				if hasID && classesByMethod[string(method.Name())] == classRead {
 					t.Errorf("%s counts as a read", method.FullName())
 				}
 			}

@@ -2,9 +2,6 @@ package seatgrid
 
 import (
 	"fmt"
-	"path"
-	"slices"
-	"strings"
 
 	"github.com/zeebo/xxh3"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -36,13 +33,6 @@ var (
 		return numbers
 	}()
 )
-
-// isRead reports whether a method changes nothing, so that a lost reply leaves no doubt.
-func isRead(method string) bool {
-	name := path.Base(method)
-	return slices.ContainsFunc([]string{"Get", "List", "Read", "Describe", "Explain", "Preview", "Map"},
-		func(verb string) bool { return strings.HasPrefix(name, verb) })
-}
 
 // routingKey returns the trip whose leader gets a request. It is empty if any node will do.
 func routingKey(request proto.Message) (trip string) {

@@ -136,5 +136,6 @@ func supersededHold(state pb.HoldState, places *pb.HoldPlaces, ifLive pb.Code) e
 
 func superseded(code pb.Code, reason string) *RefusedError {
 	message := "the command succeeded earlier, but " + reason + " since"
-	return &RefusedError{Problem: &pb.Problem{Code: code, Message: message, Replayed: true}, Superseded: true}
+	problem := &pb.Problem{Code: code, Message: message, Replayed: true, IsFinal: true}
+	return &RefusedError{Problem: problem, Superseded: true}
 }

@@ -78,25 +78,73 @@ func (n *node) connect(history *uint64) *seatgrid.Client {
 	return client
 }
 
-func TestAClientThatOutlivesARestoreMissesNothingSilently(t *testing.T) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
-	defer cancel()
-	n := startNode(t)
-	client := n.connect(nil)
+// openTripAndBackUp opens the trip "coach" with the seats A and B.
+func (n *node) openTripAndBackUp(ctx context.Context, client *seatgrid.Client) {
 	row := &pb.Row{Places: []*pb.Place{{Seat: "A"}, {Seat: "B"}}}
 	layout := &pb.Layout{Zones: []*pb.Zone{{Name: "Standard"}}, Rows: []*pb.Row{row}}
 	_, err := client.OpenTrip(ctx, &pb.OpenTripRequest{TripId: "coach", Layout: layout})
-	check(t, err)
+	check(n.t, err)
 	// A new cluster starts at version 1, which has no feed.
 	for {
 		state, err := client.GetTrip(ctx, &pb.GetTripRequest{TripId: "coach"})
-		check(t, err)
+		check(n.t, err)
 		if state.ClusterVersion >= 4 {
 			break
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
 	n.run("--endpoints="+n.address, "--timeout=60s", "backup", "create", "copy")
+}
+
+func (n *node) restore() {
+	n.run("backup", "restore", "copy", "--config=cluster.toml", "--id=1", "--data-dir=restored")
+	n.start("restored")
+}
+
+func TestAConsumerWhoseLeaseRanOutIsToldOfALostChange(t *testing.T) {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
+	defer cancel()
+	n := startNode(t)
+	client := n.connect(nil)
+	n.openTripAndBackUp(ctx, client)
+	options := seatgrid.ConsumerOptions{Group: "g", Start: seatgrid.FeedEnd(), Lease: time.Second}
+	consumer, err := client.Consume(ctx, options)
+	check(t, err)
+	_, err = client.Hold(ctx, hold("coach", "A"))
+	check(t, err)
+	// Until this is committed, the consumer does not read, and so cannot see the restore that way.
+	lost, err := consumer.Next(ctx)
+	check(t, err)
+
+	n.kill()
+	for !lost.Revoked() {
+		check(t, ctx.Err())
+		time.Sleep(20 * time.Millisecond)
+	}
+	n.restore()
+
+	var expired *seatgrid.CursorExpiredError
+	if _, err := consumer.Next(ctx); !errors.As(err, &expired) || !expired.LostHistory {
+		t.Fatalf("got %v, want a lost history", err)
+	}
+	reset := &pb.UpdateGroupRequest{Group: "g", Action: pb.GroupAction_GROUP_ACTION_RESET, Cursor: seatgrid.FeedEnd()}
+	_, err = client.UpdateGroup(ctx, reset)
+	check(t, err)
+	_, err = client.Hold(ctx, hold("coach", "B"))
+	check(t, err)
+	next, err := consumer.Next(ctx)
+	check(t, err)
+	if seats := next.Changes[0].SeatNames; len(seats) != 1 || seats[0] != "B" {
+		t.Errorf("the consumer went on with %v", next.Changes)
+	}
+}
+
+func TestAClientThatOutlivesARestoreMissesNothingSilently(t *testing.T) {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
+	defer cancel()
+	n := startNode(t)
+	client := n.connect(nil)
+	n.openTripAndBackUp(ctx, client)
 	history, err := client.History(ctx)
 	check(t, err)
 	pinned := n.connect(&history)
@@ -111,8 +159,7 @@ func TestAClientThatOutlivesARestoreMissesNothingSilently(t *testing.T) {
 	check(t, err)
 
 	n.kill()
-	n.run("backup", "restore", "copy", "--config=cluster.toml", "--id=1", "--data-dir=restored")
-	n.start("restored")
+	n.restore()
 
 	_, err = client.Hold(ctx, hold("coach", "A"))
 	check(t, err)

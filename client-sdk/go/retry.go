@@ -5,8 +5,6 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	pb "seatgrid/seatgridpb"
 )
 
 const (
@@ -24,8 +22,7 @@ type retrier struct {
 	open []*attempt
 	// newest decides when and where the next attempt is sent. It may have ended.
 	newest *attempt
-	// inDoubt is set if an attempt that has ended, or an earlier call, may have executed.
-	inDoubt bool
+	finality
 	// lastFailure is the latest retryable one.
 	lastFailure *failure
 
@@ -35,20 +32,16 @@ type retrier struct {
 	plan       routePlan
 	// leaderChanged is nil while a new leader is no reason for another attempt.
 	leaderChanged <-chan struct{}
-	// awaitsOpen is set after a refusal that is definite only once no attempt is open. More
-	// attempts would then only postpone the result.
-	awaitsOpen bool
 	// isPolling is set once an attempt has been overdue.
 	isPolling bool
 
 	retries, backoffs, redirects int
 }
 
-// run returns at the first definite reply, or when the time is up.
+// run returns when a reply completes the call, when none can, or when the time is up.
 func (r *retrier) run(ctx context.Context) error {
 	defer r.close()
-	r.session.budget.calls.Add(1)
-	r.send(ctx)
+	r.begin(ctx)
 	timer := time.NewTimer(min(time.Until(r.due), time.Until(r.call.deadline)))
 	defer timer.Stop()
 	for {
@@ -58,21 +51,35 @@ func (r *retrier) run(ctx context.Context) error {
 		case <-r.leaderChanged:
 		case <-ctx.Done():
 		}
-		if a := r.definiteAttempt(ctx); a != nil {
-			if a.failure == nil {
-				a.failure = a.storeResponse()
-			}
-			if a.failure != nil {
-				return a.failure.toError(r.inDoubt)
-			}
-			return nil
-		}
-		wait, ok := r.advance(ctx)
-		if !ok {
-			return r.giveUp(ctx)
+		wait, isDone, err := r.step(ctx)
+		if isDone {
+			return err
 		}
 		timer.Reset(wait)
 	}
+}
+
+func (r *retrier) begin(ctx context.Context) {
+	r.session.budget.calls.Add(1)
+	r.send(ctx)
+}
+
+// step handles what has happened. It returns the call's result, or the time until the next step.
+func (r *retrier) step(ctx context.Context) (wait time.Duration, isDone bool, _ error) {
+	if a := r.completingAttempt(ctx); a != nil {
+		if a.failure == nil {
+			a.failure = a.storeResponse()
+		}
+		if a.failure != nil {
+			return 0, true, a.failure.toError(false)
+		}
+		return 0, true, nil
+	}
+	wait, goesOn := r.advance(ctx)
+	if !goesOn {
+		return 0, true, r.giveUp(ctx)
+	}
+	return wait, false, nil
 }
 
 func (r *retrier) close() {
@@ -99,29 +106,22 @@ func (r *retrier) start(ctx context.Context, next route, isProbe bool) {
 	if r.newest != nil && r.newest.isQueued {
 		r.newest.withdraw()
 	}
-	a := &attempt{call: r.call, route: next, isProbe: isProbe, isResent: r.inDoubt || r.hasOpenCommand()}
-	a.start(ctx, r.plan.connectedSince)
-	r.open, r.newest = append(r.open, a), a
+	isResent := r.call.wantsFinalRefusal || r.inDoubt() || r.hasOpenCommand()
+	a := &attempt{call: r.call, route: next, isProbe: isProbe, isResent: isResent, startedAt: r.session.now()}
+	a.acquireConnection(r.plan.connectedSince)
+	r.session.transmit(ctx, a)
+	r.open = append(r.open, a)
+	r.newest = a
 	r.due = a.startedAt.Add(r.session.latency.hedgeDelay(r.retries, r.session.options.AttemptTimeout))
 	r.isRetryDue, r.leaderChanged = false, nil
 	// A feed poll or a large read moves to a new leader before it is overdue.
-	if r.retries > 0 || r.call.isRead && !r.call.isHedged {
+	if r.retries > 0 || r.call.isRead() && !r.call.isHedged {
 		r.leaderChanged = next.leaderChanged
 	}
 }
 
-func (r *retrier) hasOpenCommand() bool { return slices.ContainsFunc(r.open, (*attempt).mayExecute) }
-
-// withdrawUnsent returns true if no open attempt can execute afterwards.
-func (r *retrier) withdrawUnsent() bool {
-	for _, a := range r.open {
-		a.withdraw()
-	}
-	return !r.hasOpenCommand()
-}
-
-// definiteAttempt examines the attempts that have finished. It returns nil if the call goes on.
-func (r *retrier) definiteAttempt(ctx context.Context) *attempt {
+// completingAttempt examines the attempts that have finished. It returns nil if the call goes on.
+func (r *retrier) completingAttempt(ctx context.Context) *attempt {
 	for {
 		i := slices.IndexFunc(r.open, func(a *attempt) bool { return a.hasResult.Load() })
 		if i < 0 {
@@ -141,62 +141,71 @@ func (r *retrier) examine(ctx context.Context, a *attempt) bool {
 	if f := a.failure; f == nil || f.isReply {
 		a.route.node.recordReply()
 		if r.call.isHedged && (f == nil || !f.retryable()) {
-			r.session.latency.record(time.Since(a.startedAt))
+			r.session.latency.record(r.session.now().Sub(a.startedAt))
 		}
 	}
 	if a.isProbe {
-		if a.failure = a.probeResult(); a.failure == nil {
-			if (a == r.newest || !r.hasOpenCommand()) && !r.isOver(ctx) {
+		a.failure = a.probeResult()
+		if a.failure == nil {
+			isNeeded := a == r.newest || !r.hasOpenCommand()
+			if isNeeded && r.maySend() && !r.isOver(ctx) {
 				r.start(ctx, a.route, false)
+			} else if a == r.newest {
+				r.backOff(0)
 			}
 			return false
 		}
 	}
-	f, plan := a.failure, routePlan{previous: a.route}
-	switch {
+	switch f := a.failure; {
 	case f == nil:
 		return true
 	case f.retryable():
-		r.inDoubt = r.inDoubt || f.mayHaveExecuted() && !r.call.isRead
-		r.lastFailure = f
-		// Neither the end of the call nor a full window is a fault of the node.
-		if f.isReply || !r.isOver(ctx) && !a.isQueued {
-			plan = r.session.topology.planAfterFailure(a.route, a.conn, f)
-		}
-	case r.isDefinite(a):
+		r.planRetry(ctx, a)
+	case r.completesCall(f):
 		return true
 	default:
-		r.awaitsOpen = r.awaitsOpen || f.isNeverStored()
-	}
-	if a == r.newest {
-		r.plan, r.leaderChanged = plan, a.route.leaderChanged
-		r.backOff(f.retryAfter())
+		r.rememberRefusal(a, r.session.now())
 	}
 	return false
 }
 
-// isDefinite reports whether no other attempt can succeed after this one's refusal.
-func (r *retrier) isDefinite(a *attempt) bool {
+// planRetry handles a retryable failure.
+func (r *retrier) planRetry(ctx context.Context, a *attempt) {
 	f := a.failure
-	switch {
-	case r.call.isRead || f.Replayed:
-		return true
-	case f.Code == pb.Code_CODE_INTERNAL && !f.unimplemented:
-		// This error already tells the caller that the command may have executed.
-		return true
-	case a.isResent:
-		return !f.isNeverStored() || r.withdrawUnsent()
+	r.lastFailure = f
+	if f.mayHaveExecuted() && !r.call.isRead() {
+		r.hasLostAttempt = true
 	}
-	return !r.inDoubt && r.withdrawUnsent()
+	plan := routePlan{previous: a.route}
+	// Neither the end of the call nor a full window is a fault of the node.
+	if f.isReply || !r.isOver(ctx) && !a.isQueued {
+		plan = r.session.topology.planAfterFailure(a.route, a.conn, f)
+	}
+	if a != r.newest {
+		return
+	}
+	r.plan = plan
+	r.leaderChanged = a.route.leaderChanged
+	if f.isReply && f.OtherCluster {
+		// That address gets no more calls, so this cannot loop.
+		r.retryAt(r.session.now())
+	} else {
+		r.backOff(f.retryAfter())
+	}
+}
+
+func (r *retrier) retryAt(due time.Time) {
+	r.due = due
+	r.isRetryDue = true
 }
 
 func (r *retrier) backOff(atLeast time.Duration) {
-	r.due, r.isRetryDue = time.Now().Add(atLeast+backoff(r.backoffs)), true
+	r.retryAt(r.session.now().Add(atLeast + backoff(r.backoffs)))
 	r.backoffs++
 }
 
 func (r *retrier) isOver(ctx context.Context) bool {
-	return ctx.Err() != nil || !time.Now().Before(r.call.deadline)
+	return ctx.Err() != nil || !r.session.now().Before(r.call.deadline)
 }
 
 // advance does what is due, and returns how long to wait for the next step. False ends the call.
@@ -204,22 +213,30 @@ func (r *retrier) advance(ctx context.Context) (time.Duration, bool) {
 	if r.isOver(ctx) {
 		return 0, false
 	}
-	now := time.Now()
+	now := r.session.now()
 	if !r.isRetryDue && !now.Before(r.due) {
 		r.review(now)
 	}
 	if isClosed(r.leaderChanged) {
 		r.followLeader(now)
 	}
+	if r.refusal != nil && r.noAttemptCanArrive() {
+		return 0, false
+	}
 	left := r.call.deadline.Sub(now)
-	r.awaitsOpen = r.awaitsOpen && r.hasOpenCommand()
-	if r.isRetryDue {
-		if r.awaitsOpen || left-max(r.due.Sub(now), 0) <= minAttemptTime {
-			return left, len(r.open) > 0
-		}
-		if !now.Before(r.due) {
-			r.retry(ctx)
-		}
+	if !r.isRetryDue {
+		return min(r.due.Sub(now), left), true
+	}
+	if !r.maySend() {
+		// An attempt that still waits for its connection would only postpone the result.
+		r.withdrawUnsent()
+	}
+	hasTimeToRetry := left-max(r.due.Sub(now), 0) > minAttemptTime
+	if !r.maySend() || !hasTimeToRetry {
+		return left, len(r.open) > 0
+	}
+	if !now.Before(r.due) {
+		r.retry(ctx)
 	}
 	return min(r.due.Sub(now), left), true
 }
@@ -258,28 +275,46 @@ func (r *retrier) followLeader(now time.Time) {
 	if r.redirects++; r.redirects > maxRedirects {
 		r.backOff(0)
 	} else {
-		r.due, r.isRetryDue = now, true
+		r.retryAt(now)
 	}
 }
 
 // retry sends the next attempt if the budget allows it, and otherwise waits.
 func (r *retrier) retry(ctx context.Context) {
-	// The budget protects nodes, so an attempt that reached none is free.
-	if a := r.newest; !a.endedUnsent() && !a.route.isOutdated() && !r.session.budget.withdraw() {
-		r.backOff(0)
-		return
+	// The budget protects the cluster's nodes, so an attempt that reached none is free.
+	previous := r.newest
+	isFree := previous.endedUnsent() || previous.route.node.isForeign() || previous.route.isOutdated()
+	if !isFree {
+		if isAllowed := r.session.budget.withdraw(r.session.now()); !isAllowed {
+			r.backOff(0)
+			return
+		}
 	}
 	r.retries++
 	r.send(ctx)
 }
 
-// giveUp returns the error of a call that has no definite reply.
+// giveUp returns the error of a call that no reply has completed.
 func (r *retrier) giveUp(ctx context.Context) error {
-	inDoubt := !r.withdrawUnsent() || r.inDoubt
+	if allEnded := r.withdrawUnsent(); !allEnded {
+		r.hasLostAttempt = true
+	}
+	if r.refusal != nil && !r.inDoubt() {
+		return r.refusal.toError(false)
+	}
+	if r.call.class == classOnce && r.hasLostAttempt && r.newest.isSilent() {
+		// This call could not try another connection, so the application's next one must.
+		r.session.topology.suspectConnections()
+	}
 	// Callers expect the error of a context whose deadline ends the call.
-	if deadline, ok := ctx.Deadline(); ok && deadline.Equal(r.call.deadline) {
+	isOutOfTime := r.maySend() || r.isOver(ctx)
+	if deadline, ok := ctx.Deadline(); ok && isOutOfTime && deadline.Equal(r.call.deadline) {
 		<-ctx.Done()
 	}
-	f := cmp.Or(r.lastFailure, lost("%s did not reply in time", r.newest.conn.address))
-	return withCause(f.toError(inDoubt), ctx.Err())
+	f := r.refusal
+	if f == nil {
+		f = cmp.Or(r.lastFailure, lost("%s did not reply in time", r.newest.conn.address))
+		f = r.session.topology.explainForeign(f, r.call.shard)
+	}
+	return withCause(f.toError(r.inDoubt()), ctx.Err())
 }

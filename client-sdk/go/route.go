@@ -26,6 +26,8 @@ type routePlan struct {
 	previous route
 	// forward is set if the next route should avoid the leader, unless there is a new one.
 	forward bool
+	// repeat is set if the previous route should be taken again, unless there is a new leader.
+	repeat bool
 	// connectedSince rules out older connections. One that was dropped silently is rarely the only
 	// one, and trying the others in turn would take too long for a slow call or a watch.
 	connectedSince time.Time
@@ -33,16 +35,19 @@ type routePlan struct {
 
 // route returns the direct route if it can work, and otherwise a forwarded one.
 func (t *topology) route(shard uint32, plan routePlan) route {
+	if plan.repeat && !plan.previous.isOutdated() {
+		return plan.previous
+	}
 	leader, changed := t.leader(shard)
 	r := route{shard: shard, node: leader, leaderChanged: changed}
 	avoided := leader
 	switch {
 	case leader == nil:
 		t.refreshSoon()
-	case leader.isShared.Load():
+	case leader.isShared.Load() && !leader.isForeign():
 		avoided = nil
-	case leader.isBreakerOpen():
-		// The leader's answer closes the breaker, and another node's can name a new leader.
+	case leader.isBreakerOpen() || leader.isForeign():
+		// The leader's answer can end either state, and another node's can name a new leader.
 		if leader.isProbeDue() {
 			t.refreshSoon()
 		}
@@ -59,13 +64,16 @@ func (t *topology) routeToAnyNode(shard uint32, plan routePlan) route {
 	return route{shard: shard, node: t.choose(nil, plan.previous.node), isForwarded: true, leaderChanged: changed}
 }
 
-// choose takes the most promising nodes in turn. The avoided one is the last resort.
+// choose takes the most promising nodes in turn. The avoided one is the last resort. An address of
+// another cluster is chosen only if there is no other, and the attempt then fails without being sent.
 func (t *topology) choose(avoided, previous *node) *node {
 	var best []*node
 	var bestRank int
 	for _, n := range t.usableNodes() {
 		rank := 0
 		switch {
+		case n.isForeign():
+			rank = 8
 		case n == avoided:
 			rank = 6
 		case !n.isVerified.Load():
@@ -100,9 +108,25 @@ func (t *topology) usableNodes() []*node {
 	return nodes
 }
 
+// suspectConnections has each node's connection for unary calls replaced, unless it delivers a reply
+// first. A connection that was dropped silently is rarely the only one.
+func (t *topology) suspectConnections() {
+	for _, n := range t.knownNodes() {
+		conn := n.calls.acquireEvenIfSilent()
+		conn.reportSilence(conn.replies.Load())
+		conn.release()
+	}
+}
+
 // planAfterFailure updates the client's view with a retryable failure on a route.
 func (t *topology) planAfterFailure(r route, conn *connection, f *failure) routePlan {
 	defer t.refreshSoon()
+	if f.OtherCluster {
+		if f.isReply {
+			r.node.markForeign(describe(f.Problem))
+		}
+		return routePlan{previous: r, forward: true}
+	}
 	if !f.isReply {
 		r.node.recordFailure()
 		return routePlan{previous: r, forward: !r.isForwarded}

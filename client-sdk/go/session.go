@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -31,6 +32,8 @@ type session struct {
 	unanswered unanswered
 	// feed is for the client's own calls, which continue while it closes.
 	feed pb.FeedClient
+	// transmit sends an attempt without blocking. Tests of the retry policy replace it.
+	transmit func(context.Context, *attempt)
 }
 
 func newSession(options Options) (*session, *failure) {
@@ -42,7 +45,7 @@ func newSession(options Options) (*session, *failure) {
 	if f != nil {
 		return nil, f
 	}
-	s := &session{options: options, calls: callCounter{isIdle: make(chan struct{}, 1)}}
+	s := &session{options: options, transmit: transmit, calls: callCounter{isIdle: make(chan struct{}, 1)}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.streamsCtx, s.endStreams = context.WithCancel(s.ctx)
 	s.feed = pb.NewFeedClient(s)
@@ -52,6 +55,8 @@ func newSession(options Options) (*session, *failure) {
 	}
 	return s, nil
 }
+
+func (s *session) now() time.Time { return s.topology.dialer.now() }
 
 func (s *session) close() {
 	s.closing.Do(func() {
@@ -64,8 +69,8 @@ func (s *session) close() {
 }
 
 // Invoke makes one of the client's own calls.
-func (s *session) Invoke(ctx context.Context, method string, request, response any, _ ...grpc.CallOption) error {
-	return s.invoke(ctx, method, request.(proto.Message), response.(proto.Message), ctx.Err())
+func (s *session) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
+	return s.invoke(ctx, method, request.(proto.Message), response.(proto.Message), options, ctx.Err())
 }
 
 func (*session) NewStream(
@@ -86,14 +91,14 @@ func newHandle(s *session) *handle {
 }
 
 // Invoke makes a call of the application, which Close refuses or waits for.
-func (h *handle) Invoke(ctx context.Context, method string, request, response any, _ ...grpc.CallOption) error {
+func (h *handle) Invoke(ctx context.Context, method string, request, response any, options ...grpc.CallOption) error {
 	defer runtime.KeepAlive(h)
 	interruption := ErrClosed
 	if h.calls.begin() {
 		defer h.calls.end()
 		interruption = ctx.Err()
 	}
-	return h.invoke(ctx, method, request.(proto.Message), response.(proto.Message), interruption)
+	return h.invoke(ctx, method, request.(proto.Message), response.(proto.Message), options, interruption)
 }
 
 // A callCounter is like a sync.WaitGroup whose Add may race with Wait.

@@ -2,6 +2,7 @@ package seatgrid
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -58,9 +59,11 @@ type topology struct {
 	pollers atomic.Int64
 	// rotation spreads forwarded attempts over the nodes.
 	rotation atomic.Uint64
+	// adoptions counts the recreated or restored clusters that the client has moved to.
+	adoptions              atomic.Uint64
+	isConsideringSuccessor atomic.Bool
 
-	mu        sync.RWMutex
-	clusterID string
+	mu sync.RWMutex
 	// history is the greatest history id that a node has reported.
 	history uint64
 	// The number of shards does not change after discovery.
@@ -115,7 +118,7 @@ type seedResult struct {
 // askUntilAnswered does not wait for the other seeds, which may be silent.
 func (t *topology) askUntilAnswered(ctx context.Context, seed *node, results chan<- seedResult) {
 	for failures := 1; ctx.Err() == nil; failures++ {
-		f := t.fetch(ctx, seed)
+		f := t.accept(t.ask(ctx, seed))
 		if ctx.Err() != nil {
 			return
 		}
@@ -130,25 +133,10 @@ func (t *topology) askUntilAnswered(ctx context.Context, seed *node, results cha
 	}
 }
 
-// latestHistory waits for the view of every node, and fails if none has answered.
-func (t *topology) latestHistory(ctx context.Context) (uint64, *failure) {
-	nodes := t.knownNodes()
-	results := make(chan *failure, len(nodes))
-	for _, n := range nodes {
-		go func() { results <- t.fetch(ctx, n) }()
-	}
-	last := <-results
-	for range len(nodes) - 1 {
-		if f := <-results; last != nil {
-			last = f
-		}
-	}
-	if last != nil {
-		return 0, last
-	}
+func (t *topology) knownHistory() uint64 {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.history, nil
+	return t.history
 }
 
 func (t *topology) keepFresh() {
@@ -184,8 +172,12 @@ func (t *topology) stopPolling() { t.pollers.Add(-1) }
 func (t *topology) refreshFrom(n *node, conn *connection) {
 	defer conn.release()
 	defer conn.isRefreshing.Store(false)
-	if t.fetchOn(t.ctx, n, conn) == nil {
+	a := t.askOn(t.ctx, conn)
+	if f := t.accept(a); f == nil {
 		return
+	}
+	if t.mayBeSuccessor(a) {
+		go t.considerSuccessor()
 	}
 	n.isHealthy.Store(false)
 	// The node may come back with another release.
@@ -208,31 +200,42 @@ func (t *topology) refreshFrom(n *node, conn *connection) {
 	}
 }
 
-func (t *topology) fetch(ctx context.Context, n *node) *failure {
+func (t *topology) ask(ctx context.Context, n *node) answer {
 	conn := n.calls.acquire(time.Time{})
 	defer conn.release()
-	return t.fetchOn(ctx, n, conn)
+	return t.askOn(ctx, conn)
 }
 
-func (t *topology) fetchOn(ctx context.Context, n *node, conn *connection) *failure {
-	method, view := pb.Cluster_GetTopology_FullMethodName, &pb.GetTopologyResponse{}
+func (t *topology) askOn(ctx context.Context, conn *connection) answer {
+	method := pb.Cluster_GetTopology_FullMethodName
+	view := &pb.GetTopologyResponse{}
 	if f := conn.ask(ctx, t.options.ConnectTimeout, method, &pb.GetTopologyRequest{}, view); f != nil {
-		return f
+		return answer{node: conn.node, failure: f}
 	}
-	f := t.merge(view)
-	if n.isVerified.Store(f == nil); f == nil {
-		n.recordTopology()
+	return answer{node: conn.node, view: view}
+}
+
+// accept updates the client's view with an answer. It fails if that does not describe the cluster.
+func (t *topology) accept(a answer) *failure {
+	if a.failure != nil {
+		return a.failure
+	}
+	f := t.merge(a.node, a.view)
+	a.node.isVerified.Store(f == nil)
+	if f == nil {
+		a.node.recordTopology()
 	}
 	return f
 }
 
 // merge ignores leaders of older terms.
-func (t *topology) merge(view *pb.GetTopologyResponse) *failure {
+func (t *topology) merge(from *node, view *pb.GetTopologyResponse) *failure {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.shards != nil && (view.ClusterId != t.clusterID || int(view.ShardCount) != len(t.shards)) {
-		return failed(pb.Code_CODE_INTERNAL, "a node belongs to another cluster")
+	if t.isForeign(view) {
+		return from.markForeign(fmt.Sprintf("it belongs to cluster %v, with %d shards", nameOf(view), view.ShardCount))
 	}
+	from.foreign.Store(nil)
 	if view.History < t.history {
 		return unsent("a node predates a restore or unsafe recovery")
 	}
@@ -246,8 +249,14 @@ func (t *topology) merge(view *pb.GetTopologyResponse) *failure {
 	if len(nodes) == 0 || view.ShardCount == 0 || view.ShardCount > maxShards {
 		return unsent("a node does not know the cluster yet")
 	}
+	// An advertised address can lead to another cluster with the same id, so only a configured
+	// endpoint can tell the uid. The first view is always from one.
+	learnsUID := from.isSeed && t.name().uid == "" && view.ClusterUid != ""
+	if t.shards == nil || learnsUID {
+		t.setName(nameOf(view))
+	}
 	if t.shards == nil {
-		t.clusterID, t.shards = view.ClusterId, make([]shard, view.ShardCount)
+		t.shards = make([]shard, view.ShardCount)
 		for i := range t.shards {
 			t.shards[i].changed = make(chan struct{})
 		}
@@ -302,7 +311,7 @@ func (t *topology) leader(shard uint32) (*node, <-chan struct{}) {
 
 // learn returns the node that the reply on a route names as the leader of that shard, or nil.
 func (t *topology) learn(r route, hint *pb.LeaderHint) *node {
-	if hint == nil || hint.Shard >= uint32(len(t.shards)) {
+	if hint == nil || r.node.isForeign() || hint.Shard >= uint32(len(t.shards)) {
 		return nil
 	}
 	t.mu.Lock()

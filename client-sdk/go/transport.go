@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -21,6 +22,7 @@ import (
 )
 
 const (
+	clusterKey     = "seatgrid-cluster-bin"
 	historyKey     = "seatgrid-history"
 	noForwardKey   = "seatgrid-no-forward"
 	problemKey     = "seatgrid-problem-bin"
@@ -36,10 +38,18 @@ type dialer struct {
 	grpcOptions []grpc.DialOption
 	metadata    metadata.MD
 	isSecure    bool
+	// cluster is nil until an endpoint has answered. Every later call names it.
+	cluster atomic.Pointer[clusterName]
+	// Tests replace the network and the clock.
+	network network
+	now     func() time.Time
 }
 
 func newDialer(options Options) (*dialer, *failure) {
-	d := &dialer{options: options, metadata: metadata.Pairs("seatgrid-exact-codes", "1")}
+	d := &dialer{
+		options: options, network: systemNetwork, now: time.Now,
+		metadata: metadata.Pairs("seatgrid-exact-codes", "1", "seatgrid-finality", "1"),
+	}
 	if options.History != nil {
 		d.metadata.Set(historyKey, strconv.FormatUint(*options.History, 10))
 	}
@@ -101,15 +111,23 @@ func (d *dialer) address(endpoint string) (string, *failure) {
 }
 
 // dial returns a connection that opens on demand, and has one user. It closes when ctx ends.
-func (d *dialer) dial(ctx context.Context, address string) (*connection, *failure) {
-	target := url.URL{Scheme: "passthrough", Path: "/" + address}
-	channel, err := grpc.NewClient(target.String(), d.grpcOptions...)
+func (d *dialer) dial(ctx context.Context, n *node) (*connection, *failure) {
+	c := &connection{node: n, address: n.address, metadata: d.metadata, createdAt: d.now()}
+	connect := grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+		result := n.order.dial(ctx, d.network, n.address)
+		if result.err == nil {
+			c.remote.Store(&result.address)
+		}
+		return result.conn, result.err
+	})
+	target := url.URL{Scheme: "passthrough", Path: "/" + n.address}
+	channel, err := grpc.NewClient(target.String(), append(slices.Clip(d.grpcOptions), connect)...)
 	if err != nil {
-		return nil, invalid("endpoints", "%s: %v", address, err)
+		return nil, invalid("endpoints", "%s: %v", n.address, err)
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	c.channel = channel
+	ctx, c.close = context.WithCancel(ctx)
 	context.AfterFunc(ctx, func() { channel.Close() })
-	c := &connection{channel: channel, address: address, metadata: d.metadata, createdAt: time.Now(), close: cancel}
 	c.pipeline = sync.OnceValue(func() *pipeline { return startPipeline(ctx, c, d.options) })
 	c.users.Store(1)
 	return c, nil

@@ -39,6 +39,8 @@ type Watch struct {
 	request *pb.WatchRequest
 	// history is that of the position, or nil before the first response.
 	history *uint64
+	// adoptions is the topology's count for the cluster that the position belongs to.
+	adoptions uint64
 
 	// stream is nil if the next one has to be opened, by this plan and after this delay.
 	stream *watchStream
@@ -61,6 +63,7 @@ func (c *Client) Watch(request *pb.WatchRequest) *Watch {
 // WatchWithOptions is like [Client.Watch], with other settings than the defaults.
 func (c *Client) WatchWithOptions(request *pb.WatchRequest, options WatchOptions) *Watch {
 	w := &Watch{owner: c.handle, options: options, request: &pb.WatchRequest{}}
+	w.adoptions = c.handle.topology.adoptions.Load()
 	proto.Merge(w.request, request)
 	w.ctx, w.cancel = context.WithCancel(c.handle.streamsCtx)
 	return w
@@ -181,6 +184,9 @@ func (w *Watch) accept(message watchMessage) (isNew bool, _ *failure) {
 	case message.failure != nil:
 		return false, message.failure
 	case message.event == nil:
+		if f := w.enterCluster(w.owner.topology.adoptions.Load()); f != nil {
+			return false, f
+		}
 		if f := w.enterHistory(message.history); f != nil {
 			return false, f
 		}
@@ -229,9 +235,27 @@ func (w *Watch) reportOutage() error {
 	w.outage = 0
 	reason := ""
 	if w.lastFailure != nil {
-		reason = ": " + describe(w.lastFailure.Problem)
+		topology := w.owner.topology
+		f := topology.explainForeign(w.lastFailure, shardOf(w.request.TripId, len(topology.shards)))
+		reason = ": " + describe(f.Problem)
 	}
 	return unsent("no node has served the watch for %v%s", w.options.MaxOutage, reason).toError(false)
+}
+
+// enterCluster fails if the client has moved to a recreated cluster, where the position means
+// nothing. The next stream then starts with a snapshot.
+func (w *Watch) enterCluster(adoptions uint64) *failure {
+	if adoptions == w.adoptions {
+		return nil
+	}
+	w.adoptions = adoptions
+	w.history = nil
+	if w.request.FromVersion == 0 {
+		return nil
+	}
+	w.request.FromVersion = 0
+	w.request.Incarnation = 0
+	return unsent("the cluster has been recreated or restored")
 }
 
 // enterHistory fails if the stream's versions cannot be compared with the position. After a restore

@@ -19,7 +19,9 @@ func holds(c *seatgrid.Client, r *request) (object, error) {
 		if r.Legs != nil {
 			hold.Legs = &pb.Legs{From: r.Legs[0], To: r.Legs[1]}
 		}
-		held, err := c.Hold(ctx, hold)
+		ctx, cancel := r.callContext()
+		defer cancel()
+		held, err := c.Hold(ctx, hold, r.callOptions()...)
 		return heldJSON(hold.HoldId, held), err
 	case "hold_best":
 		hold := &pb.HoldBestRequest{
@@ -27,7 +29,7 @@ func holds(c *seatgrid.Client, r *request) (object, error) {
 			FareClass: r.FareClass, CheapestClass: r.CheapestClass, OverrideRules: r.OverrideRules,
 			IfNames: uint64(r.IfNames),
 		}
-		it, err := c.HoldBest(ctx, hold)
+		it, err := c.HoldBest(ctx, hold, r.callOptions()...)
 		return heldJSON(hold.HoldId, it.GetHeld()), err
 	case "hold_quantity":
 		hold := &pb.HoldQuantityRequest{
@@ -35,7 +37,7 @@ func holds(c *seatgrid.Client, r *request) (object, error) {
 			FareClass: r.FareClass, CheapestClass: r.CheapestClass, OverrideRules: r.OverrideRules,
 			IfNames: uint64(r.IfNames),
 		}
-		it, err := c.HoldQuantity(ctx, hold)
+		it, err := c.HoldQuantity(ctx, hold, r.callOptions()...)
 		return heldJSON(hold.HoldId, it.GetHeld()), err
 	case "batch":
 		commands := each(r.Holds, func(seats []string) *pb.PipelineCommand {
@@ -46,7 +48,7 @@ func holds(c *seatgrid.Client, r *request) (object, error) {
 	case "join_waitlist":
 		it, err := c.JoinWaitlist(ctx, &pb.JoinWaitlistRequest{
 			TripId: r.Trip, HoldId: r.HoldID, Quantity: r.Quantity, IfNames: uint64(r.IfNames),
-		})
+		}, r.callOptions()...)
 		return object{"queue_position": it.GetQueuePosition()}, err
 	}
 	return onHold(c, r)
@@ -140,7 +142,7 @@ func bundles(c *seatgrid.Client, r *request) (object, error) {
 	switch r.Op {
 	case "hold_bundle":
 		parts := each(r.Trips, func(trip string) *pb.BundlePart { return seatsPart(trip, r) })
-		return bundleJSON(c.HoldBundle(ctx, &pb.HoldBundleRequest{BundleId: bundle, Parts: parts}))
+		return bundleJSON(c.HoldBundle(ctx, &pb.HoldBundleRequest{BundleId: bundle, Parts: parts}, r.callOptions()...))
 	case "extend_bundle":
 		return bundleJSON(c.ExtendBundle(ctx, &pb.ExtendBundleRequest{TripId: trip, BundleId: bundle, CommandId: key, TtlMs: r.TTLMs}))
 	case "begin_bundle_payment":
@@ -176,7 +178,8 @@ func seasons(c *seatgrid.Client, r *request) (object, error) {
 		if r.Seats == nil {
 			places.Hold = &pb.BundlePart_Best{Best: &pb.HoldBestRequest{Quantity: r.Quantity, IfNames: uint64(r.IfNames)}}
 		}
-		it, err := c.HoldSeason(ctx, &pb.HoldSeasonRequest{Name: r.Season, BundleId: r.BundleID, Places: places})
+		hold := &pb.HoldSeasonRequest{Name: r.Season, BundleId: r.BundleID, Places: places}
+		it, err := c.HoldSeason(ctx, hold, r.callOptions()...)
 		return bundleJSON(it.GetHeld(), err)
 	case "extend_season":
 		served, unserved := uint32(0), []string{}

@@ -9,10 +9,13 @@ import (
 	"io"
 	"log"
 	"os"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"google.golang.org/grpc"
 
 	"seatgrid"
 	pb "seatgrid/seatgridpb"
@@ -79,10 +82,26 @@ type request struct {
 	OverrideRules    bool   `json:"override_rules"`
 	SplitSeats       bool   `json:"split_seats"`
 	WholeUnits       bool   `json:"whole_units"`
+	FinalRefusal     bool   `json:"final_refusal"`
 	NoSingleGaps     bool   `json:"no_single_gaps"`
 
 	IfNames namesID `json:"if_names"`
 	NamesID namesID `json:"names_id"`
+}
+
+func (r *request) callOptions() []grpc.CallOption {
+	if r.FinalRefusal {
+		return []grpc.CallOption{seatgrid.FinalRefusal()}
+	}
+	return nil
+}
+
+// callContext has the deadline of this one call, if there is one.
+func (r *request) callContext() (context.Context, context.CancelFunc) {
+	if r.DeadlineMs == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, millis(r.DeadlineMs))
 }
 
 var (
@@ -126,6 +145,11 @@ func main() {
 func run(r *request) (object, error) {
 	if r.Op == "connect" {
 		return connect(r)
+	}
+	if r.Op == "discard" {
+		named.Delete(r.Client)
+		runtime.GC()
+		return nil, nil
 	}
 	client := get[*seatgrid.Client](r.Client)
 	if r.Op == "close" {
@@ -181,8 +205,9 @@ func errorJSON(err error) object {
 	}
 	return object{
 		"kind": kind, "code": name(problem.Code, "CODE_"), "message": err.Error(),
-		"field": problem.Field, "replayed": problem.Replayed, "superseded": refused != nil && refused.Superseded,
-		"blocking": each(problem.Blocking, (*pb.BlockingSeat).GetSeat), "alternatives": list(problem.Alternatives),
+		"field": problem.Field, "replayed": problem.Replayed, "is_final": problem.IsFinal,
+		"superseded": refused != nil && refused.Superseded,
+		"blocking":   each(problem.Blocking, (*pb.BlockingSeat).GetSeat), "alternatives": list(problem.Alternatives),
 		"requested": problem.Requested, "available": problem.Available,
 		"next_class": problem.NextClass, "trip": problem.TripId,
 	}

@@ -13,6 +13,8 @@ func queries(c *seatgrid.Client, r *request) (object, error) {
 	case "shard_of":
 		return object{"shard": c.ShardOf(r.Trip)}, nil
 	case "get_trip":
+		ctx, cancel := r.callContext()
+		defer cancel()
 		it, err := c.GetTripAfter(ctx, &pb.GetTripRequest{TripId: r.Trip, Seats: true}, after(r))
 		seats, classes, totals := object{}, object{}, it.GetTotals()
 		for _, seat := range it.GetSeats() {
@@ -109,6 +111,14 @@ func feeds(c *seatgrid.Client, r *request) (object, error) {
 		reset := &pb.UpdateGroupRequest{Shard: r.Shard, Group: r.Group, Action: pb.GroupAction_GROUP_ACTION_RESET, Cursor: start}
 		it, err := c.UpdateGroup(ctx, reset)
 		return object{"offset": it.GetGroup().GetOffset()}, err
+	case "delete_group":
+		for shard := range uint32(c.ShardCount()) {
+			deletion := &pb.UpdateGroupRequest{Shard: shard, Group: r.Group, Action: pb.GroupAction_GROUP_ACTION_DELETE}
+			if _, err := c.UpdateGroup(ctx, deletion); err != nil {
+				return nil, err
+			}
+		}
+		return nil, nil
 	case "tail_open":
 		tail, err := openTail(c, r, start)
 		named.Store(r.Tail, tail)
