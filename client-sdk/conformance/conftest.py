@@ -10,8 +10,8 @@ from harness.driver import Driver, Handle
 # Scenarios that are not about timeouts must not meet one on a slow machine.
 PATIENT = {"deadline_ms": 45_000, "attempt_timeout_ms": 20_000}
 
-#: Optional features of an SDK, and what the file or name of a scenario that needs one contains.
-CAPABILITIES = {"guards": "_guard"}
+#: Optional features of an SDK. A scenario names those that it needs in its `needs` mark.
+CAPABILITIES = {"guards", "call-deadlines", "final-close"}
 
 
 def pytest_addoption(parser):
@@ -39,7 +39,8 @@ def pytest_collection_modifyitems(config, items):
             raise pytest.UsageError(f"--without {value}: unknown driver or capability")
         for item in items:
             driver = hasattr(item, "callspec") and item.callspec.params.get("driver")
-            if driver == name and CAPABILITIES[capability] in item.nodeid:
+            needed = {it for mark in item.iter_markers("needs") for it in mark.args}
+            if driver == name and capability in needed:
                 item.add_marker(pytest.mark.skip(reason=f"{name} has no {capability}"))
 
 
@@ -61,6 +62,13 @@ def drivers(pytestconfig, working_directory):
 @pytest.fixture
 def driver(request, drivers):
     return drivers[request.param]
+
+
+@pytest.fixture
+def lacks(request):
+    """Tells whether the scenario's driver lacks a capability."""
+    name, declared = request.node.callspec.params["driver"], request.config.getoption("without")
+    return lambda capability: f"{name}={capability}" in declared
 
 
 def run_cluster(directory, **settings):

@@ -1,15 +1,20 @@
 """Starts, kills, pauses and isolates real nodes."""
 
+import shutil
 import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Self
 
 from harness.observer import FAULTS_TOKEN, Observer, ProblemError
 from harness.proxy import ENTRY, Proxies
+from harness.waiting import DEADLINE_S
 from testkit import cluster
+from testkit.processes import run
 
 SHARDS = 3
+CLUSTER_ID = "staging"
 SETTINGS = {
     # Debug builds on a busy machine would otherwise hold needless elections.
     "raft": {"heartbeat_ms": 100, "election_timeout_min_ms": 600, "election_timeout_max_ms": 900},
@@ -21,14 +26,16 @@ SETTINGS = {
 class Cluster(cluster.Cluster):
     """Its nodes advertise the addresses of their proxies, or the balancer's if it is `balanced`."""
 
-    def __init__(self, directory, size, secure=False, balanced=False, proxy_peers=False):
+    def __init__(
+        self, directory, size, secure=False, balanced=False, proxy_peers=False, name=CLUSTER_ID
+    ):
         super().__init__(directory, size, SHARDS)
         self._balanced, self._proxy_peers = balanced, proxy_peers
         kinds = ("client", "peer") if proxy_peers else ("client",)
         targets = {(kind, node): self._port(node, kind) for kind in kinds for node in self.nodes}
         self.proxies = Proxies(targets, self._pids)
         (directory / "faults.token").write_text(FAULTS_TOKEN)
-        self.configure(SETTINGS, secure)
+        self.configure(SETTINGS | {"cluster": {"id": name}}, secure)
         ports = {node: self._port(node, "client") for node in self.nodes}
         self.observer = Observer(ports, self.certs if secure else None)
 
@@ -62,6 +69,19 @@ class Cluster(cluster.Cluster):
     def kill(self, node):
         self.nodes[node].kill()
         self.nodes[node].process = None
+
+    def erase(self) -> None:
+        """Kills all nodes, and deletes their data."""
+        for node in self.nodes:
+            self.kill(node)
+            shutil.rmtree(self.directory / f"node-{node}")
+
+    def back_up(self, backup: Path) -> None:
+        run("backup", "create", backup, f"--endpoints={self.url(1)}", f"--timeout={DEADLINE_S}s")
+
+    def restore(self, backup: Path) -> None:
+        for node in self.nodes:
+            run("backup", "restore", backup, *self.node_args(node))
 
     @contextmanager
     def paused(self, node: int) -> Iterator[None]:

@@ -11,7 +11,9 @@ from types import SimpleNamespace
 from harness.waiting import DEADLINE_S, until
 from testkit.processes import ENVIRONMENT
 
-_names = (f"n{number}" for number in itertools.count())
+_numbers = itertools.count()
+#: The operations after which an object needs no closing.
+ENDINGS = {"close", "discard", "close_in_guard", "guard_confirm", "guard_drop"}
 
 
 class Call:
@@ -49,12 +51,15 @@ class Driver:
             encoding="utf-8",
         )
         self._ids, self._calls = itertools.count(1), {}
+        self._writing = threading.Lock()
         threading.Thread(target=self._read, daemon=True).start()
 
     def start(self, op, **fields):
         number, call = next(self._ids), Call()
         self._calls[number] = call
-        print(json.dumps({"id": number, "op": op, **fields}), file=self._process.stdin, flush=True)
+        line = json.dumps({"id": number, "op": op, **fields})
+        with self._writing:
+            print(line, file=self._process.stdin, flush=True)
         return call
 
     def stop(self):
@@ -76,12 +81,14 @@ class Handle:
     """A client, guard, watch, tail or consumer. `handle.OP(...)` returns the result."""
 
     def __init__(self, driver, kind, **context):
-        self._driver, self._context = driver, context | {kind: next(_names)}
+        self._driver, self._context = driver, context | {kind: f"n{next(_numbers)}"}
         self._prefix = "" if kind == "client" else f"{kind}_"
         self._children = []
         self.is_open = False
 
     def start(self, op, **fields):
+        if (op in ENDINGS or self._prefix + op in ENDINGS) and not fields.get("keep"):
+            self.is_open = False
         return self._driver.start(self._prefix + op, **self._context, **fields)
 
     def error(self, op, **fields):
@@ -112,7 +119,7 @@ class Handle:
     def open(self, kind, **fields):
         child = self.child(kind)
         child.opened = child.start("open", **fields).result()
-        child.is_open = kind != "guard"
+        child.is_open = True
         self._children.append(child)
         return child
 
@@ -120,5 +127,4 @@ class Handle:
         for child in self._children:
             child.close()
         if self.is_open:
-            self.is_open = False
-            self.start("close").result()
+            self.start("drop" if self._prefix == "guard_" else "close").result()

@@ -1,11 +1,13 @@
-"""Reads the frames that a client has sent on a plaintext HTTP/2 connection."""
+"""Reads the frames of a plaintext HTTP/2 connection."""
 
 from collections.abc import Iterator
 from typing import NamedTuple
 
 PREFACE_BYTES, HEADER_BYTES = 24, 9
-DATA, PING = 0, 6
-ACK = 1
+DATA, HEADERS, RST_STREAM, PING, GOAWAY = 0, 1, 3, 6, 7
+ACK = END_STREAM = 1
+# A gRPC message begins with a compression flag and its length.
+MESSAGE_HEADER_BYTES = 5
 
 
 class Frame(NamedTuple):
@@ -13,14 +15,16 @@ class Frame(NamedTuple):
     flags: int
     stream: int
     payload: bytes
+    #: Where the frame begins and ends in the connection's bytes.
+    start: int
+    end: int
 
 
-def frames(sent: bytes) -> Iterator[Frame]:
-    """Yields the complete frames. `sent` begins with the connection's first byte."""
-    at = PREFACE_BYTES
+def frames(sent: bytes, at: int = PREFACE_BYTES) -> Iterator[Frame]:
+    """Yields the complete frames. By default, `sent` begins with a client's first byte."""
     while (end := at + HEADER_BYTES + int.from_bytes(sent[at : at + 3])) <= len(sent):
         stream = int.from_bytes(sent[at + 5 : at + HEADER_BYTES])
-        yield Frame(sent[at + 3], sent[at + 4], stream, sent[at + HEADER_BYTES : end])
+        yield Frame(sent[at + 3], sent[at + 4], stream, sent[at + HEADER_BYTES : end], at, end)
         at = end
 
 
@@ -31,6 +35,37 @@ def streams(sent: bytes) -> list[bytes]:
         if frame.kind == DATA:
             bodies[frame.stream] = bodies.get(frame.stream, b"") + frame.payload
     return list(bodies.values())
+
+
+def stream_at(sent: bytes, offset: int) -> int | None:
+    """The stream of the client's byte at `offset`, once its frame is complete."""
+    return next((it.stream for it in frames(sent) if it.end > offset), None)
+
+
+def has_whole_request(sent: bytes, stream: int) -> bool:
+    """Whether the stream has ended, or has one small message, as a pipeline does."""
+    own = [it for it in frames(sent) if it.stream == stream and it.kind == DATA]
+    body = b"".join(it.payload for it in own)
+    length = MESSAGE_HEADER_BYTES + int.from_bytes(body[1:MESSAGE_HEADER_BYTES])
+    return any(it.flags & END_STREAM for it in own) or length == len(body)
+
+
+def has_reply(replied: bytes, stream: int) -> bool:
+    """Whether the server has sent a message on the stream, or has ended it."""
+    for frame in frames(replied, at=0):
+        has_trailers = frame.kind == HEADERS and frame.flags & END_STREAM
+        if frame.stream == stream and (frame.kind in (DATA, RST_STREAM) or has_trailers):
+            return True
+    return False
+
+
+def without_cancellations(sent: bytes, offset: int) -> bytes:
+    """The client's bytes from `offset` on, without frames that end a call or the connection."""
+    kept = [sent[offset:PREFACE_BYTES]]
+    for frame in frames(sent):
+        if frame.kind not in (RST_STREAM, GOAWAY) or frame.start < offset:
+            kept.append(sent[max(frame.start, offset) : frame.end])
+    return b"".join(kept)
 
 
 def ping_replies(sent: bytes) -> list[bytes]:

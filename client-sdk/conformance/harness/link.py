@@ -27,6 +27,7 @@ class Chunk(NamedTuple):
     direction: Direction
     #: Empty at the end of the stream.
     data: bytes
+    link: "Link"
 
 
 @dataclass(eq=False)
@@ -47,9 +48,14 @@ class Rule:
 class Link:
     def __init__(self, route: Route, rules: list[Rule], to_source: asyncio.StreamWriter) -> None:
         self.route = route
-        #: What a client has sent, including the bytes that were kept back or dropped.
+        #: What was sent to a client port, including the bytes that were kept back or dropped.
         self.sent = bytearray()
+        #: Likewise, what a node has sent to a client.
+        self._replied = bytearray()
+        #: How much of `sent` has reached the node.
+        self._delivered = 0
         self.is_dropped = False
+        self.has_target_closed = False
         self._rules, self._to_source, self._writers = rules, to_source, [to_source]
         self._pings_answered = 0
 
@@ -71,6 +77,28 @@ class Link:
         for writer in self._writers:
             writer.transport.abort()
 
+    def disconnect_source(self) -> None:
+        """The node notices this only after the bytes that are kept back."""
+        self._to_source.transport.abort()
+
+    def deliver_without_cancellations(self) -> None:
+        """Delivers the requests that are kept back, as if the client were still waiting for them.
+
+        A node could otherwise drop a call before it has begun. Call `abort` before the rule ends.
+        """
+        self._writers[-1].write(http2.without_cancellations(bytes(self.sent), self._delivered))
+
+    def has_whole_request(self, offset: int) -> bool:
+        """For the first request of a stream, which has a byte at `offset` of `sent`."""
+        sent = bytes(self.sent)
+        stream = http2.stream_at(sent, offset)
+        return stream is not None and http2.has_whole_request(sent, stream)
+
+    def has_reply(self, offset: int) -> bool:
+        """Likewise."""
+        stream = http2.stream_at(bytes(self.sent), offset)
+        return stream is not None and http2.has_reply(bytes(self._replied), stream)
+
     def drop(self) -> None:
         """Discards everything from now on, and tells neither side."""
         self.is_dropped = True
@@ -83,7 +111,7 @@ class Link:
         queue: asyncio.Queue[tuple[bytes, float, list[Rule]]] = asyncio.Queue()
 
         def enqueue(data: bytes) -> None:
-            chunk = Chunk(self.route, direction, data)
+            chunk = Chunk(self.route, direction, data, self)
             rules = [rule for rule in self._rules if rule.matches(chunk)]
             queue.put_nowait((data, asyncio.get_running_loop().time(), rules))
 
@@ -96,20 +124,28 @@ class Link:
                     break
                 if not (self.is_dropped or writer.is_closing()):
                     writer.write(data)
+                    if direction == "requests":
+                        self._delivered += len(data)
             if not self.is_dropped:
                 writer.close()
 
         delivering = asyncio.create_task(deliver())
         try:
             while data := await reader.read(1 << 16):
-                if direction == "requests" and self.route.source == CLIENT:
-                    self._record(data)
+                self._record(direction, data)
                 enqueue(data)
         finally:
+            self.has_target_closed |= direction == "replies"
             enqueue(b"")
             await delivering
 
-    def _record(self, data: bytes) -> None:
+    def _record(self, direction: Direction, data: bytes) -> None:
+        if direction == "requests" and self.route.port != "peer":
+            self._record_request(data)
+        elif direction == "replies" and self.route.source == CLIENT:
+            self._replied += data
+
+    def _record_request(self, data: bytes) -> None:
         self.sent += data
         if self.is_dropped:
             # Otherwise the keepalive would rescue a client that does not notice the silence.

@@ -149,6 +149,20 @@ class Observer:
     def state(self, trip, hold_id):
         return name("HoldState", self.get_hold(trip, hold_id).state)
 
+    def hold_ids(self, trip: str) -> list[str]:
+        holds = self.call("Management/ListHolds", trip_id=trip).holds
+        return [str(uuid.UUID(bytes=it.hold_id)) for it in holds]
+
+    def season_by_node(self, season: str) -> list[list[str]]:
+        """The season's trips as each node knows them. Empty if there is no such season."""
+        pages = (self.call_node(it, "Seasons/ListSeasons", prefix=season) for it in self._nodes)
+        return [[trip for it in page.seasons for trip in it.trip_ids] for page in pages]
+
+    def terms(self) -> list[int]:
+        """The term of each shard, from the node that knows the latest."""
+        views = [self.call_node(node, "Cluster/GetTopology").shards for node in self._nodes]
+        return [max(it.term for it in shard) for shard in zip(*views, strict=True)]
+
     def shard(self, trip):
         return self.trip(trip).position.shard
 
@@ -188,7 +202,11 @@ class Observer:
         return max(pages, key=lambda page: page.end_offset)
 
     def change_kinds(self, trip, shard, offset):
-        changes = self.read_feed(shard, offset=offset).changes
+        page = self.read_feed(shard, offset=offset)
+        changes, end = list(page.changes), page.end_offset
+        while page.next_offset < end:
+            page = self.read_feed(shard, offset=page.next_offset)
+            changes += page.changes
         return [name("ChangeKind", it.change.kind) for it in changes if it.trip_id == trip]
 
     def order_fault(self, **fields):

@@ -36,6 +36,8 @@ class Proxies:
         self._recorded: list[Link] = []
         self._rules: list[Rule] = []
         self._rejected: set[int] = set()
+        #: For a kind of port, the port of another cluster to which it leads clients.
+        self._misrouted: dict[str, int] = {}
         self.balance()
         self._loop = asyncio.new_event_loop()
         threading.Thread(target=self._loop.run_forever, daemon=True).start()
@@ -57,11 +59,25 @@ class Proxies:
     def keep_back(self, matches: Callable[[Chunk], bool], delay_s: float | None = None) -> Rule:
         """Adds a rule, which sees the chunks of all connections. `release` or `resume` ends it."""
         rule = Rule(matches, delay_s)
-        self._call(self._rules.append, rule)
+        self.call(self._rules.append, rule)
         return rule
 
     def release(self, rule: Rule) -> None:
-        self._call(self._end, rule)
+        self.call(self.end, rule)
+
+    def call(self, function: Callable[..., object], *args: object) -> None:
+        """Runs a function on the thread of the connections."""
+
+        async def call() -> None:
+            function(*args)
+
+        self._run(call())
+
+    def end(self, rule: Rule) -> None:
+        """Like `release`, but within `call`."""
+        if rule in self._rules:
+            self._rules.remove(rule)
+        rule.ended.set()
 
     def pause(self, direction: Direction) -> None:
         """Keeps "requests" or "replies" back."""
@@ -77,7 +93,7 @@ class Proxies:
 
     def reject(self, *nodes: int) -> None:
         """Closes the connections to the nodes' advertised addresses, and each new one at once."""
-        self._call(self._rejected.update, nodes or self._nodes)
+        self.call(self._rejected.update, nodes or self._nodes)
         self._each_link(Link.abort, lambda it: self._is_direct(it.route, nodes))
 
     def refuse(self, *nodes: int) -> None:
@@ -92,6 +108,15 @@ class Proxies:
     def drop(self) -> None:
         """Silences the open connections for good, except for pings. New connections work."""
         self._each_link(Link.drop, lambda it: it.route.source == CLIENT)
+
+    def drop_forwarding(self, node: int) -> None:
+        """Does the same to the connections on which `node` forwards calls."""
+        self._each_link(Link.drop, lambda it: it.route.source == node and it.route.port != "peer")
+
+    def misroute(self, kind: str, port: int) -> None:
+        """Leads clients to `port` from the advertised addresses ("client") or from "entry"."""
+        self.call(self._misrouted.__setitem__, kind, port)
+        self._each_link(Link.abort, lambda it: it.route.source == CLIENT and it.route.port == kind)
 
     def isolate(self, node: int) -> Rule:
         """Lets nothing pass between `node` and the other nodes."""
@@ -129,6 +154,10 @@ class Proxies:
     def nodes_that_received(self, data: bytes) -> set[int]:
         return set(self.received(data))
 
+    def connections_with(self, data: bytes) -> int:
+        """The number of open connections on which a client has sent `data`."""
+        return sum(link in self._open and data in link.sent for link in list(self._recorded))
+
     def streams(self) -> list[bytes]:
         """The request body of each HTTP/2 stream that clients have opened."""
         return [body for it in list(self._recorded) for body in http2.streams(bytes(it.sent))]
@@ -140,24 +169,14 @@ class Proxies:
     def _run(self, coroutine: Coroutine[Any, Any, None]) -> None:
         asyncio.run_coroutine_threadsafe(coroutine, self._loop).result()
 
-    def _call(self, function: Callable[..., object], *args: object) -> None:
-        async def call() -> None:
-            function(*args)
-
-        self._run(call())
-
     def _each_link(self, action: Callable[[Link], None], selects: Callable[[Link], bool]) -> None:
-        self._call(lambda: [action(link) for link in self._open if selects(link)])
-
-    def _end(self, rule: Rule) -> None:
-        if rule in self._rules:
-            self._rules.remove(rule)
-        rule.ended.set()
+        self.call(lambda: [action(link) for link in self._open if selects(link)])
 
     async def _resume(self) -> None:
         self._rejected.clear()
+        self._misrouted.clear()
         for rule in list(self._rules):
-            self._end(rule)
+            self.end(rule)
         for listener, port in self._ports.items():
             if listener not in self._acceptors:
                 self._acceptors[listener] = Acceptor(port, partial(self._serve, listener))
@@ -176,5 +195,7 @@ class Proxies:
         if source == CLIENT:
             self._recorded.append(link)
         port = self._targets["peer" if kind == "peer" else "client", target]
+        if source == CLIENT:
+            port = self._misrouted.get(kind, port)
         task = self._open[link] = asyncio.create_task(link.run(reader, port))
         task.add_done_callback(lambda _: self._open.pop(link))

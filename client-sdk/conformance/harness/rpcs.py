@@ -1,51 +1,25 @@
-"""Classifies the RPCs of the .proto files. One that is not listed here needs a lost-reply case."""
+"""The RPCs of the .proto files, and their classes in proto/src/methods.rs."""
 
-from harness.observer import services
+import functools
+import re
 
+from harness.observer import PROTOS, services
 
-def _names(**methods):
-    return {f"{service}/{name}" for service, names in methods.items() for name in names.split()}
+TABLE = PROTOS.parent / "src" / "methods.rs"
+ROW = re.compile(r"^\s*(\w+) (\w+) (Read|Internal|Id|Precondition|Once);", re.MULTILINE)
 
-
-#: RPCs without a case, by reason.
-EXEMPT = {
-    "It changes nothing.": _names(
-        Backup="ExportShard ReadLog ExportMetadata GetMetadataDigest",
-        Bundles="GetBundle",
-        Changes="Watch",
-        Cluster="GetTopology GetStatus GetAudit",
-        Faults="ListFaults",
-        Feed="ReadFeed DescribeFeed",
-        Inventory="GetTrip GetHold ListTrips ExplainSeat MapNames",
-        Management="PreviewUpdate ListHolds ListBlocks",
-        Membership="ListMembers GetRebalance",
-        Monitoring="GetActivity",
-        Seasons="GetSeason ListSeasons",
-        Security="ListTokens ListRevokedCertificates ListTenants GetUsage ListAuditLog",
-        TripRestore="ExportTrip ExportTripChanges",
-        Waitlist="GetWaitlistEntry ListWaitlist",
-    ),
-    "Only nodes call it.": _names(
-        Control="DescribeCluster RegisterNode ProposeMetadata OpenLink",
-        Parts="RunPart GetAvailability ListTickets AwaitMetadata StepCut",
-        Peer="Replicate Vote HandOver Recall InstallSnapshot",
-        TestClock="AwaitExpiry",
-    ),
-    "It carries the requests of other RPCs, whose cases run over it.": _names(Inventory="Pipeline"),
-    "Administration in the Rust SDK only. It has no id and sets a target state.": _names(
-        Backup="RecordBackup",
-        Membership="AddMember UpdateMember RemoveMember Rebalance SplitGroups",
-        Security="RevokeToken RevokeCertificate CreateTenant UpdateTenant DeleteTenant",
-        TripRestore="RestoreTrip",
-    ),
-    "Administration in the Rust SDK only. It has no id, so a retry executes again.": _names(
-        Backup="TakeCut",
-        Cluster="TransferLeader SnapshotNow StartAudit",
-        Faults="OrderFault EndFault ExpireNow",
-        Security="CreateToken",
-        TestClock="AdvanceClock",
-    ),
+#: Only the Rust SDK calls these services to change something, so the drivers do not.
+ADMINISTRATION = {
+    "Backup",
+    "Cluster",
+    "Faults",
+    "Membership",
+    "Security",
+    "TestClock",
+    "TripRestore",
 }
+#: It carries the requests of other RPCs, whose cases run over it.
+PIPELINE = "Inventory/Pipeline"
 
 
 def requests():
@@ -53,12 +27,20 @@ def requests():
     return {f"{it.name}/{rpc.name}": rpc.input_type for it in services() for rpc in it.methods}
 
 
-def exempt():
-    return set().union(*EXEMPT.values())
+@functools.cache
+def classes() -> dict[str, str]:
+    rows = ROW.findall(TABLE.read_text())
+    return {f"{service}/{method}": kind for service, method, kind in rows}
 
 
-def mutating():
-    return sorted(requests().keys() - exempt())
+def changing() -> list[str]:
+    """The RPCs that need a case."""
+    found = {rpc for rpc, kind in classes().items() if kind not in ("Read", "Internal")}
+    return sorted(rpc for rpc in found - {PIPELINE} if rpc.split("/")[0] not in ADMINISTRATION)
+
+
+def is_sent_once(rpc: str) -> bool:
+    return classes()[rpc] == "Once"
 
 
 def id_field(rpc):

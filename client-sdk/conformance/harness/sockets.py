@@ -1,31 +1,45 @@
 """Finds the process that opened a loopback connection. Needs Linux."""
 
+import os
+import socket
+import struct
 from collections.abc import Mapping
 from contextlib import suppress
-from pathlib import Path
+
+# See sock_diag(7). Reading /proc/net/tcp instead would stall the proxies for 10 ms or more.
+NETLINK_SOCK_DIAG, SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST = 4, 20, 1
+ALL_STATES = NO_COOKIE = 0xFFFFFFFF
+LOOPBACK = socket.inet_aton("127.0.0.1")
+#: `nlmsghdr`: length, type, flags, sequence number and port id.
+HEADER = struct.Struct("=IHHII")
+#: `inet_diag_msg`, of which only the inode is read.
+RESPONSE = struct.Struct("=68xI")
 
 
 def owner(source_port: int, target_port: int, pids: Mapping[int, int]) -> int | None:
     """The key of the process in `pids` that connected from `source_port` to `target_port`."""
-    socket = f"socket:[{_inode(source_port, target_port)}]"
-    return next((key for key, pid in pids.items() if socket in _open_files(pid)), None)
+    name = f"socket:[{_inode(source_port, target_port)}]"
+    return next((key for key, pid in pids.items() if name in _open_files(pid)), None)
 
 
-def _inode(source_port: int, target_port: int) -> str | None:
-    ports = f":{source_port:04X} 0100007F:{target_port:04X} "
-    # A read of the table can skip an entry while other sockets close.
-    for _ in range(3):
-        with Path("/proc/net/tcp").open() as table:
-            if line := next((it for it in table if ports in it), None):
-                return line.split()[9]
-    return None
+def _inode(source_port: int, target_port: int) -> int | None:
+    request = struct.pack("=BBxxI", socket.AF_INET, socket.IPPROTO_TCP, ALL_STATES)
+    request += struct.pack("!HH16s16s", source_port, target_port, LOOPBACK, LOOPBACK)
+    request += struct.pack("=III", 0, NO_COOKIE, NO_COOKIE)
+    header = HEADER.pack(HEADER.size + len(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST, 0, 0)
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as kernel:
+        kernel.send(header + request)
+        response = kernel.recv(4096)
+    _, kind, *_ = HEADER.unpack_from(response)
+    # Any other type is an error: the connection has closed.
+    return RESPONSE.unpack_from(response, HEADER.size)[0] if kind == SOCK_DIAG_BY_FAMILY else None
 
 
 def _open_files(pid: int) -> set[str]:
     names = set()
     # The process can exit, or close a file, at any time.
-    with suppress(OSError):
-        for descriptor in Path(f"/proc/{pid}/fd").iterdir():
+    with suppress(OSError), os.scandir(f"/proc/{pid}/fd") as descriptors:
+        for descriptor in descriptors:
             with suppress(OSError):
-                names.add(str(descriptor.readlink()))
+                names.add(os.readlink(descriptor))  # noqa: PTH115
     return names

@@ -1,5 +1,7 @@
 """What callers learn after a change of vehicle, stops or buyer."""
 
+import pytest
+
 from harness.observer import id_bytes, new_id
 
 
@@ -12,6 +14,7 @@ def test_a_confirm_has_the_present_places_after_a_vehicle_swap(client, observer,
     assert observer.taken(trip) == {"X": "SOLD"}
 
 
+@pytest.mark.needs("guards")
 def test_a_guard_confirms_a_reseated_hold(client, observer, trip):
     guard = client.open("guard", trip=trip, seats=["1A"])
     client.update_trip(trip=trip, rows=[["X"]])

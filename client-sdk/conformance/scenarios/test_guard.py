@@ -2,8 +2,10 @@
 
 import pytest
 
-from harness.observer import new_id
+from harness.observer import id_bytes, new_id
 from harness.waiting import until, until_committed
+
+pytestmark = pytest.mark.needs("guards")
 
 
 def test_a_guard_releases_its_hold_unless_it_is_confirmed(client, observer, trip):
@@ -26,7 +28,9 @@ def test_a_guard_keeps_extending_its_hold(client, observer, trip):
 
 def test_a_failed_confirm_does_not_release(warm, observer, trip):
     client = warm(deadline_ms=1_500)
-    guard = client.open("guard", trip=trip, seats=["1A"])
+    guard = client.child("guard")
+    # With a chosen id, the hold can be repeated if it takes longer than the deadline.
+    assert not guard.settled("open", trip=trip, seats=["1A"], hold_id=new_id()).failed
     observer.order_fault(scope={"trip_id": trip, "command": "confirm"}, refuse_overloaded={})
     assert guard.error("confirm").kind in ("overloaded", "unknown")
     # A release would be ahead of this command.
@@ -60,24 +64,68 @@ def test_a_guard_whose_own_reply_was_lost_still_releases(warm, observer, proxies
     until(lambda: observer.state(trip, hold_id) == "RELEASED")
 
 
-def open_without_a_reply(client, observer, trip, **fields):
-    """Returns whether the node has granted the hold. A busy node can shed it."""
-    observer.order_fault(scope={"trip_id": trip, "command": "hold"}, lose_answers={})
-    error = client.child("guard").error("open", trip=trip, seats=["1A"], **fields)
-    is_granted = error.kind == "unknown" and bool(observer.taken(trip))
-    observer.end_faults()
-    return is_granted
-
-
-def test_a_guard_releases_a_hold_whose_outcome_was_unknown(warm, observer, trip):
+@pytest.fixture
+def hasty(warm, observer, trip):
+    """A client whose holds get no reply until `observer.end_faults`, and soon give up."""
     client = warm(deadline_ms=600)
-    until(lambda: open_without_a_reply(client, observer, trip))
-    until(lambda: not observer.taken(trip))
+    observer.order_fault(scope={"trip_id": trip, "command": "hold"}, lose_answers={})
+    return client
 
 
-def test_a_guard_leaves_an_unknown_hold_whose_id_the_caller_chose(warm, observer, trip):
-    client, hold_id = warm(deadline_ms=600), new_id()
-    until(lambda: open_without_a_reply(client, observer, trip, hold_id=hold_id))
+def open_without_a_reply(client, trip, **fields):
+    assert client.child("guard").error("open", trip=trip, seats=["1A"], **fields).kind == "unknown"
+
+
+def granted_id(observer, trip):
+    """If a busy node has shed the hold, the guard's background work sends it again."""
+    return until(lambda: observer.hold_ids(trip))[0]
+
+
+def test_a_guard_resends_a_hold_whose_outcome_is_unknown(warm, observer, proxies, trip):
+    client = warm(deadline_ms=600)
+    proxies.pause("requests")
+    open_without_a_reply(client, trip)
+    tail = observer.read_feed(observer.shard(trip), end=True).next_offset
+    # No attempt of the call itself arrives.
+    proxies.cut()
+    until(
+        lambda: observer.change_kinds(trip, observer.shard(trip), tail),
+        lambda kinds: kinds == ["HELD", "RELEASED"],
+    )
+
+
+def test_a_guard_releases_a_hold_whose_outcome_was_unknown(hasty, observer, trip):
+    open_without_a_reply(hasty, trip)
+    hold_id = granted_id(observer, trip)
+    observer.end_faults()
+    until(lambda: observer.state(trip, hold_id) == "RELEASED")
+
+
+def test_a_guard_leaves_an_unknown_hold_whose_payment_has_begun(hasty, observer, trip):
+    open_without_a_reply(hasty, trip)
+    hold = {"trip_id": trip, "hold_id": id_bytes(granted_id(observer, trip))}
+    observer.call("Inventory/BeginPayment", **hold)
+    observer.end_faults()
     # This waits for the background work of guards.
-    client.close()
+    hasty.close()
+    observer.call("Inventory/Confirm", **hold)
+    assert observer.taken(trip) == {"1A": "SOLD"}
+
+
+def test_a_guard_leaves_an_unknown_hold_that_its_client_sends_again(hasty, observer, trip):
+    open_without_a_reply(hasty, trip)
+    hold_id = granted_id(observer, trip)
+    assert hasty.error("hold", trip=trip, seats=["1A"], hold_id=hold_id).kind == "unknown"
+    observer.end_faults()
+    hasty.close()
+    assert observer.state(trip, hold_id) == "HELD"
+
+
+def test_a_guard_leaves_an_unknown_hold_whose_id_the_caller_chose(hasty, observer, trip):
+    hold_id = new_id()
+    open_without_a_reply(hasty, trip, hold_id=hold_id)
+    observer.end_faults()
+    # The caller can resend it, whether or not the node has granted it.
+    observer.hold(trip, "1A", hold_id=hold_id)
+    hasty.close()
     assert observer.state(trip, hold_id) == "HELD"

@@ -1,61 +1,68 @@
-"""One lost-reply scenario for each mutating RPC of the .proto files."""
+"""A command executes, and its reply is lost."""
 
 import pytest
 
 from harness import rpcs
-from harness.lost_reply_cases import CASES
+from harness.concurrency import check_each
+from harness.interception import LostReplies
 from harness.observer import ProblemError, id_bytes, new_id
-from harness.waiting import until, until_committed
+from harness.rpc_cases import CASES
+from harness.trial import Trial
+from harness.waiting import until
 
-TRANSIENT = ("unknown", "unavailable", "overloaded", "deadline_exceeded")
 
-
-def test_every_rpc_has_a_case_or_a_reason():
+def test_every_changing_rpc_has_a_case():
     requests = rpcs.requests()
-    assert sorted(CASES) == rpcs.mutating(), "add a case, or a reason in harness/rpcs.py"
-    assert rpcs.exempt() <= requests.keys()
-    assert [rpc for rpc in rpcs.exempt() if rpcs.id_field(rpc) == "command_id"] == []
-    envelope = requests["Inventory/Pipeline"].fields_by_name["commands"].message_type
+    assert rpcs.classes().keys() == requests.keys(), f"{rpcs.TABLE} must list every RPC"
+    assert sorted(CASES) == rpcs.changing(), "add a case to harness/rpc_cases.py"
+    with_ids = {rpc for rpc in requests if rpcs.id_field(rpc) == "command_id"}
+    assert with_ids <= CASES.keys()
+    envelope = requests[rpcs.PIPELINE].fields_by_name["commands"].message_type
     pipelined = {it.message_type for it in envelope.oneofs_by_name["command"].fields}
     assert pipelined - {requests[rpc] for rpc in CASES} == {requests["Inventory/GetHold"]}
 
 
-@pytest.mark.parametrize("resender", ["sdk", "application"])
-@pytest.mark.parametrize("rpc", rpcs.mutating())
-def test_a_command_whose_reply_is_lost_executes_once(connect, observer, proxies, rpc, resender):
-    case = CASES[rpc]
+def test_every_rpc_executes_once_when_its_connection_breaks(connect, observer, proxies):
+    def check(rpc):
+        with Trial(CASES[rpc], connect(), observer) as trial:
+            trial.run_steps(trial.case.accepted)
+            effect = trial.observe()
+            with LostReplies(proxies, trial.trip) as fault:
+                call = trial.start()
+                until(fault.has_reply)
+                fault.cut()
+            outcome = call.outcome()
+            if rpcs.is_sent_once(rpc):
+                assert (outcome.failed and outcome.kind, len(fault.attempts)) == ("unknown", 1)
+                # The lost reply can have been a redirect. The application finds that out itself.
+                if effect():
+                    assert effect() == trial.case.effect
+                    return
+                outcome = trial.start().outcome()
+            trial.assert_succeeded(outcome)
+            assert effect() == trial.case.effect
 
-    def is_conclusive(deadline_ms):
-        client = connect() if resender == "sdk" else connect(deadline_ms=deadline_ms)
-        trip = f"trip-{new_id()}"
-        request = {"trip": trip} | case.prepare(observer, trip) | case.fields
-        if resender == "application" and (key := rpcs.id_field(rpc)):
-            request.setdefault(key, new_id())
-        effect = case.observe(observer, trip, client.shard_of(trip=trip).shard)
-        client.warm_up(trip)
+    check_each(check, rpcs.changing())
 
-        proxies.pause("replies")
-        call = client.start(case.op, **request)
-        until_committed(lambda: effect() or call.future.done())
-        has_executed = bool(effect())
-        if resender == "application":
-            assert call.error().kind == "unknown" or not has_executed
-        proxies.cut()
-        if not has_executed:
-            return False
-        if resender == "application":
-            client.warm_up(trip)
-            call = client.start(case.op, **request)
-        outcome = call.outcome()
-        if resender == "application" and outcome.failed and outcome.kind in TRANSIENT:
-            return False
-        assert not outcome.failed, outcome
-        assert {name: getattr(outcome, name) for name in case.result} == case.result
-        assert effect() == case.effect
-        return True
 
-    # A busy node can shed the command, or not reach it before the deadline.
-    assert any(map(is_conclusive, (300, 2_000, 10_000))), "the command or its retry timed out"
+def test_every_rpc_executes_once_when_the_application_repeats_it(
+    connect, client, observer, proxies
+):
+    def check(rpc):
+        with Trial(CASES[rpc], connect(deadline_ms=500), observer) as trial:
+            if key := rpcs.id_field(rpc):
+                trial.request.setdefault(key, new_id())
+            trial.run_steps(trial.case.accepted)
+            effect = trial.observe()
+            with LostReplies(proxies, trial.trip) as fault:
+                error = trial.start().error()
+                # On a slow machine, the deadline can pass before the client has sent anything.
+                assert error.kind == "unknown" or not effect(), error
+                fault.cut()
+            trial.assert_succeeded(client.start(trial.case.op, **trial.request).outcome())
+            assert effect() == trial.case.effect
+
+    check_each(check, [rpc for rpc in rpcs.changing() if not rpcs.is_sent_once(rpc)])
 
 
 @pytest.mark.parametrize("resender", ["sdk", "application"])

@@ -4,6 +4,7 @@ from contextlib import contextmanager, nullcontext
 
 import pytest
 
+from harness.concurrency import check_each
 from harness.observer import new_id
 from harness.waiting import until
 from harness.workloads import PERSISTENT, run_workloads
@@ -19,16 +20,27 @@ def test_all_workloads_leave_dropped_connections(connect, observer, proxies, tri
     run_workloads(connect, observer, trips, after(proxies.drop))
 
 
-def test_one_bundle_call_leaves_a_dropped_connection(connect, observer, proxies, trips):
-    def succeeds(deadline_ms, seat):
-        client = connect(deadline_ms=deadline_ms, attempt_timeout_ms=300)
-        client.warm_up(trips[0])
-        proxies.drop()
-        return not client.start("hold_bundle", trips=trips, seats=[seat]).outcome().failed
+def test_one_bundle_call_leaves_a_dropped_connection(
+    connect_with, drivers, observer, proxies, trips
+):
+    """The call waits for half of its deadline before it retries, so all drivers wait together."""
+    settings = {"deadline_ms": 12_000, "attempt_timeout_ms": 300}
+    clients = {name: connect_with(driver, **settings) for name, driver in drivers.items()}
+    seats = {name: f"{row}A" for row, name in enumerate(clients, 1)}
+    check_each(lambda name: clients[name].warm_up(trips[0]), clients)
+    proxies.drop()
+    check_each(lambda name: clients[name].hold_bundle(trips=trips, seats=[seats[name]]), clients)
+    assert observer.taken(trips[0]) == dict.fromkeys(seats.values(), "HELD")
 
-    # The retry has half of the deadline, which can be too little on a busy machine. With a much
-    # longer one, the periodic topology refresh would replace the connections first.
-    assert succeeds(3_000, "1A") or succeeds(8_000, "2A") or succeeds(8_000, "3A")
+
+def test_a_node_replaces_a_silent_forwarding_connection(connect, observer, proxies, trip):
+    follower = observer.followers(trip)[0]
+    proxies.reject()
+    client = connect(**PERSISTENT, endpoints=[proxies.balance(follower)])
+    client.warm_up(trip)
+    proxies.drop_forwarding(follower)
+    client.hold(trip=trip, seats=["1A"])
+    assert observer.taken(trip) == {"1A": "HELD"}
 
 
 def test_all_workloads_accept_replies_after_the_attempt_timeout(connect, observer, proxies, trips):

@@ -3,7 +3,8 @@
 import pytest
 
 from harness.cluster import Cluster
-from harness.observer import id_bytes
+from harness.concurrency import check_each
+from harness.observer import ProblemError, id_bytes
 from harness.waiting import until
 from harness.workloads import PERSISTENT, run_workloads
 
@@ -54,3 +55,35 @@ def test_a_session_read_is_not_answered_from_a_lagging_replica(
         until(has_asked_the_replica)
         for _ in cluster.nodes:
             assert reader.get_trip(trip=trip, after=held.position).held == 1
+
+
+def test_a_replica_without_a_leader_answers_no_session_read(
+    connect_with, drivers, cluster, observer, proxies, trip
+):
+    """It has the position, but it has missed the cancel. All drivers share the partition."""
+    settings = PERSISTENT | {"endpoints": list(cluster.endpoints.values())}
+    readers = {name: connect_with(driver, **settings) for name, driver in drivers.items()}
+    hold_id, cut_off = observer.hold(trip, "1A"), observer.followers(trip)[0]
+    hold = {"trip_id": trip, "hold_id": id_bytes(hold_id)}
+    confirmed = observer.call("Inventory/Confirm", **hold).position
+
+    def answers(node, position):
+        try:
+            observer.call_node(node, "Inventory/GetHold", **hold, min_position=position.index)
+        except ProblemError:
+            return False
+        return True
+
+    def check(name):
+        # A client asks the replicas in turn.
+        for _ in range(2 * len(cluster.nodes)):
+            after = [confirmed.shard, confirmed.index]
+            read = readers[name].get_hold(trip=trip, hold_id=hold_id, after=after)
+            assert read.state == "CANCELLED"
+
+    until(lambda: answers(cut_off, confirmed))
+    with cluster.isolated(cut_off):
+        cancelled = observer.call("Inventory/Cancel", **hold).position
+        until(lambda: all(answers(it, cancelled) for it in cluster.nodes if it != cut_off))
+        until(lambda: not answers(cut_off, confirmed))
+        check_each(check, readers)

@@ -64,6 +64,25 @@ def test_a_lost_reply_is_unknown_at_the_deadline(warm, observer, proxies, trip):
     )
 
 
+@pytest.mark.needs("call-deadlines")
+def test_a_call_can_have_a_shorter_deadline_than_its_client(warm, proxies, trip):
+    # The runner does not wait as long as this deadline.
+    client = warm(deadline_ms=600_000)
+    proxies.pause("replies")
+    hold = client.start("hold", trip=trip, seats=["1A"], deadline_ms=300)
+    read = client.start("get_trip", trip=trip, deadline_ms=300)
+    assert hold.error().kind in ("unknown", "unavailable")
+    assert read.error().kind in ("deadline_exceeded", "unavailable", "unknown")
+
+
+@pytest.mark.needs("call-deadlines")
+def test_a_call_can_have_a_longer_deadline_than_its_client(connect, observer, trip):
+    client = connect(deadline_ms=400)
+    observer.order_fault(scope={"trip_id": trip}, delay_answers={"ms": 500})
+    client.hold(trip=trip, seats=["1A"], deadline_ms=45_000)
+    assert observer.taken(trip) == {"1A": "HELD"}
+
+
 def test_a_command_that_was_never_sent_is_unavailable(connect, observer, proxies, trip):
     client = connect(**SHORT)
     proxies.refuse()

@@ -1,5 +1,7 @@
 """Leader routing, pipelining and backpressure."""
 
+import pytest
+
 from harness.observer import id_bytes, new_id
 from harness.waiting import until, until_committed
 
@@ -13,11 +15,39 @@ def start_holds(client, proxies, trip, count):
     return calls, lambda: max(sum(key in body for key in keys) for body in proxies.streams())
 
 
-def is_direct(client, observer, proxies, trip):
-    """An election or a slow reply makes a call try other nodes, so scenarios repeat this."""
+@pytest.fixture
+def unhurried(connect, observer, proxies, trips):
+    """A client with a hedge delay of seconds, so that a slow machine causes no second attempt.
+
+    That delay is four times the average latency, so the proxies delay all replies.
+    """
+    client = connect()
+    for trip in trips:
+        client.warm_up(trip)
+    proxies.delay(0.4)
+    calls = [start_marked(client, trip)[0] for trip in trips * 10]
+    for call in calls:
+        call.error()
+    # Those calls were overdue, which has opened the circuit breakers.
+    until(lambda: routes(client, proxies, trips) == leaders(observer, trips))
+    return client
+
+
+def start_marked(client, trip):
     marker = new_id()
-    client.error("hold", trip=trip, seats=["none"], reference=marker)
-    return proxies.nodes_that_received(marker.encode()) == {observer.leader(trip)}
+    return client.start("hold", trip=trip, seats=["none"], reference=marker), marker.encode()
+
+
+def routes(client, proxies, trips):
+    """Makes a call for each trip, and returns the nodes that it was sent to."""
+    calls = [start_marked(client, trip) for trip in trips]
+    for call, _ in calls:
+        assert call.error().kind == "refused"
+    return [proxies.nodes_that_received(marker) for _, marker in calls]
+
+
+def leaders(observer, trips):
+    return [{observer.leader(trip)} for trip in trips]
 
 
 def test_the_client_computes_the_shard_of_a_trip(client, observer, unique):
@@ -27,39 +57,33 @@ def test_the_client_computes_the_shard_of_a_trip(client, observer, unique):
         assert client.shard_of(trip=trip).shard == observer.shard(trip)
 
 
-def test_requests_go_only_to_the_leader(client, observer, proxies, trips):
-    until(lambda: all(is_direct(client, observer, proxies, trip) for trip in trips * 2))
+def test_requests_go_only_to_the_leader_and_follow_it(unhurried, observer, proxies, trips):
+    def assert_direct(terms):
+        found, expected = routes(unhurried, proxies, trips * 3), leaders(observer, trips) * 3
+        # After an election that the scenario has not asked for, a call has to find the leader.
+        assert found == expected or observer.terms() != terms
+
+    assert_direct(observer.terms())
+
+    observer.move_leader(trips[0])
+    terms = observer.terms()
+    # A read that was forwarded would not teach the client the new leader.
+    for read in [unhurried.start("get_trip", trip=trip) for trip in trips]:
+        read.result()
+    assert_direct(terms)
+
+    observer.move_leader(trips[0])
+    unhurried.hold(trip=trips[0], seats=["1A"])
+    assert observer.taken(trips[0]) == {"1A": "HELD"}
 
 
-def test_the_client_follows_a_moved_leader(warm, observer, proxies, trip):
-    client = warm()
-
-    def follows():
-        observer.move_leader(trip)
-        # A read that was forwarded would not teach the client the new leader.
-        client.get_trip(trip=trip)
-        return is_direct(client, observer, proxies, trip)
-
-    until(follows)
-    observer.move_leader(trip)
-    client.hold(trip=trip, seats=["1A"])
-    assert observer.taken(trip) == {"1A": "HELD"}
-
-
-def test_commands_share_streams_and_do_not_wait_for_each_other(warm, observer, proxies, trip):
-    def most_on_one_stream():
-        client, before = warm(), observer.trip(trip).totals.held
-        proxies.pause("replies")
-        calls, count = start_holds(client, proxies, trip, 100)
-        until_committed(lambda: count() >= 5)
-        most = count()
-        proxies.resume()
-        assert len({call.result().fence for call in calls}) == 100
-        assert observer.trip(trip).totals.held == before + 100
-        return most
-
-    # Without replies, the client soon takes another route. A slow driver has sent few by then.
-    assert any(most_on_one_stream() >= 5 for _ in range(6))
+def test_commands_share_streams_and_do_not_wait_for_each_other(unhurried, observer, proxies, trips):
+    proxies.pause("replies")
+    calls, most_on_one_stream = start_holds(unhurried, proxies, trips[0], 100)
+    until(most_on_one_stream, lambda count: count >= 25)
+    proxies.resume()
+    assert len({call.result().fence for call in calls}) == 100
+    assert observer.trip(trips[0]).totals.held == 100
 
 
 def test_each_reply_reaches_its_own_caller(client, observer, trips):

@@ -4,7 +4,6 @@ import uuid
 
 import pytest
 
-from harness.waiting import until
 from harness.workloads import PERSISTENT
 
 
@@ -73,16 +72,15 @@ def test_only_a_watch_with_a_maximum_outage_fails(connect, observer, proxies, tr
     unlimited = client.open("watch", trip=trip)
     version = unlimited.next().version
 
-    def open_limited():
-        # A busy machine can need longer than the limit for the snapshot.
-        watch = client.child("watch")
-        opened = watch.start("open", trip=trip, max_outage_ms=1_000).outcome()
-        return not (opened.failed or watch.start("next").outcome().failed) and watch
-
-    limited = until(open_limited)
+    limited = client.child("watch")
+    # A busy machine can need longer than the limit for the snapshot, which is an outage too.
+    error = limited.start("open", trip=trip, max_outage_ms=1_000).outcome()
+    if not error.failed:
+        error = limited.start("next").outcome()
     getattr(proxies, outage)()
     waiting = unlimited.start("next")
-    error = limited.error("next")
+    if not error.failed:
+        error = limited.error("next")
     assert (error.kind, error.code) == ("unavailable", "UNAVAILABLE")
     observer.hold(trip, "1A")
     proxies.resume()
