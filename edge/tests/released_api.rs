@@ -114,3 +114,9 @@ fn time_zone(offer: Offer) -> Result<Offer> {
 fn drills_and_the_ledger(config: Config) -> (bool, IssueKind) {
     (config.drill, IssueKind::Unbalanced)
 }
+
+/// Added in 0.4.0.
+fn issues_after_a_database_restore() -> ([IssueKind; 3], Resolution) {
+    use IssueKind::*;
+    ([UnknownBooking, LostAction, RefundedBooking], Resolution::Release)
+}
