@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
+	"seatgrid"
 	pb "seatgrid/seatgridpb"
 	"seatgrid/seatgridtest"
 )
@@ -59,5 +61,29 @@ func TestPaymentDecidesTheOrder(t *testing.T) {
 			t.Errorf("%s: order %s, hold %s (%v), %d refunds",
 				c.name, o.Step, hold.GetState(), err, payments.refunds)
 		}
+	}
+}
+
+func TestADelayedHoldCannotTakeASeatForARefusedOrder(t *testing.T) {
+	cluster := seatgridtest.Start(t, seatgridtest.Options{})
+	cluster.OpenTrip(t, "coach", "1A")
+	client := cluster.Client(t)
+	rival := &pb.HoldRequest{TripId: "coach", Seats: []string{"1A"}}
+	if _, err := client.Hold(t.Context(), rival); err != nil {
+		t.Fatal(err)
+	}
+	s := &service{cluster: client}
+	o := &order{ID: "order", Trip: "coach", Buyer: "buyer", HoldID: seatgrid.NewID()}
+	if next, err := s.hold(t.Context(), o); next != unpaid || err != nil {
+		t.Fatalf("got step %s and %v", next, err)
+	}
+	if _, err := client.Release(t.Context(), &pb.ReleaseRequest{TripId: "coach", HoldId: rival.HoldId}); err != nil {
+		t.Fatal(err)
+	}
+
+	delayed := &pb.HoldBestRequest{TripId: o.Trip, HoldId: o.HoldID, BuyerId: o.Buyer, Reference: o.ID, Quantity: 1}
+	var refused *seatgrid.RefusedError
+	if _, err := client.HoldBest(t.Context(), delayed); !errors.As(err, &refused) {
+		t.Errorf("the delayed hold got %v", err)
 	}
 }

@@ -54,9 +54,11 @@ func (s *service) hold(ctx context.Context, o *order) (step, error) {
 	if s.bug == newIDPerRetry {
 		o.HoldID = seatgrid.NewID()
 	}
+	// A request from before a crash may still be on its way. It must not get a seat once the order
+	// has ended as unpaid.
 	reply, err := s.cluster.HoldBest(ctx, &pb.HoldBestRequest{
 		TripId: o.Trip, HoldId: o.HoldID, BuyerId: o.Buyer, Reference: o.ID, Quantity: 1,
-	})
+	}, seatgrid.FinalRefusal())
 	var invalid *seatgrid.InvalidError
 	if errors.As(err, &invalid) {
 		return unpaid, nil

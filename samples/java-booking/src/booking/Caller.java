@@ -24,6 +24,11 @@ public final class Caller implements AutoCloseable {
           "seatgrid-problem-bin", ProtoUtils.metadataMarshaller(Problem.getDefaultInstance()));
   private static final Metadata.Key<String> RESENT =
       Metadata.Key.of("seatgrid-resent", Metadata.ASCII_STRING_MARSHALLER);
+  private static final Metadata.Key<String> FINALITY =
+      Metadata.Key.of("seatgrid-finality", Metadata.ASCII_STRING_MARSHALLER);
+  /** Nodes before 0.5.0 call no refusal final, but replay a stored one to the next attempt. */
+  private static final int MAX_DOUBTFUL_REFUSALS = 2;
+
   private static final long ATTEMPT_TIMEOUT_MS = 2_000;
   private static final long MAX_BACKOFF_MS = 1_000;
 
@@ -49,18 +54,44 @@ public final class Caller implements AutoCloseable {
   /** Every attempt sends the same request, and so the same id: it executes at most once. */
   public <Q, R> R call(BiFunction<InventoryBlockingStub, Q, R> method, Q request)
       throws Failure.Refused, Failure.Invalid, Failure.Unknown, InterruptedException {
+    return send(method, request, true);
+  }
+
+  /** A read changes nothing, so its refusal holds even after a lost attempt. */
+  public <Q, R> R read(BiFunction<InventoryBlockingStub, Q, R> method, Q request)
+      throws Failure.Refused, Failure.Invalid, Failure.Unknown, InterruptedException {
+    return send(method, request, false);
+  }
+
+  private <Q, R> R send(BiFunction<InventoryBlockingStub, Q, R> method, Q request, boolean isCommand)
+      throws Failure.Refused, Failure.Invalid, Failure.Unknown, InterruptedException {
     long end = System.nanoTime() + deadline.toNanos();
+    boolean hasLostAttempt = false;
+    int doubtfulRefusals = 0;
     for (long backoffMs = 25; ; backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
       int node = preferred;
       try {
         return method.apply(stub(node), request);
       } catch (StatusRuntimeException error) {
         Problem problem = problemOf(error);
-        if (isRefusal(problem.getCodeValue())) {
-          throw new Failure.Refused(problem);
-        }
-        if (isInvalid(error.getStatus(), problem)) {
+        boolean isRefused = isRefusal(problem.getCodeValue());
+        if (isRefused || isInvalid(error.getStatus(), problem)) {
+          // A lost attempt can still arrive. Only a final refusal says that it will not execute.
+          boolean isFinal = problem.getIsFinal() || problem.getReplayed();
+          if (hasLostAttempt && !isFinal) {
+            doubtfulRefusals++;
+            if (doubtfulRefusals == MAX_DOUBTFUL_REFUSALS) {
+              throw new Failure.Unknown(error);
+            }
+            continue;
+          }
+          if (isRefused) {
+            throw new Failure.Refused(problem);
+          }
           throw new Failure.Invalid(error.getMessage(), error);
+        }
+        if (isCommand && mayHaveBeenSent(problem)) {
+          hasLostAttempt = true;
         }
         long jitteredMs = ThreadLocalRandom.current().nextLong(backoffMs / 2, backoffMs);
         long pauseMs = Math.max(jitteredMs, problem.getRetryAfterMs());
@@ -80,6 +111,8 @@ public final class Caller implements AutoCloseable {
     // granted after it. Even a first attempt may repeat one from before a crash, so all have it.
     Metadata headers = new Metadata();
     headers.put(RESENT, "1");
+    // Without this, a node answers UNAVAILABLE instead of a refusal that is not final.
+    headers.put(FINALITY, "1");
     return InventoryGrpc.newBlockingStub(channels.get(node))
         .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers))
         .withDeadlineAfter(ATTEMPT_TIMEOUT_MS, TimeUnit.MILLISECONDS);
@@ -89,6 +122,14 @@ public final class Caller implements AutoCloseable {
   private static Problem problemOf(StatusRuntimeException error) {
     Problem problem = error.getTrailers() == null ? null : error.getTrailers().get(PROBLEM);
     return problem == null ? Problem.getDefaultInstance() : problem;
+  }
+
+  /** Without a problem, gRPC does not tell a broken connection from one that never opened. */
+  private static boolean mayHaveBeenSent(Problem problem) {
+    return switch (problem.getCode()) {
+      case CODE_UNSPECIFIED, CODE_UNKNOWN_OUTCOME, CODE_DEADLINE_EXCEEDED -> true;
+      default -> false;
+    };
   }
 
   /** The ranges include the codes that newer nodes may add. */

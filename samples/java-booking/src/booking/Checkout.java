@@ -64,7 +64,7 @@ public final class Checkout {
       }
     }
     // A vehicle swap may have moved the booking, so the ticket gets the present seats.
-    var booking = caller.call(InventoryBlockingStub::getHold, lookup);
+    var booking = caller.read(InventoryBlockingStub::getHold, lookup);
     requireActive(booking.getState());
     return booking.getSeatsList();
   }
