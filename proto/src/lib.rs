@@ -20,6 +20,8 @@ mod deprecated;
 pub mod ids;
 pub mod limits;
 pub mod metadata;
+#[doc(hidden)]
+pub mod methods;
 pub mod pb;
 pub mod pipeline;
 pub mod problem;
