@@ -82,7 +82,11 @@ func (a *attempt) rpc() rpc {
 }
 
 // needsProbe is true if a command must not go to the node until its release is known.
-func needsProbe(c *call, n *node) bool {
+func needsProbe(c *call, n *node, cluster clusterName) bool {
+	// A cluster gets its uid only once all its nodes are of release 0.2.0 or later.
+	if cluster.uid != "" {
+		return false
+	}
 	_, hasTrip := c.request.(onTrip)
 	return hasTrip && !c.isRead() && !n.isCurrent.Load()
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -43,11 +42,10 @@ func (c *call) isRead() bool { return c.class == classRead }
 func (s *session) invoke(
 	ctx context.Context, method string, request, response proto.Message, options []grpc.CallOption, interruption error,
 ) error {
-	call, f := s.newCall(ctx, method, request, response)
+	call, f := s.newCall(ctx, method, request, response, options)
 	if f != nil {
 		return f.toError(false)
 	}
-	call.wantsFinalRefusal = slices.ContainsFunc(options, isFinalRefusal)
 	wasInDoubt := !call.isRead() && s.unanswered.hasKeys.Load() && s.unanswered.has(call.identity())
 	if interruption != nil {
 		return interrupted(interruption, wasInDoubt)
@@ -75,16 +73,21 @@ func (s *session) invoke(
 	return checkResponse(request, response)
 }
 
-func (s *session) newCall(ctx context.Context, method string, request, response proto.Message) (*call, *failure) {
+func (s *session) newCall(
+	ctx context.Context, method string, request, response proto.Message, options []grpc.CallOption,
+) (*call, *failure) {
+	settings, f := s.options.forCall(options)
+	if f != nil {
+		return nil, f
+	}
 	if !request.ProtoReflect().IsValid() {
 		return nil, invalid("request", "is nil")
 	}
 	complete(request, NewID)
 	c := &call{
 		request: request, response: response, traceparent: traceparent(ctx), class: classOf(method, request),
-		hasResult: make(chan struct{}, 1),
+		wantsFinalRefusal: settings.wantsFinalRefusal, hasResult: make(chan struct{}, 1),
 	}
-	var f *failure
 	if c.shard, f = shardFor(request, len(s.topology.shards)); f != nil {
 		return nil, f
 	}
@@ -96,9 +99,9 @@ func (s *session) newCall(ctx context.Context, method string, request, response 
 	}
 	c.isHedged, c.attemptTimeout = c.isQuick(), s.options.AttemptTimeout+feedWait(request)
 	if !c.isHedged && c.isLong() {
-		c.attemptTimeout = max(c.attemptTimeout, s.options.Timeout/2)
+		c.attemptTimeout = max(c.attemptTimeout, settings.timeout/2)
 	}
-	c.deadline = s.now().Add(s.options.Timeout).Add(feedWait(request))
+	c.deadline = s.now().Add(settings.timeout).Add(feedWait(request))
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(c.deadline) {
 		c.deadline = deadline
 	}

@@ -11,9 +11,9 @@ import (
 // A Client calls one cluster. It is safe for concurrent use; create one per process.
 //
 // Its methods include the unary calls of the embedded services, such as Hold, Confirm, HoldBundle
-// and ListHolds. They ignore all call options but [FinalRefusal], and all outgoing metadata but
-// "traceparent". The client itself uses Pipeline and OpenTripStream where they apply, and they
-// cannot be called.
+// and ListHolds. They ignore all call options but [FinalRefusal] and [CallTimeout], and all outgoing
+// metadata but "traceparent". The client itself uses Pipeline and OpenTripStream where they apply,
+// and they cannot be called.
 type Client struct {
 	pb.InventoryClient
 	pb.ManagementClient

@@ -125,6 +125,17 @@ func TestASuccessorIsAdoptedOnlyFromAnEndpointWhenTheClusterIsGone(t *testing.T)
 	}
 }
 
+func TestAWatchLeavesAnOlderNodeOfAnotherCluster(t *testing.T) {
+	s := newScript(t)
+	stream := &watchStream{route: route{node: s.node(1)}, isAccepted: true}
+	w := &Watch{request: &pb.WatchRequest{FromVersion: 5}, stream: stream}
+	s.answerTopology(1, viewOf("production", "", 1, 1))
+	_, f := w.accept(watchMessage{event: &pb.WatchResponse{Progress: true}})
+	if f == nil || !f.retryable() || w.request.FromVersion != 0 {
+		t.Errorf("got %v at %v, want another stream that starts with a snapshot", f, w.request)
+	}
+}
+
 func TestAWatchStartsAgainInARecreatedCluster(t *testing.T) {
 	w := &Watch{request: &pb.WatchRequest{FromVersion: 5, Incarnation: 10}}
 	if w.enterCluster(0) != nil || w.enterHistory(3) != nil || w.request.FromVersion != 5 {

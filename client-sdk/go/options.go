@@ -12,7 +12,8 @@ const maxWindow = 8192
 // Options are a client's settings. A zero field selects its default, which suits a booking service
 // near its cluster.
 type Options struct {
-	// Timeout limits a call with all its retries. Its context can end it earlier. Default: 5 s.
+	// Timeout limits a call with all its retries. Its context can end it earlier, and
+	// [CallTimeout] replaces it for one call. Default: 5 s.
 	Timeout time.Duration
 	// AttemptTimeout is the longest time without a reply before a call sends another attempt with
 	// the same id. The earlier attempt stays open. Updates, bundles and seasons get at least half
@@ -51,9 +52,36 @@ func FinalRefusal() grpc.CallOption { return finalRefusal{} }
 
 type finalRefusal struct{ grpc.EmptyCallOption }
 
-func isFinalRefusal(option grpc.CallOption) bool {
-	_, ok := option.(finalRefusal)
-	return ok
+// CallTimeout is an option that replaces [Options.Timeout] for one call. Unlike a context's
+// deadline, it can also give the call more time. Zero selects the client's timeout.
+func CallTimeout(timeout time.Duration) grpc.CallOption { return callTimeout{timeout: timeout} }
+
+type callTimeout struct {
+	grpc.EmptyCallOption
+	timeout time.Duration
+}
+
+// callOptions are the settings of one call.
+type callOptions struct {
+	timeout           time.Duration
+	wantsFinalRefusal bool
+}
+
+// forCall ignores gRPC's own options.
+func (o Options) forCall(options []grpc.CallOption) (callOptions, *failure) {
+	settings := callOptions{timeout: o.Timeout}
+	for _, option := range options {
+		switch option := option.(type) {
+		case finalRefusal:
+			settings.wantsFinalRefusal = true
+		case callTimeout:
+			if option.timeout < 0 {
+				return settings, invalid("CallTimeout", "must not be negative")
+			}
+			settings.timeout = cmp.Or(option.timeout, o.Timeout)
+		}
+	}
+	return settings, nil
 }
 
 func (o Options) withDefaults() (Options, *failure) {

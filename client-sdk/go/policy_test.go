@@ -63,6 +63,28 @@ func TestTheHedgeDelayDoublesUpToTheAttemptTimeout(t *testing.T) {
 	}
 }
 
+func TestACallCanHaveItsOwnTimeout(t *testing.T) {
+	for _, timeout := range []time.Duration{time.Second, 20 * time.Second} {
+		s := newScript(t).prepare(pb.Inventory_Hold_FullMethodName, &pb.HoldRequest{TripId: "coach"}, CallTimeout(timeout))
+		s.begin().sleep(time.Minute)
+		if !isUnknown(s.err) || s.elapsed != timeout {
+			t.Errorf("got %v after %v, want %v", s.err, s.elapsed, timeout)
+		}
+	}
+}
+
+func TestACommandFollowsAProbeIfItsNodeMayBeTooOld(t *testing.T) {
+	s := newScript(t)
+	s.session.topology.setName(clusterName{id: "staging"})
+	s.prepareCancel().begin().finish(0, lost("the connection broke"))
+	s.sleep(backoffBase)
+	s.finish(1, nil)
+	s.expectRunning(3)
+	if command := s.attempts[2]; !s.attempts[1].isProbe || command.isProbe || command.isResent {
+		t.Error("a lost probe must be repeated, and must not count as a lost command")
+	}
+}
+
 func TestABusyNodeGetsNoEarlyAttempt(t *testing.T) {
 	s := newScript(t).prepareCancel().begin()
 	s.attempts[0].conn.replies.Add(1)
@@ -200,8 +222,7 @@ func TestAnEarlierCallWithAnUnknownOutcomeCountsAsALostAttempt(t *testing.T) {
 }
 
 func TestAskingForAFinalRefusalIsNoLostAttempt(t *testing.T) {
-	s := newScript(t).prepare(pb.Inventory_Hold_FullMethodName, &pb.HoldRequest{TripId: "coach"})
-	s.retrier.call.wantsFinalRefusal = true
+	s := newScript(t).prepare(pb.Inventory_Hold_FullMethodName, &pb.HoldRequest{TripId: "coach"}, FinalRefusal())
 	s.begin().reply(0, &pb.Problem{Code: pb.Code_CODE_TRIP_NOT_FOUND})
 	s.expectEnded(1, isRefused(false))
 	if !s.attempts[0].isResent {

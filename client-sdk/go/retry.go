@@ -99,7 +99,7 @@ func (r *retrier) send(ctx context.Context) {
 	} else {
 		next = topology.route(r.call.shard, r.plan)
 	}
-	r.start(ctx, next, needsProbe(r.call, next.node))
+	r.start(ctx, next, needsProbe(r.call, next.node, r.session.topology.name()))
 }
 
 func (r *retrier) start(ctx context.Context, next route, isProbe bool) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	pb "seatgrid/seatgridpb"
@@ -61,7 +62,6 @@ func newScript(t *testing.T) *script {
 	s.node(2).isSeed = true
 	for _, id := range []uint64{2, 1, 3} {
 		s.answerTopology(id, viewOf("staging", "a", 1, 1))
-		s.node(id).isCurrent.Store(true)
 	}
 	return s
 }
@@ -76,8 +76,8 @@ func (s *script) answerTopology(id uint64, view *pb.GetTopologyResponse) {
 }
 
 // prepare creates a call, which begin then starts.
-func (s *script) prepare(method string, request proto.Message) *script {
-	call, f := s.session.newCall(s.t.Context(), method, request, &pb.Problem{})
+func (s *script) prepare(method string, request proto.Message, options ...grpc.CallOption) *script {
+	call, f := s.session.newCall(s.t.Context(), method, request, &pb.Problem{}, options)
 	if f != nil {
 		s.t.Fatal(f)
 	}

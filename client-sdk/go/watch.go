@@ -180,9 +180,16 @@ func (w *Watch) silenceLimit() time.Duration {
 func (w *Watch) accept(message watchMessage) (isNew bool, _ *failure) {
 	s := w.stream
 	s.heardAt = time.Now()
+	foreign := s.route.node.foreign.Load()
 	switch {
 	case message.failure != nil:
 		return false, message.failure
+	case foreign != nil:
+		// A node before 0.5.0 serves any client, so the position can be that of its cluster.
+		if s.isAccepted {
+			w.resetPosition()
+		}
+		return false, foreign
 	case message.event == nil:
 		if f := w.enterCluster(w.owner.topology.adoptions.Load()); f != nil {
 			return false, f
@@ -249,13 +256,19 @@ func (w *Watch) enterCluster(adoptions uint64) *failure {
 		return nil
 	}
 	w.adoptions = adoptions
-	w.history = nil
-	if w.request.FromVersion == 0 {
-		return nil
+	hadPosition := w.request.FromVersion != 0
+	w.resetPosition()
+	if hadPosition {
+		return unsent("the cluster has been recreated or restored")
 	}
+	return nil
+}
+
+// resetPosition makes the next stream start with a snapshot, in any history.
+func (w *Watch) resetPosition() {
+	w.history = nil
 	w.request.FromVersion = 0
 	w.request.Incarnation = 0
-	return unsent("the cluster has been recreated or restored")
 }
 
 // enterHistory fails if the stream's versions cannot be compared with the position. After a restore

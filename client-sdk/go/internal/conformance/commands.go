@@ -19,8 +19,6 @@ func holds(c *seatgrid.Client, r *request) (object, error) {
 		if r.Legs != nil {
 			hold.Legs = &pb.Legs{From: r.Legs[0], To: r.Legs[1]}
 		}
-		ctx, cancel := r.callContext()
-		defer cancel()
 		held, err := c.Hold(ctx, hold, r.callOptions()...)
 		return heldJSON(hold.HoldId, held), err
 	case "hold_best":

@@ -90,18 +90,11 @@ type request struct {
 }
 
 func (r *request) callOptions() []grpc.CallOption {
+	options := []grpc.CallOption{seatgrid.CallTimeout(millis(r.DeadlineMs))}
 	if r.FinalRefusal {
-		return []grpc.CallOption{seatgrid.FinalRefusal()}
+		options = append(options, seatgrid.FinalRefusal())
 	}
-	return nil
-}
-
-// callContext has the deadline of this one call, if there is one.
-func (r *request) callContext() (context.Context, context.CancelFunc) {
-	if r.DeadlineMs == 0 {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeout(ctx, millis(r.DeadlineMs))
+	return options
 }
 
 var (

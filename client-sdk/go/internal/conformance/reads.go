@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 
 	"seatgrid"
@@ -13,9 +14,7 @@ func queries(c *seatgrid.Client, r *request) (object, error) {
 	case "shard_of":
 		return object{"shard": c.ShardOf(r.Trip)}, nil
 	case "get_trip":
-		ctx, cancel := r.callContext()
-		defer cancel()
-		it, err := c.GetTripAfter(ctx, &pb.GetTripRequest{TripId: r.Trip, Seats: true}, after(r))
+		it, err := getTrip(c, r)
 		seats, classes, totals := object{}, object{}, it.GetTotals()
 		for _, seat := range it.GetSeats() {
 			seats[seat.Name] = name(seat.State, "SEAT_STATE_")
@@ -69,6 +68,19 @@ func queries(c *seatgrid.Client, r *request) (object, error) {
 		return object{"seasons": found}, err
 	}
 	return nil, errUnknownOp
+}
+
+func getTrip(c *seatgrid.Client, r *request) (*pb.GetTripResponse, error) {
+	read := &pb.GetTripRequest{TripId: r.Trip, Seats: true}
+	if r.After == nil {
+		return c.GetTrip(ctx, read, r.callOptions()...)
+	}
+	if r.DeadlineMs == 0 {
+		return c.GetTripAfter(ctx, read, after(r))
+	}
+	limited, cancel := context.WithTimeout(ctx, millis(r.DeadlineMs))
+	defer cancel()
+	return c.GetTripAfter(limited, read, after(r))
 }
 
 func after(r *request) *pb.Position {
