@@ -1,6 +1,7 @@
 """The conformance driver of the Python SDK. Usage: driver.py sync|asyncio"""
 
 import asyncio
+import gc
 import inspect
 import json
 import sys
@@ -32,7 +33,7 @@ KEYWORDS = (
     *("seats", "quantity", "zone", "adjacent", "buyer", "legs", "from_stop", "to_stop", "ttl_ms"),
     *("reference", "give", "take", "stops", "hold_id", "block_id", "command_id", "fence"),
     *("fare_class", "cheapest_class", "override_rules", "split_seats"),
-    *("name", "limit", "rank", "nested"),
+    *("name", "limit", "rank", "nested", "final_refusal"),
 )
 ON_A_HOLD = ("extend", "begin_payment", "confirm", "cancel", "swap", "transfer", "leave_waitlist")
 
@@ -95,11 +96,11 @@ def bundle_arguments(request: Json) -> tuple[list[object], Json]:
         case "hold_bundle":
             fields = pick(request, "seats") | if_names(request)
             parts = [commands.hold(trip, **fields) for trip in request["trips"]]
-            return [parts], pick(request, "bundle_id")
+            return [parts], pick(request, "bundle_id", "final_refusal")
         case "hold_season":
             build = commands.hold if "seats" in request else commands.hold_best
             fields = pick(request, "seats", "quantity") | if_names(request)
-            return [build(request["season"], **fields)], pick(request, "bundle_id")
+            return [build(request["season"], **fields)], pick(request, "bundle_id", "final_refusal")
         case "set_season" | "delete_season":
             return [request["season"]], pick(request, "trips")
     bundle = seatgrid.BundleRef(request["trip"], request["bundle_id"])
@@ -110,6 +111,8 @@ def arguments(request: Json) -> tuple[list[object], Json]:
     """The positional and keyword arguments of a command's method."""
     if {"bundle", "season"} & set(request["op"].split("_")):
         return bundle_arguments(request)
+    if request["op"] == "delete_group":
+        return [request["group"]], {}
     op, trip, fields = request["op"], request["trip"], pick(request, *KEYWORDS) | if_names(request)
     if op in ON_A_HOLD:
         fence = 0 if op == "cancel" else fields.pop("fence", 0)
@@ -171,13 +174,23 @@ def batch_json(batch: seatgrid.FeedBatch | seatgrid.Delivery) -> Json:
 
 def error_json(error: seatgrid.SeatgridError) -> Json:
     details = ("field", "replayed", "alternatives", "requested", "available", "superseded")
-    details += ("next_class", "trip")
+    details += ("next_class", "trip", "is_final")
     return {
         "kind": KINDS[type(error)],
         "code": error.code.name,
         "message": str(error),
         "blocking": [it.seat for it in getattr(error, "blocking", ())],
     } | {name: getattr(error, name) for name in details if hasattr(error, name)}
+
+
+def close_inside(client: seatgrid.Client, guard: seatgrid.HoldGuard) -> None:
+    with guard:
+        client.close()
+
+
+async def close_inside_async(client: seatgrid.AsyncClient, guard: seatgrid.AsyncHoldGuard) -> None:
+    async with guard:
+        await client.close()
 
 
 class Driver:
@@ -193,11 +206,18 @@ class Driver:
             return await self.use(name, action, request)
         if kind == "connect":
             return await self.connect(request)
-        client = self.objects[request["client"]]
-        if kind in ("get", "list", "map", "shard"):
-            return await self.query(client, request)
+        if kind == "discard":
+            self.objects.pop(request["client"], None)
+            gc.collect()
+            return None
         if kind == "close":
-            return await call(self.objects.pop(request["client"]).close)
+            return await self.close(request)
+        with seatgrid.call_deadline(pick(request, "deadline_ms").get("deadline")):
+            return await self.request(self.objects[request["client"]], request)
+
+    async def request(self, client: Any, request: Json) -> Json:
+        if request["op"].partition("_")[0] in ("get", "list", "map", "shard"):
+            return await self.query(client, request)
         if request["op"] == "extend_season":
             added = await call(client.add_season_trip, request["season"], request["trip"])
             return {"served": added.served, "unserved": [it.code.name for it in added.unserved]}
@@ -205,13 +225,24 @@ class Driver:
         return result_json(await call(getattr(client, request["op"]), *args, **kwargs))
 
     async def connect(self, request: Json) -> Json:
-        options = seatgrid.Options(**pick(request, "deadline_ms", "attempt_timeout_ms", "window"))
+        times = pick(request, "deadline_ms", "attempt_timeout_ms", "close_timeout_ms")
+        options = seatgrid.Options(**times, **pick(request, "window"))
         security = pick(request, "ca_file", "cert_file", "key_file", "token")
         credentials = seatgrid.Credentials(**security) if security else None
         kind = seatgrid.Client if IS_SYNC else seatgrid.AsyncClient
         client = kind(request["endpoints"], options=options, credentials=credentials)
         self.objects[request["client"]] = await call(getattr(client, ENTER))
         return {"shard_count": await call(client.shard_count)}
+
+    async def close(self, request: Json) -> Json | None:
+        client = self.objects[request["client"]]
+        if not request.get("keep"):
+            del self.objects[request["client"]]
+        if request["op"] == "close":
+            return await call(client.close)
+        guard = client.guard(commands.hold(request["trip"], request["seats"]))
+        await call(close_inside if IS_SYNC else close_inside_async, client, guard)
+        return {"hold_id": str(guard.held.id)}
 
     async def query(self, client: Any, request: Json) -> Json:
         after = request.get("after")
@@ -276,6 +307,8 @@ class Driver:
         if action in ("commit", "abandon"):
             await call(getattr(self.objects.pop((name, request["shard"])), action))
             return None
+        if action in ("begin_payment", "extend"):
+            return result_json(await call(getattr(target, action), **pick(request, "ttl_ms")))
         try:
             return {"fence": (await call(target.confirm)).fence} if action == "confirm" else None
         finally:
@@ -310,6 +343,10 @@ async def main() -> None:
     async with asyncio.TaskGroup() as tasks:
         while line := await requests.readline():
             tasks.create_task(driver.respond(json.loads(line)))
+        # `close` would wait for a guard that a failed scenario has left open.
+        for guard in list(driver.objects.values()):
+            if isinstance(guard, seatgrid.HoldGuard | seatgrid.AsyncHoldGuard):
+                await call(getattr(guard, EXIT))
         for client in list(driver.objects.values()):
             if isinstance(client, seatgrid.Client | seatgrid.AsyncClient):
                 await call(client.close)

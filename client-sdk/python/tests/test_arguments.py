@@ -22,6 +22,7 @@ from seatgrid import (
     SaleAction,
     Stop,
     TripUpdate,
+    call_deadline,
     commands,
     new_id,
 )
@@ -48,6 +49,9 @@ NAIVE = datetime.fromisoformat("2030-01-01")
         ("arrival", lambda: commands.open_trip("trip", Layout(), stops=[Stop("a", NAIVE)])),
         ("window", lambda: Options(window=0)),
         ("deadline", lambda: Options(deadline=0)),
+        ("close_timeout", lambda: Options(close_timeout=-1)),
+        ("deadline", lambda: call_deadline(-1).__enter__()),
+        ("deadline", lambda: call_deadline("5").__enter__()),
         ("endpoints", lambda: Client([])),
         ("endpoints", lambda: Client("127.0.0.1:port")),
         ("endpoints", lambda: Client("redis://127.0.0.1")),

@@ -4,7 +4,9 @@ import asyncio
 import gc
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -45,6 +47,36 @@ def test_close_finishes_each_step_of_a_begun_call_and_refuses_new_ones(endpoint,
 
     _, held = asyncio.run(main())
     assert held.seats == ("1A",)
+
+
+def is_closing(client):
+    try:
+        client.shard_count()
+    except sg.InvalidRequestError:
+        return True
+    return False
+
+
+def test_a_buyer_who_has_paid_gets_the_booking_although_another_thread_closes(
+    endpoint, patient, client, trip
+):
+    other = Client(endpoint, options=replace(patient, close_timeout=3600))
+    with ThreadPoolExecutor() as threads:
+        with other.guard(commands.hold(trip, "1A")) as guard:
+            guard.begin_payment()
+            closing = threads.submit(other.close)
+            until(lambda: is_closing(other))
+            guard.confirm()
+            assert not closing.done()
+        closing.result()
+    assert client.get_hold(trip, guard.held.id).state is sg.HoldState.CONFIRMED
+
+
+def test_close_does_not_wait_for_the_guard_of_its_own_thread(endpoint, patient, trip):
+    other = Client(endpoint, options=replace(patient, close_timeout=3600))
+    with other.guard(commands.hold(trip, "1A")):
+        other.close()
+        assert is_closing(other)
 
 
 def test_a_forgotten_client_finishes_its_calls_and_is_closed(endpoint, patient, trip):

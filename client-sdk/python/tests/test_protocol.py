@@ -1,6 +1,7 @@
 """Compares the SDK with the definitions that it must agree with."""
 
 import re
+import sys
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -12,6 +13,7 @@ from seatgrid._balance import join_group, plan
 from seatgrid._failure import AttemptError, failed, to_error
 from seatgrid._retry import RetryBudget, Unanswered
 from seatgrid._topology import shard_of
+from seatgrid._transport import Method
 from seatgrid.v1 import inventory_pb2, types_pb2
 
 ENUMS = {**types_pb2.DESCRIPTOR.enum_types_by_name, **inventory_pb2.DESCRIPTOR.enum_types_by_name}
@@ -47,6 +49,15 @@ def test_each_code_has_the_exception_that_its_table_row_implies():
         assert error.retryable == (retry == "SameId"), name
         assert isinstance(error, seatgrid.InternalError) == (actor == "Us"), name
         assert isinstance(error, seatgrid.InvalidRequestError) == (is_invalid and actor == "Caller")
+
+
+def test_the_calls_that_are_sent_once_are_those_of_the_method_table():
+    table = CODE_TABLE.with_name("methods.rs").read_text()
+    classes = {f"{a}/{b}": it for a, b, it in re.findall(r"(?m)^ +(\w+) (\w+) (\w+);$", table)}
+    modules = [it for name, it in sys.modules.items() if name.startswith("seatgrid.")]
+    methods = [it for module in modules for it in vars(module).values() if isinstance(it, Method)]
+    once = {it.name for it in methods if it.is_once}
+    assert once == {it.name for it in methods if classes[it.name] == "Once"} != set()
 
 
 def test_a_future_code_is_a_refusal_only_in_the_reserved_ranges():

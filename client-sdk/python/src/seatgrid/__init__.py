@@ -20,6 +20,7 @@ from seatgrid._bundles import (
 from seatgrid._client import Client
 from seatgrid._command import Command
 from seatgrid._consumer import AsyncConsumer
+from seatgrid._deadline import call_deadline
 from seatgrid._definition import (
     Channel,
     FareClass,
@@ -207,6 +208,7 @@ __all__ = [
     "WaitlistEntry",
     "Watch",
     "Zone",
+    "call_deadline",
     "commands",
     "new_id",
     "trace_context",

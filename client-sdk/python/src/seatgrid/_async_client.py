@@ -60,7 +60,7 @@ _LIST_HOLDS = Method("Management/ListHolds", management.ListHoldsResponse)
 _GET_ENTRY = Method("Waitlist/GetWaitlistEntry", waitlist_pb2.GetWaitlistEntryResponse)
 _LIST_WAITLIST = Method("Waitlist/ListWaitlist", waitlist_pb2.ListWaitlistResponse)
 _GET_BUNDLE = Method("Bundles/GetBundle", bundles_pb2.GetBundleResponse)
-_ADD_SEASON_TRIP = Method("Seasons/AddSeasonTrip", seasons_pb2.AddSeasonTripResponse)
+_ADD_SEASON_TRIP = Method("Seasons/AddSeasonTrip", seasons_pb2.AddSeasonTripResponse, is_once=True)
 _GET_SEASON = Method("Seasons/GetSeason", seasons_pb2.GetSeasonResponse)
 _LIST_SEASONS = Method("Seasons/ListSeasons", seasons_pb2.ListSeasonsResponse)
 
@@ -120,7 +120,11 @@ class AsyncClient:
         await self._session.connect()
 
     async def close(self) -> None:
-        """Refuses new calls, ends watches and consumers, and waits for begun calls and guards."""
+        """Refuses new calls, ends watches and consumers, and waits for begun calls and guards.
+
+        It waits at most `Options.close_timeout` for open guards, and not for one whose block it is
+        called from.
+        """
         await self._session.close()
 
     @checked
@@ -207,7 +211,7 @@ class AsyncClient:
             trip_id=trip, seats=seats, legs=wire.to_legs(legs), as_of_ms=as_of_ms, geometry=geometry
         )
         # Going back in time reads the feed from disk.
-        timeout = self._session.options.deadline if as_of else None
+        timeout = self._session.deadline if as_of else None
         return views.from_trip(await read(self._session, _GET_TRIP, request, after, timeout))
 
     @_call

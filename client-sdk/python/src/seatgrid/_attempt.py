@@ -33,9 +33,24 @@ class Request:
     is_for_any_replica: bool = False
     #: Whether the node waits for changes before it answers.
     is_poll: bool = False
+    #: Whether the first attempt is marked as resent too, so that the node stores a refusal.
+    final_refusal: bool = False
+    #: Whether an earlier call with this command ended with an unknown outcome.
+    follows_lost_call: bool = False
+    #: Whether an attempt of this call may have executed without a reply. The call sets it.
+    has_lost_attempt: bool = False
     #: The rest is set when the call starts.
     deadline: float = 0.0
     traceparent: str = ""
+
+    @property
+    def is_once(self) -> bool:
+        return self.method is not None and self.method.is_once
+
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether an attempt that is no longer open can still arrive, or has executed."""
+        return self.follows_lost_call or self.has_lost_attempt
 
 
 @dataclass(slots=True, eq=False)

@@ -37,6 +37,8 @@ class HoldGuard:
 
     def __enter__(self) -> Self:
         self._thread.run(self._guard.__aenter__())
+        # That ran in a copy of this thread's context.
+        self._guard._scope.enter()
         return self
 
     def __exit__(self, *_: object) -> None:

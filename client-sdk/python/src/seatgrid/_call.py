@@ -4,9 +4,8 @@ import asyncio
 
 from seatgrid._attempt import Attempt, Request
 from seatgrid._dispatch import dispatch
-from seatgrid._enums import Code
 from seatgrid._errors import SeatgridError
-from seatgrid._failure import AttemptError, lost, to_error
+from seatgrid._failure import AttemptError, lost, to_error, unknown_outcome
 from seatgrid._node import Node
 from seatgrid._retry import MIN_HEDGE_DELAY, RetryState
 from seatgrid._routing import Router
@@ -17,19 +16,12 @@ from seatgrid._topology import Topology
 _MAX_REDIRECTS = 4
 # A shorter attempt would time out, and turn a known outcome into an unknown one.
 _MIN_ATTEMPT_TIME = 0.02
-# A node does not store these refusals, even for an attempt that is marked as resent.
-_NEVER_STORED = {
-    Code.TRIP_NOT_FOUND,
-    Code.QUOTA_EXCEEDED,
-    Code.UNAUTHENTICATED,
-    Code.PERMISSION_DENIED,
-    Code.HISTORY_CHANGED,
-}
+# Refusals of marked attempts that are not final, after which a call sends no more. The second is
+# for nodes before 0.5.0, which show that they have stored a refusal only by replaying it.
+_MAX_MARKED_REFUSALS = 2
 
 
-async def perform(
-    topology: Topology, retries: RetryState, request: Request, in_doubt: bool
-) -> tuple[object, bool]:
+async def perform(topology: Topology, retries: RetryState, request: Request) -> tuple[object, bool]:
     """Returns the reply, and whether another attempt may have executed the command.
 
     Most calls get a quick reply from a healthy leader. They need no `_Call`, task or timer.
@@ -39,10 +31,12 @@ async def perform(
     now, leader, leader_id = loop.time(), shard.leader, shard.leader_id
     is_plain = request.slow_timeout is None and not request.is_for_any_replica
     has_time = now + alarm.delay <= request.deadline
-    if leader is None or leader.failures or leader.is_shared or not (is_plain and has_time):
-        return await _Call(topology, retries, request, in_doubt).run()
+    is_healthy = leader and not (leader.failures or leader.is_shared or leader.foreign_reason)
+    if leader is None or not (is_healthy and is_plain and has_time):
+        return await _Call(topology, retries, request).run()
 
-    attempt = Attempt(request, False, in_doubt, now, loop.create_future())
+    is_resent = request.follows_lost_call or request.final_refusal
+    attempt = Attempt(request, False, is_resent, now, loop.create_future())
     dispatch(attempt, leader, leader, topology.options)
     alarm.add(attempt.waiter, now)
     try:
@@ -55,8 +49,8 @@ async def perform(
     if attempt.reply is not None:
         leader.failures = 0
         retries.add_latency(loop.time() - attempt.since)
-        return attempt.reply, in_doubt
-    call = _Call(topology, retries, request, in_doubt)
+        return attempt.reply, request.follows_lost_call
+    call = _Call(topology, retries, request)
     call.adopt(attempt, leader, leader_id)
     return await call.run()
 
@@ -66,31 +60,33 @@ class _Call:
 
     _newest: Attempt
 
-    def __init__(
-        self, topology: Topology, retries: RetryState, request: Request, in_doubt: bool
-    ) -> None:
+    def __init__(self, topology: Topology, retries: RetryState, request: Request) -> None:
         self._topology, self._retries, self._request = topology, retries, request
         self._router = Router(topology, topology.shard(request.target))
         self._waiter: asyncio.Future[None] = topology.loop.create_future()
-        #: Whether an attempt that has ended may have executed.
-        self._in_doubt = in_doubt
         #: The attempts that are open, or whose end is not handled yet.
         self._attempts: list[Attempt] = []
+        #: Where each attempt went.
+        self._nodes: dict[Attempt, Node] = {}
+        #: The last retryable failure.
         self._failure: AttemptError | None = None
+        #: The last refusal that could not end the call, and how many marked attempts got one.
+        self._refusal: AttemptError | None = None
+        self._marked_refusals = 0
+        #: A refused attempt that is repeated at once, on the same route.
+        self._to_repeat: Attempt | None = None
         self._count = self._backoffs = self._redirects = 0
         #: The earliest time for an attempt that does not go to a new leader.
         self._retry_at = 0.0
         #: Whether the router was told that the newest attempt is overdue.
         self._is_overdue = False
-        #: Whether the open attempts must end before another is sent. Otherwise a refusal that is
-        #: never stored could always find one open.
-        self._is_draining = False
         self._is_polling = False
 
     def adopt(self, first: Attempt, leader: Node, leader_id: int) -> None:
         """Continues from a direct attempt."""
         self._router.note_direct(leader, leader_id)
         self._newest, self._attempts, self._count = first, [first], 1
+        self._nodes[first] = leader
 
     async def run(self) -> tuple[object, bool]:
         loop = self._topology.loop
@@ -102,7 +98,8 @@ class _Call:
                 for attempt in self._attempts:
                     attempt.waiter = self._waiter
                 await self._router.shard.wait(self._waiter, self._advance(loop.time()))
-            return answered.reply, self._in_doubt or sum(it.is_sent for it in self._attempts) > 1
+            has_overlap = sum(it.is_sent for it in self._attempts) > 1
+            return answered.reply, self._request.is_in_doubt or has_overlap
         finally:
             for attempt in self._attempts:
                 attempt.abandon()
@@ -111,15 +108,22 @@ class _Call:
 
     def _send(self, now: float) -> None:
         request, router = self._request, self._router
-        node = router.choose(any_replica=request.is_for_any_replica, is_stream=request.is_poll)
-        if self._is_overdue and request.slow_timeout is not None:
+        refused = self._to_repeat
+        self._to_repeat = None
+        if refused is not None and not router.has_new_leader:
+            node = router.repeat(self._nodes[refused], is_forwarded=refused.is_forwarded)
+        else:
+            node = router.choose(any_replica=request.is_for_any_replica, is_stream=request.is_poll)
+        if self._is_overdue and refused is None and request.slow_timeout is not None:
             # The same fault may have hit this connection, and the call has no time to find out.
             node.connections.retire_if_unproven(self._newest.since)
-        is_resent = not request.is_read and (self._in_doubt or bool(self._attempts))
+        is_retry = request.is_in_doubt or bool(self._attempts) or self._refusal is not None
+        is_resent = not request.is_read and (is_retry or request.final_refusal)
         attempt = self._newest = Attempt(request, router.is_forwarded, is_resent, now, self._waiter)
         self._attempts.append(attempt)
+        self._nodes[attempt] = node
         self._count += 1
-        self._is_overdue = self._is_draining = False
+        self._is_overdue = False
         dispatch(attempt, node, router.leader, self._topology.options)
 
     def _collect(self) -> Attempt | None:
@@ -131,9 +135,13 @@ class _Call:
         ended = [(it, it.failure) for it in self._attempts if it.failure is not None]
         self._attempts = [it for it in self._attempts if it.is_open]
         if not self._request.is_read:
-            self._in_doubt |= any(failure.may_have_executed for _, failure in ended)
-        for attempt, failure in ended:
-            self._handle_failure(attempt, failure)
+            self._request.has_lost_attempt |= any(it.may_have_executed for _, it in ended)
+        # A final refusal is the command's result, whatever other attempts got at the same time.
+        for attempt, failure in sorted(ended, key=lambda it: not it[1].is_final):
+            if failure.retryable:
+                self._handle_failure(attempt, failure)
+            else:
+                self._handle_refusal(attempt, failure)
         if self._is_polling and not self._attempts:
             self._is_polling = False
             self._topology.stop_polling()
@@ -146,27 +154,52 @@ class _Call:
             self._retries.add_latency(self._topology.loop.time() - attempt.since)
 
     def _handle_failure(self, attempt: Attempt, failure: AttemptError) -> None:
-        if not failure.retryable:
-            if self._is_definite(attempt, failure):
-                if failure.sent:
-                    self._note_answer(attempt)
-                raise to_error(failure, in_doubt=self._in_doubt)
-            self._in_doubt |= failure.is_internal
-            self._is_draining |= failure.code in _NEVER_STORED
         self._failure = failure
-        if attempt is self._newest:
-            if failure.retryable:
-                self._router.note_failure(attempt.connection, failure)
-            self._back_off(self._topology.loop.time() + failure.retry_after)
+        now, is_other_cluster = self._topology.loop.time(), failure.problem.other_cluster
+        if attempt is not self._newest:
+            if is_other_cluster:
+                self._topology.note_other_cluster(self._nodes[attempt], failure)
+            return
+        self._router.note_failure(attempt.connection, failure)
+        if is_other_cluster:
+            self._retry_at = now
+        else:
+            self._back_off(now + failure.retry_after)
 
-    def _is_definite(self, attempt: Attempt, refusal: AttemptError) -> bool:
-        if self._request.is_read or refusal.problem.replayed:
-            return True
-        # An attempt that is not sent yet ends with the call, so it cannot execute.
-        is_alone = not any(it.is_sent for it in self._attempts)
-        if not attempt.is_resent:
-            return is_alone and not self._in_doubt
-        return is_alone or (attempt.is_sent and refusal.code not in _NEVER_STORED)
+    def _handle_refusal(self, attempt: Attempt, refusal: AttemptError) -> None:
+        """Raises the refusal if no other attempt can have another result."""
+        request = self._request
+        # The rejection of a stream says nothing about the commands that waited for it.
+        is_final = refusal.is_final and attempt.is_sent
+        is_alone = not request.is_in_doubt and not self._has_attempt_in_flight
+        if request.is_read or is_final or is_alone:
+            if refusal.sent:
+                self._note_answer(attempt)
+            raise to_error(refusal)
+        self._refusal = refusal
+        request.has_lost_attempt |= refusal.is_internal and attempt.is_sent
+        # After an unmarked attempt, a marked one is under way or due already.
+        if attempt.is_resent:
+            self._marked_refusals += 1
+            self._to_repeat = attempt
+
+    @property
+    def _has_attempt_in_flight(self) -> bool:
+        """An attempt that is not sent yet ends with the call, so it cannot execute."""
+        return any(it.is_sent for it in self._attempts)
+
+    @property
+    def _may_send(self) -> bool:
+        if self._request.is_once:
+            can_still_arrive = self._has_attempt_in_flight or self._request.has_lost_attempt
+            return not can_still_arrive and self._refusal is None
+        return self._marked_refusals < _MAX_MARKED_REFUSALS
+
+    def _abandon_unsent(self) -> None:
+        for attempt in self._attempts:
+            if not attempt.is_sent:
+                attempt.abandon()
+        self._attempts = [it for it in self._attempts if it.is_sent]
 
     def _back_off(self, start: float) -> None:
         self._retry_at = start + backoff(self._backoffs)
@@ -176,9 +209,12 @@ class _Call:
         """Sends the next attempt if it is due, and returns when to check again."""
         deadline = self._request.deadline
         while now < deadline and not self._topology.is_closed:
+            if not self._may_send:
+                self._abandon_unsent()
+                if self._attempts:
+                    return deadline
+                break
             due = max(now, self._due(now))
-            if self._is_draining and any(it.is_sent for it in self._attempts):
-                return deadline
             if due + _MIN_ATTEMPT_TIME >= deadline:
                 if self._attempts:
                     return deadline
@@ -186,7 +222,9 @@ class _Call:
             if due > now:
                 return due
             if self._pay(now):
-                if self._newest.is_open and self._newest.is_queued:
+                if self._request.is_once:
+                    self._abandon_unsent()
+                elif self._newest.is_open and self._newest.is_queued:
                     self._attempts.pop().abandon()
                 self._send(now)
                 return min(now + self._hedge_delay(), deadline)
@@ -195,6 +233,8 @@ class _Call:
 
     def _due(self, now: float) -> float:
         """When the next attempt is due, as far as is known now."""
+        if self._to_repeat is not None:
+            return now
         newest, request = self._newest, self._request
         has_new_leader = self._router.has_new_leader
         may_redirect = has_new_leader and self._redirects < _MAX_REDIRECTS
@@ -210,7 +250,7 @@ class _Call:
         if has_new_leader:
             return now
         replied_at, timeout = newest.connection.replied_at, self._attempt_timeout()
-        is_silent = newest.is_queued or replied_at < newest.since
+        is_silent = newest.is_queued or replied_at <= newest.since
         if newest.is_queued:
             # Another attempt would bypass the window, so it waits for as long as replies arrive.
             due = max(newest.since, replied_at) + timeout
@@ -226,13 +266,16 @@ class _Call:
     def _pay(self, now: float) -> bool:
         """The retry budget protects nodes, so it is not charged after an attempt that reached none.
 
-        An attempt at a new leader is also free.
+        An attempt at a new leader is also free, and so is the one that follows a refusal.
         """
         if self._router.has_new_leader:
             self._redirects += 1
             return True
         failure = self._newest.failure
-        return (failure is not None and not failure.sent) or self._retries.budget.withdraw(now)
+        reached_no_node = failure and (not failure.sent or failure.problem.other_cluster)
+        if reached_no_node or self._to_repeat is not None:
+            return True
+        return self._retries.budget.withdraw(now)
 
     def _attempt_timeout(self) -> float:
         return max(self._topology.options.attempt_timeout, self._request.slow_timeout or 0)
@@ -243,15 +286,20 @@ class _Call:
         return min(self._retries.hedge_delay(self._count), self._attempt_timeout())
 
     def _give_up(self, now: float) -> SeatgridError:
-        newest, failure = self._newest, self._failure
-        is_silent = newest.connection.replied_at < newest.since <= now - MIN_HEDGE_DELAY
+        newest, request = self._newest, self._request
+        is_silent = newest.connection.replied_at <= newest.since <= now - MIN_HEDGE_DELAY
         if newest.is_open and is_silent and not self._is_overdue:
             # The deadline came before the attempt was overdue. Later calls need another connection.
             self._router.note_overdue(newest.connection, is_silent=True)
         sent = [it for it in self._attempts if it.is_sent]
+        failure = self._failure
         if sent or failure is None:
-            waited_for = (sent or self._attempts)[-1].connection.address
+            waited_for = (sent or [newest])[-1].connection.address
             failure = lost(f"{waited_for} timed out", sent=bool(sent))
-        if self._in_doubt or (sent and not self._request.is_read):
-            return to_error(lost(str(failure), sent=True), in_doubt=True)
-        return to_error(failure)
+        request.has_lost_attempt |= bool(sent) and not request.is_read
+        if not request.is_in_doubt:
+            return self._topology.to_error(self._refusal or failure)
+        if self._refusal is None:
+            return unknown_outcome(str(failure))
+        reason = f"{self._refusal}; an earlier attempt got no reply and can still run"
+        return unknown_outcome(reason)

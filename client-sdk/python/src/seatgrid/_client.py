@@ -88,7 +88,11 @@ class Client:
         self.close()
 
     def close(self) -> None:
-        """Refuses new calls, ends watches and consumers, and waits for begun calls and guards."""
+        """Refuses new calls, ends watches and consumers, and waits for begun calls and guards.
+
+        It waits at most `Options.close_timeout` for open guards, and not for one whose block it is
+        called from.
+        """
         thread, client = self._current()
         if thread.is_running:
             thread.run(client.close())

@@ -1,13 +1,11 @@
 """Keeps requests from nodes that would silently ignore some of their fields."""
 
-from collections.abc import Mapping
-
 from google.protobuf.message import Message
 
 from seatgrid._connection import Connection
 from seatgrid._enums import Code
 from seatgrid._failure import AttemptError, failed, lost
-from seatgrid._transport import Method
+from seatgrid._transport import Metadata, Method
 from seatgrid.v1 import management_pb2 as pb
 from seatgrid.v1.inventory_pb2 import OpenTripRequest
 
@@ -38,7 +36,7 @@ def definition_v4_field(definition: OpenTripRequest | pb.TripUpdate) -> str:
 
 
 async def require_v4(
-    connection: Connection, trip: str, field: str, timeout: float, metadata: Mapping[str, str]
+    connection: Connection, trip: str, field: str, timeout: float, metadata: Metadata
 ) -> None:
     """Fails if a node predates cluster version 4. Later nodes check the active version themselves.
 

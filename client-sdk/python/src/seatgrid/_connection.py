@@ -2,7 +2,7 @@
 
 import asyncio
 import math
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from typing import TypeVar
 from weakref import WeakSet
@@ -13,7 +13,7 @@ from grpclib.exceptions import GRPCError
 
 from seatgrid._failure import AttemptError, lost
 from seatgrid._options import Options
-from seatgrid._transport import Address, Dialer, Method, close_channel, from_status
+from seatgrid._transport import Address, Dialer, Metadata, Method, close_channel, from_status
 
 R = TypeVar("R", bound=Message)
 
@@ -59,7 +59,7 @@ class Connection:
         method: Method[R],
         requests: Sequence[Message],
         timeout: float,
-        metadata: Mapping[str, str] | None = None,
+        metadata: Metadata | None = None,
         on_send: Callable[[], None] = lambda: None,
     ) -> R:
         """Calls `on_send` just before the first request leaves the client."""
@@ -84,7 +84,7 @@ class Connection:
         self,
         method: Method[R],
         timeout: float | None = None,
-        metadata: Mapping[str, str] | None = None,
+        metadata: Metadata | None = None,
     ) -> AsyncIterator[Stream[Message, R]]:
         """Without `metadata`, the node does not forward the call."""
         stream = self._channel.request(
@@ -102,7 +102,7 @@ class Connection:
         except AttemptError:
             raise
         except GRPCError as error:
-            raise from_status(error, stream.trailing_metadata, method.name) from None
+            raise from_status(error, stream, method.name) from None
         except TimeoutError:
             raise lost(f"{self.address} timed out", sent=stream.peer is not None) from None
         except Exception as error:

@@ -8,8 +8,9 @@ from datetime import UTC, datetime
 
 from seatgrid import _feed as feed
 from seatgrid._balance import join_group, plan
+from seatgrid._delivered import DeliveredOffsets
 from seatgrid._enums import Code
-from seatgrid._errors import RefusedError, SeatgridError
+from seatgrid._errors import CursorExpiredError, RefusedError, SeatgridError, UnknownOutcomeError
 from seatgrid._lease import AsyncDelivery, GroupSettings, Lease
 from seatgrid._session import Session
 from seatgrid._subscription import AsyncSubscription
@@ -31,6 +32,7 @@ class AsyncConsumer(AsyncSubscription[AsyncDelivery]):
         self._group, self._is_concurrent = group, concurrent
         self._name = f"{os.getpid()}-{secrets.token_hex(8)}"
         self._leases: dict[int, tuple[Lease, asyncio.Task[None]]] = {}
+        self._delivered = DeliveredOffsets(session, self._report_loss)
         self._previous: AsyncDelivery | None = None
         # A round is never cancelled, because its claims would be left to expire.
         self._round: asyncio.Task[None] | None = None
@@ -42,7 +44,18 @@ class AsyncConsumer(AsyncSubscription[AsyncDelivery]):
         return self._previous
 
     def _accept(self, item: AsyncDelivery) -> bool:
-        return not item.revoked
+        if item.revoked:
+            return False
+        self._delivered.note_delivery(item.shard, item.changes[-1].offset + 1)
+        return True
+
+    async def _report_loss(self, error: CursorExpiredError) -> None:
+        """Gives the shard up, as after a read that failed, so that it continues after a reset."""
+        await self._put(error)
+        if error.shard in self._leases:
+            lease, _ = self._leases[error.shard]
+            lease.has_ended = True
+            lease.stop.set()
 
     async def _start(self) -> None:
         try:
@@ -56,6 +69,7 @@ class AsyncConsumer(AsyncSubscription[AsyncDelivery]):
             await asyncio.sleep(min(_MAX_BALANCE_INTERVAL, self._group.lease_ms / 4000))
             try:
                 await self._balance()
+                await self._delivered.check()
             except SeatgridError as error:
                 if error.retryable:
                     log.warning("failed to claim shards for %s: %s", self._group.name, error)
@@ -97,7 +111,8 @@ class AsyncConsumer(AsyncSubscription[AsyncDelivery]):
 
     async def _lease(self, shard: int) -> None:
         if claimed := await self._claim(self._group.name, shard, self._group.start):
-            lease = Lease(self._session, self._group, shard, claimed)
+            self._delivered.note_claim()
+            lease = Lease(self._session, self._group, shard, claimed, self._delivered)
             self._leases[shard] = lease, start_untraced(lease.serve(self._put))
 
     async def _claim(self, group: str, shard: int, start: pb.FeedCursor) -> pb.GroupState | None:
@@ -120,4 +135,6 @@ class AsyncConsumer(AsyncSubscription[AsyncDelivery]):
     async def _end_join(self) -> None:
         name = join_group(self._group.name)
         request = pb.UpdateGroupRequest(group=name, action=pb.GROUP_ACTION_DELETE)
-        await feed.update_group(self._session, request)
+        # If the group is still there, the next round deletes it.
+        with contextlib.suppress(UnknownOutcomeError):
+            await feed.update_group(self._session, request)

@@ -43,7 +43,8 @@ def dispatch(attempt: Attempt, node: Node, leader: Node | None, options: Options
     if request.v4_field:
         # A node that forwards and the leader behind it can both drop a field.
         unverified = [it for it in {node, leader or node} if not it.knows_v4]
-    if request.method is None and not attempt.is_forwarded and not unverified:
+    is_pipelined = request.method is None and not attempt.is_forwarded
+    if is_pipelined and not unverified and not node.foreign_reason:
         _submit(attempt, node)
     else:
         _start(attempt, node, _run(attempt, node, unverified, options))
@@ -73,12 +74,14 @@ def _submit(attempt: Attempt, node: Node) -> None:
 async def _run(attempt: Attempt, node: Node, unverified: Sequence[Node], options: Options) -> None:
     request = attempt.request
     try:
+        node.check_cluster()
         if unverified:
             metadata = node.dialer.metadata(forward=attempt.is_forwarded)
             trip, field = str(request.target), request.v4_field
             await require_v4(attempt.connection, trip, field, _time_left(attempt), metadata)
             for reader in unverified:
                 reader.knows_v4 = True
+            node.check_cluster()
         if not attempt.is_open:
             return
         if request.method is None and not attempt.is_forwarded:
@@ -115,19 +118,22 @@ async def _window(attempt: Attempt, options: Options) -> AsyncIterator[None]:
 
 
 async def _unary(attempt: Attempt, node: Node) -> object:
+    def on_send() -> None:
+        # The node may have named its cluster while this attempt waited or connected.
+        node.check_cluster()
+        attempt.note_sent()
+
     request, connection, timeout = attempt.request, attempt.connection, _time_left(attempt)
     metadata = node.dialer.metadata(
         forward=attempt.is_forwarded, resent=attempt.is_resent, traceparent=request.traceparent
     )
     if request.method is not None:
-        return await connection.unary(
-            request.method, request.messages, timeout, metadata, attempt.note_sent
-        )
+        return await connection.unary(request.method, request.messages, timeout, metadata, on_send)
     command = request.messages[0]
     kind = str(command.WhichOneof("command"))
     method, field = UNARY_FORMS[kind]
     messages = [getattr(command, kind)]
-    response = await connection.unary(method, messages, timeout, metadata, attempt.note_sent)
+    response = await connection.unary(method, messages, timeout, metadata, on_send)
     reply = pb.PipelineReply()
     wrapped = getattr(reply, field)
     # Some responses only wrap the message that the pipeline returns.

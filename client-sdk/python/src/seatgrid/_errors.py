@@ -56,6 +56,8 @@ class RefusedError(SeatgridError):
     replayed: bool = False
     #: Whether that command succeeded, but its places have since been lost or changed.
     superseded: bool = False
+    #: Whether no attempt with this id can succeed later, even one that another process has sent.
+    is_final: bool = False
     #: The hold's present state, if the command is superseded and the hold is still retained.
     state: HoldState = HoldState.UNSPECIFIED
     #: The hold's present places, if the command is superseded and the hold has not ended.
@@ -69,6 +71,8 @@ class InvalidRequestError(SeatgridError):
     field: str = ""
     #: Whether the result comes from an earlier command with the same id.
     replayed: bool = False
+    #: See `RefusedError`.
+    is_final: bool = False
 
 
 class LayoutError(InvalidRequestError):
@@ -95,7 +99,7 @@ class UnavailableError(SeatgridError):
 
 
 class UnknownOutcomeError(SeatgridError):
-    """The reply was lost, so the command may have executed. Pass `command` to `send`."""
+    """The command may have executed, or may still execute. Pass `command` to `send`."""
 
 
 class InternalError(SeatgridError):

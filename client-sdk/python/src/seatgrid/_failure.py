@@ -19,10 +19,9 @@ _IN_DOUBT = {Code.DEADLINE_EXCEEDED, Code.UNKNOWN_OUTCOME}
 _RETRYABLE = {Code.OVERLOADED, Code.NOT_LEADER, Code.UNAVAILABLE, Code.SHUTTING_DOWN, *_IN_DOUBT}
 _INTERNAL = {Code.UNSPECIFIED, Code.INTERNAL, Code.TRIP_FENCED}
 _REFUSAL_RANGES = (range(1, 60), range(100, 500))
-_ACCESS = {Code.UNAUTHENTICATED, Code.PERMISSION_DENIED}
-_BEFORE_LOOKUP = {*_ACCESS, Code.HISTORY_CHANGED}
 _INVALID = {
-    *_ACCESS,
+    Code.UNAUTHENTICATED,
+    Code.PERMISSION_DENIED,
     *(code for code in Code if code.name.startswith("INVALID_")),
     Code.BATCH_INVALID,
     Code.BUYER_REQUIRED,
@@ -54,6 +53,11 @@ class AttemptError(Exception):
     @property
     def may_have_executed(self) -> bool:
         return self.code in _IN_DOUBT
+
+    @property
+    def is_final(self) -> bool:
+        """Whether the node says that no other attempt of the command can execute."""
+        return self.problem.is_final or self.problem.replayed
 
     @property
     def is_internal(self) -> bool:
@@ -91,12 +95,13 @@ def closed() -> InvalidRequestError:
     return InvalidRequestError(Code.INVALID_ARGUMENT, "the client is closed")
 
 
-def to_error(failure: AttemptError, *, in_doubt: bool = False) -> SeatgridError:
-    """The exception after a call's last attempt. `in_doubt` means that one may have executed."""
+def unknown_outcome(reason: str) -> UnknownOutcomeError:
+    return UnknownOutcomeError(Code.UNKNOWN_OUTCOME, f"the outcome is unknown: {reason}")
+
+
+def to_error(failure: AttemptError) -> SeatgridError:
+    """The exception for a failure that ends a call."""
     code, message, problem = failure.code, str(failure), failure.problem
-    # With these errors, no node has looked for the earlier attempt's result.
-    if in_doubt and (failure.retryable or not failure.sent or code in _BEFORE_LOOKUP):
-        return UnknownOutcomeError(Code.UNKNOWN_OUTCOME, f"the outcome is unknown: {message}")
     if code is Code.OVERLOADED:
         overloaded = OverloadedError(code, f"the cluster is overloaded: {message}")
         overloaded.retry_after = failure.retry_after
@@ -108,9 +113,11 @@ def to_error(failure: AttemptError, *, in_doubt: bool = False) -> SeatgridError:
     if code in _INVALID:
         rejected = InvalidRequestError(code, message)
         rejected.field, rejected.replayed = problem.field, problem.replayed
+        rejected.is_final = failure.is_final
         return rejected
     refused = RefusedError(code, message)
     refused.field, refused.replayed = problem.field, problem.replayed
+    refused.is_final = failure.is_final
     refused.blocking = tuple(
         BlockingSeat(it.seat, wire.from_legs(it.legs), SeatState(it.state))
         for it in problem.blocking

@@ -30,6 +30,8 @@ FeedStart: TypeAlias = Literal["oldest", "end"] | datetime | int
 
 _READ = Method("Feed/ReadFeed", pb.ReadFeedResponse)
 _UPDATE_GROUP = Method("Feed/UpdateGroup", pb.UpdateGroupResponse)
+# A reset or a deletion has no lease or epoch that would refuse a late copy.
+_OVERRIDE_GROUP = Method("Feed/UpdateGroup", pb.UpdateGroupResponse, is_once=True)
 _DESCRIBE = Method("Feed/DescribeFeed", pb.DescribeFeedResponse)
 _POLL_WAIT = 2.0
 # The delay before a read is repeated that failed with a non-retryable error.
@@ -156,11 +158,17 @@ async def _call(
 
 async def _ask(session: Session, node: Node, method: Method[R], request: Message) -> R | None:
     """Makes one attempt at one node."""
-    connection, timeout = node.connections.for_attempt(), session.options.attempt_timeout
+    if node.foreign_reason:
+        return None
+    connection = node.connections.for_attempt()
+    timeout = min(session.options.attempt_timeout, session.deadline)
     try:
-        response = await race(connection.unary(method, [request], timeout))
+        asking = connection.unary(method, [request], timeout, on_send=node.check_cluster)
+        response = await race(asking)
     except AttemptError as failure:
         node.failures += failure.is_lost
+        if failure.problem.other_cluster:
+            (await session.connect()).note_other_cluster(node, failure)
         return None
     connection.note_reply()
     return response
@@ -170,7 +178,7 @@ async def read(
     session: Session, shard: int, start: FeedStart, options: pb.ReadFeedRequest, wait: float
 ) -> FeedBatch:
     request = _read_request(shard, start, options)
-    wait = min(wait, session.options.deadline / 2, 30)
+    wait = min(wait, session.deadline / 2, 30)
     request.wait_ms = int(wait * 1000)
     return _from_batch(shard, await _call(session, shard, _READ, request, wait))
 
@@ -195,7 +203,9 @@ async def poll(session: Session, shard: int, offset: int, options: pb.ReadFeedRe
 
 
 async def update_group(session: Session, request: pb.UpdateGroupRequest) -> pb.UpdateGroupResponse:
-    return await _call(session, request.shard, _UPDATE_GROUP, request)
+    has_condition = request.action in (pb.GROUP_ACTION_CLAIM, pb.GROUP_ACTION_COMMIT)
+    method = _UPDATE_GROUP if has_condition else _OVERRIDE_GROUP
+    return await _call(session, request.shard, method, request)
 
 
 async def reset_group(session: Session, group: str, shard: int, to: FeedStart) -> GroupState:

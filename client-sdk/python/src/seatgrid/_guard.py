@@ -1,16 +1,18 @@
 """A context manager that releases a hold unless it was confirmed."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
-from typing import Self, TypeVar
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any, Self, TypeVar
 from uuid import UUID
 
 from seatgrid import _wire as wire
 from seatgrid import commands
 from seatgrid._command import Command
+from seatgrid._deadline import call_deadline
 from seatgrid._enums import Code, HoldState, LatePolicy
 from seatgrid._errors import SeatgridError, UnknownOutcomeError, invalid
 from seatgrid._guarded_hold import GuardedHold
+from seatgrid._open_guards import GuardScope
 from seatgrid._results import Changed, Confirmed, Extended, Held, PaymentBegun
 from seatgrid._session import Session
 from seatgrid._settlement import settle
@@ -42,6 +44,7 @@ class AsyncHoldGuard:
         self._state = GuardedHold(hold) if isinstance(hold, Held) else None
         self._extend_by = wire.to_ms("auto_extend", auto_extend) / 1000
         self._extender: asyncio.Task[None] | None = None
+        self._scope = GuardScope()
 
     @property
     def held(self) -> Held:
@@ -55,23 +58,24 @@ class AsyncHoldGuard:
         return self._state
 
     async def __aenter__(self) -> Self:
-        if isinstance(self._source, Command):
-            with self._session.admitted():
-                holding = self._session.spawn(self._hold(self._source))
-                try:
-                    self._join(await asyncio.shield(holding))
-                except asyncio.CancelledError:
-                    self._session.spawn(self._leave_once_held(holding))
-                    raise
-        else:
-            self._join(self.held)
+        with self._session.admitted():
+            # From here on, so that `close` also waits for a block that is about to start.
+            self._session.open_guards.add(self._scope)
+            try:
+                await self._acquire()
+            except BaseException:
+                self._session.open_guards.remove(self._scope)
+                raise
         if self._extend_by:
-            self._extender = asyncio.create_task(self._keep_extended())
+            with call_deadline(None):
+                self._extender = asyncio.create_task(self._keep_extended())
         return self
 
     async def __aexit__(self, *_: object) -> None:
         self._stop_extending()
-        await asyncio.shield(self._session.spawn(self._leave()))
+        leaving = self._clean_up(self._leave())
+        self._session.open_guards.remove(self._scope)
+        await asyncio.shield(leaving)
 
     async def confirm(self, *, late: LatePolicy = LatePolicy.UNSPECIFIED) -> Confirmed:
         """If this fails, the hold is not released, because it may have been confirmed."""
@@ -100,6 +104,22 @@ class AsyncHoldGuard:
         self._stop_extending()
         return self.held
 
+    async def _acquire(self) -> None:
+        if isinstance(self._source, Held):
+            self._join(self.held)
+            return
+        holding = self._session.spawn(self._hold(self._source))
+        try:
+            self._join(await asyncio.shield(holding))
+        except asyncio.CancelledError:
+            self._clean_up(self._leave_once_held(holding))
+            raise
+
+    def _clean_up(self, coroutine: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        # A deadline that was too short for the block must not also prevent the release.
+        with call_deadline(None):
+            return self._session.spawn(coroutine)
+
     async def _hold(self, command: Command[Held]) -> Held:
         # Another request may have created a hold with a chosen id. After overlapping attempts, a
         # replay does not tell which one did, and this guard could release the other's hold.
@@ -123,7 +143,7 @@ class AsyncHoldGuard:
             self._extender.cancel()
 
     async def _keep_extended(self) -> None:
-        while not self._session.is_closing:
+        while self._session.open_guards.are_served:
             try:
                 await self.extend(self._extend_by)
             except SeatgridError as error:

@@ -8,8 +8,9 @@ from typing import Self
 
 from seatgrid import _feed as feed
 from seatgrid import _wire as wire
+from seatgrid._delivered import DeliveredOffsets
 from seatgrid._enums import Code
-from seatgrid._errors import RefusedError, SeatgridError
+from seatgrid._errors import CursorExpiredError, RefusedError, SeatgridError
 from seatgrid._session import Session
 from seatgrid._tasks import BACKOFF_CAP, race
 from seatgrid._transport import log
@@ -88,7 +89,12 @@ class AsyncDelivery:
 
 class Lease:
     def __init__(
-        self, session: Session, group: GroupSettings, shard: int, claimed: pb.GroupState
+        self,
+        session: Session,
+        group: GroupSettings,
+        shard: int,
+        claimed: pb.GroupState,
+        delivered: DeliveredOffsets,
     ) -> None:
         #: Asks for the shard to be given up once its delivery is settled, or at once.
         self.hand_over, self.stop = asyncio.Event(), asyncio.Event()
@@ -96,6 +102,7 @@ class Lease:
         self.session, self._group, self._shard = session, group, shard
         # Offsets never go back, so committing the claim's offset changes only the lease.
         self._claimed = claimed
+        self._delivered = delivered
 
     async def serve(self, put: Callable[[AsyncDelivery | Exception], Awaitable[None]]) -> None:
         try:
@@ -121,11 +128,12 @@ class Lease:
     async def _deliver(self, put: Callable[[AsyncDelivery | Exception], Awaitable[None]]) -> bool:
         offset: int | None = self._claimed.offset
         while offset is not None and not self.hand_over.is_set():
-            poll = feed.poll(self.session, self._shard, offset, self._group.read_options)
             try:
-                batch = await race(poll, self.hand_over.wait())
+                batch = await race(self._read(offset), self.hand_over.wait())
             except SeatgridError as error:
                 await put(error)
+                if isinstance(error, CursorExpiredError) and error.lost_history:
+                    self._delivered.forget(self._shard)
                 break
             if not isinstance(batch, feed.FeedBatch):
                 break
@@ -141,6 +149,21 @@ class Lease:
                 # Keeps a handler that always fails from spinning.
                 await asyncio.sleep(BACKOFF_CAP)
         return True
+
+    async def _read(self, offset: int) -> feed.FeedBatch:
+        """Returns the next changes, once the earlier deliveries have been checked."""
+        batch = await feed.poll(self.session, self._shard, offset, self._group.read_options)
+        self._delivered.note_read(self._shard, offset)
+        while True:
+            try:
+                await self._delivered.check()
+            except SeatgridError as error:
+                if not error.retryable:
+                    raise
+                log.warning("failed to check the delivered changes, retrying: %s", error)
+                await asyncio.sleep(BACKOFF_CAP)
+            else:
+                return batch
 
     async def _keep_renewed(self) -> bool:
         """Returns when the lease is revoked or has run out."""

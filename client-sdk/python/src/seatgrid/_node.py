@@ -7,6 +7,8 @@ from contextvars import Context
 from typing import Any
 
 from seatgrid._connection import Connections
+from seatgrid._enums import Code
+from seatgrid._failure import AttemptError, failed
 from seatgrid._options import Options
 from seatgrid._pipeline import Pipeline
 from seatgrid._transport import Address, Dialer
@@ -28,6 +30,8 @@ class Node:
         self.failures = 0
         #: Whether the address leads to several nodes, like that of a load balancer.
         self.is_shared = False
+        #: Why it gets no calls, while the address leads to another cluster. Otherwise empty.
+        self.foreign_reason = ""
         self.probed_at = -math.inf
         self._options = options
         self._pipeline: Pipeline | None = None
@@ -40,12 +44,33 @@ class Node:
     def note_answer(self) -> None:
         self.has_answered, self.failures = True, 0
 
+    def exclude(self, reason: str) -> None:
+        """Stops all calls to an address that leads to another cluster."""
+        self.foreign_reason = reason
+        self.has_answered = self.knows_v4 = False
+        if self._pipeline is not None:
+            self._pipeline.reject_waiting(self._foreign_failure())
+        self.retire_pipeline()
+        # A new connection can lead to the right cluster again.
+        self.connections.retire_if_unproven(math.inf)
+
+    def check_cluster(self) -> None:
+        """Raises if the address must not get a call."""
+        if self.foreign_reason:
+            raise self._foreign_failure()
+
+    def _foreign_failure(self) -> AttemptError:
+        return failed(Code.UNAVAILABLE, self.foreign_reason, sent=False)
+
+    def retire_pipeline(self) -> None:
+        if self._pipeline is not None:
+            self._pipeline.retire()
+
     def pipeline(self) -> Pipeline:
         """The pipeline for the next attempt. It replaces one that has ended or was silent."""
         pipeline = self._pipeline
         if pipeline is None or pipeline.connection.is_retired or pipeline.connection.is_suspect:
-            if pipeline is not None:
-                pipeline.retire()
+            self.retire_pipeline()
             pipeline = self._pipeline = Pipeline(self.connections.open(), self._options, self.start)
         return pipeline
 

@@ -14,7 +14,7 @@ _MAX_WINDOW = 8192
 class Options:
     """Times are in seconds. The defaults suit a booking service near its cluster."""
 
-    #: Total time for a call, including retries.
+    #: Total time for a call, including retries. `call_deadline` sets another for some calls.
     deadline: float = 5.0
     #: The longest wait before another attempt is sent. The earlier one stays open.
     attempt_timeout: float = 1.0
@@ -26,12 +26,17 @@ class Options:
     max_waiting: int = 65_536
     #: Limits calls to this `Client.history`. After a restore they fail with HISTORY_CHANGED.
     history: int | None = None
+    #: How long `close` waits for open guards.
+    close_timeout: float = 30.0
 
     def __post_init__(self) -> None:
         for name in ("deadline", "attempt_timeout", "connect_timeout", "max_waiting"):
             check(name, getattr(self, name), float)
             if not 0 < getattr(self, name) < math.inf:
                 raise invalid(name, "must be positive and finite")
+        check("close_timeout", self.close_timeout, float)
+        if not 0 <= self.close_timeout < math.inf:
+            raise invalid("close_timeout", "must be finite and not negative")
         check("window", self.window, float)
         if not 1 <= self.window <= _MAX_WINDOW:
             raise invalid("window", f"must be 1 to {_MAX_WINDOW}")

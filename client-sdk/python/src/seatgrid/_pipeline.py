@@ -68,6 +68,12 @@ class Pipeline:
         self.connection.retire()
         self._advance()
 
+    def reject_waiting(self, failure: AttemptError) -> None:
+        """Ends the attempts that are not sent yet."""
+        for attempt in self._waiting:
+            attempt.end(failure=failure)
+        self._waiting.clear()
+
     def _withdraw(self, attempt: Attempt) -> None:
         self._waiting.pop(attempt, None)
         self._in_flight.pop(attempt.tag, None)
@@ -154,7 +160,5 @@ class Pipeline:
         for attempt in self._in_flight.values():
             attempt.end(failure=in_doubt)
         unsent = lost(str(error), sent=False) if error.may_have_executed else error
-        for attempt in self._waiting:
-            attempt.end(failure=unsent)
+        self.reject_waiting(unsent)
         self._in_flight.clear()
-        self._waiting.clear()

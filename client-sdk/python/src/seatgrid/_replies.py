@@ -57,7 +57,8 @@ class _HasBundle(Protocol):
 
 def _superseded(code: Code, reason: str, state: HoldState) -> RefusedError:
     error = RefusedError(code, f"the command succeeded earlier, but {reason} since")
-    error.replayed, error.superseded, error.state = True, True, state
+    error.replayed = error.superseded = error.is_final = True
+    error.state = state
     return error
 
 
@@ -112,6 +113,7 @@ def held(command: Command[Any], reply: pb.PipelineReply) -> Held:
         replayed=it.replayed,
         places=_places(it),
         fare_class=it.fare_class,
+        state=HoldState(it.state),
     )
 
 

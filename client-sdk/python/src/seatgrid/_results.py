@@ -5,7 +5,7 @@ from datetime import datetime
 from typing import NamedTuple
 from uuid import UUID
 
-from seatgrid._enums import SeatState
+from seatgrid._enums import HoldState, SeatState
 from seatgrid._ids import Id, parse_id
 
 
@@ -88,6 +88,8 @@ class Held(HoldRef):
     resent: bool = field(default=False, compare=False)
     #: The class that the places count against, or empty.
     fare_class: str = ""
+    #: The hold's state at the time of the reply. After a replay, it can be PAYING or CONFIRMED.
+    state: HoldState = field(default=HoldState.HELD, compare=False)
 
     @property
     def segments(self) -> tuple[Segment, ...]:

@@ -37,7 +37,7 @@ class Router:
         self._leader_id, self._must_forward = self.shard.leader_id, False
         if any_replica or leader is None:
             node, forward = self._best_node(), forward or any_replica
-        elif leader.failures and (leader.is_breaker_open or is_stream):
+        elif leader.foreign_reason or leader.is_breaker_open or (leader.failures and is_stream):
             node, forward = self._forwarder(leader), True
             self._topology.probe(leader, node)
         elif forward or leader.is_shared:
@@ -45,6 +45,11 @@ class Router:
         else:
             node = leader
         self.node, self.is_forwarded = node, forward
+        return node
+
+    def repeat(self, node: Node, *, is_forwarded: bool) -> Node:
+        """Chooses a route that has just delivered a reply."""
+        self.node, self.is_forwarded = node, is_forwarded
         return node
 
     def note_direct(self, leader: Node, leader_id: int) -> None:
@@ -61,7 +66,9 @@ class Router:
     def note_failure(self, connection: Connection, failure: AttemptError) -> None:
         """Learns from a retryable failure."""
         self._topology.refresh_soon()
-        if failure.is_lost:
+        if failure.problem.other_cluster:
+            self._topology.note_other_cluster(self.node, failure)
+        elif failure.is_lost:
             self._avoid_route()
             self.node.failures += 1
         elif failure.code is Code.NOT_LEADER:
@@ -89,9 +96,14 @@ class Router:
     def _best_node(self, excluded: Node | None = None) -> Node:
         """Takes equally good nodes in rotation, and `excluded` only if there is no other."""
 
-        def rank(node: Node) -> tuple[bool, bool, bool, int]:
-            failures = self._failures.get(node, 0)
-            return node is excluded, not node.has_answered, node.failures > 0, failures
+        def rank(node: Node) -> tuple[bool, bool, bool, bool, int]:
+            return (
+                bool(node.foreign_reason),
+                node is excluded,
+                not node.has_answered,
+                node.failures > 0,
+                self._failures.get(node, 0),
+            )
 
         nodes = self._topology.candidates()
         best = min(map(rank, nodes))

@@ -17,13 +17,21 @@ from google.protobuf.message import Message
 from seatgrid._attempt import Request
 from seatgrid._call import perform
 from seatgrid._command import Command
-from seatgrid._errors import InternalError, SeatgridError, UnknownOutcomeError, invalid
-from seatgrid._failure import closed
+from seatgrid._deadline import current_deadline
+from seatgrid._errors import (
+    InternalError,
+    InvalidRequestError,
+    RefusedError,
+    SeatgridError,
+    invalid,
+)
+from seatgrid._failure import closed, to_error
 from seatgrid._guarded_hold import GuardedHold
+from seatgrid._open_guards import OpenGuards
 from seatgrid._options import Credentials, Options
 from seatgrid._results import Batched, Held
 from seatgrid._retry import RetryState, Unanswered
-from seatgrid._tasks import ignore_result
+from seatgrid._tasks import ignore_result, wait_until
 from seatgrid._topology import Topology
 from seatgrid._trace import current_traceparent
 from seatgrid._transport import Dialer, Method
@@ -43,12 +51,11 @@ class Session:
         self, endpoints: str | Iterable[str], options: Options, credentials: Credentials | None
     ) -> None:
         self.options = options
-        #: The attempt timeout of calls that can visit every booking or many trips.
-        self.scan_timeout = options.deadline / 2
         #: Whether `close` has been called.
         self.is_closing = False
         #: Open watches, tails and consumers.
         self.subscriptions: set[_Subscription] = set()
+        self.open_guards = OpenGuards()
         #: The holds that have guards, by trip and id.
         self.guarded: dict[tuple[str, UUID | None], GuardedHold] = {}
         #: The tasks that release guarded holds with an unknown outcome, by trip and id.
@@ -71,23 +78,44 @@ class Session:
     def is_closed(self) -> bool:
         return self._topology is not None and self._topology.is_closed
 
+    @property
+    def deadline(self) -> float:
+        """The time that a call of this thread or task has."""
+        return current_deadline(self.options.deadline)
+
+    @property
+    def scan_timeout(self) -> float:
+        """The attempt timeout of calls that can visit every booking or many trips."""
+        return self.deadline / 2
+
     async def connect(self) -> Topology:
         topology = self._own_topology()
+        deadline = topology.loop.time() + self.deadline
+        while not topology.shards and not topology.is_closed:
+            await self._discover(topology, deadline)
         if topology.is_closed:
             raise closed()
-        if not topology.shards:
-            if self._discovery is None:
-                weakref.finalize(self, _close_forgotten, topology, os.getpid()).atexit = False
-            if self._discovery is None or self._discovery.done():
-                deadline = topology.loop.time() + self.options.deadline
-                # The task is kept, and the caller's context could refer to the client.
-                self._discovery = Context().run(self.spawn, topology.discover(deadline))
-            try:
-                await asyncio.shield(self._discovery)
-            except SeatgridError as error:
+        return topology
+
+    async def _discover(self, topology: Topology, deadline: float) -> None:
+        """Concurrent calls share one discovery, which can have another call's deadline."""
+        if self._discovery is None:
+            weakref.finalize(self, _close_forgotten, topology, os.getpid()).atexit = False
+        if self._discovery is None or self._discovery.done():
+            # The task is kept, and the caller's context could refer to the client.
+            self._discovery = Context().run(self.spawn, topology.discover(deadline))
+        discovery = self._discovery
+        await wait_until(discovery, deadline)
+        if topology.shards:
+            return
+        if not discovery.done():
+            raise to_error(topology.discovery_failure)
+        try:
+            discovery.result()
+        except SeatgridError as error:
+            if not error.retryable or topology.loop.time() >= deadline:
                 # Each waiting call attaches its own command.
                 raise copy.copy(error) from None
-        return topology
 
     async def close(self) -> None:
         topology = self._own_topology()
@@ -97,6 +125,7 @@ class Session:
             self.is_closing = True
             for subscription in list(self.subscriptions):
                 subscription._end()
+            await self.open_guards.drain(self.options.close_timeout)
             while self._callers:
                 self._has_no_callers.clear()
                 await self._has_no_callers.wait()
@@ -132,22 +161,24 @@ class Session:
         return task
 
     async def send(self, command: Command[T], *, avoid_overlap: bool = False) -> T:
-        was_in_doubt = in_doubt = command in self._unanswered
         command.is_provisional = False
         method, caller = command.method, None
         request = Request(command.trip, command.messages, method, command.v4_field)
         request.avoids_overlap = avoid_overlap
+        request.final_refusal = command.final_refusal
+        request.follows_lost_call = command in self._unanswered
         if method is not None and method.slow_share is not None:
-            request.slow_timeout = self.options.deadline * method.slow_share
+            request.slow_timeout = self.deadline * method.slow_share
         try:
             topology = self._own_topology()
-            caller = self._admit(topology)
+            caller = self._admit(topology, self.is_closing and self._is_for_open_guard(command))
             if self.settling:
                 self._stop_settling(command)
             if not self._prepare(topology, request):
                 await self.connect()
-            reply, was_resent = await perform(topology, self._retries, request, in_doubt)
-            in_doubt = False
+            reply, was_resent = await perform(topology, self._retries, request)
+            if request.follows_lost_call:
+                self._unanswered.remove(command)
             result = command.decode(command, reply)
             if was_resent and isinstance(result, Held):
                 return replace(result, resent=True)
@@ -156,17 +187,25 @@ class Session:
             return result
         except SeatgridError as error:
             error.command = command
-            in_doubt = isinstance(error, UnknownOutcomeError | InternalError)
+            self._note_error(command, request, error)
             raise
         except asyncio.CancelledError:
-            in_doubt = True
+            self._unanswered.add(command)
             raise
         finally:
             self._dismiss(caller)
-            if in_doubt:
-                self._unanswered.add(command)
-            elif was_in_doubt:
+
+    def _note_error(self, command: Command[Any], request: Request, error: SeatgridError) -> None:
+        """Records whether an attempt of a failed command can still arrive.
+
+        A call that loses no attempt does not renew the record. It therefore expires, and a caller
+        that keeps resending a command gets even a refusal that is not final in the end.
+        """
+        if isinstance(error, RefusedError | InvalidRequestError) and error.is_final:
+            if request.follows_lost_call:
                 self._unanswered.remove(command)
+        elif request.has_lost_attempt or isinstance(error, InternalError):
+            self._unanswered.add(command)
 
     async def call(
         self,
@@ -196,12 +235,12 @@ class Session:
         )
         if not self._prepare(topology := self._own_topology(), request):
             await self.connect()
-        response, _ = await perform(topology, self._retries, request, in_doubt=False)
+        response, _ = await perform(topology, self._retries, request)
         return cast(R, response)
 
     def _prepare(self, topology: Topology, request: Request) -> bool:
         """Starts the request's deadline, and returns whether the client is connected."""
-        request.deadline = topology.loop.time() + self.options.deadline
+        request.deadline = topology.loop.time() + self.deadline
         request.traceparent = current_traceparent()
         return bool(topology.shards) and not topology.is_closed
 
@@ -214,6 +253,10 @@ class Session:
             raise closed()
         self._callers.add(caller)
         return caller
+
+    def _is_for_open_guard(self, command: Command[Any]) -> bool:
+        guarded = self.guarded.get((command.trip, command.subject))
+        return guarded is not None and guarded.guards > 0 and self.open_guards.are_served
 
     def _dismiss(self, caller: asyncio.Task[Any] | None) -> None:
         if caller is not None:

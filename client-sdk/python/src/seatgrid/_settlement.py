@@ -1,18 +1,17 @@
 """Releases a guarded hold whose outcome was unknown, if it was granted."""
 
 import asyncio
-from typing import TypeVar
 
 from seatgrid import commands
 from seatgrid._command import Command
+from seatgrid._deadline import call_deadline
+from seatgrid._enums import HoldState
 from seatgrid._errors import RefusedError, SeatgridError
 from seatgrid._results import Held
 from seatgrid._session import Session
 from seatgrid._tasks import BACKOFF_CAP
 from seatgrid._trace import trace_context
 from seatgrid._transport import log
-
-T = TypeVar("T")
 
 _GIVE_UP_AFTER = 600.0
 
@@ -26,17 +25,17 @@ def settle(session: Session, hold: Command[Held]) -> None:
             del session.settling[key]
 
     if key not in session.settling:
-        with trace_context(None):
-            task = session.settling[key] = session.spawn(_release_if_granted(session, hold))
+        with trace_context(None), call_deadline(None):
+            task = session.spawn(_release_if_granted(session, hold))
+        session.settling[key] = task
         task.add_done_callback(forget)
 
 
 async def _release_if_granted(session: Session, hold: Command[Held]) -> None:
     try:
         async with asyncio.timeout(_GIVE_UP_AFTER):
-            held = await _send_until_definite(session, hold)
-            if (held.trip, held.id) not in session.guarded:
-                await _send_until_definite(session, commands.release(held))
+            while not await _try_release(session, hold):
+                await asyncio.sleep(BACKOFF_CAP)
     except RefusedError:
         # The hold was never granted, or it has ended.
         pass
@@ -44,11 +43,16 @@ async def _release_if_granted(session: Session, hold: Command[Held]) -> None:
         log.warning("failed to release hold %s: %s", hold.subject, str(error) or "timed out")
 
 
-async def _send_until_definite(session: Session, command: Command[T]) -> T:
-    while True:
-        try:
-            return await session.send(command)
-        except SeatgridError as error:
-            if not error.retryable or session.is_closed:
-                raise
-        await asyncio.sleep(BACKOFF_CAP)
+async def _try_release(session: Session, hold: Command[Held]) -> bool:
+    """Returns False if it has to be repeated. Each try reads the hold's state again."""
+    try:
+        held = await session.send(hold)
+        # Another process may have got the id from the error, and begun the payment.
+        is_paid_for = held.state in (HoldState.PAYING, HoldState.CONFIRMED)
+        if not is_paid_for and (held.trip, held.id) not in session.guarded:
+            await session.send(commands.release(held))
+    except SeatgridError as error:
+        if not error.retryable or session.is_closed:
+            raise
+        return False
+    return True

@@ -5,6 +5,7 @@ from abc import ABC, abstractmethod
 from collections import deque
 from typing import Generic, Self, TypeVar
 
+from seatgrid._deadline import call_deadline
 from seatgrid._failure import closed
 from seatgrid._session import Session
 from seatgrid._trace import start_untraced
@@ -70,7 +71,8 @@ class AsyncSubscription(ABC, Generic[T]):
         self._is_closed = True
         self._changed.set()
         self._session.subscriptions.discard(self)
-        return self._session.spawn(self._stop())
+        with call_deadline(None):
+            return self._session.spawn(self._stop())
 
     async def _wait_for_room(self) -> None:
         while len(self._items) >= self._capacity and not self._is_closed:

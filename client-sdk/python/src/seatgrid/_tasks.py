@@ -3,6 +3,7 @@
 import asyncio
 import random
 from collections.abc import Coroutine
+from contextvars import Context
 from typing import Any, TypeVar
 
 T = TypeVar("T")
@@ -25,6 +26,18 @@ def ignore_result(future: asyncio.Future[Any]) -> None:
 def wake(waiter: asyncio.Future[None]) -> None:
     if not waiter.done():
         waiter.set_result(None)
+
+
+async def wait_until(task: asyncio.Task[Any], deadline: float) -> None:
+    """Waits for a task's end or a deadline. Cancelling the wait does not cancel the task."""
+    waiter: asyncio.Future[None] = task.get_loop().create_future()
+    # Even a cancelled timer keeps its context, and the caller's could refer to the client.
+    timer = task.get_loop().call_at(deadline, wake, waiter, context=Context())
+    task.add_done_callback(lambda _: wake(waiter), context=Context())
+    try:
+        await waiter
+    finally:
+        timer.cancel()
 
 
 async def race(*coroutines: Coroutine[Any, Any, T], timeout: float | None = None) -> T:

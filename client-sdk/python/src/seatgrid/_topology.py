@@ -9,12 +9,14 @@ from collections.abc import Sequence
 from contextvars import Context
 from dataclasses import dataclass, field
 from functools import lru_cache
+from typing import NamedTuple
 
 from xxhash import xxh3_64_intdigest
 
+from seatgrid._cluster_name import ClusterName
 from seatgrid._connection import Connection
 from seatgrid._enums import Code
-from seatgrid._errors import InvalidRequestError, invalid
+from seatgrid._errors import InvalidRequestError, SeatgridError, invalid
 from seatgrid._failure import AttemptError, failed, lost, to_error
 from seatgrid._node import Node
 from seatgrid._options import Options
@@ -62,7 +64,7 @@ class Shard:
 
     async def wait(self, waiter: asyncio.Future[None], until: float) -> None:
         """Waits for a future, but at most until a time or a change of the leader."""
-        timer = waiter.get_loop().call_at(until, wake, waiter)
+        timer = waiter.get_loop().call_at(until, wake, waiter, context=Context())
         self.waiters.add(waiter)
         try:
             await waiter
@@ -71,11 +73,25 @@ class Shard:
             timer.cancel()
 
 
+class _Answer(NamedTuple):
+    """The result of one topology request. A view that the client rejects also has a failure."""
+
+    node: Node
+    view: pb.GetTopologyResponse | None
+    failure: AttemptError | None
+
+
 class Topology:
     """Refreshes itself periodically and after failures."""
 
     def __init__(self, seeds: Sequence[Address], dialer: Dialer, options: Options) -> None:
-        self.cluster_id = ""
+        self._name = ClusterName("", 0, "")
+        #: How often the cluster was replaced by one with another uid.
+        self.replacements = 0
+        #: How often it was replaced or its history id grew.
+        self.restores = 0
+        #: Why the shards are not known yet.
+        self.discovery_failure = lost("no node responded", sent=False)
         #: The greatest history id that a node has reported.
         self._history = 0
         #: Empty until a node has responded.
@@ -95,10 +111,13 @@ class Topology:
         self._refreshed_at, self._refresh_at = -math.inf, math.inf
         #: The calls and watches that need frequent refreshes.
         self._pollers = 0
+        #: The refresh that decides whether the cluster was replaced.
+        self._survey: asyncio.Task[list[_Answer]] | None = None
 
     async def discover(self, deadline: float) -> None:
         """Waits until the shards are known."""
-        failure, failures = lost("no node responded", sent=False), 0
+        failure = self.discovery_failure = lost("no node responded", sent=False)
+        failures = 0
         while not self.shards:
             if self.is_closed or self.loop.time() >= deadline or not failure.retryable:
                 raise to_error(failure)
@@ -106,10 +125,11 @@ class Topology:
             try:
                 with contextlib.suppress(TimeoutError):
                     for fetch in asyncio.as_completed(fetches, timeout=deadline - self.loop.time()):
-                        if (result := await fetch) is None:
+                        if (result := (await fetch).failure) is None:
                             return self.refresh_soon()
                         # A rejected credential says more than an unreachable node.
                         failure = result if failure.retryable else failure
+                        self.discovery_failure = failure
             finally:
                 for task in fetches:
                     task.cancel()
@@ -121,9 +141,9 @@ class Topology:
         """Asks all nodes, and returns the greatest history id."""
         # The first round replaces the connections that are dead.
         for _ in range(2):
-            results = await asyncio.gather(*self._fetch_from_all())
-            failures = [failure for failure in results if failure is not None]
-            if len(failures) < len(results):
+            answers = await self._ask_all()
+            failures = [it.failure for it in answers if it.failure is not None]
+            if len(failures) < len(answers):
                 return self._history
         raise to_error(failures[0])
 
@@ -140,6 +160,20 @@ class Topology:
     def candidates(self) -> list[Node]:
         """The nodes that may get a call. A seed that has not answered could be another cluster."""
         return [node for node in self._nodes.values() if node.has_answered or node in self.members]
+
+    def note_other_cluster(self, node: Node, refusal: AttemptError) -> None:
+        """The refresh finds out whether that cluster has replaced the client's."""
+        self._exclude(node, str(refusal))
+        self.refresh_soon()
+
+    def to_error(self, failure: AttemptError) -> SeatgridError:
+        """The exception for a call that failed. An outage names the addresses that were avoided."""
+        reasons = [it.foreign_reason for it in self._nodes.values() if it.foreign_reason]
+        if not reasons or not failure.retryable or failure.code is Code.OVERLOADED:
+            return to_error(failure)
+        if not any(str(failure) in reason for reason in reasons):
+            reasons.insert(0, str(failure))
+        return to_error(failed(Code.UNAVAILABLE, "; ".join(reasons)))
 
     def learn(self, hint: LeaderHint) -> Node | None:
         """Returns the node that the hint names."""
@@ -169,10 +203,16 @@ class Topology:
         self.is_closed = True
         if self._timer is not None:
             self._timer.cancel()
+        if self._survey is not None:
+            self._survey.cancel()
         for node in self._nodes.values():
             node.close()
         for shard in self.shards:
             shard.wake_all()
+
+    def _exclude(self, node: Node, evidence: str) -> None:
+        """Sends no calls to an address until it answers for the client's cluster again."""
+        node.exclude(f"{node.address} is not a node of {self._name}: {evidence}")
 
     def _node(self, endpoint: str) -> Node | None:
         try:
@@ -206,11 +246,13 @@ class Topology:
             node.start(self._refresh_from(node, connection))
 
     async def _refresh_from(self, node: Node, connection: Connection) -> None:
-        failure = await self._fetch(node, connection)
+        answer = await self._fetch(node, connection)
         connection.is_polled = False
-        if failure is None:
+        if answer.failure is None:
             return
-        log.debug("topology refresh failed: %s", failure)
+        log.debug("topology refresh failed: %s", answer.failure)
+        if self._replacement(answer) and (self._survey is None or self._survey.done()):
+            self._survey = self.loop.create_task(self._ask_all(), context=Context())
         # The node may come back with another release.
         node.knows_v4 = False
         if node not in self.members:
@@ -222,11 +264,48 @@ class Topology:
             if node.address not in self._seeds and self._nodes.get(node.address) is node:
                 self._nodes.pop(node.address).close()
 
-    def _fetch_from_all(self) -> list[asyncio.Task[AttemptError | None]]:
+    async def _ask_all(self) -> list[_Answer]:
+        """Waits for all nodes, and follows a cluster that was created again or restored."""
+        known = self._name
+        answers = await asyncio.gather(*self._fetch_from_all())
+        is_still_there = any(it.view and it.view.cluster_uid == known.uid for it in answers)
+        replacement = next(filter(None, map(self._replacement, answers)), None)
+        if is_still_there or replacement is None or self._name != known:
+            return answers
+        log.warning("%s has replaced %s", replacement, known)
+        self._replace_cluster(replacement)
+        return [self._receive(it.node, it.view) if it.view else it for it in answers]
+
+    def _replacement(self, answer: _Answer) -> ClusterName | None:
+        """Only a configured endpoint can tell the client which cluster is meant."""
+        if answer.view is None or answer.node.address not in self._seeds:
+            return None
+        name = ClusterName.of(answer.view)
+        return name if self._name.may_be_replaced_by(name) else None
+
+    def _replace_cluster(self, name: ClusterName) -> None:
+        self._set_name(name)
+        self.replacements += 1
+        self.restores += 1
+        self._history = 0
+        for node in self._nodes.values():
+            node.has_answered = node.knows_v4 = False
+        for shard in self.shards:
+            shard.term = 0
+            shard.set_leader(None, 0)
+
+    def _set_name(self, name: ClusterName) -> None:
+        self._name = name
+        self._dialer.name_cluster(name)
+        # A stream names its cluster only when it opens.
+        for node in self._nodes.values():
+            node.retire_pipeline()
+
+    def _fetch_from_all(self) -> list[asyncio.Task[_Answer]]:
         fetches = (self._fetch(node, node.connections.current()) for node in self._nodes.values())
         return [self.loop.create_task(fetch, context=Context()) for fetch in fetches]
 
-    async def _fetch(self, node: Node, connection: Connection) -> AttemptError | None:
+    async def _fetch(self, node: Node, connection: Connection) -> _Answer:
         request, timeout = pb.GetTopologyRequest(), self.options.connect_timeout
         try:
             view = await connection.unary(_GET_TOPOLOGY, [request], timeout)
@@ -234,23 +313,36 @@ class Topology:
             if failure.is_lost:
                 connection.retire()
                 node.failures += 1
-            return failure
+            return _Answer(node, None, failure)
+        return self._receive(node, view)
+
+    def _receive(self, node: Node, view: pb.GetTopologyResponse) -> _Answer:
         try:
+            if self.shards:
+                self._check_cluster(node, ClusterName.of(view))
             self._merge(view)
         except AttemptError as failure:
             node.has_answered = False
-            return failure
+            return _Answer(node, view, failure)
+        node.foreign_reason = ""
         node.note_answer()
-        return None
+        return _Answer(node, view, None)
+
+    def _check_cluster(self, node: Node, name: ClusterName) -> None:
+        """Raises for another cluster, and learns the uid of the client's own."""
+        if self._name.differs_from(name):
+            self._exclude(node, f"it belongs to {name}")
+            node.check_cluster()
+        # An advertised address can lead to another cluster with the same id.
+        if name.uid and not self._name.uid and node.address in self._seeds:
+            self._set_name(name)
 
     def _merge(self, view: pb.GetTopologyResponse) -> None:
-        known = self.cluster_id, len(self.shards)
-        if self.shards and known != (view.cluster_id, view.shard_count):
-            raise failed(Code.INTERNAL, "a node belongs to another cluster")
         if view.history < self._history:
             raise lost("a node predates a restore or unsafe recovery", sent=False)
         if view.history > self._history:
             self._history = view.history
+            self.restores += 1
             # Terms of different histories are not comparable.
             for shard in self.shards:
                 shard.term = 0
@@ -258,7 +350,7 @@ class Topology:
         if not nodes or not 0 < view.shard_count <= _MAX_SHARDS:
             raise lost("a node does not know the cluster yet", sent=False)
         if not self.shards:
-            self.cluster_id = view.cluster_id
+            self._set_name(ClusterName.of(view))
             self.shards = [Shard() for _ in range(view.shard_count)]
         self._adopt(nodes, view)
 

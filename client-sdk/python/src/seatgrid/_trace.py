@@ -9,6 +9,7 @@ from contextvars import ContextVar
 from typing import Any
 
 from seatgrid._arguments import check
+from seatgrid._deadline import call_deadline
 
 _TRACEPARENT = re.compile(
     r"(?!ff|00.{54})[0-9a-f]{2}-(?!0{32})([0-9a-f]{32})-(?!0{16})([0-9a-f]{16})-([0-9a-f]{2})(-.*)?"
@@ -46,8 +47,8 @@ def current_traceparent() -> str:
 
 
 def start_untraced(coroutine: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
-    """Starts a task that outlives the caller's span."""
-    with trace_context(None):
+    """Starts a task that outlives the caller's span and deadline."""
+    with trace_context(None), call_deadline(None):
         return asyncio.create_task(coroutine)
 
 

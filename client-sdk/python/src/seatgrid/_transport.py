@@ -6,18 +6,22 @@ process, which `Client` needs, and does not tell whether a failed request was se
 
 import logging
 import ssl
+from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Generic, NamedTuple, TypeVar
+from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
 from urllib.parse import urlsplit
 
 from google.protobuf.message import Message
-from grpclib.client import Channel
+from grpclib.client import Channel, Stream
 from grpclib.config import Configuration
 from grpclib.const import Cardinality, Status
 from grpclib.exceptions import GRPCError
+from grpclib.metadata import decode_metadata
 
+from seatgrid._channel import RacingChannel
+from seatgrid._cluster_name import ClusterName
 from seatgrid._enums import Code
 from seatgrid._errors import InvalidRequestError, invalid
 from seatgrid._failure import AttemptError, failed, lost
@@ -25,6 +29,7 @@ from seatgrid._options import Credentials
 from seatgrid.v1.types_pb2 import Problem
 
 R = TypeVar("R", bound=Message)
+Metadata: TypeAlias = Mapping[str, str | bytes]
 
 log = logging.getLogger("seatgrid")
 
@@ -63,6 +68,9 @@ class Method(Generic[R]):
     #: For a slow command: its attempt timeout is at least this share of the deadline. `None` for a
     #: command that is overdue after the hedge delay, like those of a pipeline.
     slow_share: float | None = 0.5
+    #: Whether a late copy would execute again, because the call has neither an id nor a condition.
+    #: A test compares this with the table in proto/src/methods.rs.
+    is_once: bool = False
 
 
 class Address(NamedTuple):
@@ -80,7 +88,11 @@ class Dialer:
         self._credentials = credentials
         self._modified = self._modification_times()
         self._context = _tls_context(credentials) if credentials else None
-        self._metadata = {"seatgrid-exact-codes": "1"}
+        self._slow_addresses: defaultdict[Address, set[str]] = defaultdict(set)
+        self._metadata: dict[str, str | bytes] = {
+            "seatgrid-exact-codes": "1",
+            "seatgrid-finality": "1",
+        }
         if history is not None:
             self._metadata[HISTORY_KEY] = str(history)
         if credentials and credentials.token is not None:
@@ -89,9 +101,13 @@ class Dialer:
                 raise invalid("token", "is empty or cannot be sent in a header")
             self._metadata["authorization"] = f"Bearer {token}"
 
+    def name_cluster(self, name: ClusterName) -> None:
+        """Makes the nodes of other clusters refuse the calls and streams that start from now on."""
+        self._metadata["seatgrid-cluster-bin"] = f"{name.uid}/{name.id}".encode()
+
     def metadata(
         self, *, forward: bool = False, resent: bool = False, traceparent: str = ""
-    ) -> dict[str, str]:
+    ) -> Metadata:
         metadata = self._metadata.copy()
         if not forward:
             # The client learns leaders from NOT_LEADER replies, which forwarding would hide.
@@ -124,7 +140,8 @@ class Dialer:
                 self._context = _tls_context(self._credentials)
             except InvalidRequestError as error:
                 log.warning("keeping the previous certificates: %s", error)
-        return Channel(address.host, address.port, ssl=self._context, config=_CONFIGURATION)
+        slow = self._slow_addresses[address]
+        return RacingChannel(address.host, address.port, self._context, _CONFIGURATION, slow)
 
     def _modification_times(self) -> list[int]:
         if self._credentials is None:
@@ -156,15 +173,12 @@ def _tls_context(credentials: Credentials) -> ssl.SSLContext:
     return context
 
 
-def from_status(
-    error: GRPCError, trailers: Mapping[str, str | bytes] | None, method: str
-) -> AttemptError:
-    if trailers and isinstance(problem := trailers.get(_PROBLEM_KEY), bytes):
+def from_status(error: GRPCError, stream: Stream[Any, Any], method: str) -> AttemptError:
+    # `trailing_metadata` is not set for a call that is rejected before its request has ended.
+    trailers = decode_metadata(stream._stream.trailers or stream._stream.headers or [])
+    if isinstance(problem := trailers.get(_PROBLEM_KEY), bytes):
         return AttemptError(Problem.FromString(problem))
     message = error.message or f"{method} returned {error.status.name}"
-    # grpclib drops the `Problem` of a call that is rejected before its request has ended.
-    if error.status is Status.FAILED_PRECONDITION and "has replaced history" in message:
-        return failed(Code.HISTORY_CHANGED, message)
     if error.status not in _CODES:
         return lost(message, sent=True)
     failure = failed(_CODES[error.status], message)

@@ -101,7 +101,13 @@ class AsyncWatch(AsyncSubscription[Trip | Change]):
         topology = await self._session.connect()
         router, loop = Router(topology, topology.shard(self._request.trip_id)), topology.loop
         liveness = Liveness(self._session.options, self._max_outage, loop.time)
+        replacements = topology.replacements
         while not topology.is_closed:
+            if replacements != topology.replacements:
+                # The versions and history ids of different clusters are not comparable.
+                replacements = topology.replacements
+                self._history = None
+                self._received = Sequence(0, 0)
             node = router.choose(is_stream=True)
             # The fault that silenced an earlier stream may have hit this connection too.
             node.connections.retire_if_unproven(liveness.last_silence)
@@ -122,7 +128,7 @@ class AsyncWatch(AsyncSubscription[Trip | Change]):
             await router.shard.wait(loop.create_future(), min(loop.time() + delay, fails_at))
             if loop.time() >= fails_at:
                 message = f"no node has served the watch for {self._max_outage:g} s: {reason}"
-                raise to_error(lost(message, sent=False))
+                raise topology.to_error(lost(message, sent=False))
 
     @staticmethod
     async def _supervise(
@@ -141,6 +147,7 @@ class AsyncWatch(AsyncSubscription[Trip | Change]):
     async def _receive(
         self, router: Router, connection: Connection, liveness: Liveness
     ) -> NoReturn:
+        router.node.check_cluster()
         metadata = router.node.dialer.metadata(forward=router.is_forwarded)
         async with connection.stream(_WATCH, metadata=metadata) as stream:
             await self._open(stream)
@@ -150,6 +157,8 @@ class AsyncWatch(AsyncSubscription[Trip | Change]):
                 # The stream can move during this wait, so the event does not count as received yet.
                 with liveness.paused():
                     await self._wait_for_room()
+                # A node before 0.5.0 also serves the clients of other clusters.
+                router.node.check_cluster()
                 liveness.note_message(is_mark=response.progress)
                 if liveness.is_idle:
                     self._failures = 0

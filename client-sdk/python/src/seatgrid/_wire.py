@@ -39,6 +39,12 @@ def to_trips(trips: Iterable[str] | None) -> list[str]:
     return listed
 
 
+def to_flag(field: str, value: bool) -> bool:
+    if not isinstance(value, int):
+        raise invalid(field, f"{value!r} is not a valid bool")
+    return bool(value)
+
+
 def to_uint(field: str, value: int, bits: int = 32) -> int:
     if not isinstance(value, int) or value >> bits:
         raise invalid(field, f"{value!r} is not an integer from 0 to {(1 << bits) - 1}")

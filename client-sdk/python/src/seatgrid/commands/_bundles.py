@@ -23,8 +23,8 @@ _BEGIN_PAYMENT = Method("Bundles/BeginBundlePayment", pb.BeginBundlePaymentRespo
 _CONFIRM = Method("Bundles/ConfirmBundle", pb.ConfirmBundleResponse)
 _RELEASE = Method("Bundles/ReleaseBundle", pb.ReleaseBundleResponse)
 _CANCEL = Method("Bundles/CancelBundle", pb.CancelBundleResponse)
-_SET_SEASON = Method("Seasons/SetSeason", seasons_pb2.SetSeasonResponse)
-_DELETE_SEASON = Method("Seasons/DeleteSeason", seasons_pb2.DeleteSeasonResponse)
+_SET_SEASON = Method("Seasons/SetSeason", seasons_pb2.SetSeasonResponse, is_once=True)
+_DELETE_SEASON = Method("Seasons/DeleteSeason", seasons_pb2.DeleteSeasonResponse, is_once=True)
 _HOLD_SEASON = Method("Seasons/HoldSeason", seasons_pb2.HoldSeasonResponse)
 
 #: The field of a `BundlePart` for each kind of `PipelineCommand`.
@@ -32,11 +32,14 @@ _PART_FIELDS = {"hold": "seats", "hold_best": "best", "hold_quantity": "quantity
 
 
 @checked
-def hold_bundle(parts: Iterable[Command[Held]], *, bundle_id: Id | None = None) -> Command[Bundle]:
+def hold_bundle(
+    parts: Iterable[Command[Held]], *, bundle_id: Id | None = None, final_refusal: bool = False
+) -> Command[Bundle]:
     """Holds places on up to 64 trips, all or none.
 
     Each part is a `hold`, `hold_best` or `hold_quantity` command for another trip. Its own id is
-    not used, so building the bundle again with the same `bundle_id` is a retry.
+    not used, so building the bundle again with the same `bundle_id` is a retry. `hold` explains
+    `final_refusal`.
     """
     key, holds = id_or_new("bundle_id", bundle_id), tuple(parts)
     if not holds:
@@ -44,7 +47,8 @@ def hold_bundle(parts: Iterable[Command[Held]], *, bundle_id: Id | None = None) 
     listed = [_to_part(f"parts[{at}]", hold) for at, hold in enumerate(holds)]
     request = pb.HoldBundleRequest(bundle_id=key.bytes, parts=listed)
     lead_trip = max(hold.trip for hold in holds)
-    return Command(lead_trip, key, (request,), replies.bundle_held, _HOLD)
+    is_final = wire.to_flag("final_refusal", final_refusal) or any(it.final_refusal for it in holds)
+    return Command(lead_trip, key, (request,), replies.bundle_held, _HOLD, final_refusal=is_final)
 
 
 def _to_part(field: str, hold: Command[Held]) -> pb.BundlePart:
@@ -132,7 +136,11 @@ def delete_season(name: str) -> Command[None]:
 
 @checked
 def hold_season(
-    places: Command[Held], *, trips: Iterable[str] | None = None, bundle_id: Id | None = None
+    places: Command[Held],
+    *,
+    trips: Iterable[str] | None = None,
+    bundle_id: Id | None = None,
+    final_refusal: bool = False,
 ) -> Command[Bundle]:
     """Holds the same places on all trips of a season, or on those in `trips`, as one bundle.
 
@@ -143,4 +151,7 @@ def hold_season(
     request = seasons_pb2.HoldSeasonRequest(
         name=places.trip, bundle_id=key.bytes, places=part, trip_ids=wire.to_trips(trips)
     )
-    return Command(places.trip, key, (request,), replies.season_held, _HOLD_SEASON)
+    is_final = wire.to_flag("final_refusal", final_refusal) or places.final_refusal
+    return Command(
+        places.trip, key, (request,), replies.season_held, _HOLD_SEASON, final_refusal=is_final
+    )

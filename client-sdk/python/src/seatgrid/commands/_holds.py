@@ -50,6 +50,7 @@ def hold(
     entitlements: Attribute = Attribute.NONE,
     if_names: int = 0,
     hold_id: Id | None = None,
+    final_refusal: bool = False,
 ) -> Command[Held]:
     """Holds the named seats, all or none. Defaults to the whole trip and to its hold TTL.
 
@@ -67,6 +68,9 @@ def hold(
 
     `if_names` is the `Trip.names_id` that the seats, zone and legs were chosen from. The hold fails
     with NAMES_CHANGED if an update has changed their meaning. Other commands take it likewise.
+
+    `final_refusal` makes the node store a refusal under `hold_id`, at the cost of a log write. A
+    delayed hold with that id, such as one of a crashed process, then cannot be granted afterwards.
     """
     key = id_or_new("hold_id", hold_id)
     request = pb.HoldRequest(
@@ -89,7 +93,8 @@ def hold(
         entitlements=entitlements,
         if_names=wire.to_uint("if_names", if_names, 64),
     )
-    return _new_hold(request, pb.PipelineCommand(hold=request), key, hold_id is None)
+    message = pb.PipelineCommand(hold=request)
+    return _new_hold(request, message, key, hold_id is None, final_refusal)
 
 
 @checked
@@ -119,6 +124,7 @@ def hold_best(
     entitlements: Attribute = Attribute.NONE,
     if_names: int = 0,
     hold_id: Id | None = None,
+    final_refusal: bool = False,
 ) -> Command[Held]:
     """Holds seats that the cluster chooses.
 
@@ -151,7 +157,8 @@ def hold_best(
         entitlements=entitlements,
         if_names=wire.to_uint("if_names", if_names, 64),
     )
-    return _new_hold(request, pb.PipelineCommand(hold_best=request), key, hold_id is None)
+    message = pb.PipelineCommand(hold_best=request)
+    return _new_hold(request, message, key, hold_id is None, final_refusal)
 
 
 @checked
@@ -175,6 +182,7 @@ def hold_quantity(
     override_rules: bool = False,
     if_names: int = 0,
     hold_id: Id | None = None,
+    final_refusal: bool = False,
 ) -> Command[Held]:
     """Holds places in a general-admission zone."""
     key = id_or_new("hold_id", hold_id)
@@ -198,7 +206,8 @@ def hold_quantity(
         override_rules=override_rules,
         if_names=wire.to_uint("if_names", if_names, 64),
     )
-    return _new_hold(request, pb.PipelineCommand(hold_quantity=request), key, hold_id is None)
+    message = pb.PipelineCommand(hold_quantity=request)
+    return _new_hold(request, message, key, hold_id is None, final_refusal)
 
 
 def _new_hold(
@@ -206,6 +215,7 @@ def _new_hold(
     message: pb.PipelineCommand,
     key: UUID,
     is_generated: bool,
+    final_refusal: bool,
 ) -> Command[Held]:
     v4_fields = _V4_BEST_FIELDS if isinstance(request, pb.HoldBestRequest) else _V4_FIELDS
     return Command(
@@ -217,6 +227,7 @@ def _new_hold(
         is_provisional=is_generated,
         has_generated_id=is_generated,
         v4_field=first_set(request, *v4_fields),
+        final_refusal=wire.to_flag("final_refusal", final_refusal),
     )
 
 

@@ -186,7 +186,15 @@ def batch(commands: Iterable[Command[Any]], *, command_id: Id | None = None) -> 
         request.commands[-1].tag = tag
     v4_field = max(part.v4_field for part in parts)
     message = pb.PipelineCommand(batch=request)
-    return Command(trip, key, (message,), replies.batched, parts=parts, v4_field=v4_field)
+    return Command(
+        trip,
+        key,
+        (message,),
+        replies.batched,
+        parts=parts,
+        v4_field=v4_field,
+        final_refusal=any(part.final_refusal for part in parts),
+    )
 
 
 def _assign_id(part: Command[Any], message: pb.PipelineCommand, key: UUID) -> None:

@@ -38,6 +38,7 @@ def join_waitlist(
     entitlements: Attribute = Attribute.NONE,
     if_names: int = 0,
     hold_id: Id | None = None,
+    final_refusal: bool = False,
 ) -> Command[Joined]:
     """Waits for places, or holds them at once if they are free. `ttl` starts with the offer."""
     key = id_or_new("hold_id", hold_id)
@@ -63,7 +64,16 @@ def join_waitlist(
         if_names=wire.to_uint("if_names", if_names, 64),
     )
     v4_field = first_set(request, "from_stop", "to_stop", "fare_class", "cheapest_class")
-    return Command(trip, key, (request,), replies.joined, _JOIN, key, v4_field=v4_field)
+    return Command(
+        trip,
+        key,
+        (request,),
+        replies.joined,
+        _JOIN,
+        subject=key,
+        v4_field=v4_field,
+        final_refusal=wire.to_flag("final_refusal", final_refusal),
+    )
 
 
 @checked
