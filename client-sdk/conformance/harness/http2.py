@@ -42,19 +42,31 @@ def stream_at(sent: bytes, offset: int) -> int | None:
     return next((it.stream for it in frames(sent) if it.end > offset), None)
 
 
-def has_whole_request(sent: bytes, stream: int) -> bool:
-    """Whether the stream has ended, or has one small message, as a pipeline does."""
-    own = [it for it in frames(sent) if it.stream == stream and it.kind == DATA]
-    body = b"".join(it.payload for it in own)
-    length = MESSAGE_HEADER_BYTES + int.from_bytes(body[1:MESSAGE_HEADER_BYTES])
-    return any(it.flags & END_STREAM for it in own) or length == len(body)
+def has_ended(sent: bytes, stream: int) -> bool:
+    return any(
+        it.stream == stream and it.kind == DATA and it.flags & END_STREAM for it in frames(sent)
+    )
 
 
-def has_reply(replied: bytes, stream: int) -> bool:
-    """Whether the server has sent a message on the stream, or has ended it."""
+def end_of(stream: int) -> bytes:
+    """An empty frame that ends the stream."""
+    return bytes(3) + bytes([DATA, END_STREAM]) + stream.to_bytes(4)
+
+
+def has_whole_messages(sent: bytes, stream: int) -> bool:
+    body = b"".join(it.payload for it in frames(sent) if it.stream == stream and it.kind == DATA)
+    at = 0
+    while at < len(body):
+        at += MESSAGE_HEADER_BYTES + int.from_bytes(body[at + 1 : at + MESSAGE_HEADER_BYTES])
+    return at == len(body)
+
+
+def has_reply(replied: bytes, stream: int, offset: int) -> bool:
+    """Whether the server has sent a message on the stream after `offset`, or has ended it."""
     for frame in frames(replied, at=0):
         has_trailers = frame.kind == HEADERS and frame.flags & END_STREAM
-        if frame.stream == stream and (frame.kind in (DATA, RST_STREAM) or has_trailers):
+        is_reply = frame.kind in (DATA, RST_STREAM) or has_trailers
+        if is_reply and frame.stream == stream and frame.start >= offset:
             return True
     return False
 

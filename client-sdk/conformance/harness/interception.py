@@ -1,10 +1,33 @@
 """Faults for the attempts of one call. They spare other clients, so cases can run side by side."""
 
+from dataclasses import dataclass
 from typing import Self
 
+from harness import http2
 from harness.link import CLIENT, Chunk, Link
 from harness.proxy import Proxies
 from harness.waiting import until
+
+
+@dataclass(frozen=True)
+class Attempt:
+    link: Link
+    #: Where its marker is in `Link.sent`, and the length of `Link.replied` at that time.
+    offset: int
+    replied_before: int
+
+    @property
+    def stream(self) -> int | None:
+        """None until the frame with the marker is complete."""
+        return http2.stream_at(bytes(self.link.sent), self.offset)
+
+    def is_whole(self, is_upload: bool) -> bool:
+        check = http2.has_ended if is_upload else http2.has_whole_messages
+        return self.stream is not None and check(bytes(self.link.sent), self.stream)
+
+    def has_reply(self) -> bool:
+        replied, stream = bytes(self.link.replied), self.stream
+        return stream is not None and http2.has_reply(replied, stream, self.replied_before)
 
 
 class Interception:
@@ -12,8 +35,7 @@ class Interception:
 
     def __init__(self, proxies: Proxies, marker: str) -> None:
         self._proxies, self._marker = proxies, marker.encode()
-        #: The connection of each attempt so far, and where its marker is in `Link.sent`.
-        self.attempts: list[tuple[Link, int]] = []
+        self.attempts: list[Attempt] = []
         self._rule = proxies.keep_back(self._matches)
 
     def __enter__(self) -> Self:
@@ -24,10 +46,7 @@ class Interception:
 
     def has_reply(self) -> bool:
         """Whether a node has answered the first attempt."""
-        if not self.attempts:
-            return False
-        link, offset = self.attempts[0]
-        return link.has_reply(offset)
+        return bool(self.attempts) and self.attempts[0].has_reply()
 
     def _matches(self, chunk: Chunk) -> bool:
         if chunk.route.source != CLIENT:
@@ -41,35 +60,45 @@ class Interception:
         # The marker can begin in the previous chunk.
         start = max(0, len(sent) - len(chunk.data) - len(self._marker) + 1)
         if (offset := sent.find(self._marker, start)) >= 0:
-            self.attempts.append((chunk.link, offset))
+            self.attempts.append(Attempt(chunk.link, offset, len(chunk.link.replied)))
 
     def _keeps_back(self, chunk: Chunk) -> bool:
         raise NotImplementedError
 
 
 class DelayedAttempt(Interception):
-    """Keeps back the first attempt, and what follows it on its connection."""
+    """Keeps back the first attempt, and what follows it on its connection.
+
+    Of an upload it keeps back only the end, because flow control would stop the client earlier.
+    """
+
+    def __init__(self, proxies: Proxies, marker: str, is_upload: bool = False) -> None:
+        self._is_upload = is_upload
+        super().__init__(proxies, marker)
 
     def disconnect_client(self) -> None:
         """Makes the attempt a lost one. It stays on its way to the node."""
-        link, offset = until(lambda: self.attempts)[0]
-        until(lambda: link.has_whole_request(offset))
-        self._proxies.call(link.disconnect_source)
+        first = until(lambda: self.attempts)[0]
+        # A node can refuse an upload before its end.
+        until(lambda: first.is_whole(self._is_upload) or first.has_reply())
+        self._proxies.call(first.link.disconnect_source)
 
     def deliver(self) -> None:
         """Returns when the node has answered the attempt, or has closed its connection."""
         if not self.attempts:
             return
-        link, offset = self.attempts[0]
+        first = self.attempts[0]
         # A client that reached its deadline while it was sending has left no attempt.
-        if link.has_whole_request(offset):
-            self._proxies.call(link.deliver_without_cancellations)
-            until(lambda: self.has_reply() or link.has_target_closed)
-        self._proxies.call(link.abort)
+        if first.is_whole(self._is_upload):
+            self._proxies.call(first.link.deliver_without_cancellations, first.stream)
+            until(lambda: first.has_reply() or first.link.has_target_closed)
+        self._proxies.call(first.link.abort)
 
     def _keeps_back(self, chunk: Chunk) -> bool:
-        is_first = bool(self.attempts) and chunk.link is self.attempts[0][0]
-        return is_first and chunk.direction == "requests"
+        is_first = bool(self.attempts) and chunk.link is self.attempts[0].link
+        if not is_first or chunk.direction != "requests":
+            return False
+        return not self._is_upload or self.attempts[0].is_whole(is_upload=True)
 
 
 class LostReplies(Interception):
@@ -79,11 +108,11 @@ class LostReplies(Interception):
         """Closes those connections, and ends the fault."""
 
         def cut() -> None:
-            for link, _ in self.attempts:
-                link.abort()
+            for attempt in self.attempts:
+                attempt.link.abort()
             self._proxies.end(self._rule)
 
         self._proxies.call(cut)
 
     def _keeps_back(self, chunk: Chunk) -> bool:
-        return chunk.direction == "replies" and any(chunk.link is it for it, _ in self.attempts)
+        return chunk.direction == "replies" and any(chunk.link is it.link for it in self.attempts)

@@ -51,7 +51,7 @@ class Link:
         #: What was sent to a client port, including the bytes that were kept back or dropped.
         self.sent = bytearray()
         #: Likewise, what a node has sent to a client.
-        self._replied = bytearray()
+        self.replied = bytearray()
         #: How much of `sent` has reached the node.
         self._delivered = 0
         self.is_dropped = False
@@ -81,23 +81,14 @@ class Link:
         """The node notices this only after the bytes that are kept back."""
         self._to_source.transport.abort()
 
-    def deliver_without_cancellations(self) -> None:
+    def deliver_without_cancellations(self, stream: int) -> None:
         """Delivers the requests that are kept back, as if the client were still waiting for them.
 
         A node could otherwise drop a call before it has begun. Call `abort` before the rule ends.
         """
-        self._writers[-1].write(http2.without_cancellations(bytes(self.sent), self._delivered))
-
-    def has_whole_request(self, offset: int) -> bool:
-        """For the first request of a stream, which has a byte at `offset` of `sent`."""
         sent = bytes(self.sent)
-        stream = http2.stream_at(sent, offset)
-        return stream is not None and http2.has_whole_request(sent, stream)
-
-    def has_reply(self, offset: int) -> bool:
-        """Likewise."""
-        stream = http2.stream_at(bytes(self.sent), offset)
-        return stream is not None and http2.has_reply(bytes(self._replied), stream)
+        end = b"" if http2.has_ended(sent, stream) else http2.end_of(stream)
+        self._writers[-1].write(http2.without_cancellations(sent, self._delivered) + end)
 
     def drop(self) -> None:
         """Discards everything from now on, and tells neither side."""
@@ -143,7 +134,7 @@ class Link:
         if direction == "requests" and self.route.port != "peer":
             self._record_request(data)
         elif direction == "replies" and self.route.source == CLIENT:
-            self._replied += data
+            self.replied += data
 
     def _record_request(self, data: bytes) -> None:
         self.sent += data

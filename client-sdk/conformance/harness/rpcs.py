@@ -43,6 +43,12 @@ def is_sent_once(rpc: str) -> bool:
     return classes()[rpc] == "Once"
 
 
+def is_upload(rpc: str) -> bool:
+    service, method = rpc.split("/")
+    found = next(it for it in services() if it.name == service)
+    return found.methods_by_name[method].client_streaming
+
+
 def id_field(rpc):
     """The request field that makes a retry recognisable, if there is one."""
     fields = requests()[rpc].fields_by_name

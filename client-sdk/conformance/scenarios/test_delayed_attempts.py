@@ -30,7 +30,7 @@ def test_every_rpc_that_was_refused_never_runs(connect, observer, proxies, attem
         with Trial(CASES[rpc], connect(**SETTINGS[attempt]), observer) as trial:
             *refusing, accepting = trial.case.refusing_steps
             trial.run_steps(refusing)
-            with DelayedAttempt(proxies, trial.trip) as delayed:
+            with DelayedAttempt(proxies, trial.trip, rpcs.is_upload(rpc)) as delayed:
                 outcome = call_with_delay(trial, delayed, attempt)
                 assert outcome.failed, outcome
                 trial.run_steps([accepting])
@@ -49,7 +49,7 @@ def test_every_rpc_that_was_accepted_runs_once(connect, observer, proxies, attem
         with Trial(CASES[rpc], connect(**SETTINGS[attempt]), observer) as trial:
             trial.run_steps(trial.case.accepted)
             effect = trial.observe()
-            with DelayedAttempt(proxies, trial.trip) as delayed:
+            with DelayedAttempt(proxies, trial.trip, rpcs.is_upload(rpc)) as delayed:
                 outcome = call_with_delay(trial, delayed, attempt)
                 if outcome.failed:
                     delayed.deliver()
@@ -69,12 +69,9 @@ def test_every_rpc_that_was_accepted_runs_once(connect, observer, proxies, attem
     check_each(check, rpcs.changing())
 
 
-@pytest.mark.parametrize(
-    ("op", "refusal"),
-    [("cancel", "not confirmed"), ("confirm", "hold"), ("release", "hold")],
-)
+@pytest.mark.parametrize("op", ["cancel", "confirm", "release"])
 def test_a_refusal_that_is_not_stored_leaves_the_outcome_unknown(
-    client, observer, proxies, trip, op, refusal
+    client, observer, proxies, trip, op
 ):
     """The cancel is of a hold that is not confirmed yet. The other holds do not exist yet."""
     hold = {"trip": trip, "hold_id": steps.id_of(trip)}
@@ -89,7 +86,7 @@ def test_a_refusal_that_is_not_stored_leaves_the_outcome_unknown(
         delayed.disconnect_client()
         error = call.error()
         assert error.kind == "unknown"
-        assert refusal in error.message
+        assert alone.message.rpartition(": ")[2] in error.message
         (steps.confirm if op == "cancel" else steps.hold)(observer, trip)
         delayed.deliver()
 
@@ -132,5 +129,5 @@ def test_a_call_that_is_sent_once_replaces_its_silent_connection(warm, observer,
         assert client.error("reset_group", **reset).kind == "unknown"
         assert len(delayed.attempts) == 1
         client.start("reset_group", **reset).outcome()
-        (first, _), (second, _), *_ = until(lambda: delayed.attempts, lambda it: len(it) > 1)
-        assert second is not first
+        first, second, *_ = until(lambda: delayed.attempts, lambda it: len(it) > 1)
+        assert second.link is not first.link
