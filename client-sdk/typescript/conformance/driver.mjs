@@ -1,8 +1,13 @@
 // The TypeScript SDK's driver for the suite in client-sdk/conformance, which has the protocol.
 
 import { createInterface } from "node:readline";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 
 import { Client, isSeatgridError } from "seatgrid";
+
+setFlagsFromString("--expose-gc");
+const collectGarbage = runInNewContext("gc");
 
 const clients = new Map();
 const guards = new Map();
@@ -16,7 +21,9 @@ const parseNames = (hex) => hex && BigInt(`0x${hex}`);
 const formatNames = (id) => id?.toString(16).padStart(16, "0");
 
 const pair = ({ shard, index }) => [shard, index];
-const readOptions = ({ after }) => ({
+const callOptions = ({ after, deadline_ms, final_refusal }) => ({
+  deadlineMs: deadline_ms,
+  finalRefusal: final_refusal,
   after: after && { shard: after[0], index: BigInt(after[1]) },
 });
 
@@ -58,11 +65,11 @@ function layout({ rows, standing, units = [] }) {
 }
 
 const call = (method, fields) => (request, client) =>
-  client[method]({ ...command(request), ...fields?.(request) });
+  client[method]({ ...command(request), ...fields?.(request) }, callOptions(request));
 
 // The scenarios compare a replay with the first result.
 const newHold = (method) => async (request, client) => {
-  const held = await client[method](command(request));
+  const held = await client[method](command(request), callOptions(request));
   const { holdId, fence, expiresAtMs, seats, fareClass = "" } = held;
   const position = pair(held.position);
   return {
@@ -112,6 +119,7 @@ const operations = {
     const client = await Client.connect(request.endpoints, {
       deadlineMs: request.deadline_ms,
       attemptTimeoutMs: request.attempt_timeout_ms,
+      closeTimeoutMs: request.close_timeout_ms,
       window: request.window,
       tls: caFile === undefined ? undefined : { caFile, certFile, keyFile },
       token: request.token,
@@ -120,6 +128,10 @@ const operations = {
     return { shardCount: client.shardCount };
   },
   close: (_, client) => client.close(),
+  discard({ client: name }) {
+    clients.delete(name);
+    collectGarbage();
+  },
   shard_of: ({ trip }, client) => ({ shard: client.shardOf(trip) }),
 
   hold: newHold("hold"),
@@ -146,10 +158,10 @@ const operations = {
     return { fences: results.map(({ fence }) => fence) };
   },
 
-  hold_bundle({ trips, seats, bundle_id: bundleId, if_names }, client) {
+  hold_bundle({ trips, seats, bundle_id: bundleId, if_names, final_refusal }, client) {
     const ifNames = parseNames(if_names);
     const parts = trips.map((tripId) => ({ type: "hold", tripId, seats, ifNames }));
-    return client.holdBundle({ bundleId, parts }).then(bundle);
+    return client.holdBundle({ bundleId, parts }, { finalRefusal: final_refusal }).then(bundle);
   },
   extend_bundle: onBundle("extendBundle"),
   begin_bundle_payment: onBundle("beginBundlePayment"),
@@ -171,10 +183,11 @@ const operations = {
     const { tripIds, freeSeats, namesId } = await client.getSeason({ name: season, seats: true });
     return { trips: tripIds, freeSeats, namesId: formatNames(namesId) };
   },
-  hold_season({ season, seats, quantity, bundle_id: bundleId, if_names }, client) {
+  hold_season({ season, seats, quantity, bundle_id: bundleId, if_names, final_refusal }, client) {
     const places = seats ? { type: "hold", seats } : { type: "holdBest", quantity };
     places.ifNames = parseNames(if_names);
-    return client.holdSeason({ name: season, bundleId, places }).then(bundle);
+    const options = { finalRefusal: final_refusal };
+    return client.holdSeason({ name: season, bundleId, places }, options).then(bundle);
   },
 
   open_trip: call("openTrip", (request) => ({
@@ -195,6 +208,9 @@ const operations = {
     channel: { name, seats },
   })),
   reset_group: ({ group, shard, start }, client) => client.resetGroup({ group, shard, to: start }),
+  async delete_group({ group }, client) {
+    await client.deleteGroup(group);
+  },
 
   async get_trip(request, client) {
     const {
@@ -203,7 +219,7 @@ const operations = {
       seats,
       classes = [],
       namesId,
-    } = await client.getTrip({ tripId: request.trip, seats: true }, readOptions(request));
+    } = await client.getTrip({ tripId: request.trip, seats: true }, callOptions(request));
     return {
       version,
       namesId: formatNames(namesId),
@@ -213,7 +229,7 @@ const operations = {
     };
   },
   async get_hold(request, client) {
-    const hold = await client.getHold(command(request), readOptions(request));
+    const hold = await client.getHold(command(request), callOptions(request));
     return { fareClass: "", ...hold, buyer: hold.buyerId, segments: segments(hold) };
   },
   async map_names(request, client) {
@@ -239,11 +255,18 @@ const operations = {
     guards.set(request.guard, guard);
     return guard.held;
   },
+  guard_begin_payment: ({ guard }) => guards.get(guard).beginPayment(),
+  guard_extend: ({ guard, ttl_ms }) => guards.get(guard).extend(ttl_ms),
   guard_confirm(request) {
     const guard = guards.get(request.guard);
     return guard.confirm().finally(() => guard[Symbol.asyncDispose]());
   },
   guard_drop: ({ guard }) => guards.get(guard)[Symbol.asyncDispose](),
+  close_in_guard: (request, client) =>
+    client.withHold(command(request), async (guard) => {
+      await client.close();
+      return { holdId: guard.held.holdId };
+    }),
 
   watch_open({ watch, trip, from_version, incarnation, max_outage_ms }, client) {
     const query = { tripId: trip, fromVersion: big(from_version), incarnation: big(incarnation) };
@@ -288,9 +311,16 @@ function snakeCaseKeys(result = {}) {
 
 function describe(error) {
   if (!isSeatgridError(error)) return { kind: "driver", code: "", message: String(error?.stack) };
-  const { message, blocking, nextClass = "", tripId = "" } = error;
+  const { message, blocking, isFinal, nextClass = "", tripId = "" } = error;
   const seats = blocking?.map(({ seat }) => seat);
-  return { ...error, message, blocking: seats, next_class: nextClass, trip: tripId };
+  return {
+    ...error,
+    message,
+    blocking: seats,
+    is_final: isFinal,
+    next_class: nextClass,
+    trip: tripId,
+  };
 }
 
 async function answer(request) {
@@ -305,4 +335,6 @@ async function answer(request) {
 }
 
 for await (const line of createInterface({ input: process.stdin })) answer(JSON.parse(line));
+// Nothing can end these guards any more, so closing must not wait for them.
+for (const guard of guards.values()) guard.detach();
 await Promise.all([...clients.values()].map((client) => client.close()));

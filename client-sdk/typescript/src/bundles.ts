@@ -86,7 +86,7 @@ export async function holdBundle(
   const request = { bundleId: parseId("bundleId", id), parts: parts.map(wirePart) };
   const leadTrip = parts.map(({ tripId }) => tripId).reduce((a, b) => (a > b ? a : b));
   const shard = dispatcher.shardOf(leadTrip);
-  const rpc = { shard, write: { id }, timeoutMs: dispatcher.longTimeoutMs };
+  const rpc = { shard, id, timeoutMs: dispatcher.longTimeoutMs };
   return heldBundle(id, await dispatcher.call(methods.holdBundle, request, rpc, options));
 }
 
@@ -98,7 +98,7 @@ export async function extendBundle(
   const { commandId: id = newId() } = request;
   const ttlMs = wirePositiveMs("ttlMs", request.ttlMs);
   const wire = { ...target(request), commandId: parseId("commandId", id), ttlMs };
-  return live(id, await send(dispatcher, methods.extendBundle, wire, { id }, options));
+  return live(id, await send(dispatcher, methods.extendBundle, wire, id, options));
 }
 
 export async function beginBundlePayment(
@@ -109,7 +109,7 @@ export async function beginBundlePayment(
   const { commandId: id = newId() } = request;
   const windowMs = wirePositiveMs("windowMs", request.windowMs);
   const wire = { ...target(request), commandId: parseId("commandId", id), windowMs };
-  return live(id, await send(dispatcher, methods.beginBundlePayment, wire, { id }, options));
+  return live(id, await send(dispatcher, methods.beginBundlePayment, wire, id, options));
 }
 
 export async function confirmBundle(
@@ -119,7 +119,7 @@ export async function confirmBundle(
 ): Promise<Bundle> {
   const id = request.bundleId;
   const wire = pb.ConfirmBundleRequest.create({ ...target(request), late: wireLate(request.late) });
-  return live(id, await send(dispatcher, methods.confirmBundle, wire, { id }, options));
+  return live(id, await send(dispatcher, methods.confirmBundle, wire, id, options));
 }
 
 export async function releaseBundle(
@@ -127,8 +127,8 @@ export async function releaseBundle(
   request: BundleRef,
   options?: CallOptions,
 ): Promise<Bundle> {
-  const write = { id: request.bundleId };
-  return bundle(await send(dispatcher, methods.releaseBundle, target(request), write, options));
+  const id = request.bundleId;
+  return bundle(await send(dispatcher, methods.releaseBundle, target(request), id, options));
 }
 
 export async function cancelBundle(
@@ -136,8 +136,8 @@ export async function cancelBundle(
   request: BundleRef,
   options?: CallOptions,
 ): Promise<Bundle> {
-  const write = { id: request.bundleId };
-  return bundle(await send(dispatcher, methods.cancelBundle, target(request), write, options));
+  const id = request.bundleId;
+  return bundle(await send(dispatcher, methods.cancelBundle, target(request), id, options));
 }
 
 export async function getBundle(
@@ -192,11 +192,11 @@ async function send<Request extends pb.GetBundleRequest>(
   dispatcher: Dispatcher,
   method: Method<Request, pb.GetBundleResponse>,
   request: Request,
-  write: { id: string } | undefined,
+  id: string | undefined,
   options: CallOptions | undefined,
 ): Promise<pb.Bundle> {
   const shard = dispatcher.shardOf(request.tripId);
-  const rpc = { shard, write, timeoutMs: dispatcher.longTimeoutMs };
+  const rpc = { shard, id, timeoutMs: dispatcher.longTimeoutMs };
   return required("bundle", (await dispatcher.call(method, request, rpc, options)).bundle);
 }
 

@@ -171,7 +171,7 @@ export class Client implements AsyncDisposable {
     return await body(guard);
   }
 
-  /** Wraps an existing hold of any kind in a guard. */
+  /** Wraps an existing hold of any kind in a guard. End it before you await `close`. */
   guard(held: api.Held, options: GuardOptions = {}): HoldGuard {
     this.#check("guard", held, options);
     return new HoldGuard(this.#dispatcher, held, options);
@@ -440,7 +440,10 @@ export class Client implements AsyncDisposable {
     return groups.deleteGroup(this.#dispatcher, group, this.#dispatcher.shards, options);
   }
 
-  /** Refuses new calls, ends subscriptions, waits for begun calls and guards, and disconnects. */
+  /**
+   * Refuses new calls and ends subscriptions. Waits for open guards, up to `closeTimeoutMs`, and
+   * then for running calls. It does not wait for a guard from whose scope it is called.
+   */
   close(): Promise<void> {
     return this.#dispatcher.lifecycle.close();
   }

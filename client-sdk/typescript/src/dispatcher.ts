@@ -20,8 +20,8 @@ import { encodeRequest, type Method } from "./transport/methods.js";
 import { unaryCommands, unaryRequest } from "./transport/unary-commands.js";
 
 export interface Rpc extends Policy {
-  /** Set if the call is a command. */
-  write?: { id: string | undefined };
+  /** The idempotency key of a command that has one. */
+  id?: string;
   needs?: Feature;
 }
 
@@ -110,7 +110,8 @@ export class Dispatcher {
     };
     this.settlements.notice(wire, options?.signal);
     const key = (): string => this.#key(wire.$case, id, body);
-    const reply = await this.#run({ policy: { shard }, id, key, send }, needs, options);
+    const request = { policy: { shard }, id, key, isOnce: false, send };
+    const reply = await this.#run(request, needs, options);
     const refusal = supersededError(wire, reply);
     if (refusal === undefined) return command.result(reply);
     refusal.id = id;
@@ -128,9 +129,11 @@ export class Dispatcher {
     const bodies = messages.map((message) => encodeRequest(method.request, message));
     const send: Send<Response> = ({ node }, attempt, done) =>
       void node.connection.send(method, bodies, attempt).then(done);
-    const { write, needs } = rpc;
-    const key = write && (() => this.#key(method.path, write.id, Buffer.concat(bodies)));
-    const response = this.#run({ policy: rpc, id: write?.id, key, send }, needs, options);
+    const { id, needs } = rpc;
+    const commandKey = (): string => this.#key(method.path, id, Buffer.concat(bodies));
+    const key = method.class === "Read" ? undefined : commandKey;
+    const isOnce = method.class === "Once";
+    const response = this.#run({ policy: rpc, id, key, isOnce, send }, needs, options);
     // The callback keeps the dispatcher reachable, and thus connected, until the call has ended.
     return response.finally(() => this);
   }
@@ -179,6 +182,7 @@ function assemble(settings: Settings, topology: Topology, hash: Hash): Parts {
   const retrier = new Retrier(topology, router, settings);
   const settlements = new Settlements();
   const lifecycle = new Lifecycle(
+    settings.closeTimeoutMs,
     () => settlements.close(settings.deadlineMs),
     () => retrier.drain().then(() => topology.close()),
   );

@@ -71,6 +71,8 @@ export class RefusedError extends SeatgridError {
   readonly position: Position | undefined;
   /** Whether the result comes from an earlier command with the same id. */
   readonly replayed: boolean = false;
+  /** Whether the node has said that no other request with this id can execute, from any process. */
+  readonly isFinal: boolean = false;
   /** Whether that command succeeded, but its places have since been lost or changed. */
   readonly superseded: boolean = false;
   /** The hold's present state, if the command is superseded and the hold is still retained. */
@@ -95,6 +97,8 @@ export class InvalidRequestError extends SeatgridError {
     /** The request field at fault, as named in the `.proto` files, or empty. */
     readonly field = "",
     readonly replayed = false,
+    /** See `RefusedError.isFinal`. */
+    readonly isFinal = replayed,
   ) {
     super(code, message);
   }

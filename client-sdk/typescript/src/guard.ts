@@ -8,6 +8,7 @@ import type { Dispatcher } from "./dispatcher.js";
 import { hasCode, isRetryable, RefusedError, UnknownOutcomeError } from "./errors.js";
 import { newId } from "./ids.js";
 import { AllPlaces, type HoldPlaces } from "./model/places.js";
+import { trackAsyncContexts, type GuardScope } from "./open-guards.js";
 import { inRange, MAX_TIMEOUT_MS, type CallOptions } from "./options.js";
 import { getHold } from "./queries.js";
 
@@ -24,11 +25,18 @@ type Fields<Request> = Omit<Request, keyof api.HoldRef>;
  *
  * A `holdId` that you chose can be in use by a duplicate request. Such a hold is left to expire if
  * it was a replay, or if it is in a payment that this guard did not begin.
+ *
+ * A guard is open until it is confirmed, released, detached or disposed. A client that closes
+ * waits for it, up to `closeTimeoutMs`, and still accepts its calls.
  */
 export class HoldGuard implements AsyncDisposable {
   readonly #dispatcher: Dispatcher;
   readonly #held: api.Held;
   readonly #isShared: boolean;
+  /** Undefined if the client was closing when the guard was created. */
+  readonly #scope: GuardScope | undefined;
+  /** Whether the guard was returned by an `await`, so that its user has an async context. */
+  readonly #wasAwaited: boolean;
   /** The log position of the latest result, since replies arrive in any order. */
   #position = 0n;
   #beganPayment = false;
@@ -36,14 +44,16 @@ export class HoldGuard implements AsyncDisposable {
   #extending = true;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @internal */
-  constructor(dispatcher: Dispatcher, held: api.Held, options: GuardOptions) {
+  /** @internal `scope` is the one that was opened for the hold's request, if any. */
+  constructor(dispatcher: Dispatcher, held: api.Held, options: GuardOptions, scope?: GuardScope) {
     this.#dispatcher = dispatcher;
     this.#held = { ...held };
     this.#isShared = !AllPlaces.hasPrivateId(held);
     this.#armed = !(this.#isShared && held.replayed);
     this.#setPlaces(held.places);
     const ttlMs = autoExtendMs(options);
+    this.#scope = scope ?? dispatcher.lifecycle.openGuard();
+    this.#wasAwaited = scope !== undefined;
     if (ttlMs !== undefined) void this.#keepExtended(ttlMs);
   }
 
@@ -61,8 +71,10 @@ export class HoldGuard implements AsyncDisposable {
     options?: CallOptions,
   ): Promise<api.Confirmed> {
     const confirm = this.#build("confirm", request, options);
-    this.detach();
-    return this.#execute(confirm, options);
+    this.#disarm();
+    const confirmed = await this.#execute(confirm, options);
+    this.#scope?.end();
+    return confirmed;
   }
 
   /** Keeps the hold from expiring until the payment window ends. Call it before charging. */
@@ -98,23 +110,36 @@ export class HoldGuard implements AsyncDisposable {
     const release = this.#build("release", {}, options);
     this.#stopExtending();
     const released = await this.#execute(release, options);
-    this.#armed = false;
+    this.detach();
     return released;
   }
 
   /** Ends the guard without releasing the hold. */
   detach(): api.Held {
-    this.#stopExtending();
-    this.#armed = false;
+    this.#disarm();
+    this.#scope?.end();
     return this.#held;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#stopExtending();
-    if (!this.#armed) return;
-    this.#armed = false;
+  /**
+   * A getter, because `await using` reads it at the declaration. That is the only sign of where the
+   * guard's scope begins, which `close` has to know so that it does not wait for its own caller.
+   */
+  get [Symbol.asyncDispose](): () => Promise<void> {
+    if (this.#wasAwaited) this.#scope?.enter();
+    return () => this.#dispose();
+  }
+
+  async #dispose(): Promise<void> {
     const { lifecycle, settings } = this.#dispatcher;
-    await lifecycle.track(this.#releaseUnlessInUse()).catch(settings.onBackgroundError);
+    const releasing = this.#armed ? lifecycle.track(this.#releaseUnlessInUse()) : undefined;
+    this.detach();
+    await releasing?.catch(settings.onBackgroundError);
+  }
+
+  #disarm(): void {
+    this.#stopExtending();
+    this.#armed = false;
   }
 
   async #releaseUnlessInUse(): Promise<void> {
@@ -139,7 +164,7 @@ export class HoldGuard implements AsyncDisposable {
   async #execute<Result extends api.HoldResult & { fence?: bigint }>(
     command: Command<Result>,
     options: CallOptions | undefined,
-    dispatcher = this.#dispatcher,
+    dispatcher = this.#scope?.isOpen ? this.#dispatcher.admitted : this.#dispatcher,
   ): Promise<Result> {
     const result = await dispatcher.execute(command, options).catch((error: unknown) => {
       if (error instanceof RefusedError) this.#setPlaces(error.places);
@@ -199,19 +224,23 @@ export async function holdGuarded(
   const command = builders.hold(request, newId);
   const { lifecycle, settlements, settings, admitted } = dispatcher;
   const isOwnId = !request.holdId;
+  const scope = lifecycle.openGuard();
+  trackAsyncContexts();
   // The call outlives an abort, because a release that overtook its hold would do nothing.
   const holding = dispatcher.execute(command, options).catch((error: unknown) => {
     if (isOwnId && error instanceof UnknownOutcomeError) settlements.start(admitted, command);
+    scope?.end();
     throw error;
   });
   const held = await unlessAborted(lifecycle.track(holding), signal);
-  if (held !== undefined) return new HoldGuard(dispatcher, held, options);
+  if (held !== undefined) return new HoldGuard(dispatcher, held, options, scope);
   const cleanup = holding
     .then((late) => new HoldGuard(dispatcher, late, {})[Symbol.asyncDispose]())
     .catch((error: unknown) => {
       if (!isOwnId && error instanceof UnknownOutcomeError) settings.onBackgroundError(error);
     });
   void lifecycle.track(cleanup);
+  scope?.end();
   throw signal?.reason;
 }
 

@@ -248,7 +248,7 @@ export function sendCommand<Request extends { tripId: string; commandId: Uint8Ar
 ): Promise<Response> {
   const request = { ...fields, tripId, commandId: parseId("commandId", id) };
   const shard = dispatcher.shardOf(tripId);
-  const rpc = { shard, write: { id }, timeoutMs: dispatcher.longTimeoutMs, needs };
+  const rpc = { shard, id, timeoutMs: dispatcher.longTimeoutMs, needs };
   return dispatcher.call(method, request, rpc, options);
 }
 

@@ -16,6 +16,8 @@ export interface ClientOptions {
   attemptTimeoutMs?: number;
   /** Timeout for opening a connection. Default: 1,000. */
   connectTimeoutMs?: number;
+  /** How long `close` waits for open guards. Default: 30,000. */
+  closeTimeoutMs?: number;
   /** Commands in flight per node and route, up to 8,192. Others wait. Default: 2,048. */
   window?: number;
   /** Unfinished calls. Further calls fail at once with `OverloadedError`. Default: 100,000. */
@@ -48,6 +50,12 @@ export interface CallOptions {
   deadlineMs?: number;
   /** A W3C trace context, which the nodes continue. */
   traceparent?: string;
+  /**
+   * For a hold or bundle whose id you chose: makes the node store a refusal, so that no other
+   * request with that id can succeed later, from any process. Costs a log write per refusal. The
+   * error's `isFinal` tells whether it was stored. Default: false.
+   */
+  finalRefusal?: boolean;
 }
 
 export type Settings = Required<Omit<ClientOptions, "tls" | "token" | "history">>;
@@ -62,6 +70,7 @@ export function resolveSettings(options: ClientOptions): Settings {
     deadlineMs: timeout("deadlineMs", 5_000),
     attemptTimeoutMs: timeout("attemptTimeoutMs", 1_000),
     connectTimeoutMs: timeout("connectTimeoutMs", 1_000),
+    closeTimeoutMs: inRange("closeTimeoutMs", options.closeTimeoutMs ?? 30_000, MAX_TIMEOUT_MS, 0),
     window: inRange("window", options.window ?? 2_048, 8_192),
     maxPendingCalls: inRange("maxPendingCalls", options.maxPendingCalls ?? 100_000, 2 ** 24),
     onBackgroundError: options.onBackgroundError ?? (() => undefined),

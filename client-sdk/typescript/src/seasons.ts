@@ -72,7 +72,7 @@ export async function setSeason(
   options?: CallOptions,
 ): Promise<void> {
   const request = { season: { name, tripIds: wireNames("tripIds", tripIds) } };
-  const rpc = { ...route(dispatcher, name), write: { id: undefined } };
+  const rpc = route(dispatcher, name);
   await dispatcher.call(methods.setSeason, request, rpc, options);
 }
 
@@ -82,7 +82,7 @@ export async function addSeasonTrip(
   options?: CallOptions,
 ): Promise<AddedSeasonTrip> {
   const request = pb.AddSeasonTripRequest.create({ name, tripId });
-  const rpc = { ...route(dispatcher, tripId), write: { id: undefined } };
+  const rpc = route(dispatcher, tripId);
   const added: AddedSeasonTrip = { name, tripIds: [], served: 0, unserved: [] };
   do {
     const page = await dispatcher.call(methods.addSeasonTrip, request, rpc, options);
@@ -101,7 +101,7 @@ export async function deleteSeason(
   { name }: { name: string },
   options?: CallOptions,
 ): Promise<void> {
-  const rpc = { ...route(dispatcher, name), write: { id: undefined } };
+  const rpc = route(dispatcher, name);
   await dispatcher.call(methods.deleteSeason, { name }, rpc, options);
 }
 
@@ -147,7 +147,7 @@ export async function holdSeason(
     places: wirePart({ ...places, tripId: "" }),
     tripIds: only(onlyTripIds),
   };
-  const rpc = { ...route(dispatcher, name), write: { id } };
+  const rpc = { ...route(dispatcher, name), id };
   const { held } = await dispatcher.call(methods.holdSeason, request, rpc, options);
   return heldBundle(id, required("bundle", held));
 }

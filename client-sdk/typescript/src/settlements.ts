@@ -58,20 +58,20 @@ export class Settlements {
 
   async #settle(dispatcher: Dispatcher, hold: Command<Held>, signal: AbortSignal): Promise<void> {
     const giveUpAt = performance.now() + GIVE_UP_MS;
-    const persist = async <Result>(command: Command<Result>): Promise<Result> => {
-      for (;;) {
-        try {
-          return await dispatcher.execute(command, { signal });
-        } catch (error) {
-          if (!isRetryable(error) || performance.now() >= giveUpAt) throw error;
-          await this.#pause(signal);
-          if (signal.aborted) throw error;
-        }
+    for (;;) {
+      try {
+        // Another process may have got the id from the error, and begun to pay. That can also
+        // happen between two rounds, so each one starts from the hold's present state.
+        const held = await dispatcher.execute(hold, { signal });
+        if (held.state !== "HELD") return;
+        await dispatcher.execute(builders.release(held, newId), { signal });
+        return;
+      } catch (error) {
+        if (!isRetryable(error) || performance.now() >= giveUpAt) throw error;
+        await this.#pause(signal);
+        if (signal.aborted) throw error;
       }
-    };
-    const held = await persist(hold);
-    // Another process may have got the id from the error, and begun to pay.
-    if (held.state === "HELD") await persist(builders.release(held, newId));
+    }
   }
 
   #pause(stopped: AbortSignal): Promise<void> {

@@ -57,7 +57,7 @@ export async function joinWaitlist(
   const rpc = {
     shard: dispatcher.shardOf(value.tripId),
     timeoutMs: dispatcher.settings.attemptTimeoutMs,
-    write: { id },
+    id,
     needs: holdFeature(value),
   };
   const wire = pb.JoinWaitlistRequest.create(value);

@@ -81,7 +81,10 @@ export class Watch extends Subscription<WatchEvent> {
     const { topology, router } = this.#dispatcher;
     const liveness = new Liveness(topology, this.#maxOutageMs);
     let route: Route | undefined;
+    let { adoptions } = topology;
     for (let detour = false; ;) {
+      if (topology.adoptions !== adoptions) this.#restart(undefined);
+      adoptions = topology.adoptions;
       const leader = topology.leader(this.#shard);
       route = router.toLeader(this.#shard, detour, route?.node, performance.now());
       const stream = new WatchStream(route, liveness, (headers) => this.#continuesHistory(headers));
@@ -95,10 +98,9 @@ export class Watch extends Subscription<WatchEvent> {
       const { remainingMs } = liveness;
       await sleep(Math.max(Math.min(delayMs, remainingMs), 0), this.stopped);
       if (delayMs >= remainingMs) {
-        const cause = failure === undefined ? "" : `; ${failure.message}`;
-        throw new UnavailableError(
-          `no node has served the watch for ${this.#maxOutageMs} ms${cause}`,
-        );
+        const cause = failure === undefined ? "" : `; ${topology.explain(failure.message)}`;
+        const outage = `no node has served the watch for ${this.#maxOutageMs} ms`;
+        throw new UnavailableError(outage + cause);
       }
       detour &&= topology.leader(this.#shard) === leader;
     }
@@ -125,10 +127,15 @@ export class Watch extends Subscription<WatchEvent> {
     const header = String(headers.get(HISTORY_KEY)[0]);
     const history = /^\d+$/.test(header) ? BigInt(header) : 0n;
     const known = (this.#history ??= history);
-    if (history > known) {
-      [this.#history, this.#request.fromVersion, this.#request.incarnation] = [history, 0n, 0n];
-    }
+    if (history > known) this.#restart(history);
     return history === known;
+  }
+
+  /** Forgets the versions, which mean nothing in another history or a recreated cluster. */
+  #restart(history: bigint | undefined): void {
+    this.#history = history;
+    this.#request.fromVersion = 0n;
+    this.#request.incarnation = 0n;
   }
 }
 

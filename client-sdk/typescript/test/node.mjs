@@ -54,7 +54,11 @@ async function startProxy(target) {
     muted = false;
     sockets.forEach((socket) => socket.destroy());
   };
-  return { server, port, reset, dropReplies: () => (muted = true) };
+  const redirect = (other) => {
+    target = other;
+    reset();
+  };
+  return { server, port, reset, redirect, dropReplies: () => (muted = true) };
 }
 
 const SECURITY = `
@@ -64,11 +68,11 @@ const SECURITY = `
   auth.enabled = true`;
 
 // A small WAL segment is cheap to fill. Half of one must hold the largest request, of 4 MiB.
-const config = (port, endpoint) => `
+const config = (id, port, endpoint) => `
   storage.segment_mib = 10
   memory.reserve_mib = 0
   [cluster]
-  id = "typescript"
+  id = "${id}"
   shards = 2
   [[cluster.nodes]]
   id = 1
@@ -77,21 +81,24 @@ const config = (port, endpoint) => `
   peer = "127.0.0.1:${port + 1}"
   admin = "127.0.0.1:${port + 2}"`;
 
-export async function startNode({ secure = false } = {}) {
+export async function startNode({ secure = false, id = "typescript" } = {}) {
   const dir = await mkdtemp(join(tmpdir(), "seatgrid-typescript-"));
   const port = await freePort([0, 1, 2]);
   const proxy = await startProxy(port);
   const endpoint = `127.0.0.1:${proxy.port}`;
-  await writeFile(join(dir, "cluster.toml"), (secure ? SECURITY : "") + config(port, endpoint));
+  const settings = (secure ? SECURITY : "") + config(id, port, endpoint);
+  await writeFile(join(dir, "cluster.toml"), settings);
   const cli = (...args) => seatgrid(args, { cwd: dir });
   if (secure) await cli("certs", "init", "--node", "1=127.0.0.1");
   const args = ["--config=cluster.toml", "--id=1", "--data-dir=data"];
   const spawn = () => new Server(["node", "--workers=1", ...args], { cwd: dir });
   let node = spawn();
-  const restore = async (backup) => {
+  /** Replaces the cluster by an empty one, or by a backup. */
+  const restore = async (backup, whileDown) => {
     await node.stop("SIGKILL");
     await rm(join(dir, "data"), { recursive: true });
-    await cli("backup", "restore", backup, ...args);
+    if (backup !== undefined) await cli("backup", "restore", backup, ...args);
+    await whileDown?.();
     node = spawn();
   };
   const stop = async () => {
@@ -109,7 +116,7 @@ export async function startNode({ secure = false } = {}) {
     const opens = () => client.deleteGroup("none").then(() => true);
     await node.ready(() => opens().catch(() => false));
     const close = () => client.close().then(stop);
-    return { client, endpoint, proxy, tls, dir, cli, open, restore, stop: close };
+    return { client, endpoint, port, proxy, tls, dir, cli, open, restore, stop: close };
   } catch (error) {
     await stop();
     throw error;

@@ -10,25 +10,28 @@ import { Attempt } from "../dist/transport/attempt.js";
 import { Failure } from "../dist/transport/failure.js";
 import { Window } from "../dist/transport/window.js";
 
-test("a refusal is definite only if no other attempt can get another result", () => {
-  const none = { isMarked: false, isSent: true, isOtherOpen: false, maybeDone: false };
+test("any refusal completes a call only if it is final or no other attempt can arrive", () => {
+  const none = { isSent: true, isOtherOpen: false, maybeDone: false, mayResend: true };
+  const others = { isOtherOpen: true, maybeDone: true };
   const cases = [
-    ["SEAT_TAKEN", {}, "refused"],
-    ["SEAT_TAKEN", { isOtherOpen: true }, undefined],
-    ["SEAT_TAKEN", { maybeDone: true }, undefined],
-    ["SEAT_TAKEN", { isOtherOpen: true, replayed: true }, "refused"],
-    ["SEAT_TAKEN", { isMarked: true, isOtherOpen: true, maybeDone: true }, "refused"],
-    ["TRIP_NOT_FOUND", { isMarked: true, isOtherOpen: true }, undefined],
-    ["TRIP_NOT_FOUND", { isMarked: true, maybeDone: true }, "refused"],
-    ["PERMISSION_DENIED", { isMarked: true }, "invalid"],
-    ["PERMISSION_DENIED", { isMarked: true, isOtherOpen: true }, undefined],
-    ["HISTORY_CHANGED", { isMarked: true, maybeDone: true }, "unknown"],
-    ["INVALID_ARGUMENT", { isMarked: true, isSent: false, isOtherOpen: true }, undefined],
+    [{}, {}, "refusal"],
+    [{}, { mayResend: false }, "refusal"],
+    [{}, { isOtherOpen: true }, undefined],
+    [{}, { maybeDone: true }, undefined],
+    [{}, { ...others, mayResend: false }, undefined],
+    [{}, { maybeDone: true, mayResend: false }, "unknown"],
+    [{ isFinal: true }, others, "refusal"],
+    [{ replayed: true }, others, "refusal"],
+    [{ isFinal: true }, { ...others, isSent: false }, undefined],
   ];
-  for (const [code, { replayed, ...given }, kind] of cases) {
-    const refusal = Failure.fromProblem(Problem.create({ code: Code[code], replayed }));
-    const error = refusalError(refusal, { ...none, ...given });
-    assert.equal(error?.kind, kind, `${code} ${JSON.stringify(given)}`);
+  for (const [name, code] of Object.entries(Code)) {
+    for (const [flags, given, expected] of cases) {
+      const refusal = Failure.fromProblem(Problem.create({ code, ...flags }));
+      if (refusal.retryable) continue;
+      const kind = expected === "refusal" ? refusal.toError().kind : expected;
+      const error = refusalError(refusal, { ...none, ...given });
+      assert.equal(error?.kind, kind, `${name} ${JSON.stringify([flags, given])}`);
+    }
   }
 });
 

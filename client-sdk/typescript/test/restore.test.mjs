@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { startNode } from "./node.mjs";
+import { startNode, until } from "./node.mjs";
 import { fixtures } from "./support.mjs";
 
 test("a client that outlives a restore misses nothing silently", async (t) => {
@@ -23,4 +23,38 @@ test("a client that outlives a restore misses nothing silently", async (t) => {
   const lost = client.readFeed({ shard, from: { offset: nextOffset } });
   await assert.rejects(lost, { code: "CURSOR_EXPIRED", lostHistory: true });
   assert.ok((await events.next()).value.trip.version < before);
+});
+
+test("a consumer learns of a lost change after an outage that outlasts its lease", async (t) => {
+  const { client, cli, endpoint, restore, stop } = await startNode();
+  t.after(stop);
+  const tripId = await fixtures(client).openTrip();
+  const consumer = await client.consumer({ group: "billing", start: "end", leaseMs: 2_000 });
+  await cli("--endpoints", endpoint, "--timeout", "60s", "backup", "create", "copy");
+  await client.hold({ tripId, seats: ["1A"] });
+  const { revoked } = (await consumer.next()).value;
+
+  await restore("copy", () => until(() => revoked.aborted));
+  await client.hold({ tripId, seats: ["1B"] });
+  async function consume() {
+    for await (const delivery of consumer) {
+      assert.deepEqual(delivery.changes[0].seats, ["1A"]);
+      delivery.abandon();
+    }
+  }
+  await assert.rejects(consume(), { code: "CURSOR_EXPIRED", lostHistory: true });
+});
+
+test("a client and its watch follow a cluster that is created again", async (t) => {
+  const { client, restore, stop } = await startNode();
+  t.after(stop);
+  const tripId = await fixtures(client).openTrip();
+  await client.hold({ tripId, seats: ["1A"] });
+  const watch = client.watch({ tripId });
+  assert.equal((await watch.next()).value.trip.totals.held, 1);
+
+  await restore(undefined);
+  await fixtures(client).openTrip({ tripId });
+  assert.equal((await watch.next()).value.trip.totals.held, 0);
+  assert.equal((await client.hold({ tripId, seats: ["1A"] })).replayed, false);
 });

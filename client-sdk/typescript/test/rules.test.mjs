@@ -11,6 +11,8 @@ import { RetryBudget } from "../dist/retry/budget.js";
 import { Unanswered } from "../dist/retry/unanswered.js";
 import { loadHash, Ring } from "../dist/routing/ring.js";
 import { Failure } from "../dist/transport/failure.js";
+import { methods } from "../dist/transport/methods.js";
+import { unaryCommands } from "../dist/transport/unary-commands.js";
 import { sequence } from "../dist/watch.js";
 
 test("every error code is retried and classified as in the Rust table", async () => {
@@ -26,6 +28,23 @@ test("every error code is retried and classified as in the Rust table", async ()
     assert.equal(failure.toError().kind, kind[actor], name);
   }
   assert.equal(Failure.fromProblem(Problem.create({ code: 999 })).toError().kind, "internal");
+});
+
+test("every method has its class of the Rust table", async () => {
+  const source = await readFile(new URL("../../../proto/src/methods.rs", import.meta.url), "utf8");
+  const rows = [...source.matchAll(/^ +(\w+) +(\w+) +(\w+);/gm)];
+  const classes = new Map(
+    rows.map(([, service, rpc, it]) => [`/seatgrid.v1.${service}/${rpc}`, it]),
+  );
+  // The class of UpdateGroup depends on its action, which attempts.test.mjs checks.
+  const { updateGroup, overwriteGroup, ...others } = methods;
+  assert.ok([updateGroup.class, overwriteGroup.class].includes(classes.get(updateGroup.path)));
+  for (const method of Object.values(others)) {
+    assert.equal(method.class, classes.get(method.path), method.path);
+  }
+  for (const [name, { path }] of Object.entries(unaryCommands)) {
+    assert.equal(classes.get(path), name === "getHold" ? "Read" : "Id", path);
+  }
 });
 
 test("a future code is a refusal only in the reserved ranges", () => {

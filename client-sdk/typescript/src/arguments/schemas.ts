@@ -233,6 +233,7 @@ const ofSeason = {
 const start = textOr(object({ offset: uint64, timeMs: converted }, inherits(FEED)));
 const call = {
   ...named("deadlineMs", "traceparent"),
+  finalRefusal: flag,
   signal: rule("an AbortSignal", (value) => "aborted" in Object(value)),
 };
 const holdRef = object<api.HoldRef>(named("tripId", "holdId"), read);
@@ -350,6 +351,7 @@ const schemas = {
   group: text,
   connect: object<ClientOptions>({
     ...named("deadlineMs", "attemptTimeoutMs", "connectTimeoutMs", "window", "maxPendingCalls"),
+    closeTimeoutMs: converted,
     tls: object<TlsOptions>(named("ca", "caFile", "cert", "certFile", "key", "keyFile")),
     token: text,
     history: rule("a bigint history id", (value) => typeof value === "bigint" && value >= 0n),

@@ -52,7 +52,7 @@ export async function openTrip(
     { part: { $case: "header", value: header } },
     ...chunks(layout.rows).map((rows) => ({ part: { $case: "rows" as const, value: { rows } } })),
   ];
-  const rpc = { shard: dispatcher.shardOf(tripId), write: { id }, timeoutMs: Infinity, needs };
+  const rpc = { shard: dispatcher.shardOf(tripId), id, timeoutMs: Infinity, needs };
   const response = await dispatcher.call(methods.openTripStream, parts, rpc, options);
   return opened(required("result", response.opened));
 }

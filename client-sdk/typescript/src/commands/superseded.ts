@@ -86,5 +86,10 @@ function refusal(
   details: Partial<Pick<RefusedError, "position" | "state" | "places">>,
 ): RefusedError {
   const message = `the command succeeded earlier, but ${reason} since`;
-  return new RefusedError(code, message, { replayed: true, superseded: true, ...details });
+  return new RefusedError(code, message, {
+    replayed: true,
+    isFinal: true,
+    superseded: true,
+    ...details,
+  });
 }

@@ -8,8 +8,10 @@ import { hasCode, isRetryable } from "../errors.js";
 import { GroupAction } from "../generated/seatgrid/v1/feed.js";
 import { required, wireText } from "../model/basics.js";
 import { inRange } from "../options.js";
+import { BACKOFF_CAP_MS } from "../retry/backoff.js";
 import { Subscription, type SubscriptionOptions } from "../subscription.js";
 import { plan } from "./balance.js";
+import { Delivered } from "./delivered.js";
 import { deleteGroup, describeFeed, updateGroup, type GroupState } from "./groups.js";
 import { Lease, type Delivery } from "./lease.js";
 import { Mailbox } from "./mailbox.js";
@@ -43,6 +45,7 @@ export class Consumer extends Subscription<Delivery> {
   readonly #joinGroup: string;
   readonly #deliveries = new Mailbox<Delivery>();
   readonly #leases = new Map<number, { lease: Lease; served: Promise<unknown> }>();
+  readonly #delivered: Delivered;
   readonly #joined: Promise<void>;
   readonly #running: Promise<void>;
 
@@ -59,6 +62,7 @@ export class Consumer extends Subscription<Delivery> {
     this.#dispatcher = dispatcher.admitted;
     this.#options = resolved;
     this.#joinGroup = `_join.${dispatcher.hash(resolved.group)}`;
+    this.#delivered = new Delivered(this.#dispatcher, this.stopped);
     this.#joined = this.#balance();
     this.#running = this.#joined.then(
       () => this.#run(),
@@ -83,8 +87,28 @@ export class Consumer extends Subscription<Delivery> {
     return consumer;
   }
 
-  protected pull(): Promise<Delivery> {
-    return this.#deliveries.receive(this.stopped);
+  protected async pull(): Promise<Delivery> {
+    for (;;) {
+      const delivery = await this.#deliveries.receive(this.stopped);
+      await this.#checkBeforeDelivery();
+      // The check can take longer than the lease.
+      if (delivery.revoked.aborted) continue;
+      this.#delivered.record(delivery);
+      return delivery;
+    }
+  }
+
+  async #checkBeforeDelivery(): Promise<void> {
+    for (;;) {
+      try {
+        return await this.#delivered.checkIfDue();
+      } catch (error) {
+        this.stopped.throwIfAborted();
+        if (!isRetryable(error)) throw error;
+        this.#dispatcher.settings.onBackgroundError(error);
+        await sleep(BACKOFF_CAP_MS, this.stopped);
+      }
+    }
   }
 
   protected override async finish(): Promise<void> {
@@ -98,11 +122,15 @@ export class Consumer extends Subscription<Delivery> {
     for (;;) {
       await sleep(Math.min(BALANCE_INTERVAL_MS, this.#options.leaseMs / 4), this.stopped);
       if (this.stopped.aborted) return;
-      await this.#balance().catch((error: unknown) => {
-        if (isRetryable(error)) this.#dispatcher.settings.onBackgroundError(error);
-        else this.#deliveries.fail(error);
-      });
+      await this.#balance().catch((error: unknown) => this.#report(error));
+      // A loss is also reported if there is nothing to deliver. Balancing does not wait for that.
+      this.#delivered.checkIfDue().catch((error: unknown) => this.#report(error));
     }
+  }
+
+  #report(error: unknown): void {
+    if (isRetryable(error)) this.#dispatcher.settings.onBackgroundError(error);
+    else this.#deliveries.fail(error);
   }
 
   /** Claims are never aborted, because their leases would be left to expire. */
@@ -115,7 +143,8 @@ export class Consumer extends Subscription<Delivery> {
     for (const [shard, { lease }] of this.#leases) lease.setHandOver(release.includes(shard));
     const claims = await Promise.allSettled(claim.map((shard) => this.#lease(shard)));
     if (join) await this.#claim(this.#joinGroup, 0, "end");
-    else if (endJoin) await this.#endJoin();
+    // A deletion is not resent after a lost reply. The next round repeats it if necessary.
+    else if (endJoin) await this.#endJoin().catch((error: unknown) => this.#report(error));
     for (const each of claims) if (each.status === "rejected") throw each.reason;
   }
 
@@ -123,6 +152,7 @@ export class Consumer extends Subscription<Delivery> {
     const claimedAt = performance.now();
     const claimed = await this.#claim(this.#options.group, shard, this.#options.start);
     if (claimed === undefined) return;
+    this.#delivered.requireCheck();
     const terms = { ...this.#options, shard, claimed, claimedAt };
     const lease = new Lease(this.#dispatcher, terms, this.#deliveries);
     const served = lease.serve(this.stopped).finally(() => this.#leases.delete(shard));

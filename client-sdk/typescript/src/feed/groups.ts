@@ -74,7 +74,7 @@ async function askAllNodes(
     const call = { timeoutMs, signal };
     const views = topology.nodes.map(async (node) => {
       const view = await node.connection.call(methods.describeFeed, [new Uint8Array()], call);
-      if (view instanceof Failure) return;
+      if (view instanceof Failure) return topology.recordFailure(node, view);
       for (const feed of view.shards) {
         const [leads, known] = [topology.leader(feed.shard)?.node === node, best.get(feed.shard)];
         if (!known || leads || (!known.leads && feed.endOffset > known.feed.endOffset)) {
@@ -121,7 +121,11 @@ export async function updateGroup(
     group: wireText("group", fields.group),
   });
   const rpc = { shard: request.shard, timeoutMs: dispatcher.settings.attemptTimeoutMs };
-  const response = dispatcher.call(methods.updateGroup, request, rpc, options);
+  // A late claim or commit is checked against the lease and the epoch. The other actions are not.
+  const isChecked =
+    request.action === pb.GroupAction.CLAIM || request.action === pb.GroupAction.COMMIT;
+  const method = isChecked ? methods.updateGroup : methods.overwriteGroup;
+  const response = dispatcher.call(method, request, rpc, options);
   const { group } = await withFeedErrors(request.shard, response);
   return group && state(group);
 }

@@ -121,9 +121,10 @@ async function readOthers(
   const attempt = { timeoutMs: settings.deadlineMs, signal };
   const others = topology.nodes.filter((node) => node !== topology.leader(query.shard)?.node);
   const response = await new Promise<pb.ReadFeedResponse | undefined>((resolve, reject) => {
-    const reads = others.map(async ({ connection }) => {
-      const read = await connection.call(methods.readFeed, request, attempt);
-      if (!(read instanceof Failure) && read.changes.length > 0) resolve(read);
+    const reads = others.map(async (node) => {
+      const read = await node.connection.call(methods.readFeed, request, attempt);
+      if (read instanceof Failure) topology.recordFailure(node, read);
+      else if (read.changes.length > 0) resolve(read);
     });
     Promise.all(reads).then(() => resolve(undefined), reject);
   });

@@ -1,4 +1,4 @@
-// One call: sends overlapping attempts until a definite reply or the deadline.
+// One call: sends overlapping attempts until a reply completes it, or the deadline.
 
 import { onAbort } from "../abort.js";
 import { UnknownOutcomeError } from "../errors.js";
@@ -9,11 +9,17 @@ import { Failure } from "../transport/failure.js";
 import { backoffMs } from "./backoff.js";
 import type { RetryBudget } from "./budget.js";
 import type { Latency } from "./latency.js";
-import { refusalError, timeoutError } from "./outcome.js";
+import { refusalError, timeoutError, unsettled } from "./outcome.js";
 import type { Scheduled, Scheduler } from "./scheduler.js";
 
 /** New leaders that a call follows at once and free of charge. Stale hints can form a loop. */
 const MAX_MOVES = 8;
+
+/**
+ * Marked attempts that may be refused without finality. Nodes before 0.5.0 never say that a refusal
+ * is final, but they replay a stored one to the second attempt.
+ */
+const MAX_MARKED_REFUSALS = 2;
 
 /** A shorter attempt would time out, and turn a known outcome into an unknown one. */
 const MIN_ATTEMPT_MS = 20;
@@ -38,6 +44,8 @@ export interface Request<T> {
   id: string | undefined;
   /** Identifies a command across calls. Undefined for reads. */
   key: (() => string) | undefined;
+  /** Whether a second copy would execute again, so that attempts must not overlap. */
+  isOnce: boolean;
   send: Send<T>;
 }
 
@@ -57,8 +65,11 @@ export interface Caller<T> {
   traceparent: string | undefined;
   /** Whether an earlier call of the same command has an unknown outcome. */
   isResend: boolean;
+  /** Whether to mark every attempt as resent, so that a node stores its refusal. */
+  marksAll: boolean;
   resolve(result: T): void;
-  reject(error: unknown): void;
+  /** `hasLostAttempt` tells whether this call leaves an attempt behind that can still arrive. */
+  reject(error: unknown, hasLostAttempt: boolean): void;
 }
 
 export class Call<T> implements Scheduled {
@@ -77,8 +88,11 @@ export class Call<T> implements Scheduled {
   #needsDetour = false;
   /** When the next attempt is due. */
   #nextAt = Infinity;
-  /** Whether any attempt that has ended, also of an earlier call, has an unknown outcome. */
-  #maybeDone: boolean;
+  /** Whether an attempt of this call has ended with an unknown outcome. */
+  #hasLostAttempt = false;
+  /** The latest refusal that did not complete the call. */
+  #refusal: Failure | undefined;
+  #markedRefusals = 0;
   #lastFailure: Failure | undefined;
   #attempts = 0;
   #backoffs = 0;
@@ -89,8 +103,18 @@ export class Call<T> implements Scheduled {
     private readonly context: Context,
     private readonly request: Request<T>,
     private readonly caller: Caller<T>,
-  ) {
-    this.#maybeDone = caller.isResend;
+  ) {}
+
+  /** Whether an attempt is lost, also one of an earlier call. */
+  get #maybeDone(): boolean {
+    return this.#hasLostAttempt || this.caller.isResend;
+  }
+
+  get #mayResend(): boolean {
+    if (!this.request.isOnce) return this.#markedRefusals < MAX_MARKED_REFUSALS;
+    // A node cannot store the refusal of such a command, so asking again would settle nothing.
+    if (this.#refusal !== undefined) return false;
+    return !this.#hasLostAttempt && !this.#hasOpenRequest();
   }
 
   start(now: number): void {
@@ -105,6 +129,7 @@ export class Call<T> implements Scheduled {
   advance(now: number): void {
     const { deadline } = this.caller;
     if (now >= deadline) return this.#timeOut();
+    if (!this.#mayResend) return this.#sleepUntil(deadline);
     const newest = this.#newest!;
     if (newest.isOpen) this.#nextAt = this.#monitor(newest, now);
     const isStalled = this.#open.some((attempt) => attempt.isOverdue);
@@ -148,18 +173,16 @@ export class Call<T> implements Scheduled {
     return leader !== undefined && leader !== this.#leader;
   }
 
-  #send(now: number): void {
-    const { deadline, traceparent } = this.caller;
-    const route = this.#nextRoute(now);
+  #send(now: number, route = this.#nextRoute(now)): void {
+    const { deadline, traceparent, marksAll } = this.caller;
     const previous = this.#newest;
-    if (previous?.isOpen && !previous.isSent) {
-      previous.cancel();
-      this.#open.pop();
-    } else if (previous?.isOpen && this.#wasSilent && this.request.policy.timeoutMs !== undefined) {
+    this.#cancelUnsent();
+    if (previous?.isOpen && this.#wasSilent && this.request.policy.timeoutMs !== undefined) {
       // A slow call has no time to find out whether this connection was dropped as well.
       route.node.connection.requireReplySince(previous.startedAt);
     }
-    const resent = this.#maybeDone || this.#open.length > 0;
+    const overlaps = this.#maybeDone || this.#open.length > 0;
+    const resent = overlaps || marksAll;
     const attempt = new Attempt({ forward: route.forward, resent, traceparent }, deadline, now);
     this.#open.push(attempt);
     this.#newest = attempt;
@@ -167,8 +190,15 @@ export class Call<T> implements Scheduled {
     this.#leader = this.context.topology.leader(this.request.policy.shard);
     this.#hedgeDelayMs = this.context.latency.hedgeDelayMs(this.#attempts++);
     this.#wasSilent = false;
-    this.#sleepUntil(now + (resent ? POLL_INTERVAL_MS : this.#hedgeDelayMs));
+    this.#sleepUntil(now + (overlaps ? POLL_INTERVAL_MS : this.#hedgeDelayMs));
     this.request.send(route, attempt, (result) => this.#receive(route, attempt, result));
+  }
+
+  #cancelUnsent(): void {
+    const newest = this.#newest;
+    if (newest === undefined || !newest.isOpen || newest.isSent) return;
+    newest.cancel();
+    this.#open.pop();
   }
 
   #nextRoute(now: number): Route {
@@ -192,37 +222,68 @@ export class Call<T> implements Scheduled {
 
   #receiveFailure(route: Route, attempt: Attempt, failure: Failure): void {
     this.#open.splice(this.#open.indexOf(attempt), 1);
-    const needsDetour = this.context.router.recordFailure(route, attempt.channel, failure);
-    if (failure.retryable) {
-      this.#maybeDone ||= failure.mayHaveExecuted;
-      this.context.topology.markStale();
-    } else {
-      this.#recordLatency(attempt);
-      const error = this.#refusalError(attempt, failure);
-      if (error !== undefined) return this.#fail(error);
-    }
     this.#lastFailure = failure;
+    const needsDetour = this.context.router.recordFailure(route, attempt.channel, failure);
+    if (attempt === this.#newest) this.#needsDetour = needsDetour;
+    if (failure.retryable) this.#receiveRetryable(attempt, failure);
+    else this.#receiveRefusal(route, attempt, failure);
+  }
+
+  #receiveRetryable(attempt: Attempt, failure: Failure): void {
+    this.context.topology.markStale();
+    this.#hasLostAttempt ||= failure.mayHaveExecuted;
+    if (this.request.isOnce && failure.mayHaveExecuted) {
+      // The transport can notice the deadline before the scheduler does.
+      if (!failure.isReply) this.#replaceSilentConnection();
+      return this.#fail(failure.toError());
+    }
+    const error = this.#refusal && this.#refusalError(this.#refusal, false);
+    if (error !== undefined) return this.#fail(error);
     const now = performance.now();
-    if (attempt === this.#newest) {
-      this.#needsDetour = needsDetour;
-      // Another attempt would get the same refusal, so the open ones have to decide.
-      this.#nextAt = Infinity;
+    if (attempt !== this.#newest) return this.advance(now);
+    if (failure.isOtherCluster && this.#moves < MAX_MOVES && this.#canSend(now)) {
+      this.#moves++;
+      return this.#send(now);
     }
-    const awaitsOthers = !failure.retryable && this.#open.length > 0;
-    if (this.#nextAt === Infinity && !awaitsOthers) {
-      this.#nextAt = now + failure.retryAfterMs + backoffMs(this.#backoffs++);
-    }
+    this.#nextAt = now + failure.retryAfterMs + backoffMs(this.#backoffs++);
     this.advance(now);
   }
 
-  #refusalError(attempt: Attempt, refusal: Failure): Error | undefined {
-    if (this.request.key === undefined) return refusal.toError();
+  #receiveRefusal(route: Route, attempt: Attempt, refusal: Failure): void {
+    this.#recordLatency(attempt);
+    if (this.request.key === undefined) return this.#fail(refusal.toError());
+    const isMarked = attempt.headers.resent === true;
+    this.#refusal = refusal;
+    if (isMarked) this.#markedRefusals++;
+    const error = this.#refusalError(refusal, attempt.isSent);
+    if (error !== undefined) return this.#fail(error);
+    if (!this.#mayResend) this.#cancelUnsent();
+    const now = performance.now();
+    // An attempt that was sent after the unmarked one is marked, and serves as the follow-up.
+    const hasFollowUp = !isMarked && this.#newest!.isOpen;
+    if (hasFollowUp || !this.#canSend(now)) return this.advance(now);
+    // This route has just worked, while the usual one may be the reason for the overlap.
+    this.#send(now, route);
+  }
+
+  #refusalError(refusal: Failure, isSent: boolean): Error | undefined {
     return refusalError(refusal, {
-      isMarked: attempt.headers.resent === true,
-      isSent: attempt.isSent,
+      isSent,
       isOtherOpen: this.#hasOpenRequest(),
       maybeDone: this.#maybeDone,
+      mayResend: this.#mayResend,
     });
+  }
+
+  #canSend(now: number): boolean {
+    return this.#mayResend && now + MIN_ATTEMPT_MS < this.caller.deadline;
+  }
+
+  /** A command that is sent once has no later attempt to do this for the next call. */
+  #replaceSilentConnection(): void {
+    const attempt = this.#newest;
+    if (attempt === undefined || !attempt.isSent || !attempt.isSilent) return;
+    this.context.router.recordSilence(this.#route!, attempt.channel);
   }
 
   /** Whether a node may be working on an attempt. */
@@ -244,13 +305,15 @@ export class Call<T> implements Scheduled {
     this.context.topology.markStale();
     if (this.#hasOpenRequest()) {
       this.#lastFailure = Failure.lost("request timed out");
-      this.#maybeDone = true;
+      this.#hasLostAttempt = true;
     } else if (!this.#newest?.isBehindWindow) {
       this.#lastFailure ??= Failure.notSent(
         `no connection to ${this.#route?.node.address} in time`,
       );
     }
-    this.#fail(timeoutError(this.#lastFailure, this.#maybeDone));
+    // A refusal that has not completed the call means that another attempt can still arrive.
+    if (this.#refusal !== undefined) return this.#fail(unsettled(this.#refusal.message));
+    this.#fail(timeoutError(this.#lastFailure, this.#maybeDone, this.context.topology));
   }
 
   #abort(): void {
@@ -261,8 +324,10 @@ export class Call<T> implements Scheduled {
   }
 
   #fail(error: unknown): void {
+    const isOpen = this.#hasOpenRequest();
+    if (isOpen && this.request.isOnce) this.#replaceSilentConnection();
     this.#end();
-    this.caller.reject(error);
+    this.caller.reject(error, isOpen || this.#hasLostAttempt);
   }
 
   #end(): void {

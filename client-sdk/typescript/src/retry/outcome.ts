@@ -1,43 +1,44 @@
 // Decides whether a refusal completes a command, and which error ends a call that has no reply.
 
 import { DeadlineExceededError, UnavailableError, UnknownOutcomeError } from "../errors.js";
-import type { ErrorCode } from "../model/basics.js";
+import type { Topology } from "../routing/topology.js";
 import type { Failure } from "../transport/failure.js";
 
-/** A node gives these answers without looking for the result of an earlier attempt. */
-const UNCHECKED = new Set<ErrorCode>(["UNAUTHENTICATED", "PERMISSION_DENIED", "HISTORY_CHANGED"]);
-
-/** Nor does it store these, even for a marked attempt. */
-const UNSTORED = new Set<ErrorCode>([...UNCHECKED, "TRIP_NOT_FOUND", "QUOTA_EXCEEDED", "INTERNAL"]);
-
-/** What is known when one attempt of a command is refused. */
+/** What is known about a command that has had a refusal. */
 export interface Circumstances {
-  /** Whether that attempt was marked as resent. */
-  isMarked: boolean;
-  /** False if the client itself refused it. */
+  /** False if the refusal does not answer the command itself, because that was not sent. */
   isSent: boolean;
   /** Whether another attempt has been sent and can still get a reply. */
   isOtherOpen: boolean;
-  /** Whether another attempt has ended with an unknown outcome. */
+  /** Whether another attempt is lost: it has ended with an unknown outcome. */
   maybeDone: boolean;
+  /** Whether the call may send another attempt. */
+  mayResend: boolean;
 }
 
-/** Returns the error that ends the command, or undefined if the refusal is not definite. */
+/** Returns the error that ends the command, or undefined if the call has to go on. */
 export function refusalError(refusal: Failure, circumstances: Circumstances): Error | undefined {
-  const { isMarked, isSent, isOtherOpen, maybeDone } = circumstances;
-  if (refusal.problem?.replayed) return refusal.toError();
-  if (isOtherOpen && (!isMarked || !isSent || UNSTORED.has(refusal.code))) return undefined;
-  if (maybeDone && UNCHECKED.has(refusal.code)) return unsettled(refusal.message);
-  return maybeDone && !isMarked ? undefined : refusal.toError();
+  const { isSent, isOtherOpen, maybeDone, mayResend } = circumstances;
+  if (isSent && refusal.isFinal) return refusal.toError();
+  // The open attempt can still be granted, and its reply will tell.
+  if (isOtherOpen) return undefined;
+  if (!maybeDone) return refusal.toError();
+  // The lost attempt can still arrive. Only a final reply to another one would rule that out.
+  return mayResend ? undefined : unsettled(refusal.message);
 }
 
 export function unsettled(reason: string): UnknownOutcomeError {
-  return new UnknownOutcomeError(`${reason}; an earlier attempt got no reply`);
+  return new UnknownOutcomeError(`${reason}; an earlier attempt got no reply and can still run`);
 }
 
 /** `last` is undefined if the call spent all its time waiting for room in the window. */
-export function timeoutError(last: Failure | undefined, maybeDone: boolean): Error {
-  const message = `${last?.message ?? "the window is full"}; no time left to retry`;
+export function timeoutError(
+  last: Failure | undefined,
+  maybeDone: boolean,
+  topology: Pick<Topology, "explain">,
+): Error {
+  const cause = topology.explain(last?.message ?? "the window is full");
+  const message = `${cause}; no time left to retry`;
   if (maybeDone) return new UnknownOutcomeError(message);
   if (last === undefined) return new DeadlineExceededError(message);
   return last.code === "OVERLOADED" ? last.toError(message) : new UnavailableError(message);

@@ -46,16 +46,20 @@ export class Retrier {
         signal,
         traceparent,
         isResend,
+        marksAll: key !== undefined && Boolean(options?.finalRefusal),
         resolve(result: T): void {
           if (isResend) unanswered.delete(key());
           resolve(result);
         },
-        reject(error: unknown): void {
+        reject(error: unknown, hasLostAttempt = false): void {
           const own = isSeatgridError(error) && error !== signal?.reason ? error : undefined;
           if (own !== undefined) own.id = request.id;
           const isInDoubt = own?.kind === "unknown" || own?.kind === "internal";
-          if (key !== undefined && isInDoubt) unanswered.add(key(), performance.now());
-          else if (isResend) unanswered.delete(key());
+          // Only a new doubt extends the retention. Otherwise a command that gets no final refusal
+          // would have an unknown outcome for as long as the application repeats it.
+          const isNewDoubt = isInDoubt && (hasLostAttempt || own.kind === "internal");
+          if (key !== undefined && isNewDoubt) unanswered.add(key(), performance.now());
+          if (isResend && !isInDoubt) unanswered.delete(key());
           reject(error);
         },
       };

@@ -5,7 +5,7 @@ import type { Failure } from "../transport/failure.js";
 import type { Node } from "./node.js";
 import type { Topology } from "./topology.js";
 
-/** Interval between topology requests while calls avoid a leader whose breaker is open. */
+/** Interval between topology requests while calls avoid a leader that is foreign or broken. */
 const PROBE_INTERVAL_MS = 250;
 
 /** A hint shows only for this long that an address leads to several nodes. */
@@ -29,7 +29,7 @@ export class Router {
   toLeader(shard: number, detour: boolean, previous: Node | undefined, now: number): Route {
     const leader = this.topology.leader(shard)?.node;
     if (leader === undefined) this.topology.markStale();
-    else if (leader.breaker.isOpen) this.topology.markStale(PROBE_INTERVAL_MS);
+    else if (isUnusable(leader)) this.topology.markStale(PROBE_INTERVAL_MS);
     else if (leader.isShared || now < leader.balancedUntil) return this.toAnyNode(previous);
     else if (!detour) return { node: leader, forward: false };
     return this.toAnyNode(previous, leader);
@@ -58,6 +58,9 @@ export class Router {
       node.breaker.failure();
       return !forward;
     }
+    this.topology.recordFailure(node, failure);
+    // The leader hints of another cluster name that cluster's nodes.
+    if (node.membership === "foreign") return !forward;
     node.breaker.success();
     const named = this.topology.learn(failure.problem?.leader);
     if (failure.code !== "NOT_LEADER") return false;
@@ -66,6 +69,10 @@ export class Router {
     if (named === node) node.balancedUntil = performance.now() + BALANCED_MS;
     return named === undefined || named === node;
   }
+}
+
+function isUnusable(node: Node): boolean {
+  return node.breaker.isOpen || node.membership === "foreign";
 }
 
 function rank(node: Node, avoided: Node | undefined): number {

@@ -6,10 +6,13 @@ import type { LeaderHint } from "../generated/seatgrid/v1/types.js";
 import type { Dialer } from "../transport/dialer.js";
 import { Failure } from "../transport/failure.js";
 import { methods } from "../transport/methods.js";
+import { describe, isAlike, isForeign, wireName, type ClusterName } from "./cluster-name.js";
 import { Node, type NodeSettings } from "./node.js";
 
 const MAX_SHARDS = 4_096;
 const IDLE_POLL_INTERVAL_MS = 10_000;
+/** Time between polls while only advertised nodes report a uid, as when an endpoint is starting. */
+const UID_POLL_INTERVAL_MS = 1_000;
 /** Minimum time between polls, so that a burst of failures triggers only one. */
 export const POLL_INTERVAL_MS = 50;
 /** Time for one node's view, in addition to the connect timeout. */
@@ -24,22 +27,34 @@ export interface Leader {
 interface Shard {
   leader: Leader | undefined;
   term: bigint;
-  /** Called for each new leader. */
+  /** Called for each new leader, and when the leader's address turns out to be foreign. */
   listeners: Set<() => void>;
 }
 
+/** The result of one topology request. */
+interface Answer {
+  node: Node;
+  view: GetTopologyResponse | undefined;
+  /** Undefined if the view was merged. */
+  error: AnyError | undefined;
+}
+
 export class Topology {
-  clusterId = "";
+  /** How often the client has followed its endpoints to a recreated or restored cluster. */
+  adoptions = 0;
   /** The greatest history id that a node has reported. */
   history = 0n;
+  #name: ClusterName = { clusterId: "", clusterUid: "", shardCount: 0 };
+  /** The number of views that had the client's uid. */
+  #ownViews = 0;
   /** The advertised nodes and the configured endpoints, by address. */
   readonly #nodes = new Map<string, Node>();
   /** The configured endpoints. A DNS name among them may lead to other nodes later. */
   readonly #seeds: Set<Node>;
   /** What each node has listed, if its last request succeeded. */
   readonly #views = new Map<Node, Node[]>();
-  /** The nodes with a request in flight, and the generation of the connection that it uses. */
-  readonly #asking = new Map<Node, number>();
+  /** The request in flight to each node, and the generation of the connection that it uses. */
+  readonly #asking = new Map<Node, { generation: number; answer: Promise<Answer> }>();
   #shards: Shard[] = [];
   #timer: NodeJS.Timeout | undefined;
   #lastPollAt = 0;
@@ -55,15 +70,21 @@ export class Topology {
     this.#seeds = new Set(endpoints.map((endpoint) => this.#add(dialer.address(endpoint))));
   }
 
+  get clusterId(): string {
+    return this.#name.clusterId;
+  }
+
   get shardCount(): number {
     return this.#shards.length;
   }
 
-  /** The nodes that calls can be routed to. Never empty. */
+  /** The nodes that calls can be routed to. Never empty: foreign ones fail a call unsent. */
   get nodes(): Node[] {
     const all = [...this.#nodes.values()];
     const own = all.filter((node) => node.membership === "member");
-    return own.length > 0 ? own : all;
+    if (own.length > 0) return own;
+    const possible = all.filter((node) => node.membership !== "foreign");
+    return possible.length > 0 ? possible : all;
   }
 
   leader(shard: number): Leader | undefined {
@@ -76,6 +97,21 @@ export class Topology {
     const node = shard && this.#advertised(hint.endpoint);
     if (shard && node) setLeader(shard, hint.nodeId, node);
     return node;
+  }
+
+  /** Excludes a node that has refused a request as meant for another cluster. */
+  recordFailure(node: Node, failure: Failure): void {
+    if (!failure.isOtherCluster) return;
+    const own = `the client's cluster is \`${this.clusterId}\``;
+    this.#exclude(node, `${own}, but ${node.address} answered: ${failure.message}`);
+    this.markStale();
+  }
+
+  /** Adds to the cause of a failure that an address leads to another cluster, if one does. */
+  explain(cause: string): string {
+    const mismatches = [...this.#nodes.values()].flatMap((node) => node.mismatch ?? []);
+    const isExplained = mismatches.length === 0 || mismatches.includes(cause);
+    return isExplained ? cause : `${cause}; ${mismatches[0]}`;
   }
 
   /** Returns a function that unsubscribes. */
@@ -96,12 +132,12 @@ export class Topology {
   /** Merges the views of all nodes. Fails if none responds. */
   async refresh(onView?: () => void): Promise<AnyError | undefined> {
     this.#restartTimer();
-    const ask = async (node: Node): Promise<AnyError | undefined> => {
-      const error = await this.#ask(node);
-      if (error === undefined) onView?.();
-      return error;
+    const ask = async (node: Node): Promise<Answer> => {
+      const answer = await this.#ask(node);
+      if (answer.error === undefined) onView?.();
+      return answer;
     };
-    const errors = await Promise.all([...this.#nodes.values()].map(ask));
+    const errors = (await this.#askAll(ask)).map(({ error }) => error);
     if (errors.includes(undefined)) return undefined;
     // A rejected credential says more than an unreachable node.
     return errors.find((error) => error?.kind === "invalid") ?? errors[0];
@@ -113,12 +149,55 @@ export class Topology {
     for (const node of this.#nodes.values()) node.close();
   }
 
-  /** Skips the nodes that have not answered the last poll yet, so that they delay no others. */
+  /** Does not ask a node again that has yet to answer the last poll. */
   #poll(): void {
     this.#restartTimer();
-    for (const node of this.#nodes.values()) {
-      if (this.#asking.get(node) !== node.connection.generation) void this.#ask(node);
+    void this.#askAll((node) => {
+      const pending = this.#asking.get(node);
+      return pending?.generation === node.connection.generation ? pending.answer : this.#ask(node);
+    });
+  }
+
+  /**
+   * Each view is merged as it arrives. Only the complete round can show that the client's cluster
+   * is gone, and that a configured endpoint leads to its replacement.
+   */
+  async #askAll(ask: (node: Node) => Promise<Answer>): Promise<Answer[]> {
+    const ownViews = this.#ownViews;
+    const answers = await Promise.all([...this.#nodes.values()].map(ask));
+    const isOwnAlive = this.#ownViews > ownViews;
+    if (isOwnAlive || this.#closed) return answers;
+    const replacement = answers.find((answer) => this.#showsReplacement(answer))?.view;
+    if (replacement === undefined) return answers;
+    this.#adopt(replacement);
+    return answers.map((answer) => {
+      const { node, view } = answer;
+      return view === undefined ? answer : this.#record(node, view);
+    });
+  }
+
+  /** An advertised address can lead to any cluster, so only a configured endpoint counts. */
+  #showsReplacement({ node, view }: Answer): boolean {
+    if (view === undefined || !this.#seeds.has(node)) return false;
+    return isAlike(this.#name, view) && isForeign(this.#name, view);
+  }
+
+  /** Terms and history ids of different clusters are not comparable. */
+  #adopt(name: ClusterName): void {
+    this.#setName(name);
+    this.adoptions++;
+    this.history = 0n;
+    this.#views.clear();
+    for (const shard of this.#shards) {
+      shard.leader = undefined;
+      shard.term = 0n;
     }
+  }
+
+  /** Pipelines notice the new name, and open another stream. */
+  #setName({ clusterId, clusterUid, shardCount }: ClusterName): void {
+    this.#name = { clusterId, clusterUid, shardCount };
+    this.dialer.cluster = wireName(this.#name);
   }
 
   #restartTimer(): void {
@@ -127,15 +206,21 @@ export class Topology {
   }
 
   /** Merges one node's view. */
-  async #ask(node: Node): Promise<AnyError | undefined> {
+  #ask(node: Node): Promise<Answer> {
     const call = { timeoutMs: this.settings.connectTimeoutMs + VIEW_TIMEOUT_MS, isTopology: true };
     const response = node.connection.call(methods.getTopology, [new Uint8Array()], call);
     const { generation } = node.connection;
-    this.#asking.set(node, generation);
-    const view = await response;
-    if (this.#asking.get(node) === generation) this.#asking.delete(node);
-    if (this.#closed) return new UnavailableError("the client is closed");
-    const error = view instanceof Failure ? unanswered(node, view) : this.#accept(node, view);
+    const answer = response.then((result): Answer => {
+      if (this.#asking.get(node)?.generation === generation) this.#asking.delete(node);
+      if (!this.#closed) return this.#record(node, result);
+      return { node, view: undefined, error: new UnavailableError("the client is closed") };
+    });
+    this.#asking.set(node, { generation, answer });
+    return answer;
+  }
+
+  #record(node: Node, result: GetTopologyResponse | Failure): Answer {
+    const error = result instanceof Failure ? unanswered(node, result) : this.#accept(node, result);
     if (error === undefined) {
       node.breaker.success();
     } else {
@@ -143,18 +228,28 @@ export class Topology {
       this.#views.delete(node);
       this.#forgetIfUnlisted(node);
     }
-    return error;
+    return { node, view: result instanceof Failure ? undefined : result, error };
   }
 
   #accept(node: Node, view: GetTopologyResponse): AnyError | undefined {
-    const error = this.#check(node, view);
-    node.membership = error === undefined ? "member" : "foreign";
+    const error = this.#checkCluster(node, view);
     if (error !== undefined) return error;
     if (this.shardCount === 0) {
-      this.clusterId = view.clusterId;
+      this.#setName(view);
       const unknown = (): Shard => ({ leader: undefined, term: 0n, listeners: new Set() });
       this.#shards = Array.from({ length: view.shardCount }, unknown);
     }
+    if (this.#name.clusterUid === "" && view.clusterUid !== "") {
+      // An advertised address could lead to another cluster with the same id.
+      if (this.#seeds.has(node)) this.#setName(view);
+      else this.markStale(UID_POLL_INTERVAL_MS);
+    }
+    if (view.clusterUid === this.#name.clusterUid) this.#ownViews++;
+    if (view.history < this.history) {
+      node.admit("outdated");
+      return new UnavailableError(`${node.address} predates a restore or unsafe recovery`);
+    }
+    node.admit("member");
     // Terms of different histories are not comparable.
     if (view.history > this.history) this.#shards.forEach((shard) => (shard.term = 0n));
     this.history = view.history;
@@ -165,14 +260,29 @@ export class Topology {
     return undefined;
   }
 
-  #check({ address }: Node, view: GetTopologyResponse): AnyError | undefined {
+  /** Excludes a node whose view is not one of the client's cluster. */
+  #checkCluster(node: Node, view: GetTopologyResponse): AnyError | undefined {
     if (view.shardCount === 0 || view.shardCount > MAX_SHARDS) {
-      return malformed(`${address} reports ${view.shardCount} shards`);
+      const reason = `${node.address} reports ${view.shardCount} shards`;
+      this.#exclude(node, reason);
+      return malformed(reason);
     }
-    const isSame = view.shardCount === this.shardCount && view.clusterId === this.clusterId;
-    if (this.shardCount > 0 && !isSame) return malformed(`${address} belongs to another cluster`);
-    if (view.history >= this.history) return undefined;
-    return new UnavailableError(`${address} predates a restore or unsafe recovery`);
+    if (this.shardCount === 0 || !isForeign(this.#name, view)) return undefined;
+    const own = `the client's cluster is ${describe(this.#name, view)}`;
+    const other = `${node.address} belongs to another cluster, ${describe(view, this.#name)}`;
+    const mismatch = `${own}, but ${other}`;
+    this.#exclude(node, mismatch);
+    return new UnavailableError(mismatch);
+  }
+
+  #exclude(node: Node, mismatch: string): void {
+    const wasForeign = node.membership === "foreign";
+    node.exclude(mismatch);
+    if (wasForeign) return;
+    // A foreign node before 0.5.0 refuses nothing, so the watches there have to be moved.
+    for (const shard of this.#shards) {
+      if (shard.leader?.node === node) shard.listeners.forEach((listener) => listener());
+    }
   }
 
   /** Ignores leaders from older terms. Returns the nodes that the view lists. */
@@ -197,7 +307,7 @@ export class Topology {
   #advertised(endpoint: string): Node | undefined {
     try {
       const node = this.#add(this.dialer.address(endpoint));
-      if (node.membership === "unknown") node.membership = "member";
+      if (node.membership === "unknown") node.admit("member");
       return node;
     } catch {
       return undefined;

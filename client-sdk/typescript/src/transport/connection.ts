@@ -28,6 +28,8 @@ export interface SingleCall {
 export class Connection {
   /** The number of channels that have been replaced. */
   generation = 0;
+  /** While this is set, it is the result of every request but those for the topology. */
+  refusal: Failure | undefined;
   #current: Channel | undefined;
   /** The current channel, and the retired ones that still have calls. */
   readonly #channels = new Set<Channel>();
@@ -51,8 +53,20 @@ export class Connection {
     if (this.#current && this.#current.lastReplyAt < time) this.#current.isSuspect = true;
   }
 
+  /** Makes the next request open a new channel. */
+  retire(): void {
+    this.#current?.retire();
+  }
+
   /** Another call can retire the channel before the caller runs, so check `isUsable`. */
-  ready(acceptsSuspect = false): Promise<Channel | Failure> {
+  async ready(isTopology = false): Promise<Channel | Failure> {
+    if (isTopology) return this.#channel(true);
+    const channel = this.refusal ?? (await this.#channel(false));
+    // The refusal can have been set while the channel was connecting.
+    return this.refusal ?? channel;
+  }
+
+  #channel(acceptsSuspect: boolean): Promise<Channel | Failure> {
     if (this.#closed) return Promise.resolve(Failure.notSent("the connection is closed"));
     if (this.#connecting !== undefined) return this.#connecting;
     const current = this.#current;

@@ -33,12 +33,14 @@ export const HISTORY_KEY = "seatgrid-history";
 export interface Headers {
   /** Lets a node pass the request on. Otherwise it names the leader in a `NOT_LEADER` reply. */
   forward?: boolean;
-  /** Whether an earlier attempt is open or may have executed. */
+  /** Asks the node to store a refusal, because another attempt may still arrive. */
   resent?: boolean;
   traceparent?: string;
 }
 
 export class Dialer {
+  /** `UID/ID` of the cluster that calls are meant for, once that is known. */
+  cluster: Buffer | undefined;
   readonly #history: string | undefined;
   readonly #authorization: string | undefined;
   readonly #tls: { options: TlsOptions; context: SecureContext; loadedAt: number } | undefined;
@@ -78,6 +80,8 @@ export class Dialer {
     const metadata = new Metadata();
     if (!forward) metadata.set("seatgrid-no-forward", "1");
     metadata.set("seatgrid-exact-codes", "1");
+    metadata.set("seatgrid-finality", "1");
+    if (this.cluster !== undefined) metadata.set("seatgrid-cluster-bin", this.cluster);
     if (resent) metadata.set("seatgrid-resent", "1");
     if (traceparent !== undefined) metadata.set("traceparent", traceparent);
     if (this.#authorization !== undefined) metadata.set("authorization", this.#authorization);

@@ -95,6 +95,15 @@ export class Failure {
     return this.code === "UNKNOWN_OUTCOME" || this.code === "DEADLINE_EXCEEDED";
   }
 
+  /** Whether no other attempt of the command can execute, however late it arrives. */
+  get isFinal(): boolean {
+    return this.problem !== undefined && (this.problem.isFinal || this.problem.replayed);
+  }
+
+  get isOtherCluster(): boolean {
+    return this.problem?.otherCluster === true;
+  }
+
   get isReply(): boolean {
     return this.problem !== undefined;
   }
@@ -108,7 +117,7 @@ export class Failure {
   }
 
   toError(message = this.message): AnyError {
-    const { code, problem } = this;
+    const { code, problem, isFinal } = this;
     if (this.mayHaveExecuted) return new UnknownOutcomeError(message);
     if (code === "OVERLOADED") {
       return new OverloadedError(`the cluster is overloaded: ${message}`, this.retryAfterMs);
@@ -118,10 +127,11 @@ export class Failure {
       return new InternalError(code === "TRIP_FENCED" ? code : "INTERNAL", message);
     }
     const { field, replayed } = problem;
-    if (INVALID.has(code)) return new InvalidRequestError(code, message, field, replayed);
+    if (INVALID.has(code)) return new InvalidRequestError(code, message, field, replayed, isFinal);
     return new RefusedError(code, message, {
       field,
       replayed,
+      isFinal,
       blocking: problem.blocking.map((each) => ({
         seat: each.seat,
         legs: legs(each.legs),

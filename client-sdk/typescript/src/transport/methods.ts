@@ -26,58 +26,71 @@ export interface Endpoint<Response> {
   decode: (bytes: Uint8Array) => Response;
 }
 
+/**
+ * What makes a retry safe, as in the table in `proto/src/methods.rs`. A `Read` changes nothing. A
+ * node recognises a second copy by its `Id`, or rejects it by its `Precondition`. Nothing protects
+ * a call of the class `Once`, so it is never sent again while an attempt can still arrive.
+ */
+export type MethodClass = "Read" | "Id" | "Precondition" | "Once";
+
 export interface Method<Request, Response> extends Endpoint<Response> {
   request: Codec<Request>;
+  class: MethodClass;
 }
 
 function method<Request, Response>(
   service: { fullName: string },
   rpc: { name: string; requestType: Codec<Request>; responseType: Codec<Response> },
+  methodClass: MethodClass,
 ): Method<Request, Response> {
   const decode = (bytes: Uint8Array): Response => rpc.responseType.decode(bytes);
-  return { path: `/${service.fullName}/${rpc.name}`, request: rpc.requestType, decode };
+  const path = `/${service.fullName}/${rpc.name}`;
+  return { path, request: rpc.requestType, decode, class: methodClass };
 }
 
 export const methods = {
-  getTopology: method(cluster, cluster.methods.getTopology),
-  pipeline: method(inventory, inventory.methods.pipeline),
-  openTripStream: method(inventory, inventory.methods.openTripStream),
-  getTrip: method(inventory, inventory.methods.getTrip),
-  getHold: method(inventory, inventory.methods.getHold),
-  listTrips: method(inventory, inventory.methods.listTrips),
-  explainSeat: method(inventory, inventory.methods.explainSeat),
-  mapNames: method(inventory, inventory.methods.mapNames),
-  updateTrip: method(management, management.methods.updateTrip),
-  previewUpdate: method(management, management.methods.previewUpdate),
-  cancelTrip: method(management, management.methods.cancelTrip),
-  deleteTrip: method(management, management.methods.deleteTrip),
-  setChannel: method(management, management.methods.setChannel),
-  setClass: method(management, management.methods.setClass),
-  setClasses: method(management, management.methods.setClasses),
-  transfer: method(management, management.methods.transfer),
-  listHolds: method(management, management.methods.listHolds),
-  listBlocks: method(management, management.methods.listBlocks),
-  joinWaitlist: method(waitlist, waitlist.methods.joinWaitlist),
-  leaveWaitlist: method(waitlist, waitlist.methods.leaveWaitlist),
-  getWaitlistEntry: method(waitlist, waitlist.methods.getWaitlistEntry),
-  listWaitlist: method(waitlist, waitlist.methods.listWaitlist),
-  holdBundle: method(bundles, bundles.methods.holdBundle),
-  extendBundle: method(bundles, bundles.methods.extendBundle),
-  beginBundlePayment: method(bundles, bundles.methods.beginBundlePayment),
-  confirmBundle: method(bundles, bundles.methods.confirmBundle),
-  releaseBundle: method(bundles, bundles.methods.releaseBundle),
-  cancelBundle: method(bundles, bundles.methods.cancelBundle),
-  getBundle: method(bundles, bundles.methods.getBundle),
-  setSeason: method(seasons, seasons.methods.setSeason),
-  addSeasonTrip: method(seasons, seasons.methods.addSeasonTrip),
-  deleteSeason: method(seasons, seasons.methods.deleteSeason),
-  listSeasons: method(seasons, seasons.methods.listSeasons),
-  getSeason: method(seasons, seasons.methods.getSeason),
-  holdSeason: method(seasons, seasons.methods.holdSeason),
-  watch: method(changes, changes.methods.watch),
-  readFeed: method(feed, feed.methods.readFeed),
-  updateGroup: method(feed, feed.methods.updateGroup),
-  describeFeed: method(feed, feed.methods.describeFeed),
+  getTopology: method(cluster, cluster.methods.getTopology, "Read"),
+  pipeline: method(inventory, inventory.methods.pipeline, "Id"),
+  openTripStream: method(inventory, inventory.methods.openTripStream, "Id"),
+  getTrip: method(inventory, inventory.methods.getTrip, "Read"),
+  getHold: method(inventory, inventory.methods.getHold, "Read"),
+  listTrips: method(inventory, inventory.methods.listTrips, "Read"),
+  explainSeat: method(inventory, inventory.methods.explainSeat, "Read"),
+  mapNames: method(inventory, inventory.methods.mapNames, "Read"),
+  updateTrip: method(management, management.methods.updateTrip, "Id"),
+  previewUpdate: method(management, management.methods.previewUpdate, "Read"),
+  cancelTrip: method(management, management.methods.cancelTrip, "Id"),
+  deleteTrip: method(management, management.methods.deleteTrip, "Id"),
+  setChannel: method(management, management.methods.setChannel, "Id"),
+  setClass: method(management, management.methods.setClass, "Id"),
+  setClasses: method(management, management.methods.setClasses, "Id"),
+  transfer: method(management, management.methods.transfer, "Id"),
+  listHolds: method(management, management.methods.listHolds, "Read"),
+  listBlocks: method(management, management.methods.listBlocks, "Read"),
+  joinWaitlist: method(waitlist, waitlist.methods.joinWaitlist, "Id"),
+  leaveWaitlist: method(waitlist, waitlist.methods.leaveWaitlist, "Id"),
+  getWaitlistEntry: method(waitlist, waitlist.methods.getWaitlistEntry, "Read"),
+  listWaitlist: method(waitlist, waitlist.methods.listWaitlist, "Read"),
+  holdBundle: method(bundles, bundles.methods.holdBundle, "Id"),
+  extendBundle: method(bundles, bundles.methods.extendBundle, "Id"),
+  beginBundlePayment: method(bundles, bundles.methods.beginBundlePayment, "Id"),
+  confirmBundle: method(bundles, bundles.methods.confirmBundle, "Id"),
+  releaseBundle: method(bundles, bundles.methods.releaseBundle, "Id"),
+  cancelBundle: method(bundles, bundles.methods.cancelBundle, "Id"),
+  getBundle: method(bundles, bundles.methods.getBundle, "Read"),
+  setSeason: method(seasons, seasons.methods.setSeason, "Once"),
+  addSeasonTrip: method(seasons, seasons.methods.addSeasonTrip, "Once"),
+  deleteSeason: method(seasons, seasons.methods.deleteSeason, "Once"),
+  listSeasons: method(seasons, seasons.methods.listSeasons, "Read"),
+  getSeason: method(seasons, seasons.methods.getSeason, "Read"),
+  holdSeason: method(seasons, seasons.methods.holdSeason, "Id"),
+  watch: method(changes, changes.methods.watch, "Read"),
+  readFeed: method(feed, feed.methods.readFeed, "Read"),
+  /** The actions CLAIM and COMMIT. */
+  updateGroup: method(feed, feed.methods.updateGroup, "Precondition"),
+  /** The actions RESET and DELETE. */
+  overwriteGroup: method(feed, feed.methods.updateGroup, "Once"),
+  describeFeed: method(feed, feed.methods.describeFeed, "Read"),
 };
 
 /** Reusing a writer saves an allocation per command. It is replaced once it has grown large. */

@@ -46,6 +46,8 @@ class Entry {
 interface Stream {
   readonly call: ClientDuplexStream<Uint8Array, PipelineResponse>;
   readonly channel: Channel;
+  /** The cluster that its metadata names. */
+  readonly cluster: Buffer | undefined;
   readonly inFlight: Map<number, Entry>;
 }
 
@@ -63,7 +65,7 @@ export class Pipeline {
   #idleCheck: NodeJS.Timeout | undefined;
 
   constructor(
-    private readonly connection: Connection,
+    readonly connection: Connection,
     private readonly window: number,
   ) {}
 
@@ -93,10 +95,14 @@ export class Pipeline {
     setImmediate(() => {
       this.#flushScheduled = false;
       if (this.#queued.size === 0 || this.#inFlight >= this.window) return;
-      if (this.#stream?.channel.isSuspect || this.#stream?.channel.isRetired) this.#detach();
+      if (this.#stream !== undefined && this.#isOutdated(this.#stream)) this.#detach();
       if (this.#stream === undefined) void this.#open();
       else this.#flush(this.#stream);
     });
+  }
+
+  #isOutdated({ channel, cluster }: Stream): boolean {
+    return channel.isSuspect || channel.isRetired || cluster !== this.connection.dialer.cluster;
   }
 
   async #open(): Promise<void> {
@@ -114,9 +120,10 @@ export class Pipeline {
 
   #start(channel: Channel): Stream {
     const { path, decode } = methods.pipeline;
-    const metadata = this.connection.dialer.metadata({});
+    const { dialer } = this.connection;
+    const metadata = dialer.metadata({});
     const call = channel.client.makeBidiStreamRequest(path, asBuffer, decode, metadata);
-    const stream: Stream = { call, channel, inFlight: new Map() };
+    const stream: Stream = { call, channel, cluster: dialer.cluster, inFlight: new Map() };
     channel.retain(call);
     let accepted = false;
     call.on("metadata", () => (accepted = true));
