@@ -9,7 +9,7 @@ from typing import Self
 
 from harness.observer import FAULTS_TOKEN, Observer, ProblemError
 from harness.proxy import ENTRY, Proxies
-from harness.waiting import DEADLINE_S
+from harness.waiting import DEADLINE_S, until
 from testkit import cluster
 from testkit.processes import run
 
@@ -69,6 +69,11 @@ class Cluster(cluster.Cluster):
     def kill(self, node):
         self.nodes[node].kill()
         self.nodes[node].process = None
+
+    def await_uid(self) -> None:
+        """A new cluster serves calls a moment before its nodes know its uid."""
+        call = self.observer.call_node
+        until(lambda: all(call(node, "Cluster/GetTopology").cluster_uid for node in self.nodes))
 
     def erase(self) -> None:
         """Kills all nodes, and deletes their data."""

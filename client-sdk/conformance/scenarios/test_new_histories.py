@@ -16,6 +16,7 @@ LEASE_MS = 2_000
 def cluster(tmp_path):
     with Cluster(tmp_path / "cluster", size=1) as cluster:
         cluster.start()
+        cluster.await_uid()
         yield cluster
 
 
@@ -33,6 +34,7 @@ def test_clients_follow_a_cluster_that_is_recreated(clients, cluster, observer, 
 
     cluster.erase()
     cluster.start()
+    cluster.await_uid()
     observer.open_trip(trip)
 
     def check(name):

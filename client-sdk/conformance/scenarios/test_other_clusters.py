@@ -22,10 +22,12 @@ def other_clusters(tmp_path_factory):
 
 @pytest.mark.parametrize("other_has", ["another id", "the same id"])
 def test_all_workloads_stay_in_their_cluster(
-    connect, observer, proxies, trips, other_clusters, other_has
+    connect, cluster, observer, proxies, trips, other_clusters, other_has
 ):
     other = other_clusters[other_has]
     other.start()
+    for it in (cluster, other):
+        it.await_uid()
     versions = [other.observer.trip(other.observer.open_trip(it)).version for it in trips]
     proxies.misroute("client", other.port)
     run_workloads(connect, observer, trips, nullcontext(), endpoints=[proxies.balance()])

@@ -25,25 +25,24 @@ def unhurried(connect, observer, proxies, trips):
     for trip in trips:
         client.warm_up(trip)
     proxies.delay(0.4)
-    calls = [start_marked(client, trip)[0] for trip in trips * 10]
+    calls, _ = start_holds(client, proxies, trips[-1], 30)
     for call in calls:
-        call.error()
+        call.result()
     # Those calls were overdue, which has opened the circuit breakers.
     until(lambda: routes(client, proxies, trips) == leaders(observer, trips))
     return client
 
 
-def start_marked(client, trip):
-    marker = new_id()
-    return client.start("hold", trip=trip, seats=["none"], reference=marker), marker.encode()
-
-
 def routes(client, proxies, trips):
     """Makes a call for each trip, and returns the nodes that it was sent to."""
-    calls = [start_marked(client, trip) for trip in trips]
-    for call, _ in calls:
+    markers = {new_id(): trip for trip in trips}
+    calls = [
+        client.start("hold", trip=trip, seats=["none"], reference=marker)
+        for marker, trip in markers.items()
+    ]
+    for call in calls:
         assert call.error().kind == "refused"
-    return [proxies.nodes_that_received(marker) for _, marker in calls]
+    return [proxies.nodes_that_received(marker.encode()) for marker in markers]
 
 
 def leaders(observer, trips):
