@@ -75,13 +75,42 @@ func TestACallCanHaveItsOwnTimeout(t *testing.T) {
 
 func TestACommandFollowsAProbeIfItsNodeMayBeTooOld(t *testing.T) {
 	s := newScript(t)
-	s.session.topology.setName(clusterName{id: "staging"})
+	for id := range uint64(3) {
+		s.node(id + 1).isCurrent.Store(false)
+	}
 	s.prepareCancel().begin().finish(0, lost("the connection broke"))
 	s.sleep(backoffBase)
 	s.finish(1, nil)
 	s.expectRunning(3)
-	if command := s.attempts[2]; !s.attempts[1].isProbe || command.isProbe || command.isResent {
+	if command := s.attempts[2]; !s.attempts[1].isProbe() || command.isProbe() || command.isResent {
 		t.Error("a lost probe must be repeated, and must not count as a lost command")
+	}
+}
+
+func TestANodeThatHasNotAnsweredIsAskedForItsTopologyFirst(t *testing.T) {
+	for name, c := range map[string]struct {
+		view *pb.GetTopologyResponse
+		next purpose
+		node uint64
+	}{
+		"current": {viewOf("staging", "a", 1, 1), sendsRequest, 1},
+		"older":   {viewOf("staging", "", 1, 1), probesRelease, 1},
+		"foreign": {viewOf("production", "", 1, 1), sendsRequest, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScript(t)
+			s.node(1).isCurrent.Store(false)
+			s.node(1).isVerified.Store(false)
+			s.node(3).isHealthy.Store(false)
+			s.prepareCancel().begin()
+			s.attempts[0].body, _ = encode(c.view)
+			s.finish(0, nil)
+			s.sleep(backoffBase)
+			s.expectRunning(2)
+			if next := s.attempts[1]; next.purpose != c.next || next.route.node != s.node(c.node) {
+				t.Errorf("got purpose %d at %s", next.purpose, next.conn.address)
+			}
+		})
 	}
 }
 

@@ -221,6 +221,10 @@ func (t *topology) accept(a answer) *failure {
 		return a.failure
 	}
 	f := t.merge(a.node, a.view)
+	// Only nodes of release 0.5.0 or later report a uid.
+	if f == nil && a.view.ClusterUid != "" {
+		a.node.isCurrent.Store(true)
+	}
 	a.node.isVerified.Store(f == nil)
 	if f == nil {
 		a.node.recordTopology()
