@@ -9,11 +9,22 @@ import { Worker } from "node:worker_threads";
 
 import { Client, newId } from "seatgrid";
 
-import { PATIENT, startNode } from "./node.mjs";
+import { Connection } from "../dist/transport/connection.js";
+import { Dialer } from "../dist/transport/dialer.js";
+import { methods } from "../dist/transport/methods.js";
+import { PATIENT, startNode, until } from "./node.mjs";
 import { fixtures } from "./support.mjs";
 
 const production = await startNode({ id: "production" });
 after(production.stop);
+
+/** A new cluster serves calls shortly before it has a uid. */
+async function awaitUid({ port }) {
+  const timeoutMs = PATIENT.connectTimeoutMs;
+  const connection = new Connection(`127.0.0.1:${port}`, new Dialer({}), timeoutMs);
+  const ask = () => connection.call(methods.getTopology, [new Uint8Array()], { timeoutMs });
+  await until(async () => (await ask()).clusterUid).finally(() => connection.close());
+}
 
 for (const id of ["staging", "production"]) {
   test(`nothing runs in another cluster at the advertised address of \`${id}\``, async (t) => {
@@ -21,7 +32,7 @@ for (const id of ["staging", "production"]) {
     t.after(own.stop);
     const tripId = await fixtures(production.client).openTrip();
     await fixtures(own.client).openTrip({ tripId });
-    await own.client.close();
+    await Promise.all([awaitUid(own), awaitUid(production), own.client.close()]);
     own.proxy.redirect(production.port);
     const open = () => Client.connect(`127.0.0.1:${own.port}`, PATIENT);
     // Each new client sends its first call before it has asked that address for the topology.
@@ -32,6 +43,24 @@ for (const id of ["staging", "production"]) {
     assert.equal((await production.client.getTrip({ tripId })).totals.held, 0);
   });
 }
+
+test("a client and its watch follow a cluster that is created again", async (t) => {
+  const node = await startNode();
+  t.after(node.stop);
+  await awaitUid(node);
+  const client = await node.open();
+  t.after(() => client.close());
+  const tripId = await fixtures(client).openTrip();
+  await client.hold({ tripId, seats: ["1A"] });
+  const watch = client.watch({ tripId });
+  assert.equal((await watch.next()).value.trip.totals.held, 1);
+
+  await node.restore(undefined);
+  await awaitUid(node);
+  await fixtures(client).openTrip({ tripId });
+  assert.equal((await watch.next()).value.trip.totals.held, 0);
+  assert.equal((await client.hold({ tripId, seats: ["1A"] })).replayed, false);
+});
 
 test("a final refusal also refuses a delayed request of another process", async () => {
   const { client } = production;

@@ -244,6 +244,19 @@ test("a call that only other clusters could serve names both", async (t) => {
   assert.match(call.error.message, /`staging`, but (leader|follower):1 .* `production`/);
 });
 
+test("an idle client learns a new cluster's uid soon, but only from an endpoint", async (t) => {
+  const { client, sent, views, advance } = await scripted(t, {}, view({ clusterUid: "" }));
+  views[LEADER] = view({ clusterUid: "other" });
+  await advance(1_000);
+  observe(client.cancel(HOLD));
+  await sent[0].reply(CANCELLED);
+  views[FOLLOWER] = view();
+  await advance(2_000);
+  observe(client.cancel(HOLD));
+  assert.deepEqual(each(sent, "cluster"), ["/staging", "first/staging"]);
+  assert.equal(sent[1].to, FOLLOWER);
+});
+
 test("another uid is adopted only from an endpoint, when no node has the known one", async (t) => {
   const { client, sent, views } = await scripted(t);
   const [down, own] = [Failure.notSent("connection refused"), view({ history: 7n })];

@@ -44,17 +44,3 @@ test("a consumer learns of a lost change after an outage that outlasts its lease
   }
   await assert.rejects(consume(), { code: "CURSOR_EXPIRED", lostHistory: true });
 });
-
-test("a client and its watch follow a cluster that is created again", async (t) => {
-  const { client, restore, stop } = await startNode();
-  t.after(stop);
-  const tripId = await fixtures(client).openTrip();
-  await client.hold({ tripId, seats: ["1A"] });
-  const watch = client.watch({ tripId });
-  assert.equal((await watch.next()).value.trip.totals.held, 1);
-
-  await restore(undefined);
-  await fixtures(client).openTrip({ tripId });
-  assert.equal((await watch.next()).value.trip.totals.held, 0);
-  assert.equal((await client.hold({ tripId, seats: ["1A"] })).replayed, false);
-});

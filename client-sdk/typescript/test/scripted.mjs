@@ -72,10 +72,10 @@ export function observe(promise) {
  * Connects through the follower. `sent` lists the attempts. `views` has each address's answer to
  * topology requests, and `answers` has a function for each RPC that is answered at once.
  */
-export async function scripted(t, options) {
+export async function scripted(t, options, first = view()) {
   const clock = controlTime(t);
   const sent = [];
-  const views = { [LEADER]: view(), [FOLLOWER]: view() };
+  const views = { [LEADER]: first, [FOLLOWER]: first };
   const answers = {};
   const channels = new WeakMap();
   const transmit = (connection, rpc, body, attempt, done) => {

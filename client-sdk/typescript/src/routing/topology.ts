@@ -11,8 +11,8 @@ import { Node, type NodeSettings } from "./node.js";
 
 const MAX_SHARDS = 4_096;
 const IDLE_POLL_INTERVAL_MS = 10_000;
-/** Time between polls while only advertised nodes report a uid, as when an endpoint is starting. */
-const UID_POLL_INTERVAL_MS = 1_000;
+/** The first time between polls while the uid is unknown. */
+const UID_POLL_INTERVAL_MS = 250;
 /** Minimum time between polls, so that a burst of failures triggers only one. */
 export const POLL_INTERVAL_MS = 50;
 /** Time for one node's view, in addition to the connect timeout. */
@@ -57,6 +57,7 @@ export class Topology {
   readonly #asking = new Map<Node, { generation: number; answer: Promise<Answer> }>();
   #shards: Shard[] = [];
   #timer: NodeJS.Timeout | undefined;
+  readonly #createdAt = performance.now();
   #lastPollAt = 0;
   #nextPollAt = Infinity;
   #closed = false;
@@ -239,11 +240,7 @@ export class Topology {
       const unknown = (): Shard => ({ leader: undefined, term: 0n, listeners: new Set() });
       this.#shards = Array.from({ length: view.shardCount }, unknown);
     }
-    if (this.#name.clusterUid === "" && view.clusterUid !== "") {
-      // An advertised address could lead to another cluster with the same id.
-      if (this.#seeds.has(node)) this.#setName(view);
-      else this.markStale(UID_POLL_INTERVAL_MS);
-    }
+    if (this.#name.clusterUid === "") this.#learnUid(node, view);
     if (view.clusterUid === this.#name.clusterUid) this.#ownViews++;
     if (view.history < this.history) {
       node.admit("outdated");
@@ -258,6 +255,14 @@ export class Topology {
     // Calls prefer nodes that have answered.
     if (this.#nodes.size > known) this.markStale();
     return undefined;
+  }
+
+  #learnUid(node: Node, view: GetTopologyResponse): void {
+    // An advertised address could lead to another cluster with the same id.
+    if (view.clusterUid !== "" && this.#seeds.has(node)) return this.#setName(view);
+    // A new cluster gets its uid within seconds, but one before 0.5.0 never does. So the interval
+    // grows with the client's age.
+    this.markStale(Math.max(performance.now() - this.#createdAt, UID_POLL_INTERVAL_MS));
   }
 
   /** Excludes a node whose view is not one of the client's cluster. */
