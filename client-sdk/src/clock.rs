@@ -3,6 +3,12 @@
 
 use std::time::{Duration, Instant};
 
+/// The precise time on tokio's clock, which a test may have paused.
+#[inline]
+pub(crate) fn now() -> Instant {
+    tokio::time::Instant::now().into_std()
+}
+
 /// The deadline of one attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Deadline {
@@ -35,7 +41,7 @@ impl DeadlineCache {
     #[inline]
     pub(crate) fn deadline(&mut self) -> Deadline {
         // Ticks are only compared for equality, so wall-clock adjustments are harmless.
-        self.deadline_in(coarse_unix_time(), Instant::now)
+        self.deadline_in(coarse_unix_time(), now)
     }
 
     #[inline]

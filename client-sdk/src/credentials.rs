@@ -2,9 +2,12 @@
 
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
 
+use parking_lot::RwLock;
+use proto::metadata::{CLUSTER_KEY, ClusterName};
 use tls::{CertStore, Connector};
-use tonic::metadata::{Ascii, MetadataValue};
+use tonic::metadata::{Ascii, BinaryMetadataValue, MetadataValue};
 use tonic::service::Interceptor;
 use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Endpoint;
@@ -61,7 +64,7 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// A connection that adds the client's token and history id to each call.
+/// A connection that adds the client's token, cluster and history id to each call.
 pub(crate) type Channel = InterceptedService<tonic::transport::Channel, Headers>;
 
 #[derive(Clone, Debug, Default)]
@@ -69,6 +72,8 @@ pub(crate) struct Headers {
     bearer: Option<MetadataValue<Ascii>>,
     history: Option<MetadataValue<Ascii>>,
     node: Option<Addressee>,
+    /// Shared by all connections of a client, which learns it after it has opened them.
+    cluster: Arc<RwLock<Option<BinaryMetadataValue>>>,
 }
 
 /// The node that must answer a call.
@@ -98,6 +103,10 @@ impl Interceptor for Headers {
             }
             None => {}
         }
+        if let Some(cluster) = self.cluster.read().clone() {
+            request.metadata_mut().insert_bin(CLUSTER_KEY, cluster);
+        }
+        proto::metadata::declare_finality(request.metadata_mut());
         proto::metadata::request_exact_codes(request.metadata_mut());
         Ok(request)
     }
@@ -138,10 +147,16 @@ impl Dialer {
         Ok(Self { options, tls: Some(Connector::new(store)), headers })
     }
 
-    /// Limits all calls to one history.
+    /// The settings of a new client, whose calls are limited to one history.
     pub(crate) fn in_history(mut self, history: u64) -> Self {
         self.headers.history = Some(history.into());
+        self.headers.cluster = Arc::default();
         self
+    }
+
+    /// Makes a node of any other cluster refuse the later calls of all connections.
+    pub(crate) fn name_cluster(&self, cluster: &ClusterName) {
+        *self.headers.cluster.write() = Some(cluster.to_value());
     }
 
     /// Addresses all calls to one node.

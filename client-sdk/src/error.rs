@@ -115,8 +115,11 @@ pub struct Refusal {
     pub position: Option<Position>,
     /// Whether the result comes from an earlier command with the same id.
     pub replayed: bool,
-    /// Whether that command succeeded, but its places have since been lost or changed.
-    /// [`Client::send`](crate::Client::send) returns its original result.
+    /// Whether the cluster will never execute this command, whichever process has sent it. See
+    /// [`Error::is_final`].
+    pub is_final: bool,
+    /// Whether an earlier command with the same id succeeded, but its places have since been lost
+    /// or changed. [`Client::send`](crate::Client::send) returns its original result.
     pub superseded: bool,
     /// The hold's present state, if the command is superseded and the hold is still retained.
     pub state: Option<HoldState>,
@@ -136,6 +139,8 @@ pub struct Invalid {
     pub message: String,
     /// Whether the result comes from an earlier command with the same id.
     pub replayed: bool,
+    /// See [`Error::is_final`].
+    pub is_final: bool,
     /// For a bundle or season, the trip whose part is invalid.
     pub trip: Option<TripId>,
 }
@@ -161,6 +166,7 @@ impl Error {
             field,
             message,
             replayed: false,
+            is_final: false,
             trip: None,
         }))
     }
@@ -214,6 +220,20 @@ impl Error {
         }
     }
 
+    /// Whether the cluster has stored this refusal under the command's id, or its cause is
+    /// permanent. Then no copy of the command can execute, whichever process has sent it.
+    ///
+    /// Any other refusal says only that this client's attempts did not execute and never will. See
+    /// [`HoldWith::final_refusal`](crate::HoldWith::final_refusal).
+    #[must_use]
+    pub fn is_final(&self) -> bool {
+        match self {
+            Self::Refused(refusal) => refusal.is_final,
+            Self::Invalid(invalid) => invalid.is_final,
+            _ => false,
+        }
+    }
+
     /// The details, if this is [`Error::Refused`].
     #[must_use]
     pub fn refusal(&self) -> Option<&Refusal> {
@@ -255,6 +275,7 @@ impl From<Problem> for Error {
                 field: problem.field,
                 message,
                 replayed: problem.replayed,
+                is_final: problem.is_final || problem.replayed,
                 trip: refusing_trip(&problem.trip_id),
             })),
             _ => Self::Refused(Box::new(Refusal::new(problem, message))),
@@ -299,6 +320,7 @@ impl Refusal {
             available: problem.available,
             position: problem.position.map(Position::from),
             replayed: problem.replayed,
+            is_final: problem.is_final || problem.replayed,
             superseded: false,
             state: None,
             places: None,

@@ -13,6 +13,7 @@ use client_sdk::{Error, Lost};
 use mutants::FaultMutant;
 use node::simulation::{failure_problem, read_problem};
 use parking_lot::Mutex;
+use proto::methods::Method;
 use proto::pb::{Code, Problem};
 use proto::ring;
 use raft::mutant::{Mutant, planted};
@@ -114,7 +115,7 @@ impl Client {
             let reply = async move { unary(world, node, forward, shard, work).await.flatten() };
             SimNode::await_reply(attempt, reply)
         };
-        self.service.attempts(Call::read(shard), send).await.ok()
+        self.service.attempts(Call::to(Method::GetTrip, shard), send).await.ok()
     }
 
     /// A new id.
@@ -179,8 +180,8 @@ impl Client {
             })
         };
         let call = match FaultMutant::TrustsUnstoredRefusals.is_planted() {
-            true => Call::read(shard),
-            false => Call::command(shard, resent),
+            true => Call::to(Method::GetTrip, shard),
+            false => Call::to(Method::Pipeline, shard).after_lost_attempt(resent),
         };
         let result = match service.attempts(call, send).await {
             Err(error) if !error.is_retryable() => newest.lock().take().ok_or(error),

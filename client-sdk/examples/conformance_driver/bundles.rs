@@ -16,7 +16,8 @@ pub(crate) async fn bundle(client: &Client, request: &Request) -> Result<Value> 
     if request.op == "hold_bundle" {
         let part = |trip: TripId| Hold::seats(&trip, &request.seats).if_names(request.if_names);
         let parts = request.trips()?.into_iter().map(part);
-        return bundle_json(&client.hold_bundle(HoldBundle::new(parts).id(id)).await?);
+        let bundle = HoldBundle::new(parts).id(id).final_refusal(request.final_refusal);
+        return bundle_json(&client.hold_bundle(bundle).await?);
     }
     let trip = request.trip()?;
     bundle_json(&match request.op.as_str() {
@@ -69,7 +70,8 @@ pub(crate) async fn season(client: &Client, request: &Request) -> Result<Value> 
                     HoldSeason::new(HoldBest::new(&season, quantity).if_names(request.if_names))
                 }
             };
-            bundle_json(&client.hold_season(hold.id(request.hold_id()?)).await?)?
+            let hold = hold.id(request.hold_id()?).final_refusal(request.final_refusal);
+            bundle_json(&client.hold_season(hold).await?)?
         }
         _ => return Err(request.unsupported()),
     })

@@ -33,7 +33,11 @@ pub(crate) async fn connect(request: &Request) -> Result<Client> {
     if let Some(token) = &request.token {
         credentials = credentials.token(token);
     }
-    Ok(Client::connect_with(request.endpoints.clone(), options, &credentials).await?)
+    let mut client = Client::connect_with(request.endpoints.clone(), options, &credentials).await?;
+    if let Some(ms) = request.close_timeout_ms {
+        client = client.with_close_timeout(Duration::from_millis(ms));
+    }
+    Ok(client)
 }
 
 pub(crate) fn hold(request: &Request) -> Result<Hold> {
@@ -74,6 +78,7 @@ pub(crate) async fn create(client: &Client, request: &Request) -> Result<Value> 
         .fare_class(&request.fare_class)
         .cheapest_class(request.cheapest_class)
         .override_rules(request.override_rules)
+        .final_refusal(request.final_refusal)
         .if_names(request.if_names);
     let held = client.send(hold).await?.check()?;
     let mut result = held_json(&held.value);

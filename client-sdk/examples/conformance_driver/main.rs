@@ -75,10 +75,22 @@ impl Driver {
                 self.clients.put(&request.client, client.clone());
                 Ok(json!({ "shard_count": client.shard_count() }))
             }
-            ("close", _) => {
-                let client = self.clients.take(&request.client)?;
-                drop(self.calls.take(&request.client)?.write().await);
+            ("close", "") => {
+                let client = self.client(request)?;
+                let calls = self.calls.get(&request.client)?;
+                if !request.keep {
+                    self.forget(&request.client);
+                }
+                drop(calls.write().await);
                 client.close().await;
+                Ok(json!({}))
+            }
+            ("discard", _) => {
+                self.forget(&request.client);
+                Ok(json!({}))
+            }
+            ("delete", "group") => {
+                self.client(request)?.delete_group(&request.group).await?;
                 Ok(json!({}))
             }
             ("guard", action) => self.guard(action, request).await,
@@ -95,6 +107,11 @@ impl Driver {
             ("hold" | "open", _) => calls::create(&self.client(request)?, request).await,
             _ => calls::change(&self.client(request)?, request).await,
         }
+    }
+
+    fn forget(&self, client: &str) {
+        drop(self.clients.take(client));
+        drop(self.calls.take(client));
     }
 
     fn client(&self, request: &Request) -> Result<Client> {

@@ -37,7 +37,8 @@ pub(crate) async fn run(client: &Client, request: &Request) -> Result<Value> {
         }
         "join_waitlist" => {
             let party = HoldBest { id: hold, ..HoldBest::new(&trip, request.quantity) };
-            let joined = client.join_waitlist(JoinWaitlist::new(party).if_names(names)).await?;
+            let join = JoinWaitlist::new(party).if_names(names);
+            let joined = client.join_waitlist(join.final_refusal(request.final_refusal)).await?;
             json!({ "queue_position": joined.queue_position })
         }
         "reset_group" => {

@@ -23,6 +23,18 @@ impl Driver {
                 self.guards.put(name, guard);
                 Ok(held)
             }
+            "begin_payment" => {
+                let mut guard = self.guards.take(name)?;
+                let begun = guard.begin_payment().await;
+                self.guards.put(name, guard);
+                Ok(json!({ "pinned_until_ms": begun?.pinned_until.as_unix_ms() }))
+            }
+            "extend" => {
+                let mut guard = self.guards.take(name)?;
+                let extended = guard.extend(request.ttl().unwrap_or_default()).await;
+                self.guards.put(name, guard);
+                Ok(json!({ "expires_at_ms": extended?.expires_at.as_unix_ms() }))
+            }
             "confirm" => {
                 Ok(json!({ "fence": self.guards.take(name)?.confirm().await?.fence.get() }))
             }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use proto::ids::ShardId;
 use proto::limits::MAX_PEER_MESSAGE_BYTES;
+use proto::methods::Method;
 use proto::pb;
 use proto::pb::backup_client::BackupClient;
 use proto::pb::export_shard_response::Part;
@@ -11,6 +12,7 @@ use proto::pb::record_backup_request::Event;
 use tonic::{Response, Status, Streaming};
 
 use crate::client::Client;
+use crate::client::operator_routes::may_send_again;
 use crate::client::unary::Target;
 use crate::error::Error;
 use crate::retry::attempt::Failure;
@@ -78,7 +80,7 @@ impl Client {
                 .max_decoding_message_size(MAX_PEER_MESSAGE_BYTES);
             Ok(backup.export_shard(target.request(request)).await?.into_inner())
         };
-        ShardExport::begin(self.shared.unary(shard, call).await?).await
+        ShardExport::begin(self.shared.unary(Method::ExportShard, shard, call).await?).await
     }
 
     /// Like [`Client::export_shard`], from the replica at `endpoint`, which may be a follower. The
@@ -117,7 +119,7 @@ impl Client {
             backup.read_log(target.request(request)).await
         };
         let deadline = self.shared.options.deadline;
-        let mut best = match self.shared.unary(shard, read).await {
+        let mut best = match self.shared.unary(Method::ReadLog, shard, read).await {
             Ok(log) => log.into_inner(),
             // The leader may be unable to read its log. Every replica has the committed entries.
             Err(error) if error.is_retryable() => {
@@ -159,7 +161,8 @@ impl Client {
             Ok(backup.export_metadata(request).await?.into_inner())
         };
         // Any node can answer; the shard only selects the first one to ask.
-        self.shared.unary_as(Call::read(ShardId::new(0)).slow(self.options().deadline), call).await
+        let to_any = Call::to(Method::ExportMetadata, ShardId::new(0));
+        self.shared.unary_as(to_any.slow(self.options().deadline), call).await
     }
 
     /// A number that changes with the seasons, tenants and credentials in the metadata.
@@ -168,7 +171,7 @@ impl Client {
             let request = target.request(pb::GetMetadataDigestRequest {});
             BackupClient::new(target.channel.clone()).get_metadata_digest(request).await
         };
-        Ok(self.on_any_node(self.shared.options.deadline, call).await?.digest)
+        Ok(self.on_any_node(Method::GetMetadataDigest, self.options().deadline, call).await?.digest)
     }
 
     /// Appends an audit entry to every shard at a moment when no bundle is half done. Returns
@@ -186,7 +189,7 @@ impl Client {
                 result => result.map(|response| response.map(Some)),
             }
         };
-        self.on_any_node(MESSAGE_TIMEOUT, call).await
+        self.on_any_node(Method::TakeCut, MESSAGE_TIMEOUT, call).await
     }
 
     /// Records a backup or an archive's progress in the cluster's metadata.
@@ -196,12 +199,13 @@ impl Client {
             let request = target.request(request.clone());
             BackupClient::new(target.channel.clone()).record_backup(request).await
         };
-        self.on_any_node(self.shared.options.deadline, call).await.map(drop)
+        self.on_any_node(Method::RecordBackup, self.options().deadline, call).await.map(drop)
     }
 
     /// Tries each node once, because during an upgrade only some have the call.
     async fn on_any_node<T, R: Future<Output = Result<Response<T>, Status>>>(
         &self,
+        method: Method,
         timeout: Duration,
         call: impl Fn(Target) -> R,
     ) -> Result<T, Error> {
@@ -211,6 +215,7 @@ impl Client {
         for node in nodes {
             match self.call_node_within(timeout, &node, call(Target::only(&node, timeout))).await {
                 Ok(response) => return Ok(response),
+                Err(error) if !may_send_again(method, &error) => return Err(error),
                 Err(error) => first_error = first_error.or(Some(error)),
             }
         }

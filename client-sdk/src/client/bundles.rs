@@ -2,6 +2,7 @@
 
 use proto::ids::{CommandId, HoldId, ShardId, TripId};
 use proto::limits::MAX_RESPONSE_BYTES;
+use proto::methods::Method;
 use proto::pb::bundles_client::BundlesClient;
 use proto::pb::{self, Code, HoldState};
 
@@ -17,10 +18,11 @@ use crate::request::{
 
 /// Calls a `Bundles` method. Any node answers it, but the leader of `$trip` needs fewer hops.
 macro_rules! call {
-    ($client:ident, $method:ident, $trip:expr, $id:expr, $request:expr) => {{
-        let (shard, timeout) = ($client.preferred_shard($trip), $client.long_attempt_timeout());
-        let call = |channel, request| async move { bundles(channel).$method(request).await };
-        $client.shared.tracked_rpc(timeout, shard, $id, $request, call).await
+    ($client:ident, $rpc:ident, $method:ident, $trip:expr, $id:expr, $request:expr) => {{
+        let call = $client.call_to(Method::$rpc, $client.preferred_shard($trip));
+        let call = call.slow($client.long_attempt_timeout());
+        let send = |channel, request| async move { bundles(channel).$method(request).await };
+        $client.shared.tracked_rpc(call, $id, $request, send).await
     }};
 }
 
@@ -63,7 +65,7 @@ impl Client {
     pub async fn get_bundle(&self, trip: &TripId, bundle: HoldId) -> Result<pb::Bundle, Error> {
         let request =
             pb::GetBundleRequest { trip_id: trip.to_string(), bundle_id: hold_bytes(bundle) };
-        present(call!(self, get_bundle, Some(trip), None, request)?.bundle)
+        present(call!(self, GetBundle, get_bundle, Some(trip), None, request)?.bundle)
     }
 
     /// The shard whose leader gets a call that any node can answer.
@@ -77,7 +79,8 @@ impl Operation for HoldBundle {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Bundle>, Error> {
         let (lead, id) = (self.lead_trip(), Some(self.id.into()));
-        held(call!(client, hold_bundle, lead.as_ref(), id, self.into_request())?)
+        let client = client.asking_final_refusal(self.final_refusal);
+        held(call!(client, HoldBundle, hold_bundle, lead.as_ref(), id, self.into_request())?)
     }
 }
 
@@ -86,7 +89,10 @@ impl Operation for ExtendBundle {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Bundle>, Error> {
         let id = Some(self.id);
-        promised(call!(client, extend_bundle, Some(&self.trip), id, self.into_request())?.bundle)
+        promised(
+            call!(client, ExtendBundle, extend_bundle, Some(&self.trip), id, self.into_request())?
+                .bundle,
+        )
     }
 }
 
@@ -95,7 +101,14 @@ impl Operation for BeginBundlePayment {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Bundle>, Error> {
         let id = Some(self.id);
-        let reply = call!(client, begin_bundle_payment, Some(&self.trip), id, self.into_request())?;
+        let reply = call!(
+            client,
+            BeginBundlePayment,
+            begin_bundle_payment,
+            Some(&self.trip),
+            id,
+            self.into_request()
+        )?;
         promised(reply.bundle)
     }
 }
@@ -105,7 +118,17 @@ impl Operation for ConfirmBundle {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Bundle>, Error> {
         let id = Some(Ending::Confirm.key(self.bundle));
-        promised(call!(client, confirm_bundle, Some(&self.trip), id, self.into_request())?.bundle)
+        promised(
+            call!(
+                client,
+                ConfirmBundle,
+                confirm_bundle,
+                Some(&self.trip),
+                id,
+                self.into_request()
+            )?
+            .bundle,
+        )
     }
 }
 
@@ -114,7 +137,14 @@ impl Operation for ReleaseBundle {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Bundle>, Error> {
         let id = Some(Ending::Release.key(self.bundle));
-        let reply = call!(client, release_bundle, Some(&self.trip), id, self.into_request())?;
+        let reply = call!(
+            client,
+            ReleaseBundle,
+            release_bundle,
+            Some(&self.trip),
+            id,
+            self.into_request()
+        )?;
         Ok(outcome(present(reply.bundle)?, false, false))
     }
 }
@@ -124,7 +154,8 @@ impl Operation for CancelBundle {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Bundle>, Error> {
         let id = Some(Ending::Cancel.key(self.bundle));
-        let reply = call!(client, cancel_bundle, Some(&self.trip), id, self.into_request())?;
+        let reply =
+            call!(client, CancelBundle, cancel_bundle, Some(&self.trip), id, self.into_request())?;
         Ok(outcome(present(reply.bundle)?, false, false))
     }
 }

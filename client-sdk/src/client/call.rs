@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use proto::ids::ShardId;
 use proto::limits::MAX_RESPONSE_BYTES;
 use proto::pb::inventory_client::InventoryClient;
 use proto::pb::pipeline_command::Command;
@@ -18,7 +17,7 @@ use crate::error::Error;
 use crate::pipeline::{Lost, Pending, SubmitError};
 use crate::retry;
 use crate::retry::attempt::{Failure, throttled, too_large};
-use crate::retry::call::{Attempt, Progress};
+use crate::retry::call::{Attempt, Call, Progress};
 use crate::spans;
 use crate::topology::node::Node;
 
@@ -29,28 +28,24 @@ const MIN_ROOM_WAIT: Duration = Duration::from_secs(1);
 pub(crate) type Shared = retry::Shared<Node>;
 
 impl Shared {
-    /// Sends a command to the leader of `shard`, retrying until the deadline. Also returns whether
-    /// another attempt may have executed.
+    /// Sends a command to the leader of its shard, retrying until the deadline. Also returns
+    /// whether another attempt may have executed.
     pub(crate) async fn execute(
         &self,
-        shard: ShardId,
+        call: Call,
         command: &Command,
-        hedges: bool,
     ) -> Result<(Reply, bool), Error> {
         let tracked = self.unanswered.track(command);
         let mut was_resent = false;
         let attempt = |attempt: Attempt<Node>| {
-            was_resent |= attempt.resent;
+            was_resent |= attempt.overlaps;
             send(attempt, command)
         };
-        let span = spans::command(shard, command);
-        let call = unary::begin(shard, &tracked);
-        let call = if hedges { call } else { call.slow(self.options.attempt_timeout) };
-        let attempts = self.attempts(call, attempt);
-        let answer = attempts.instrument(span.clone()).await;
-        spans::record_result(&span, &answer);
-        tracked.finish(&answer);
-        answer.map(|reply| (reply, was_resent))
+        let span = spans::command(call.shard(), command);
+        let attempts = self.run(unary::begin(call, &tracked), attempt);
+        let ended = attempts.instrument(span.clone()).await;
+        spans::record_result(&span, &ended.result);
+        tracked.finish(ended).map(|reply| (reply, was_resent))
     }
 }
 
@@ -80,7 +75,7 @@ pub(super) async fn send(mut attempt: Attempt<Node>, command: &Command) -> Progr
 /// Also returns the number of replies that the connection had delivered.
 async fn submit(attempt: &mut Attempt<Node>, command: &Command) -> Result<(Pending, u64), Failure> {
     loop {
-        let pipe = attempt.node.pipe(attempt.resent);
+        let pipe = attempt.node.pipe(attempt.overlaps);
         let replies = pipe.liveness.replies();
         match pipe.submit(command, attempt) {
             Ok(pending) => return Ok((pending, replies)),

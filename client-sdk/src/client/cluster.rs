@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use proto::ids::{NodeId, ShardId};
 use proto::metadata::{NODE_KEY, PROBE_DISK_KEY};
+use proto::methods::Method;
 use proto::pb;
 use proto::pb::cluster_client::ClusterClient;
 
@@ -13,7 +14,7 @@ use crate::client::Client;
 use crate::client::unary::Target;
 use crate::credentials::Channel;
 use crate::error::Error;
-use crate::retry::attempt::{Attempts, Failure, Verdict};
+use crate::retry::attempt::{Attempts, Failure};
 use crate::retry::call::Call;
 use crate::topology::node::Node;
 use crate::topology::refresh;
@@ -35,17 +36,26 @@ impl Client {
     pub(super) async fn topology_with_source(
         &self,
     ) -> Result<(Arc<Node>, pb::GetTopologyResponse), Error> {
+        let topology = &self.shared.topology;
         let mut last = Error::Unavailable { message: "no known nodes".into() };
-        for node in self.shared.topology.sources() {
+        let mut unusable = Vec::new();
+        for node in topology.sources() {
             match refresh::fetch(&node).await {
-                Ok(view) => match self.shared.topology.merge(&view) {
-                    Err(error) if error.is_retryable() => last = error,
-                    merged => return merged.map(|()| (node, view)),
+                Ok(view) => match topology.accept(&node, &view) {
+                    Err(error) if error.is_retryable() => {
+                        last = error;
+                        unusable.push((node, view));
+                    }
+                    accepted => return accepted.map(|()| (node, view)),
                 },
                 Err(error) => last = error,
             }
         }
-        Err(last)
+        if !topology.adopt_successor(&unusable) {
+            return Err(last);
+        }
+        topology.refresh.request();
+        unusable.into_iter().find(|(node, view)| topology.accept(node, view).is_ok()).ok_or(last)
     }
 
     /// Returns the status of the node at `endpoint` and its replicas.
@@ -86,7 +96,7 @@ impl Client {
     }
 
     /// Starts to transfer leadership of a shard to `to`, or to any other voter if `None`.
-    /// [`Client::status`] shows whether that node has taken over.
+    /// [`Client::status`] shows whether that node has taken over, also after [`Error::Unknown`].
     pub async fn transfer_leader(&self, shard: ShardId, to: Option<NodeId>) -> Result<(), Error> {
         let to_node = to.map_or(0, NodeId::get);
         let request = pb::TransferLeaderRequest { shard: shard.get(), to_node };
@@ -98,7 +108,10 @@ impl Client {
         };
         // An election takes longer than a command.
         let timeout = self.shared.options.deadline;
-        self.shared.unary_as(Call::read(shard).slow(timeout), call).await.map(drop)
+        self.shared
+            .unary_as(Call::to(Method::TransferLeader, shard).slow(timeout), call)
+            .await
+            .map(drop)
     }
 
     /// Snapshots every replica on the node at `endpoint`. Waits up to [`SNAPSHOT_TIMEOUT`] for the
@@ -114,17 +127,10 @@ impl Client {
     /// cluster from `seatgrid dev --ephemeral` allows it. The call is not retried.
     pub async fn advance_clock(&self, by: Duration) -> Result<pb::AdvanceClockResponse, Error> {
         let by_ms = u64::try_from(by.as_millis()).unwrap_or(u64::MAX);
-        let mut last = Error::Unavailable { message: "no known nodes".into() };
-        for node in self.shared.topology.sources() {
-            if let Err(error) = refresh::fetch(&node).await {
-                last = error;
-                continue;
-            }
-            let mut clock = pb::test_clock_client::TestClockClient::new(node.channel());
-            let call = clock.advance_clock(pb::AdvanceClockRequest { by_ms });
-            return self.call_node_within(ADVANCE_TIMEOUT, &node, call).await;
-        }
-        Err(last)
+        let (node, _) = self.topology_with_source().await?;
+        let mut clock = pb::test_clock_client::TestClockClient::new(node.channel());
+        let call = clock.advance_clock(pb::AdvanceClockRequest { by_ms });
+        self.call_node_within(ADVANCE_TIMEOUT, &node, call).await
     }
 
     /// Appends an audit entry to a shard's log and returns its index.
@@ -136,7 +142,7 @@ impl Client {
                 .await?
                 .into_inner())
         };
-        Ok(self.shared.unary(shard, call).await?.index)
+        Ok(self.shared.unary(Method::StartAudit, shard, call).await?.index)
     }
 
     /// Returns the result of the audit at `index` from the node at `endpoint`.
@@ -168,6 +174,11 @@ impl Client {
         node: &Node,
         call: impl Future<Output = RpcResult<T>>,
     ) -> Result<T, Error> {
+        let topology = &self.shared.topology;
+        if node.health.is_foreign() {
+            let message = topology.with_foreign_addresses("the call was not sent");
+            return Err(Error::Unavailable { message });
+        }
         let failure = match tokio::time::timeout(timeout, call).await {
             Ok(Ok(answer)) if node.is_relayed() && !answer.metadata().contains_key(NODE_KEY) => {
                 Failure::from(pb::Problem::new(
@@ -179,11 +190,12 @@ impl Client {
             Ok(Err(status)) => Failure::from(status),
             Err(_) => Failure::Lost(crate::pipeline::Lost::TimedOut),
         };
-        let mut attempts = Attempts::default();
-        match attempts.classify(failure) {
-            Verdict::Final(error) => Err(error),
-            Verdict::Again { .. } => Err(attempts.give_up(&format!("endpoint {}", node.endpoint))),
+        let mut place = format!("endpoint {}", node.endpoint);
+        if let Some(answer) = failure.other_cluster() {
+            topology.refused_by_other_cluster(std::ptr::from_ref(node).addr(), answer);
+            place = format!("{place}; the client's cluster is `{}`", topology.cluster_id());
         }
+        Err(Attempts::error_of_only(failure, &place))
     }
 }
 

@@ -1,6 +1,7 @@
 //! Fault injection, for testing a booking service against a staging cluster.
 
 use proto::ids::{HoldId, TripId};
+use proto::methods::Method;
 use proto::pb;
 use proto::pb::faults_client::FaultsClient;
 use tonic::metadata::{Ascii, MetadataValue};
@@ -73,7 +74,12 @@ impl Faults {
             self.sign(&mut request);
             async move { Ok(FaultsClient::new(target.channel).expire_now(request).await?.into_inner()) }
         };
-        Ok(self.client.shared.unary(self.client.shard_of(trip), call).await?.expired)
+        Ok(self
+            .client
+            .shared
+            .unary(Method::ExpireNow, self.client.shard_of(trip), call)
+            .await?
+            .expired)
     }
 
     fn signed<T>(&self, message: T) -> tonic::Request<T> {

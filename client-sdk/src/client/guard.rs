@@ -8,6 +8,7 @@ use tokio::task::JoinHandle;
 use tracing::Instrument as _;
 
 use crate::client::Client;
+use crate::client::open_guards::OpenGuard;
 use crate::client::operation::Operation;
 use crate::client::settle::settle_later;
 use crate::error::Error;
@@ -19,6 +20,7 @@ use crate::request::{BeginPayment, Extend, HoldWith, Release, Swap};
 ///
 /// The release runs in the background with the usual retries. If it fails, the hold expires
 /// normally. If a client has several guards of one hold, only the last one releases it.
+/// [`Client::close`] waits for open guards.
 #[derive(Debug)]
 #[must_use = "dropping the guard releases the hold"]
 pub struct HoldGuard {
@@ -27,6 +29,7 @@ pub struct HoldGuard {
     disarmed: bool,
     runtime: Handle,
     extender: Option<JoinHandle<()>>,
+    open: OpenGuard,
 }
 
 impl Client {
@@ -47,6 +50,7 @@ impl Client {
         let (client, request): (_, HoldWith) = (self.clone(), request.into());
         // Always wait for the reply, because a release that overtook its hold would do nothing.
         let working = client.guarded.work();
+        let open = client.guarded.open.add();
         let call = async move {
             let _working = working;
             // A guard takes a replayed hold for its own if its call was resent. With an id that
@@ -58,7 +62,7 @@ impl Client {
                 }
             })?;
             let owned = outcome.is_own();
-            outcome.into_current().map(|held| HoldGuard::new(client, held, owned))
+            outcome.into_current().map(|held| HoldGuard::new(client, held, owned, open))
         };
         tokio::spawn(call.in_current_span()).await.unwrap_or_else(|error| {
             match error.try_into_panic() {
@@ -74,20 +78,21 @@ impl Client {
     ///
     /// If other processes may send the same hold id, use [`Client::hold_guarded`].
     pub fn guard(&self, held: Held) -> HoldGuard {
-        HoldGuard::new(self.clone(), held, true)
+        HoldGuard::new(self.clone(), held, true, self.guarded.open.add())
     }
 }
 
 impl HoldGuard {
-    fn new(client: Client, held: Held, owned: bool) -> Self {
+    fn new(client: Client, held: Held, owned: bool, open: OpenGuard) -> Self {
         let runtime = Handle::current();
         client.guarded.add(&held, owned);
-        Self { client, held, disarmed: false, runtime, extender: None }
+        Self { client, held, disarmed: false, runtime, extender: None, open }
     }
 
     /// The guarded hold, as of the last call of a method of this guard.
     #[must_use = "this only borrows the hold"]
     pub fn held(&self) -> &Held {
+        self.open.enter();
         &self.held
     }
 
@@ -96,6 +101,7 @@ impl HoldGuard {
     /// If the call fails or is cancelled, the hold is not released, because it may have been
     /// confirmed. To retry, clone [`HoldGuard::held`] beforehand and pass it to [`Client::book`].
     pub async fn book(mut self) -> Result<Booked, Error> {
+        self.open.enter();
         self.stop_extending();
         self.disarmed = true;
         self.client.book(&self.held).await
@@ -108,6 +114,7 @@ impl HoldGuard {
 
     /// Releases the hold and waits for the result.
     pub async fn release(mut self) -> Result<Done, Error> {
+        self.open.enter();
         self.stop_extending();
         let released = self.client.release(&self.held).await?;
         self.disarmed = true;
@@ -177,6 +184,7 @@ impl HoldGuard {
 
     /// Sends a command for the hold and records its present seats.
     async fn send<R: Operation>(&mut self, request: R) -> Result<R::Output, Error> {
+        self.open.enter();
         let outcome = self.client.send(request).await?.check()?;
         if let Some(places) = outcome.places {
             self.held.seats = places.seats;

@@ -8,11 +8,13 @@ use parking_lot::Mutex;
 use proto::ids::{HoldId, TripId};
 use tokio::sync::watch;
 
+use crate::client::open_guards::OpenGuards;
 use crate::reply::Held;
 
 /// The holds that a client and its clones guard.
 #[derive(Debug, Default)]
 pub(crate) struct GuardedHolds {
+    pub(super) open: OpenGuards,
     /// Duplicate requests can guard the same hold.
     guards: Mutex<BTreeMap<(HoldId, TripId), Guards>>,
     /// Holds with an unknown outcome that will be released.

@@ -1,6 +1,5 @@
 //! Detects restores and unsafe recoveries.
 
-use futures::future::join_all;
 use proto::pb::GetTopologyResponse;
 
 use crate::client::Client;
@@ -18,10 +17,17 @@ impl Client {
     /// The view of a node that has the greatest [history id](Client::history). It also says whether
     /// that history is a drill.
     pub async fn newest_topology(&self) -> Result<GetTopologyResponse, Error> {
-        let nodes = self.shared.topology.sources();
-        let views = join_all(nodes.iter().map(|node| refresh::fetch(node))).await;
-        let newest = views.into_iter().max_by_key(|view| view.as_ref().ok().map(|it| it.history));
-        newest.expect("a topology always has a node")
+        let topology = &self.shared.topology;
+        let (views, mut error) = refresh::views_of(&topology.sources()).await;
+        topology.adopt_successor(&views);
+        let mut own = Vec::new();
+        for (node, view) in views {
+            match topology.identify(&node, &view) {
+                Ok(()) => own.push(view),
+                Err(foreign) => error = foreign,
+            }
+        }
+        own.into_iter().max_by_key(|view| view.history).ok_or(error)
     }
 
     /// A client with its own connections, whose calls execute only in the given
@@ -30,13 +36,11 @@ impl Client {
     #[must_use]
     pub fn in_history(&self, history: u64) -> Self {
         let topology = &self.shared.topology;
-        let endpoints = Vec::from_iter(topology.sources().iter().map(|it| it.endpoint.clone()));
+        let endpoints = Vec::from_iter(topology.seeds().iter().map(|it| it.endpoint.clone()));
         let dialer = topology.setting.clone().in_history(history);
         let shared = Shared::new(&endpoints, dialer, self.options().clone(), rand::random)
             .expect("this client uses the same endpoints");
-        let (cluster_id, shard_count) = (self.cluster_id(), self.shard_count());
-        let known = GetTopologyResponse { cluster_id, shard_count, ..Default::default() };
-        shared.topology.merge(&known).expect("this client has the same shards");
+        shared.topology.inherit(topology).expect("this client has the same nodes and shards");
         shared.topology.refresh.request();
         Self::start(shared)
     }

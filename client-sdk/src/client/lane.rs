@@ -8,6 +8,7 @@ use std::time::Duration;
 use proto::code::{Retry, meaning};
 use proto::ids::ShardId;
 use proto::pb::pipeline_reply::Reply;
+use proto::pb::{Code, Problem};
 pub use proto::pipeline::replies::{Answer, Taken};
 
 use crate::client::call::Shared;
@@ -24,8 +25,8 @@ use crate::topology::node::Node;
 ///
 /// A lane does not retry, and it needs a direct route to each leader. Keep each command until
 /// [`Completion::advice`] says that its result is final. When resubmitting one that may have
-/// executed, mark it with [`Sendable::sent_before`]. Replies are passed on unchanged, so check
-/// their `superseded` field.
+/// executed, mark it with [`Sendable::sent_before`], and trust its refusal only if that has
+/// `is_final` or `replayed`. Replies are passed on unchanged, so check their `superseded` field.
 #[derive(Debug)]
 pub struct Lane {
     shared: Arc<Shared>,
@@ -50,7 +51,7 @@ struct UsedStream {
 /// The recommended action for a [`Completion`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Advice {
-    /// The result is final: a success or a refusal.
+    /// This attempt has a result: a success or a refusal.
     Final,
     /// Resubmit the command with the same id.
     Again {
@@ -117,6 +118,12 @@ impl Lane {
             }
         };
         spans::lane_submit(shard, command);
+        if node.health.is_foreign() {
+            let message = topology.with_foreign_addresses("the command was not sent");
+            self.in_flight += 1;
+            self.queue.refuse(token, Problem::new(Code::Unavailable, message));
+            return true;
+        }
         if at >= self.streams.len() {
             self.streams.resize_with(at + 1, || None);
         }
@@ -200,7 +207,6 @@ impl Completion {
                 }
                 let asked = Duration::from_millis(problem.retry_after_ms);
                 let after = if problem.leader.is_some() { asked } else { asked.max(PAUSE) };
-                use proto::pb::Code;
                 let maybe_done = matches!(row.code, Code::UnknownOutcome | Code::DeadlineExceeded);
                 Advice::Again { after, maybe_done }
             }

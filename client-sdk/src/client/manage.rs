@@ -6,6 +6,7 @@ use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
 use proto::ids::{Fence, ShardId, TripId};
 use proto::limits::{MAX_PAGE_SIZE, MAX_RESPONSE_BYTES};
+use proto::methods::Method;
 use proto::pb::management_client::ManagementClient;
 use proto::pb::{self, Code, Problem};
 
@@ -23,10 +24,10 @@ const PREVIEW_ATTEMPTS: usize = 3;
 
 /// Calls a `Management` method. These can visit every booking of a trip.
 macro_rules! call {
-    ($client:ident, $method:ident, $shard:expr, $id:expr, $request:expr) => {{
-        let timeout = $client.long_attempt_timeout();
-        let call = |channel, request| async move { management(channel).$method(request).await };
-        $client.shared.tracked_rpc(timeout, $shard, $id, $request, call).await
+    ($client:ident, $rpc:ident, $method:ident, $shard:expr, $id:expr, $request:expr) => {{
+        let call = $client.call_to(Method::$rpc, $shard).slow($client.long_attempt_timeout());
+        let send = |channel, request| async move { management(channel).$method(request).await };
+        $client.shared.tracked_rpc(call, $id, $request, send).await
     }};
 }
 
@@ -46,7 +47,8 @@ macro_rules! operation {
 
             async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
                 let shard = client.shard_of(&self.trip);
-                outcome(call!(client, $method, shard, Some(self.id), self.into_request())?.receipt)
+                let id = Some(self.id);
+                outcome(call!(client, $name, $method, shard, id, self.into_request())?.receipt)
             }
         }
     };
@@ -119,7 +121,14 @@ impl Client {
         mut request: pb::PreviewUpdateRequest,
     ) -> Result<pb::PreviewUpdateResponse, Error> {
         request.update.iter_mut().for_each(|update| update.knows_selection_rules = true);
-        call!(self, preview_update, self.shard_of(&TripId::new(&request.trip_id)?), None, request)
+        call!(
+            self,
+            PreviewUpdate,
+            preview_update,
+            self.shard_of(&TripId::new(&request.trip_id)?),
+            None,
+            request
+        )
     }
 
     /// Streams the matching holds and bookings, ordered by trip id and hold id. Each page is read
@@ -149,7 +158,7 @@ impl Client {
             "" => ShardId::new(0),
             trip => self.shard_of(&TripId::new(trip)?),
         };
-        call!(self, list_holds, shard, None, request)
+        call!(self, ListHolds, list_holds, shard, None, request)
     }
 
     /// Returns all blocks of a trip, ordered by id.
@@ -175,7 +184,14 @@ impl Client {
         &self,
         request: pb::ListBlocksRequest,
     ) -> Result<pb::ListBlocksResponse, Error> {
-        call!(self, list_blocks, self.shard_of(&TripId::new(&request.trip_id)?), None, request)
+        call!(
+            self,
+            ListBlocks,
+            list_blocks,
+            self.shard_of(&TripId::new(&request.trip_id)?),
+            None,
+            request
+        )
     }
 
     /// The attempt timeout of calls that do much work: half of the deadline.
@@ -196,7 +212,10 @@ impl Operation for UpdateTrip {
         if let Some(field) = selection_field(self.update.rules, self.update.layout.as_ref()) {
             client.require_support(&self.trip, field).await?;
         }
-        outcome(call!(client, update_trip, shard, Some(self.id), self.into_request())?.receipt)
+        outcome(
+            call!(client, UpdateTrip, update_trip, shard, Some(self.id), self.into_request())?
+                .receipt,
+        )
     }
 }
 
@@ -208,7 +227,10 @@ impl Operation for CancelTrip {
         if self.if_version != 0 || self.if_incarnation != 0 {
             client.require_support(&self.trip, "if_version").await?;
         }
-        outcome(call!(client, cancel_trip, shard, Some(self.id), self.into_request())?.receipt)
+        outcome(
+            call!(client, CancelTrip, cancel_trip, shard, Some(self.id), self.into_request())?
+                .receipt,
+        )
     }
 }
 
@@ -222,7 +244,9 @@ impl Operation for SetClass {
             return SetClasses::new(&trip, [self]).id(id).run(client).await;
         }
         let shard = client.shard_of(&self.trip);
-        outcome(call!(client, set_class, shard, Some(self.id), self.into_request())?.receipt)
+        outcome(
+            call!(client, SetClass, set_class, shard, Some(self.id), self.into_request())?.receipt,
+        )
     }
 }
 
@@ -232,6 +256,7 @@ impl Operation for Transfer {
     async fn run(self, client: &Client) -> Result<Outcome<Transferred>, Error> {
         let reply = call!(
             client,
+            Transfer,
             transfer,
             client.shard_of(&self.trip),
             Some(self.id),

@@ -13,6 +13,7 @@ pub(crate) mod lane;
 mod manage;
 mod membership;
 pub(crate) mod names;
+mod open_guards;
 mod open_trip;
 pub(crate) mod operation;
 mod operator_routes;
@@ -38,6 +39,9 @@ use crate::error::Error;
 use crate::options::Options;
 use crate::topology::refresh;
 
+/// The default of [`Client::with_close_timeout`].
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// A client for one cluster. Create it once and clone it: clones are cheap and share connections.
 #[derive(Clone, Debug)]
 pub struct Client {
@@ -45,6 +49,10 @@ pub struct Client {
     guarded: Arc<guarded::GuardedHolds>,
     /// Whether its commands get an early second attempt.
     hedges: bool,
+    /// See [`Client::with_final_refusal`].
+    final_refusal: bool,
+    /// See [`Client::with_close_timeout`].
+    close_timeout: Duration,
     /// See [`Client::with_polling`].
     poll_for: Duration,
     routes: operator_routes::OperatorRoutes,
@@ -84,6 +92,8 @@ impl Client {
             }
             tokio::time::sleep(pause).await;
         }
+        // A node before 0.5.0 shows only in its topology that it belongs to another cluster.
+        shared.topology.refresh.request();
         Ok(Self::start(shared))
     }
 
@@ -93,14 +103,27 @@ impl Client {
             shared,
             guarded: Arc::default(),
             hedges: true,
+            final_refusal: false,
+            close_timeout: CLOSE_TIMEOUT,
             poll_for: Duration::ZERO,
             routes: Default::default(),
         }
     }
 
-    /// Waits until guards have finished their background work, for at most one deadline. Call it
-    /// before the runtime shuts down. The connections close when the last clone is dropped.
+    /// Sets how long [`Client::close`] waits for open guards, by default 30 s. Applies to this
+    /// client and its later clones.
+    #[must_use]
+    pub fn with_close_timeout(self, close_timeout: Duration) -> Self {
+        Self { close_timeout, ..self }
+    }
+
+    /// Waits for open guards, up to the [close timeout](Client::with_close_timeout), and then for
+    /// their background work, for at most one deadline. Call it before the runtime shuts down.
+    ///
+    /// It does not wait for a guard that the calling task has used last. Other clones stay usable,
+    /// and the connections close when the last one is dropped.
     pub async fn close(self) {
+        let _ = tokio::time::timeout(self.close_timeout, self.guarded.open.others_ended()).await;
         // Holds that are still not released expire.
         let _ = tokio::time::timeout(self.options().deadline, self.guarded.idle()).await;
     }

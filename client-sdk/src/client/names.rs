@@ -1,6 +1,7 @@
 //! Translates the stops and zones of an earlier definition of a trip.
 
 use proto::ids::{Legs, TripId};
+use proto::methods::Method;
 use proto::pb;
 use proto::pb::inventory_client::InventoryClient;
 
@@ -59,6 +60,6 @@ impl Client {
                 Ok(InventoryClient::new(target.channel).map_names(request).await?.into_inner())
             }
         };
-        self.shared.unary(self.shard_of(trip), send).await.map(NameMapping)
+        self.shared.unary(Method::MapNames, self.shard_of(trip), send).await.map(NameMapping)
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use prost::Message as _;
+use proto::methods::Method;
 use proto::pb;
 use proto::pb::inventory_client::InventoryClient;
 use proto::pb::open_trip_stream_request::Part;
@@ -17,7 +18,6 @@ use crate::error::Error;
 use crate::reply::outcome::Outcome;
 use crate::reply::{Opened, unexpected};
 use crate::request::{OpenTrip, OpenTripWith};
-use crate::retry::call::Call;
 
 /// Larger requests use `OpenTripStream`, so they neither delay other pipelined commands nor hit the
 /// message size limit.
@@ -55,13 +55,15 @@ impl Operation for OpenTripWith {
             client.require_support(&self.trip, field).await?;
         }
         let opened = if request.encoded_len() <= PIPELINED_BYTES {
-            match client.shared.execute(shard, &Command::OpenTrip(request.into()), true).await?.0 {
+            let call = client.call_to(Method::OpenTrip, shard);
+            match client.shared.execute(call, &Command::OpenTrip(request.into())).await?.0 {
                 Reply::Opened(opened) => opened,
                 other => return Err(unexpected("open_trip", &other)),
             }
         } else {
             let parts = Arc::new(parts_of(request));
-            let call = Call::command(shard, false).slow(client.options().deadline);
+            let call =
+                client.call_to(Method::OpenTripStream, shard).slow(client.options().deadline);
             let response = client.shared.unary_as(call, |it| stream(it, parts.clone())).await?;
             response.opened.ok_or_else(|| Error::protocol("empty OpenTripStreamResponse"))?
         };

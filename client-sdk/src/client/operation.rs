@@ -1,6 +1,9 @@
 //! Sends any request and returns its original result with the replay status.
 
-use proto::ids::{Fence, Timestamp, TripId};
+use std::borrow::Cow;
+
+use proto::ids::{Fence, ShardId, Timestamp, TripId};
+use proto::methods::{Class, Method};
 use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 
@@ -15,6 +18,7 @@ use crate::request::{
     Batch, BeginPayment, Block, BlockWith, Cancel, CancelWith, Confirm, Extend, Hold, HoldBest,
     HoldQuantity, HoldWith, Release, Request as _, SetSale, Swap, SwapWith, Unblock, UnblockWith,
 };
+use crate::retry::call::Call;
 use crate::spans;
 
 /// A request that [`Client::send`] accepts. Every type in [`crate::request`] is one.
@@ -45,11 +49,38 @@ impl Client {
         if let Some(field) = newer_field(command) {
             Box::pin(self.require_support(trip, field)).await?;
         }
-        let reply = std::pin::pin!(self.shared.execute(self.shard_of(trip), command, self.hedges));
+        let mut call = self.call_to(Method::Pipeline, self.shard_of(trip));
+        if !self.hedges {
+            call = call.slow(self.options().attempt_timeout);
+        }
+        let reply = std::pin::pin!(self.shared.execute(call, command));
         let (reply, resent) = super::polling::polling(self.poll_for, reply).await?;
         let mut status = status(command, &reply);
         status.resent = resent;
         status.try_map(|()| Ok(reply))
+    }
+
+    /// Makes every command of this client and its later clones ask for a final refusal; see
+    /// [`HoldWith::final_refusal`]. Meant for gateways, which send commands in their wire form.
+    #[must_use]
+    pub fn with_final_refusal(self, is_wanted: bool) -> Self {
+        Self { final_refusal: is_wanted, ..self }
+    }
+
+    /// The client for a request that may ask for a final refusal itself.
+    pub(super) fn asking_final_refusal(&self, is_wanted: bool) -> Cow<'_, Self> {
+        if is_wanted {
+            Cow::Owned(self.clone().with_final_refusal(true))
+        } else {
+            Cow::Borrowed(self)
+        }
+    }
+
+    /// Starts a call with this client's settings.
+    pub(super) fn call_to(&self, method: Method, shard: ShardId) -> Call {
+        // A node stores refusals only under an id.
+        let has_id = method.class() == Class::Id;
+        Call::to(method, shard).with_final_refusal(self.final_refusal && has_id)
     }
 }
 
@@ -74,6 +105,7 @@ impl Operation for HoldWith {
         // A caller that resends a guarded hold takes it over.
         client.guarded.end_settling(hold);
         let span = spans::start_hold(|| client.shard_of(&trip), &trip, hold);
+        let client = client.asking_final_refusal(self.final_refusal);
         let held = pipelined!(client, self, Held);
         spans::record_outcome(&span, &held);
         held?.try_map(|held| Ok(Held::new(trip, hold, seats, held)))

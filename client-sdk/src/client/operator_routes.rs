@@ -8,12 +8,14 @@ use futures::future::select_ok;
 use parking_lot::Mutex;
 use proto::ids::ShardId;
 use proto::metadata::NodeName;
+use proto::methods::{Class, Method};
 use proto::pb;
 use tokio::time::timeout;
 
 use crate::client::Client;
 use crate::credentials::{Addressee, Channel};
 use crate::error::Error;
+use crate::retry::call::Call;
 use crate::topology::node::{Node, address};
 use crate::topology::refresh;
 
@@ -111,6 +113,7 @@ impl Client {
     /// Makes a call that any member answers. The leader of shard 0 is known to be up.
     pub(super) async fn metadata_rpc<M: Clone + Send, T, R>(
         &self,
+        method: Method,
         message: M,
         send: impl Fn(Channel, tonic::Request<M>) -> R + Send,
     ) -> Result<T, Error>
@@ -118,14 +121,18 @@ impl Client {
         T: Send + 'static,
         R: Future<Output = Result<tonic::Response<T>, tonic::Status>> + Send,
     {
+        let mut has_lost = false;
         if let Some(node) = &self.routes.metadata_node {
             let call = send(node.channel(), tonic::Request::new(message.clone()));
             match self.call_node(node, call).await {
-                Err(error) if error.is_retryable() => {}
+                Err(error) if may_send_again(method, &error) && error.is_retryable() => {
+                    has_lost = error.may_have_executed();
+                }
                 result => return result,
             }
         }
-        self.shared.rpc(self.shared.options.deadline, ShardId::new(0), message, send).await
+        let call = Call::to(method, ShardId::new(0)).after_lost_attempt(has_lost);
+        self.shared.rpc(call.slow(self.options().deadline), message, send).await
     }
 
     async fn reaches_any(&self, endpoints: &[String]) -> bool {
@@ -136,4 +143,10 @@ impl Client {
         }
         !fetches.is_empty() && select_ok(fetches).await.is_ok()
     }
+}
+
+/// Whether `method` may go to another node after an attempt has ended with `error`.
+pub(super) fn may_send_again(method: Method, error: &Error) -> bool {
+    let is_lost = matches!(error, Error::Unknown { .. });
+    !(is_lost && method.class() == Class::Once)
 }

@@ -8,6 +8,7 @@ use futures::future::{BoxFuture, join_all, select_ok};
 use proto::ids::{HoldId, Legs, ShardId, Timestamp, TripId};
 use proto::limits::{MAX_PAGE_SIZE, MAX_RESPONSE_BYTES};
 use proto::metadata::select_shards;
+use proto::methods::Method;
 use proto::pb;
 use proto::pb::inventory_client::InventoryClient;
 use proto::pb::pipeline_command::Command;
@@ -130,7 +131,8 @@ impl Client {
         view: TripView,
         extras: pb::GetTripRequest,
     ) -> Result<pb::GetTripResponse, Error> {
-        let call = Call::read(self.shard_of(trip)).on_any_replica(extras.min_position != 0);
+        let call =
+            Call::to(Method::GetTrip, self.shard_of(trip)).on_any_replica(extras.min_position != 0);
         // Going back in time reads the feed from disk, and a plan can have megabytes.
         let call = match (extras.as_of_ms, extras.geometry, view.seats) {
             (0, false, false) => call,
@@ -195,8 +197,8 @@ impl Client {
             min_position,
         });
         Box::pin(async move {
-            let (call, span) =
-                (Call::read(shard).on_any_replica(min_position != 0), spans::call(shard));
+            let call = Call::to(Method::GetHold, shard).on_any_replica(min_position != 0);
+            let span = spans::call(shard);
             let attempts = self.shared.attempts(call, |attempt| try_read_hold(attempt, &read));
             let answer = attempts.instrument(span.clone()).await;
             spans::record_result(&span, &answer);
@@ -223,7 +225,7 @@ impl Client {
             let request = target.request(request.clone());
             async move { Ok(inventory(target.channel).explain_seat(request).await?.into_inner()) }
         };
-        self.shared.unary(self.shard_of(trip), send).await
+        self.shared.unary(Method::ExplainSeat, self.shard_of(trip), send).await
     }
 
     /// Lists up to `limit` trips whose id starts with `prefix`, sorted by id. Merges results from

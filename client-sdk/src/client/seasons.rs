@@ -2,6 +2,7 @@
 
 use proto::ids::TripId;
 use proto::limits::{MAX_PAGE_SIZE, MAX_RESPONSE_BYTES};
+use proto::methods::Method;
 use proto::pb;
 use proto::pb::seasons_client::SeasonsClient;
 
@@ -15,20 +16,32 @@ use crate::request::HoldSeason;
 
 /// Calls a `Seasons` method. Any node answers it.
 macro_rules! call {
-    ($client:ident, $method:ident, $trip:expr, $id:expr, $request:expr) => {{
-        let (shard, timeout) = ($client.preferred_shard($trip), $client.long_attempt_timeout());
-        let call = |channel, request| async move { seasons(channel).$method(request).await };
-        $client.shared.tracked_rpc(timeout, shard, $id, $request, call).await
+    ($client:ident, $rpc:ident, $method:ident, $trip:expr, $id:expr, $request:expr) => {{
+        let call = $client.call_to(Method::$rpc, $client.preferred_shard($trip));
+        let call = call.slow($client.long_attempt_timeout());
+        let send = |channel, request| async move { seasons(channel).$method(request).await };
+        $client.shared.tracked_rpc(call, $id, $request, send).await
     }};
 }
 
 impl Client {
     /// Creates or replaces a season of 1 to 64 trips with the same seats and zones. Needs cluster
     /// version 4.
+    ///
+    /// A season's changes have no id, so the client sends none of them twice. After
+    /// [`Error::Unknown`], read the season before you decide to send the change again.
     pub async fn set_season(&self, name: &str, trips: &[TripId]) -> Result<(), Error> {
         let trip_ids = trips.iter().map(TripId::to_string).collect();
         let season = Some(pb::Season { name: name.to_owned(), trip_ids });
-        call!(self, set_season, trips.iter().max(), None, pb::SetSeasonRequest { season }).map(drop)
+        call!(
+            self,
+            SetSeason,
+            set_season,
+            trips.iter().max(),
+            None,
+            pb::SetSeasonRequest { season }
+        )
+        .map(drop)
     }
 
     /// Adds a date to a season, and books the places of all its confirmed tickets on that date.
@@ -58,13 +71,13 @@ impl Client {
         &self,
         request: pb::AddSeasonTripRequest,
     ) -> Result<pb::AddSeasonTripResponse, Error> {
-        call!(self, add_season_trip, None, None, request)
+        call!(self, AddSeasonTrip, add_season_trip, None, None, request)
     }
 
     /// Removes a season, but not its trips or tickets. Succeeds if there is none.
     pub async fn delete_season(&self, name: &str) -> Result<(), Error> {
         let request = pb::DeleteSeasonRequest { name: name.to_owned() };
-        call!(self, delete_season, None, None, request).map(drop)
+        call!(self, DeleteSeason, delete_season, None, None, request).map(drop)
     }
 
     /// Returns all seasons whose name starts with `prefix`, ordered by name.
@@ -90,7 +103,7 @@ impl Client {
         &self,
         request: pb::ListSeasonsRequest,
     ) -> Result<pb::ListSeasonsResponse, Error> {
-        call!(self, list_seasons, None, None, request)
+        call!(self, ListSeasons, list_seasons, None, None, request)
     }
 
     /// The definition of a season in the copy of the node at `endpoint`.
@@ -111,7 +124,7 @@ impl Client {
         &self,
         request: pb::GetSeasonRequest,
     ) -> Result<pb::GetSeasonResponse, Error> {
-        call!(self, get_season, None, None, request)
+        call!(self, GetSeason, get_season, None, None, request)
     }
 
     /// Holds the same places on the trips of a season. Continue with [`Client::confirm_bundle`].
@@ -125,7 +138,15 @@ impl Operation for HoldSeason {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Bundle>, Error> {
         let id = Some(self.id.into());
-        let reply = call!(client, hold_season, self.trips.iter().max(), id, self.into_request())?;
+        let client = client.asking_final_refusal(self.final_refusal);
+        let reply = call!(
+            client,
+            HoldSeason,
+            hold_season,
+            self.trips.iter().max(),
+            id,
+            self.into_request()
+        )?;
         held(reply.held.unwrap_or_default())
     }
 }

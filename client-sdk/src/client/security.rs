@@ -2,16 +2,18 @@
 
 use futures::future::try_join_all;
 use proto::ids::ShardId;
+use proto::methods::Method;
 use proto::pb;
 use proto::pb::security_client::SecurityClient;
 
 use crate::client::Client;
 use crate::error::Error;
+use crate::retry::call::Call;
 
 /// Calls a method that any node answers.
 macro_rules! call {
-    ($client:expr, $method:ident, $request:expr) => {
-        $client.metadata_rpc($request, |channel, request| async move {
+    ($client:expr, $rpc:ident, $method:ident, $request:expr) => {
+        $client.metadata_rpc(Method::$rpc, $request, |channel, request| async move {
             SecurityClient::new(channel).$method(request).await
         })
     };
@@ -22,25 +24,25 @@ fn required<T>(field: Option<T>) -> Result<T, Error> {
 }
 
 impl Client {
-    /// Creates a bearer token and returns it with its secret. If a reply is lost, the retry leaves
-    /// a second token whose secret is unknown.
+    /// Creates a bearer token and returns it with its secret. After [`Error::Unknown`], there may
+    /// be a token whose secret is unknown.
     pub async fn create_token(
         &self,
         request: pb::CreateTokenRequest,
     ) -> Result<(pb::Token, String), Error> {
-        let created = call!(self, create_token, request).await?;
+        let created = call!(self, CreateToken, create_token, request).await?;
         Ok((required(created.token)?, created.secret))
     }
 
     /// Lists the tokens, including expired and revoked ones.
     pub async fn tokens(&self) -> Result<Vec<pb::Token>, Error> {
-        Ok(call!(self, list_tokens, pb::ListTokensRequest {}).await?.tokens)
+        Ok(call!(self, ListTokens, list_tokens, pb::ListTokensRequest {}).await?.tokens)
     }
 
     /// Revokes a token and ends its streams.
     pub async fn revoke_token(&self, id: &str) -> Result<pb::Token, Error> {
         let request = pb::RevokeTokenRequest { id: id.to_owned() };
-        required(call!(self, revoke_token, request).await?.token)
+        required(call!(self, RevokeToken, revoke_token, request).await?.token)
     }
 
     /// Revokes a client certificate and ends its streams.
@@ -49,19 +51,21 @@ impl Client {
         certificate: pb::RevokedCertificate,
     ) -> Result<pb::RevokedCertificate, Error> {
         let request = pb::RevokeCertificateRequest { certificate: Some(certificate) };
-        required(call!(self, revoke_certificate, request).await?.certificate)
+        required(call!(self, RevokeCertificate, revoke_certificate, request).await?.certificate)
     }
 
     /// Lists the revoked certificates.
     pub async fn revoked_certificates(&self) -> Result<Vec<pb::RevokedCertificate>, Error> {
         let request = pb::ListRevokedCertificatesRequest {};
-        Ok(call!(self, list_revoked_certificates, request).await?.certificates)
+        Ok(call!(self, ListRevokedCertificates, list_revoked_certificates, request)
+            .await?
+            .certificates)
     }
 
     /// Creates a tenant, unless an equal one exists.
     pub async fn create_tenant(&self, tenant: pb::Tenant) -> Result<pb::Tenant, Error> {
         let request = pb::CreateTenantRequest { tenant: Some(tenant) };
-        required(call!(self, create_tenant, request).await?.tenant)
+        required(call!(self, CreateTenant, create_tenant, request).await?.tenant)
     }
 
     /// Changes a tenant's limits.
@@ -69,18 +73,18 @@ impl Client {
         &self,
         request: pb::UpdateTenantRequest,
     ) -> Result<pb::Tenant, Error> {
-        required(call!(self, update_tenant, request).await?.tenant)
+        required(call!(self, UpdateTenant, update_tenant, request).await?.tenant)
     }
 
     /// Deletes a tenant but not its trips. Returns the number of tokens that this revoked.
     pub async fn delete_tenant(&self, name: &str) -> Result<u32, Error> {
         let request = pb::DeleteTenantRequest { name: name.to_owned() };
-        Ok(call!(self, delete_tenant, request).await?.revoked_tokens)
+        Ok(call!(self, DeleteTenant, delete_tenant, request).await?.revoked_tokens)
     }
 
     /// Lists the tenants.
     pub async fn tenants(&self) -> Result<Vec<pb::Tenant>, Error> {
-        Ok(call!(self, list_tenants, pb::ListTenantsRequest {}).await?.tenants)
+        Ok(call!(self, ListTenants, list_tenants, pb::ListTenantsRequest {}).await?.tenants)
     }
 
     /// Like [`Self::tokens`], from the copy by which the node at `endpoint` checks calls.
@@ -112,10 +116,11 @@ impl Client {
     pub async fn usage(&self, prefix: &str) -> Result<pb::GetUsageResponse, Error> {
         let of_shard = |shard| {
             let request = pb::GetUsageRequest { shard, prefix: prefix.to_owned() };
-            let call = |channel, request| async move {
+            let send = |channel, request| async move {
                 SecurityClient::new(channel).get_usage(request).await
             };
-            self.shared.rpc(self.shared.options.deadline, ShardId::new(shard), request, call)
+            let call = Call::to(Method::GetUsage, ShardId::new(shard));
+            self.shared.rpc(call.slow(self.options().deadline), request, send)
         };
         let all = try_join_all((0..self.shard_count()).map(of_shard)).await?;
         Ok(pb::GetUsageResponse {
@@ -132,7 +137,7 @@ impl Client {
     ) -> Result<Vec<pb::AuditLogEntry>, Error> {
         let request = pb::ListAuditLogRequest { log: log.into() };
         let Some(endpoint) = endpoint else {
-            return Ok(call!(self, list_audit_log, request).await?.entries);
+            return Ok(call!(self, ListAuditLog, list_audit_log, request).await?.entries);
         };
         let node = self.node(endpoint)?;
         let mut security = SecurityClient::new(node.channel());

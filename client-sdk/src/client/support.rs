@@ -1,6 +1,7 @@
 //! Keeps requests from nodes that would silently ignore some of their fields.
 
 use proto::ids::TripId;
+use proto::methods::Method;
 use proto::pb;
 use proto::pb::management_client::ManagementClient;
 use proto::pb::pipeline_command::Command;
@@ -35,7 +36,7 @@ impl Client {
             }
         };
         // Boxed to keep the future of every other command small.
-        match Box::pin(self.shared.unary(self.shard_of(trip), probe)).await {
+        match Box::pin(self.shared.unary(Method::ListBlocks, self.shard_of(trip), probe)).await {
             Ok(false) => Err(Error::invalid(field, format!("{field} needs cluster version 4"))),
             // An earlier call with the same id may have executed.
             Err(error) if error.is_retryable() => {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use proto::ids::{CommandId, ShardId};
+use proto::methods::Method;
 use tokio::time::{Instant, timeout_at};
 use tracing::Instrument as _;
 
@@ -15,7 +16,7 @@ use crate::credentials::Channel;
 use crate::error::Error;
 use crate::retry::attempt::Failure;
 use crate::retry::call::{Attempt, Call, Progress};
-use crate::retry::unanswered::TrackedCall;
+use crate::retry::unanswered::{Ended, TrackedCall};
 use crate::spans;
 use crate::topology::node::{Connection, Node};
 
@@ -58,9 +59,10 @@ impl Target {
 }
 
 impl Shared {
-    /// Makes a unary call without an id to the leader of `shard`.
+    /// Makes a unary call to the leader of `shard`.
     pub(crate) async fn unary<T, R>(
         &self,
+        method: Method,
         shard: ShardId,
         send: impl FnMut(Target) -> R + Send,
     ) -> Result<T, Error>
@@ -68,15 +70,27 @@ impl Shared {
         T: Send + 'static,
         R: Future<Output = Result<T, tonic::Status>> + Send,
     {
-        self.unary_as(Call::read(shard).slow(self.options.attempt_timeout), send).await
+        self.unary_as(Call::to(method, shard).slow(self.options.attempt_timeout), send).await
     }
 
-    /// Like [`Self::unary`], for any kind of call.
+    /// Like [`Self::unary`], for a call with its own timing or route.
     pub(crate) async fn unary_as<T, R>(
         &self,
         call: Call,
-        mut send: impl FnMut(Target) -> R + Send,
+        send: impl FnMut(Target) -> R + Send,
     ) -> Result<T, Error>
+    where
+        T: Send + 'static,
+        R: Future<Output = Result<T, tonic::Status>> + Send,
+    {
+        self.run_unary(call, send).await.result
+    }
+
+    async fn run_unary<T, R>(
+        &self,
+        call: Call,
+        mut send: impl FnMut(Target) -> R + Send,
+    ) -> Ended<T>
     where
         T: Send + 'static,
         R: Future<Output = Result<T, tonic::Status>> + Send,
@@ -85,15 +99,16 @@ impl Shared {
             let response = send(target);
             Box::pin(async move { Ok(Box::new(response.await?) as AnyResponse) })
         });
-        let response = self.retry_unary(call, send).await?;
-        Ok(*response.downcast().expect("every attempt returns a T"))
+        let Ended { result, has_unanswered } = self.retry_unary(call, send).await;
+        let result =
+            result.map(|response| *response.downcast().expect("every attempt returns a T"));
+        Ended { result, has_unanswered }
     }
 
-    /// Sends `message` to the leader of `shard`. Attempts are overdue after `timeout`.
+    /// Sends `message` to the leader of the call's shard.
     pub(crate) async fn rpc<M: Clone + Send, T, R>(
         &self,
-        timeout: Duration,
-        shard: ShardId,
+        call: Call,
         message: M,
         send: impl Fn(Channel, tonic::Request<M>) -> R + Send,
     ) -> Result<T, Error>
@@ -101,14 +116,13 @@ impl Shared {
         T: Send + 'static,
         R: Future<Output = Result<tonic::Response<T>, tonic::Status>> + Send,
     {
-        self.tracked_rpc(timeout, shard, None, message, send).await
+        self.tracked_rpc(call, None, message, send).await
     }
 
     /// Like [`Self::rpc`]. With the `id` of a command, an unknown outcome also marks later calls.
     pub(crate) async fn tracked_rpc<M: Clone + Send, T, R>(
         &self,
-        timeout: Duration,
-        shard: ShardId,
+        call: Call,
         id: Option<CommandId>,
         message: M,
         send: impl Fn(Channel, tonic::Request<M>) -> R + Send,
@@ -118,13 +132,14 @@ impl Shared {
         R: Future<Output = Result<tonic::Response<T>, tonic::Status>> + Send,
     {
         let tracked = id.map(|id| self.unanswered.track_unary(id));
-        let call = tracked.as_ref().map_or_else(|| Call::read(shard), |it| begin(shard, it));
+        let call = tracked.as_ref().map_or(call, |it| begin(call, it));
         let send =
             move |target: Target| send(target.channel.clone(), target.request(message.clone()));
-        let answer = self.unary_as(call.slow(timeout), send).await;
-        if let Some(tracked) = tracked {
-            tracked.finish(&answer);
-        }
+        let ended = self.run_unary(call, send).await;
+        let answer = match tracked {
+            Some(tracked) => tracked.finish(ended),
+            None => ended.result,
+        };
         Ok(answer?.into_inner())
     }
 
@@ -133,21 +148,21 @@ impl Shared {
         &'a self,
         call: Call,
         mut send: UnaryCall<'a>,
-    ) -> BoxFuture<'a, Result<AnyResponse, Error>> {
+    ) -> BoxFuture<'a, Ended<AnyResponse>> {
         Box::pin(async move {
             let span = spans::call(call.shard());
-            let attempts = self.attempts(call, |it| attempt(it, &mut send));
-            let answer = attempts.instrument(span.clone()).await;
-            spans::record_result(&span, &answer);
-            answer
+            let attempts = self.run(call, |it| attempt(it, &mut send));
+            let ended = attempts.instrument(span.clone()).await;
+            spans::record_result(&span, &ended.result);
+            ended
         })
     }
 }
 
 /// Starts the call of a command. If it is cancelled, its outcome is unknown.
-pub(super) fn begin(shard: ShardId, tracked: &TrackedCall<'_>) -> Call {
+pub(super) fn begin(call: Call, tracked: &TrackedCall<'_>) -> Call {
     tracked.set_in_doubt();
-    Call::command(shard, tracked.is_retry())
+    call.after_lost_attempt(tracked.is_retry())
 }
 
 /// Runs one unary attempt, and updates the health of its node and connection.
@@ -155,7 +170,7 @@ pub(super) fn attempt<'a, T: Send + 'a>(
     attempt: Attempt<Node>,
     send: impl FnOnce(Target) -> BoxFuture<'a, Result<T, tonic::Status>>,
 ) -> BoxFuture<'a, Progress<'a, T>> {
-    let Attempt { node, forward, resent, reconnect_before, sent_at, overdue_at, deadline } =
+    let Attempt { node, forward, resent, reconnect_before, sent_at, overdue_at, deadline, .. } =
         attempt;
     let connection = node.connection_since(reconnect_before.map(Instant::into_std));
     let replies = connection.liveness.replies();

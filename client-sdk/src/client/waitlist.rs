@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use proto::ids::{HoldId, TripId};
 use proto::limits::MAX_RESPONSE_BYTES;
+use proto::methods::Method;
 use proto::pb::get_waitlist_entry_response::Status;
 use proto::pb::waitlist_client::WaitlistClient;
 use proto::pb::{self, Code};
@@ -39,10 +40,10 @@ pub enum WaitlistStatus {
 }
 
 macro_rules! call {
-    ($client:ident, $method:ident, $shard:expr, $id:expr, $request:expr) => {{
-        let call = |channel, request| async move { waitlist(channel).$method(request).await };
-        let timeout = $client.options().attempt_timeout;
-        $client.shared.tracked_rpc(timeout, $shard, $id, $request, call).await
+    ($client:ident, $rpc:ident, $method:ident, $shard:expr, $id:expr, $request:expr) => {{
+        let send = |channel, request| async move { waitlist(channel).$method(request).await };
+        let call = $client.call_to(Method::$rpc, $shard).slow($client.options().attempt_timeout);
+        $client.shared.tracked_rpc(call, $id, $request, send).await
     }};
 }
 
@@ -72,7 +73,9 @@ impl Client {
             hold_id: Bytes::copy_from_slice(hold.as_bytes()),
             ..Default::default()
         };
-        match call!(self, get_waitlist_entry, self.shard_of(trip), None, request)?.status {
+        match call!(self, GetWaitlistEntry, get_waitlist_entry, self.shard_of(trip), None, request)?
+            .status
+        {
             Some(Status::Waiting(entry)) => Ok(WaitlistStatus::Waiting(entry)),
             Some(Status::Offer(hold)) => Ok(WaitlistStatus::Offered(hold)),
             None => Err(Error::protocol("the response has neither an entry nor an offer")),
@@ -84,7 +87,14 @@ impl Client {
         &self,
         request: pb::ListWaitlistRequest,
     ) -> Result<pb::ListWaitlistResponse, Error> {
-        call!(self, list_waitlist, self.shard_of(&TripId::new(&request.trip_id)?), None, request)
+        call!(
+            self,
+            ListWaitlist,
+            list_waitlist,
+            self.shard_of(&TripId::new(&request.trip_id)?),
+            None,
+            request
+        )
     }
 }
 
@@ -97,7 +107,15 @@ impl Operation for JoinWaitlist {
             client.require_support(&self.hold.trip, field).await?;
         }
         let (shard, hold) = (client.shard_of(&self.hold.trip), self.hold.id);
-        let reply = call!(client, join_waitlist, shard, Some(hold.into()), self.into_request())?;
+        let client = client.asking_final_refusal(self.final_refusal);
+        let reply = call!(
+            client,
+            JoinWaitlist,
+            join_waitlist,
+            shard,
+            Some(hold.into()),
+            self.into_request()
+        )?;
         let queue_position = (reply.queue_position > 0).then_some(reply.queue_position);
         outcome(reply.receipt)?
             .with_state(reply.state(), reply.superseded)
@@ -113,7 +131,17 @@ impl Operation for LeaveWaitlist {
 
     async fn run(self, client: &Client) -> Result<Outcome<pb::Receipt>, Error> {
         let shard = client.shard_of(&self.trip);
-        outcome(call!(client, leave_waitlist, shard, Some(self.id), self.into_request())?.receipt)
+        outcome(
+            call!(
+                client,
+                LeaveWaitlist,
+                leave_waitlist,
+                shard,
+                Some(self.id),
+                self.into_request()
+            )?
+            .receipt,
+        )
     }
 }
 

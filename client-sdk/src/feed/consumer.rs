@@ -10,6 +10,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
 use super::balance::{join_group, plan};
+use super::delivered::Delivered;
 use super::groups::group_request;
 use super::lease::{Deliveries, Lease};
 use super::{Delivery, FeedStart};
@@ -79,21 +80,28 @@ impl GroupOptions {
 pub struct Consumer {
     deliveries: mpsc::Receiver<Result<Delivery, Error>>,
     member: JoinHandle<()>,
+    delivered: Delivered,
+    /// A delivery that waits for the check of the delivered offsets.
+    received: Option<Delivery>,
 }
 
 impl Client {
     /// Joins a consumer group, creating it if necessary.
     pub async fn consumer(&self, options: GroupOptions) -> Result<Consumer, Error> {
         let (sender, deliveries) = mpsc::channel(1);
+        let (check_requests, requests) = watch::channel(());
         let mut member = Member {
             client: self.clone(),
             options,
             name: format!("{}-{:016x}", std::process::id(), rand::random::<u64>()),
             deliveries: sender,
             shards: BTreeMap::new(),
+            check_requests,
+            history: self.shared.topology.history(),
         };
         member.balance().await?;
-        Ok(Consumer { deliveries, member: tokio::spawn(member.run()) })
+        let delivered = Delivered::new(self.clone(), requests);
+        Ok(Consumer { deliveries, member: tokio::spawn(member.run()), delivered, received: None })
     }
 }
 
@@ -102,15 +110,41 @@ impl Consumer {
     ///
     /// # Errors
     /// Other shards continue after an error. [`Error::CursorExpired`] recurs until
-    /// [`Client::reset_group`] moves the group on that shard.
+    /// [`Client::reset_group`] moves the group on that shard. If a restore has lost a change that
+    /// this consumer has delivered, it comes at least once, wherever the group's offset is.
     pub async fn next(&mut self) -> Result<Delivery, Error> {
-        let stopped = || Error::Unavailable { message: "the consumer has stopped".into() };
         loop {
-            let delivery = self.deliveries.recv().await.ok_or_else(stopped)??;
-            if !delivery.is_revoked() {
+            self.delivered.check().await?;
+            let Some(delivery) = self.received.take() else {
+                self.receive().await?;
+                continue;
+            };
+            if delivery.is_revoked() {
+                continue;
+            }
+            if self.delivered.is_checked(delivery.shard) {
+                self.delivered.record(&delivery);
                 return Ok(delivery);
             }
+            self.received = Some(delivery);
+            self.delivered.due().await;
         }
+    }
+
+    /// Waits until there is a delivery, or a check is due.
+    async fn receive(&mut self) -> Result<(), Error> {
+        let received = tokio::select! {
+            biased;
+            received = self.deliveries.recv() => received,
+            () = self.delivered.due() => return Ok(()),
+        };
+        let stopped = || Error::Unavailable { message: "the consumer has stopped".into() };
+        let received = received.ok_or_else(stopped)?;
+        if let Err(Error::CursorExpired { shard, lost_history: true, .. }) = received {
+            self.delivered.forget(shard);
+        }
+        self.received = Some(received?);
+        Ok(())
     }
 
     /// Leaves the group, so that other members take over without waiting for the leases to end.
@@ -128,6 +162,10 @@ struct Member {
     deliveries: Deliveries,
     /// The task that serves each leased shard, and the flag that asks it to hand the shard over.
     shards: BTreeMap<ShardId, (JoinHandle<()>, watch::Sender<bool>)>,
+    /// Asks the [`Consumer`] to check the offsets that it has delivered.
+    check_requests: watch::Sender<()>,
+    /// The cluster's history id at the last round.
+    history: u64,
 }
 
 impl Member {
@@ -149,6 +187,12 @@ impl Member {
     }
 
     async fn balance(&mut self) -> Result<(), Error> {
+        // After a restore, this member may get no shard and so never claim one.
+        let history = self.client.shared.topology.history();
+        if history != self.history {
+            self.history = history;
+            self.check_requests.send_replace(());
+        }
         let feeds = self.client.describe_feed().await?;
         self.shards.retain(|_, (task, _)| !task.is_finished());
         let owned = Vec::from_iter(self.shards.keys().copied());
@@ -162,6 +206,7 @@ impl Member {
                 .await;
         for (&shard, claim) in plan.claim.iter().zip(&claims) {
             if let Ok(Some(state)) = claim {
+                self.check_requests.send_replace(());
                 let (client, options) = (self.client.clone(), self.options.clone());
                 let lease = Lease { client, options, shard, claimed: state.clone() };
                 let (hand_over, asked) = watch::channel(false);

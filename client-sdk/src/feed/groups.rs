@@ -13,6 +13,7 @@ use super::read::feed_error;
 use super::{FeedStart, service};
 use crate::client::Client;
 use crate::error::Error;
+use crate::retry::call::Call;
 use crate::topology::node::Node;
 
 impl Client {
@@ -64,6 +65,9 @@ impl Client {
     }
 
     /// Moves a group on one shard, creating it if necessary. Running consumers follow.
+    ///
+    /// The client never sends this twice. After [`Error::Unknown`], read the group with
+    /// [`Client::describe_feed`] before you decide to send it again.
     pub async fn reset_group(
         &self,
         group: &str,
@@ -92,8 +96,9 @@ impl Client {
         request: pb::UpdateGroupRequest,
     ) -> Result<Option<pb::GroupState>, Error> {
         let shard = ShardId::new(request.shard);
-        let call = |channel, request| async move { service(channel).update_group(request).await };
-        let response = self.shared.rpc(self.options().attempt_timeout, shard, request, call).await;
+        let send = |channel, request| async move { service(channel).update_group(request).await };
+        let call = Call::to_group(request.action(), shard).slow(self.options().attempt_timeout);
+        let response = self.shared.rpc(call, request, send).await;
         Ok(response.map_err(|error| feed_error(shard, error))?.group)
     }
 

@@ -2,6 +2,7 @@
 
 mod balance;
 mod consumer;
+mod delivered;
 mod groups;
 mod lease;
 mod read;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use proto::ids::{ShardId, Timestamp};
+use proto::methods::Method;
 use proto::pb::feed_cursor::At;
 use proto::pb::{self, Code};
 use tokio::time::sleep;
@@ -14,6 +15,7 @@ use super::service;
 use crate::client::Client;
 use crate::client::unary::Target;
 use crate::error::Error;
+use crate::retry::call::Call;
 use crate::topology::node::Node;
 use crate::topology::routes::Route;
 
@@ -86,9 +88,9 @@ impl Client {
     ) -> Result<FeedBatch, Error> {
         let wait = wait.min(self.options().deadline / 2);
         let request = read_request(shard, from, max_changes, wait);
-        let call = |channel, request| async move { service(channel).read_feed(request).await };
-        let read =
-            self.shared.rpc(wait + self.options().attempt_timeout, shard, request, call).await;
+        let send = |channel, request| async move { service(channel).read_feed(request).await };
+        let call = Call::to(Method::ReadFeed, shard).slow(wait + self.options().attempt_timeout);
+        let read = self.shared.rpc(call, request, send).await;
         Ok(FeedBatch::new(shard, read.map_err(|error| feed_error(shard, error))?))
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::task::Waker;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use proto::limits::{MAX_REQUEST_BYTES, MAX_RESPONSE_BYTES};
 use proto::pb::Problem;
@@ -13,6 +13,7 @@ use tonic::{Request, Status, Streaming};
 
 use super::stream::Pipe;
 use super::wire::PipelineCodec;
+use crate::clock;
 use crate::credentials::Channel;
 use crate::retry::backoff::Backoff;
 use crate::topology::health::Health;
@@ -43,7 +44,7 @@ pub(crate) async fn drive(pipe: Arc<Pipe>, channel: Channel, health: Arc<Health>
         if ending == (Ending::Failed { answered: true }) {
             backoff.reset();
         }
-        health.failure(Instant::now());
+        health.failure(clock::now());
         tokio::time::sleep(backoff.next(rand::random())).await;
     }
 }
@@ -109,8 +110,8 @@ async fn run(pipe: &Arc<Pipe>, channel: &Channel, health: &Health) -> Ending {
 /// Enforces the deadlines. Returns whether the stream is still open.
 fn tick(pipe: &Pipe, health: &Health, wake: &mut Vec<Waker>) -> bool {
     // The failure of a retired connection has been counted, and its successor may work.
-    if pipe.sweep(Instant::now(), wake) > 0 && !pipe.is_retired() {
-        health.failure(Instant::now());
+    if pipe.sweep(clock::now(), wake) > 0 && !pipe.is_retired() {
+        health.failure(clock::now());
     }
     !pipe.is_closed()
 }

@@ -15,26 +15,38 @@ use super::{HoldWith, command_bytes, hold_bytes, wire_ms};
 pub struct HoldBundle {
     /// The id of the bundle and of each of its holds, which is also the idempotency key.
     pub id: HoldId,
+    pub(crate) final_refusal: bool,
     parts: Vec<pb::BundlePart>,
 }
 
 impl HoldBundle {
     /// Creates the request with a new id, from one hold per trip. The holds' own ids are ignored.
+    /// If one of them asks for a final refusal, the bundle does.
     #[must_use]
     pub fn new(parts: impl IntoIterator<Item = impl Into<HoldWith>>) -> Self {
-        Self::with_wire_parts(parts.into_iter().map(|hold| hold.into().into_part()).collect())
+        let holds: Vec<HoldWith> = parts.into_iter().map(Into::into).collect();
+        let final_refusal = holds.iter().any(|hold| hold.final_refusal);
+        let parts = holds.into_iter().map(HoldWith::into_part).collect();
+        Self::with_wire_parts(parts).final_refusal(final_refusal)
     }
 
     /// Like [`HoldBundle::new`], for parts in their wire form.
     #[must_use]
     pub fn with_wire_parts(parts: Vec<pb::BundlePart>) -> Self {
-        Self { id: new_hold_id(), parts }
+        Self { id: new_hold_id(), final_refusal: false, parts }
     }
 
     /// Sets the id, for example to retry an earlier request.
     #[must_use]
     pub fn id(mut self, id: HoldId) -> Self {
         self.id = id;
+        self
+    }
+
+    /// See [`HoldWith::final_refusal`](crate::HoldWith::final_refusal).
+    #[must_use]
+    pub fn final_refusal(mut self, is_wanted: bool) -> Self {
+        self.final_refusal = is_wanted;
         self
     }
 
@@ -64,6 +76,7 @@ pub struct HoldSeason {
     pub id: HoldId,
     /// The trips to hold. Empty for all trips of the season.
     pub trips: Vec<TripId>,
+    pub(crate) final_refusal: bool,
     places: pb::BundlePart,
 }
 
@@ -74,19 +87,33 @@ impl HoldSeason {
     pub fn new(hold: impl Into<HoldWith>) -> Self {
         let hold = hold.into();
         let (season, id) = (hold.trip.to_string(), hold.id);
-        Self::with_wire_places(season, hold.into_part()).id(id)
+        let final_refusal = hold.final_refusal;
+        Self::with_wire_places(season, hold.into_part()).id(id).final_refusal(final_refusal)
     }
 
     /// Creates the request with a new id, for places in their wire form.
     #[must_use]
     pub fn with_wire_places(season: impl Into<String>, places: pb::BundlePart) -> Self {
-        Self { season: season.into(), id: new_hold_id(), trips: Vec::new(), places }
+        Self {
+            season: season.into(),
+            id: new_hold_id(),
+            trips: Vec::new(),
+            final_refusal: false,
+            places,
+        }
     }
 
     /// Sets the id, for example to retry an earlier request.
     #[must_use]
     pub fn id(mut self, id: HoldId) -> Self {
         self.id = id;
+        self
+    }
+
+    /// See [`HoldWith::final_refusal`](crate::HoldWith::final_refusal).
+    #[must_use]
+    pub fn final_refusal(mut self, is_wanted: bool) -> Self {
+        self.final_refusal = is_wanted;
         self
     }
 

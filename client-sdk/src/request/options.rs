@@ -16,6 +16,7 @@ use super::{Hold, HoldBest, HoldQuantity, Request, hold_bytes, wire_legs, wire_m
 pub struct HoldWith {
     pub(crate) trip: TripId,
     pub(crate) id: HoldId,
+    pub(crate) final_refusal: bool,
     command: Command,
 }
 
@@ -37,6 +38,17 @@ impl HoldWith {
     pub fn id(mut self, id: HoldId) -> Self {
         self.id = id;
         set!(self.hold_id = hold_bytes(id));
+        self
+    }
+
+    /// Makes the cluster store a refusal under the hold's id, so that no copy of the request can be
+    /// granted later. Use it with an id that another process may have sent before it crashed.
+    ///
+    /// Such a refusal costs a log write, and the id cannot be used again. The cluster cannot store
+    /// every refusal, such as that of a missing trip: see [`Error::is_final`](crate::Error::is_final).
+    #[must_use]
+    pub fn final_refusal(mut self, is_wanted: bool) -> Self {
+        self.final_refusal = is_wanted;
         self
     }
 
@@ -200,6 +212,12 @@ macro_rules! from_holds {
                 HoldWith::from(self).if_names(names_id)
             }
 
+            /// See [`HoldWith::final_refusal`].
+            #[must_use]
+            pub fn final_refusal(self, is_wanted: bool) -> HoldWith {
+                HoldWith::from(self).final_refusal(is_wanted)
+            }
+
             /// See [`HoldWith::reference`].
             #[must_use]
             pub fn reference(self, reference: impl Into<String>) -> HoldWith {
@@ -233,7 +251,12 @@ macro_rules! from_holds {
 
         impl From<$name> for HoldWith {
             fn from(hold: $name) -> Self {
-                Self { trip: hold.trip.clone(), id: hold.id, command: hold.into_command() }
+                Self {
+                    trip: hold.trip.clone(),
+                    id: hold.id,
+                    final_refusal: false,
+                    command: hold.into_command(),
+                }
             }
         }
     )+};

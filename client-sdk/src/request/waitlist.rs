@@ -29,6 +29,7 @@ pub struct JoinWaitlist {
     pub cheapest_class: bool,
     /// The `names_id` that the trip must have, or 0 to skip the check.
     pub if_names: u64,
+    pub(crate) final_refusal: bool,
 }
 
 impl JoinWaitlist {
@@ -45,6 +46,7 @@ impl JoinWaitlist {
             fare_class: String::new(),
             cheapest_class: false,
             if_names: 0,
+            final_refusal: false,
         }
     }
 
@@ -94,6 +96,13 @@ impl JoinWaitlist {
     #[must_use]
     pub fn if_names(mut self, names_id: u64) -> Self {
         self.if_names = names_id;
+        self
+    }
+
+    /// See [`HoldWith::final_refusal`](crate::HoldWith::final_refusal).
+    #[must_use]
+    pub fn final_refusal(mut self, is_wanted: bool) -> Self {
+        self.final_refusal = is_wanted;
         self
     }
 

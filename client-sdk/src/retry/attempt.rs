@@ -1,9 +1,14 @@
-//! Classifies failed attempts as final or retryable.
+//! Decides whether a failed attempt completes its call.
+//!
+//! An attempt is *open* until it has a reply or its connection breaks. It is *lost* if it was sent
+//! and its result is unknown. Open and lost attempts can still arrive, so a refusal completes a
+//! call only if the node says that it is final, or if there is no such attempt.
 
 use std::time::Duration;
 
 use proto::code::{Retry, meaning};
 use proto::limits::MAX_REQUEST_BYTES;
+use proto::methods::Class;
 use proto::pb::{Code, LeaderHint, Problem};
 
 use crate::error::Error;
@@ -26,6 +31,14 @@ impl Failure {
                 matches!(problem.code(), Code::UnknownOutcome | Code::DeadlineExceeded)
             }
             Self::Lost(lost) => *lost != Lost::NotSent,
+        }
+    }
+
+    /// The node's message, if it belongs to another cluster.
+    pub(crate) fn other_cluster(&self) -> Option<&str> {
+        match self {
+            Self::Problem(problem) if problem.other_cluster => Some(&problem.message),
+            _ => None,
         }
     }
 
@@ -65,15 +78,6 @@ impl From<tonic::Status> for Failure {
     }
 }
 
-/// Whether a node has rejected the client's credential.
-pub(crate) fn is_access_denied(status: &tonic::Status) -> bool {
-    is_about_access(Problem::from_status(status).code())
-}
-
-fn is_about_access(code: Code) -> bool {
-    matches!(code, Code::Unauthenticated | Code::PermissionDenied)
-}
-
 /// The error for a command that exceeds the request size limit.
 pub(crate) fn too_large(bytes: usize) -> Problem {
     let message = format!("the command is {bytes} bytes; the limit is {MAX_REQUEST_BYTES}");
@@ -99,101 +103,129 @@ pub(crate) enum Verdict {
         /// The leader hint from the reply, if any.
         leader: Option<LeaderHint>,
     },
+    /// The refusal is not final. Ask again with a marked attempt.
+    FollowUp,
 }
 
+/// Marked attempts that are refused without finality before a call sends no more. A node before
+/// 0.5.0 does not say that it has stored the first refusal, but replays it to the second attempt.
+const MAX_MARKED_REFUSALS: u32 = 2;
+
 /// Tracks the attempts of one call.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Attempts {
-    /// Whether any attempt has an unknown outcome.
-    maybe_done: bool,
+    class: Class,
+    /// Whether an attempt of an earlier call with the same request was lost.
+    follows_lost_call: bool,
+    /// Whether an attempt of this call was lost.
+    has_lost: bool,
     /// Attempts that have had no reply yet.
     open: u32,
-    /// Whether a refusal that no node stores was ignored, because other attempts were open.
-    has_ignored: bool,
+    /// The latest refusal that did not complete the call.
+    refusal: Option<Box<Problem>>,
+    /// How many marked attempts got such a refusal.
+    marked_refusals: u32,
     last: Option<Failure>,
 }
 
 impl Attempts {
-    /// Set `maybe_done` if an earlier call with the same request may have executed.
-    pub(crate) fn new(maybe_done: bool) -> Self {
-        Self { maybe_done, ..Self::default() }
+    pub(crate) fn new(class: Class, follows_lost_call: bool) -> Self {
+        Self {
+            class,
+            follows_lost_call,
+            has_lost: false,
+            open: 0,
+            refusal: None,
+            marked_refusals: 0,
+            last: None,
+        }
     }
 
-    /// Counts an attempt as open. Returns whether to mark it as resent.
+    /// The error of a call that makes one attempt. `why` says where that attempt went.
+    pub(crate) fn error_of_only(failure: Failure, why: &str) -> Error {
+        let mut attempts = Self::new(Class::Read, false);
+        attempts.begin();
+        match attempts.end(failure, false) {
+            Verdict::Final(error) => error,
+            Verdict::Again { .. } | Verdict::FollowUp => attempts.give_up(why),
+        }
+    }
+
+    /// Counts an attempt as open. Returns whether an earlier one can still arrive.
     pub(crate) fn begin(&mut self) -> bool {
-        (self.open, self.has_ignored) = (self.open + 1, false);
-        self.maybe_done || self.open > 1
+        let overlaps = self.can_still_arrive();
+        self.open += 1;
+        overlaps
     }
 
     pub(crate) fn has_open(&self) -> bool {
         self.open > 0
     }
 
-    /// Whether to send nothing until the open attempts have ended. With slow replies, some attempt
-    /// would otherwise always be open, and the refusal never be definite.
+    /// Whether an attempt of this call, not of an earlier one, can still arrive.
+    pub(crate) fn has_unanswered(&self) -> bool {
+        self.has_open() || self.has_lost
+    }
+
+    fn can_still_arrive(&self) -> bool {
+        self.has_unanswered() || self.follows_lost_call
+    }
+
+    /// Whether to send nothing until the open attempts have ended.
     pub(crate) fn awaits_open(&self) -> bool {
-        self.has_ignored && self.has_open()
+        self.has_open() && (self.class == Class::Once || self.has_stopped_asking())
     }
 
-    /// Like [`Self::classify`], for an attempt that [began](Self::begin). A refusal is not final
-    /// while another attempt of a command with an id can still be granted.
-    pub(crate) fn end(&mut self, failure: Failure, was_resent: bool, has_id: bool) -> Verdict {
+    fn has_stopped_asking(&self) -> bool {
+        self.marked_refusals >= MAX_MARKED_REFUSALS
+    }
+
+    /// Records the failure of an attempt that [began](Self::begin).
+    pub(crate) fn end(&mut self, failure: Failure, was_marked: bool) -> Verdict {
         self.open -= 1;
-        if let Failure::Problem(problem) = &failure
-            && has_id
-            && meaning(problem.code()).retry != Retry::SameId
-            && !self.is_definite(problem, was_resent)
-        {
-            self.has_ignored |= was_resent;
-            return Verdict::Again { after: Duration::ZERO, leader: None };
-        }
-        self.classify(failure)
-    }
-
-    fn is_definite(&self, refusal: &Problem, was_resent: bool) -> bool {
-        let is_never_stored = is_about_access(refusal.code())
-            || matches!(
-                refusal.code(),
-                Code::TripNotFound | Code::QuotaExceeded | Code::HistoryChanged
-            );
-        match was_resent {
-            _ if refusal.replayed => true,
-            true => !is_never_stored || !self.has_open(),
-            false => !self.has_open() && !self.maybe_done,
-        }
-    }
-
-    /// Records a failure and applies the retry policy of its error code.
-    pub(crate) fn classify(&mut self, failure: Failure) -> Verdict {
-        self.maybe_done |= failure.may_have_executed();
-        let verdict = match &failure {
-            Failure::Lost(_) => Verdict::Again { after: Duration::ZERO, leader: None },
-            Failure::Problem(problem) if meaning(problem.code()).retry == Retry::SameId => {
-                Verdict::Again {
-                    after: Duration::from_millis(problem.retry_after_ms),
-                    leader: problem.leader.clone(),
+        self.has_lost |= failure.may_have_executed();
+        let verdict = match failure {
+            Failure::Problem(problem) if meaning(problem.code()).retry != Retry::SameId => {
+                if self.is_completed_by(&problem) {
+                    return Verdict::Final(Error::from(*problem));
                 }
+                self.refusal = Some(problem);
+                self.marked_refusals += u32::from(was_marked);
+                Verdict::FollowUp
             }
-            // The node has not looked for the result of the earlier attempt.
-            Failure::Problem(problem)
-                if self.maybe_done
-                    && (is_about_access(problem.code())
-                        || problem.code() == Code::HistoryChanged) =>
-            {
-                let message = format!("{}; an earlier attempt got no reply", problem.sentence());
-                Verdict::Final(Error::Unknown { message })
+            retryable => {
+                let verdict = retry_after(&retryable);
+                self.last = Some(retryable);
+                verdict
             }
-            Failure::Problem(problem) => Verdict::Final(Error::from(Problem::clone(problem))),
         };
-        self.last = Some(failure);
+        if self.class == Class::Once && self.has_lost {
+            return Verdict::Final(self.give_up("this call is not sent twice"));
+        }
+        if self.has_stopped_asking() && !self.has_open() {
+            return Verdict::Final(self.give_up("the refusal is not final"));
+        }
         verdict
     }
 
-    /// Builds the call's final error. `why` explains why retrying stopped.
-    pub(crate) fn give_up(self, why: &str) -> Error {
-        let last = if self.has_open() { Some(Failure::Lost(Lost::TimedOut)) } else { self.last };
-        let maybe_done = self.maybe_done || self.open > 0;
-        let message = match &last {
+    fn is_completed_by(&self, refusal: &Problem) -> bool {
+        let is_final = refusal.is_final || refusal.replayed;
+        self.class == Class::Read || is_final || !self.can_still_arrive()
+    }
+
+    /// Builds the call's error. `why` explains why retrying stopped.
+    pub(crate) fn give_up(&self, why: &str) -> Error {
+        if let Some(refusal) = &self.refusal {
+            let refusal = Error::from(Problem::clone(refusal));
+            if !self.can_still_arrive() {
+                return refusal;
+            }
+            let message = format!("{refusal}; an earlier attempt got no reply and can still run");
+            return Error::Unknown { message };
+        }
+        let timed_out = Failure::Lost(Lost::TimedOut);
+        let last = if self.has_open() { Some(&timed_out) } else { self.last.as_ref() };
+        let message = match last {
             None => why.to_owned(),
             Some(Failure::Problem(problem)) => format!("{}; {why}", problem.sentence()),
             Some(Failure::Lost(Lost::NotSent)) => format!("no connection; {why}"),
@@ -201,7 +233,7 @@ impl Attempts {
             Some(Failure::Lost(Lost::TimedOut)) => format!("request timed out; {why}"),
         };
         match last {
-            _ if maybe_done => Error::Unknown { message },
+            _ if self.can_still_arrive() => Error::Unknown { message },
             Some(Failure::Problem(problem)) if problem.code() == Code::Overloaded => {
                 let retry_after = Duration::from_millis(problem.retry_after_ms);
                 Error::Overloaded { retry_after, message }
@@ -209,6 +241,16 @@ impl Attempts {
             None => Error::DeadlineExceeded { message },
             Some(_) => Error::Unavailable { message },
         }
+    }
+}
+
+fn retry_after(failure: &Failure) -> Verdict {
+    match failure {
+        Failure::Lost(_) => Verdict::Again { after: Duration::ZERO, leader: None },
+        Failure::Problem(problem) => Verdict::Again {
+            after: Duration::from_millis(problem.retry_after_ms),
+            leader: problem.leader.clone(),
+        },
     }
 }
 
@@ -220,11 +262,24 @@ mod tests {
         Problem { retry_after_ms: 7, ..Problem::new(code, "because") }.into()
     }
 
+    fn command() -> Attempts {
+        Attempts::new(Class::Id, false)
+    }
+
+    /// Makes one more attempt, which fails.
+    fn fail(attempts: &mut Attempts, failure: Failure) -> Verdict {
+        let is_marked = attempts.begin();
+        attempts.end(failure, is_marked)
+    }
+
+    fn refusal_codes() -> impl Iterator<Item = Code> {
+        proto::code::TABLE.iter().filter(|row| row.retry != Retry::SameId).map(|row| row.code)
+    }
+
     #[test]
     fn only_retryable_codes_are_retried() {
         for row in proto::code::TABLE {
-            let verdict = Attempts::default().classify(problem(row.code));
-            let again = matches!(verdict, Verdict::Again { .. });
+            let again = matches!(fail(&mut command(), problem(row.code)), Verdict::Again { .. });
             assert_eq!(again, row.retry == Retry::SameId, "{}", row.name);
         }
     }
@@ -244,80 +299,108 @@ mod tests {
 
     #[test]
     fn a_call_that_was_never_sent_did_not_happen() {
-        let mut attempts = Attempts::default();
-        attempts.classify(Failure::Lost(Lost::NotSent));
-        attempts.classify(problem(Code::NotLeader));
+        let mut attempts = command();
+        fail(&mut attempts, Failure::Lost(Lost::NotSent));
+        fail(&mut attempts, problem(Code::NotLeader));
         assert!(matches!(attempts.give_up("late"), Error::Unavailable { .. }));
-        assert!(matches!(Attempts::default().give_up("late"), Error::DeadlineExceeded { .. }));
+        assert!(matches!(command().give_up("late"), Error::DeadlineExceeded { .. }));
     }
 
     #[test]
     fn one_lost_answer_leaves_the_outcome_unknown_whatever_comes_later() {
         for lost in [Failure::Lost(Lost::Broken), Failure::Lost(Lost::TimedOut)] {
-            let mut attempts = Attempts::default();
-            attempts.classify(lost);
-            attempts.classify(problem(Code::Overloaded));
+            let mut attempts = command();
+            fail(&mut attempts, lost);
+            fail(&mut attempts, problem(Code::Overloaded));
             assert!(matches!(attempts.give_up("late"), Error::Unknown { .. }));
         }
     }
 
     #[test]
     fn unknown_outcome_carries_over_from_an_earlier_call() {
-        let mut attempts = Attempts::new(true);
-        attempts.classify(Failure::Lost(Lost::NotSent));
+        let mut attempts = Attempts::new(Class::Id, true);
+        fail(&mut attempts, Failure::Lost(Lost::NotSent));
         assert!(matches!(attempts.give_up("late"), Error::Unknown { .. }));
+        assert!(!attempts.has_unanswered(), "this call has lost no attempt");
     }
 
     #[test]
-    fn a_revoked_credential_or_a_restore_does_not_settle_a_lost_attempt() {
-        for code in [Code::Unauthenticated, Code::HistoryChanged] {
-            let verdict = Attempts::new(true).classify(problem(code));
-            assert!(matches!(verdict, Verdict::Final(Error::Unknown { .. })));
+    fn no_code_settles_a_lost_attempt_unless_it_is_final() {
+        for code in refusal_codes() {
+            let mut attempts = Attempts::new(Class::Id, true);
+            assert!(matches!(fail(&mut attempts, problem(code)), Verdict::FollowUp), "{code:?}");
+            let Verdict::Final(Error::Unknown { message }) = fail(&mut attempts, problem(code))
+            else {
+                panic!("{code:?} has settled a lost attempt");
+            };
+            assert_eq!(message, "because; an earlier attempt got no reply and can still run");
         }
     }
 
-    fn is_final(verdict: &Verdict) -> bool {
-        matches!(verdict, Verdict::Final(_))
-    }
-
     /// Two open attempts, of which the second is marked as resent.
-    fn overlapping() -> Attempts {
-        let mut attempts = Attempts::default();
+    fn overlapping(class: Class) -> Attempts {
+        let mut attempts = Attempts::new(class, false);
         assert_eq!([attempts.begin(), attempts.begin()], [false, true]);
         attempts
     }
 
     #[test]
-    fn a_refusal_that_may_not_be_stored_waits_for_the_other_attempt() {
-        let taken = || problem(Code::SeatTaken);
-        assert!(!is_final(&overlapping().end(taken(), false, true)));
-        assert!(is_final(&overlapping().end(taken(), true, true)), "a marked one is stored");
-        assert!(is_final(&overlapping().end(taken(), false, false)), "a read has no effect");
-        let replayed = Problem { replayed: true, ..Problem::new(Code::SeatTaken, "") };
-        assert!(is_final(&overlapping().end(replayed.into(), false, true)));
-        assert!(!is_final(&overlapping().end(problem(Code::TripNotFound), true, true)));
+    fn a_final_or_replayed_refusal_completes_a_call_and_so_does_any_reply_to_a_read() {
+        for code in refusal_codes() {
+            let stored = Problem { is_final: true, ..Problem::new(code, "") };
+            let replayed = Problem { replayed: true, ..Problem::new(code, "") };
+            let cases = [
+                (Class::Id, stored.into()),
+                (Class::Precondition, replayed.into()),
+                (Class::Read, problem(code)),
+            ];
+            for (class, refusal) in cases {
+                let verdict = overlapping(class).end(refusal, true);
+                assert!(matches!(verdict, Verdict::Final(error) if error.code() == code));
+            }
+        }
+    }
+
+    #[test]
+    fn after_two_marked_refusals_the_open_attempt_decides() {
+        let endings = [
+            (Failure::Lost(Lost::NotSent), Code::HoldNotConfirmed),
+            (problem(Code::NotLeader), Code::HoldNotConfirmed),
+            (problem(Code::UnknownHold), Code::UnknownHold),
+            (Failure::Lost(Lost::Broken), Code::UnknownOutcome),
+        ];
+        for (ending, expected) in endings {
+            let mut attempts = overlapping(Class::Id);
+            attempts.end(problem(Code::HoldNotConfirmed), true);
+            assert!(!attempts.awaits_open());
+            fail(&mut attempts, problem(Code::HoldNotConfirmed));
+            assert!(attempts.awaits_open());
+            let verdict = attempts.end(ending, false);
+            assert!(matches!(verdict, Verdict::Final(error) if error.code() == expected));
+        }
     }
 
     #[test]
     fn an_unmarked_refusal_is_final_only_if_the_later_attempt_did_not_execute() {
         for (later, expected) in [(Lost::NotSent, true), (Lost::Broken, false)] {
-            let mut attempts = overlapping();
-            attempts.end(Failure::Lost(later), true, true);
-            assert_eq!(is_final(&attempts.end(problem(Code::SeatTaken), false, true)), expected);
+            let mut attempts = overlapping(Class::Id);
+            attempts.end(Failure::Lost(later), true);
+            let verdict = attempts.end(problem(Code::SeatTaken), false);
+            assert_eq!(matches!(verdict, Verdict::Final(_)), expected);
         }
     }
 
     #[test]
     fn an_open_attempt_leaves_the_outcome_unknown() {
-        let mut attempts = overlapping();
-        attempts.end(problem(Code::Overloaded), true, true);
+        let mut attempts = overlapping(Class::Id);
+        attempts.end(problem(Code::Overloaded), true);
         assert!(matches!(attempts.give_up("late"), Error::Unknown { .. }));
     }
 
     #[test]
     fn overload_names_its_delay() {
-        let mut attempts = Attempts::default();
-        let verdict = attempts.classify(problem(Code::Overloaded));
+        let mut attempts = command();
+        let verdict = fail(&mut attempts, problem(Code::Overloaded));
         let seven = Duration::from_millis(7);
         assert!(matches!(verdict, Verdict::Again { after, .. } if after == seven));
         let error = attempts.give_up("late");

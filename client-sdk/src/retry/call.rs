@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use proto::ids::ShardId;
+use proto::methods::{Class, Method};
+use proto::pb::GroupAction;
 use tokio::time::Instant;
 
 use crate::retry::attempt::Failure;
@@ -14,8 +16,9 @@ use crate::retry::attempt::Failure;
 pub struct Call {
     pub(super) shard: ShardId,
     pub(super) started: Instant,
-    /// Whether nodes store the result under an id. Otherwise any reply is definite.
-    pub(super) has_id: bool,
+    pub(super) class: Class,
+    /// Whether even the first attempt is marked as resent, so that a node stores its refusal.
+    pub(super) marks_all: bool,
     /// Whether an earlier call with the same request may have executed.
     pub(super) maybe_done: bool,
     /// The attempt timeout of a call that gets no early attempt.
@@ -24,23 +27,40 @@ pub struct Call {
 }
 
 impl Call {
-    /// Starts a read, or another call without an id.
+    /// Starts a call of `method`, which is retried as its class allows.
     #[must_use]
-    pub fn read(shard: ShardId) -> Self {
+    pub fn to(method: Method, shard: ShardId) -> Self {
+        Self::of_class(method.class(), shard)
+    }
+
+    /// Starts an `UpdateGroup` call, whose class depends on its action.
+    #[must_use]
+    pub fn to_group(action: GroupAction, shard: ShardId) -> Self {
+        Self::of_class(Class::of_group_action(action), shard)
+    }
+
+    fn of_class(class: Class, shard: ShardId) -> Self {
         Self {
             shard,
             started: Instant::now(),
-            has_id: false,
+            class,
+            marks_all: false,
             maybe_done: false,
             slow_timeout: None,
             is_for_any_replica: false,
         }
     }
 
-    /// Starts a command with an id. Set `maybe_done` if an earlier call may have executed it.
+    /// Set `maybe_done` if an attempt of an earlier call with the same request was lost.
     #[must_use]
-    pub fn command(shard: ShardId, maybe_done: bool) -> Self {
-        Self { has_id: true, maybe_done, ..Self::read(shard) }
+    pub fn after_lost_attempt(self, maybe_done: bool) -> Self {
+        Self { maybe_done, ..self }
+    }
+
+    /// Asks the node to store a refusal, if `is_wanted`.
+    #[must_use]
+    pub fn with_final_refusal(self, is_wanted: bool) -> Self {
+        Self { marks_all: is_wanted, ..self }
     }
 
     /// Makes attempts overdue only after `timeout`.
@@ -64,8 +84,10 @@ pub struct Attempt<N> {
     pub node: Arc<N>,
     /// Whether that node may forward it to the leader.
     pub forward: bool,
-    /// Whether an earlier attempt is open or may have executed.
+    /// Whether to mark it as resent, so that a node stores its refusal.
     pub resent: bool,
+    /// Whether an earlier attempt is open or may have executed.
+    pub overlaps: bool,
     /// A connection from before this time must be replaced first.
     pub reconnect_before: Option<Instant>,
     /// When it was created.

@@ -8,15 +8,18 @@ mod budget;
 pub(crate) mod call;
 mod latency;
 mod schedule;
+#[cfg(test)]
+mod tests;
 pub(crate) mod unanswered;
 
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{BoxFuture, FutureExt as _};
+use futures::future::{BoxFuture, Either, FutureExt as _, ready};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use proto::ids::ShardId;
+use proto::pb::{Code, Problem};
 use tokio::time::{Instant, sleep_until};
 
 use crate::error::Error;
@@ -26,7 +29,7 @@ use crate::retry::budget::RetryBudget;
 use crate::retry::call::{Attempt, Call, Progress};
 use crate::retry::latency::Latency;
 use crate::retry::schedule::{Schedule, Sent};
-use crate::retry::unanswered::Unanswered;
+use crate::retry::unanswered::{Ended, Unanswered};
 use crate::topology::Topology;
 use crate::topology::member::Member;
 
@@ -85,20 +88,42 @@ impl<N: Member> Shared<N> {
     pub async fn attempts<'a, T, R>(
         &self,
         call: Call,
-        mut send: impl FnMut(Attempt<N>) -> R,
+        send: impl FnMut(Attempt<N>) -> R,
     ) -> Result<T, Error>
     where
         T: Send + 'a,
         R: Future<Output = Progress<'a, T>> + Send + 'a,
     {
+        self.run(call, send).await.result
+    }
+
+    /// Like [`Self::attempts`], for a caller that tracks unanswered commands.
+    pub(crate) async fn run<'a, T, R>(
+        &self,
+        call: Call,
+        mut send: impl FnMut(Attempt<N>) -> R,
+    ) -> Ended<T>
+    where
+        T: Send + 'a,
+        R: Future<Output = Progress<'a, T>> + Send + 'a,
+    {
+        // A node before 0.5.0 would execute a command that is meant for another cluster.
+        let mut send = move |attempt: Attempt<N>| {
+            if attempt.node.health().is_foreign() {
+                let problem = Problem::new(Code::Unavailable, "no address leads to the cluster");
+                return Either::Left(ready(Progress::Done(Err(problem.into()))));
+            }
+            Either::Right(send(attempt))
+        };
         self.budget.deposit();
         let mut schedule = Schedule::new(self, call);
         let (attempt, sent) = schedule.next_attempt(call.started);
-        match schedule.record(sent, send(attempt).await) {
+        let result = match schedule.record(sent, send(attempt).await) {
             Step::Finished(result) => result,
             // Boxed, because the timers would make the future of every call several times larger.
             Step::Waiting(open) => Box::pin(overlap(&mut schedule, open, send)).await,
-        }
+        };
+        Ended { result, has_unanswered: schedule.has_unanswered() }
     }
 
     /// Sleeps for an overloaded node's retry delay plus jitter. Returns `false` immediately if that

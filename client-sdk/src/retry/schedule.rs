@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt as _;
+use proto::methods::Class;
 use proto::pb::{Code, LeaderHint};
 use tokio::time::{Instant, sleep_until};
 
@@ -26,6 +27,7 @@ pub(super) struct Sent {
     number: u32,
     at: Instant,
     resent: bool,
+    overlaps: bool,
     forward: bool,
     /// See [`Route::moves`].
     moves: u64,
@@ -71,7 +73,7 @@ impl<'s, N: Member> Schedule<'s, N> {
         Self {
             shared,
             call,
-            attempts: Attempts::new(call.maybe_done),
+            attempts: Attempts::new(call.class, call.maybe_done),
             backoff: Backoff::new(shared.options.backoff_base, shared.options.backoff_cap),
             sent: 0,
             redirects: 0,
@@ -94,35 +96,64 @@ impl<'s, N: Member> Schedule<'s, N> {
 
     /// Chooses the route of the next attempt, and counts that attempt as open.
     pub(super) fn next_attempt(&mut self, now: Instant) -> (Attempt<N>, Sent) {
-        let (topology, shard) = (&self.shared.topology, self.call.shard);
-        let Route { node, forward, moves, .. } = match self.call.is_for_any_replica {
-            true => topology.any_replica(shard, self.turn),
-            false => topology.route(shard, self.turn, self.avoids_leader, now),
-        };
+        let Route { node, forward, moves } = self.route(now);
         // Direct attempts to a known leader use no turn. Counting them could skip a node for good.
         self.turn += usize::from(forward || moves == 0);
-        let delay = self.call.slow_timeout.unwrap_or_else(|| {
-            let doubled = self.shared.latency.hedge_delay().saturating_mul(1 << self.sent.min(16));
-            doubled.min(self.attempt_timeout())
-        });
-        let (resent, deadline) = (self.attempts.begin(), self.deadline());
-        (self.sent, self.next, self.moves) = (self.sent + 1, Next::Undecided, moves);
+        let deadline = self.deadline();
+        let overdue_at = deadline.min(now + self.overdue_delay());
+        let overlaps = self.attempts.begin();
+        let resent = overlaps || self.call.marks_all;
+        self.sent += 1;
+        self.next = Next::Undecided;
+        self.moves = moves;
         self.avoids_leader = false;
         let sent = Sent {
             number: self.sent,
             at: now,
             resent,
+            overlaps,
             forward,
             moves,
             node: Arc::as_ptr(&node).addr(),
             was_overdue: false,
         };
-        let overdue_at = deadline.min(now + delay);
-        let reconnect_before = self.reconnect_before;
-        (
-            Attempt { node, forward, resent, reconnect_before, sent_at: now, overdue_at, deadline },
-            sent,
-        )
+        let attempt = Attempt {
+            node,
+            forward,
+            resent,
+            overlaps,
+            reconnect_before: self.reconnect_before,
+            sent_at: now,
+            overdue_at,
+            deadline,
+        };
+        (attempt, sent)
+    }
+
+    fn route(&self, now: Instant) -> Route<N> {
+        let topology = &self.shared.topology;
+        let shard = self.call.shard;
+        if self.call.is_for_any_replica {
+            return topology.any_replica(shard, self.turn);
+        }
+        // One lost attempt ends such a call, so it starts at a node that has not just failed.
+        let spares_attempt = self.call.class == Class::Once
+            && self.sent == 0
+            && topology.direct(shard, self.turn).node.health().is_troubled();
+        topology.route(shard, self.turn, self.avoids_leader || spares_attempt, now)
+    }
+
+    /// How long the next attempt may go without a reply.
+    fn overdue_delay(&self) -> Duration {
+        if self.call.class == Class::Once {
+            // No other attempt follows. A silent connection must still be noticed before the
+            // deadline, so that the next call gets a new one.
+            return self.attempt_timeout().min(self.shared.options.deadline / 2);
+        }
+        self.call.slow_timeout.unwrap_or_else(|| {
+            let doubled = self.shared.latency.hedge_delay().saturating_mul(1 << self.sent.min(16));
+            doubled.min(self.attempt_timeout())
+        })
     }
 
     /// Takes what has become of an attempt.
@@ -155,7 +186,7 @@ impl<'s, N: Member> Schedule<'s, N> {
         if self.call.slow_timeout.is_none()
             && (sent.was_overdue || latency.wants_sample(self.turn))
             && topology.moves(self.call.shard) == sent.moves
-            && !sent.resent
+            && !sent.overlaps
         {
             latency.record(sent.at.elapsed());
         }
@@ -181,19 +212,34 @@ impl<'s, N: Member> Schedule<'s, N> {
             Failure::Lost(_) => true,
             Failure::Problem(problem) => problem.code() == Code::NotLeader,
         };
-        let (after, hint) = match self.attempts.end(failure, sent.resent, self.call.has_id) {
+        let is_foreign = failure.other_cluster().is_some();
+        if let Some(message) = failure.other_cluster() {
+            self.shared.topology.refused_by_other_cluster(sent.node, message);
+        }
+        let (after, hint) = match self.attempts.end(failure, sent.resent) {
             Verdict::Final(error) => {
                 self.measure(sent);
                 return Some(error);
             }
             Verdict::Again { after, leader } => (after, leader),
+            Verdict::FollowUp => {
+                // A newer attempt is marked too, and serves as the follow-up.
+                if sent.number == self.sent {
+                    // The route that has just answered works.
+                    self.avoids_leader = sent.forward;
+                    self.next = Next::Now;
+                }
+                return None;
+            }
         };
-        let is_redirected = hint.is_some_and(|hint| self.follow(sent, &hint));
+        let has_new_leader = hint.is_some_and(|hint| self.follow(sent, &hint));
+        let is_redirected = has_new_leader || is_foreign;
         if sent.number != self.sent {
             return None;
         }
         if is_redirected && self.redirects < MAX_REDIRECTS {
-            (self.redirects, self.next) = (self.redirects + 1, Next::Now);
+            self.redirects += 1;
+            self.next = Next::Now;
         } else {
             self.shared.topology.refresh.request();
             self.avoids_leader = is_unreached && !sent.forward;
@@ -251,7 +297,12 @@ impl<'s, N: Member> Schedule<'s, N> {
         }
     }
 
-    pub(super) fn give_up(&mut self) -> Error {
-        std::mem::take(&mut self.attempts).give_up("no time left to retry")
+    /// Whether an attempt of this call can still arrive.
+    pub(super) fn has_unanswered(&self) -> bool {
+        self.attempts.has_unanswered()
+    }
+
+    pub(super) fn give_up(&self) -> Error {
+        self.attempts.give_up(&self.shared.topology.with_foreign_addresses("no time left to retry"))
     }
 }

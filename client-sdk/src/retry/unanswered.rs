@@ -39,6 +39,13 @@ pub(crate) struct TrackedCall<'a> {
     in_doubt: AtomicBool,
 }
 
+/// How a call has ended.
+pub(crate) struct Ended<T> {
+    pub(crate) result: Result<T, Error>,
+    /// Whether one of its own attempts is open or lost.
+    pub(crate) has_unanswered: bool,
+}
+
 /// What a call sends.
 #[derive(Clone, Copy, Debug)]
 enum Subject<'a> {
@@ -104,14 +111,15 @@ impl TrackedCall<'_> {
     }
 
     /// Ends the tracking, unless the outcome is unknown.
-    pub(crate) fn finish<T>(self, result: &Result<T, Error>) {
-        if result.as_ref().is_err_and(Error::may_have_executed) {
-            return;
-        }
-        self.in_doubt.store(false, Ordering::Relaxed);
-        if self.is_retry {
+    pub(crate) fn finish<T>(self, ended: Ended<T>) -> Result<T, Error> {
+        let is_unknown = ended.result.as_ref().is_err_and(Error::may_have_executed);
+        // Only a newly lost attempt renews the retention. Otherwise a caller that keeps retrying
+        // a refusal that is never final, such as that of a deleted trip, would never get it.
+        self.in_doubt.store(is_unknown && ended.has_unanswered, Ordering::Relaxed);
+        if self.is_retry && !is_unknown {
             self.all.remove(self.command);
         }
+        ended.result
     }
 }
 
@@ -203,9 +211,26 @@ mod tests {
         assert!(!all.track(&other).is_retry());
         // The command stays tracked until it gets a reply.
         assert!(all.track(&one).is_retry());
-        all.track(&one).finish(&Ok(()));
+        all.track(&one).finish(Ended { result: Ok(()), has_unanswered: false }).unwrap();
         assert!(!all.track(&one).is_retry());
         assert!(!all.any.load(Ordering::Relaxed), "the next call pays nothing");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_retries_that_lose_an_attempt_keep_a_command_in_doubt() {
+        for has_unanswered in [false, true] {
+            let all = Unanswered::default();
+            let one = command("one");
+            leave(&all, &one);
+            for _ in 0..2 {
+                let result = Err::<(), _>(Error::Unknown { message: String::new() });
+                let retry = all.track(&one);
+                assert!(retry.is_retry());
+                retry.finish(Ended { result, has_unanswered }).unwrap_err();
+                tokio::time::advance(RETENTION).await;
+            }
+            assert_eq!(all.track(&one).is_retry(), has_unanswered);
+        }
     }
 
     #[test]

@@ -15,6 +15,8 @@ pub struct Health {
     has_answered: AtomicBool,
     /// The address leads to several nodes.
     shared: AtomicBool,
+    /// The address leads to another cluster.
+    foreign: AtomicBool,
     /// A topology request is in flight.
     pub(super) is_polled: AtomicBool,
     breaker: Mutex<Breaker>,
@@ -27,6 +29,7 @@ impl Health {
             troubled: AtomicBool::new(false),
             has_answered: AtomicBool::new(false),
             shared: AtomicBool::new(false),
+            foreign: AtomicBool::new(false),
             is_polled: AtomicBool::new(false),
             breaker: Mutex::new(Breaker::new(options.breaker_threshold, options.breaker_rest)),
         }
@@ -59,6 +62,16 @@ impl Health {
 
     pub(crate) fn set_shared(&self) {
         self.shared.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether the address leads to another cluster. It then gets only topology requests.
+    pub(crate) fn is_foreign(&self) -> bool {
+        self.foreign.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether that is a change.
+    pub(super) fn set_foreign(&self, is_foreign: bool) -> bool {
+        self.foreign.swap(is_foreign, Ordering::Relaxed) != is_foreign
     }
 
     /// Records a reply.

@@ -2,6 +2,7 @@
 
 use std::future::Future;
 
+use proto::metadata::ClusterName;
 use proto::pb::GetTopologyResponse;
 
 use crate::error::Error;
@@ -17,6 +18,12 @@ pub trait Member: Send + Sync + Sized + 'static {
     /// # Errors
     /// Fails if the endpoint is invalid.
     fn open(endpoint: &str, setting: &Self::Setting) -> Result<Self, Error>;
+
+    /// Makes all later calls and streams name `cluster`.
+    fn name_cluster(_setting: &Self::Setting, _cluster: &ClusterName) {}
+
+    /// Replaces the streams that have named an earlier cluster.
+    fn reopen_streams(&self) {}
 
     /// The node's circuit breaker.
     fn health(&self) -> &Health;

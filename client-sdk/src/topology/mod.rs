@@ -2,20 +2,22 @@
 
 mod breaker;
 pub(crate) mod health;
+mod identity;
 pub(crate) mod liveness;
 pub(crate) mod member;
 pub(crate) mod node;
 pub(crate) mod refresh;
 pub(crate) mod routes;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
 use parking_lot::RwLock;
 use proto::ids::{ShardId, TripId};
+use proto::metadata::ClusterName;
 use proto::pb::{GetTopologyResponse, LeaderHint};
-use proto::ring::{MAX_SHARDS, shard_of};
+use proto::ring::shard_of;
 use tokio::sync::Notify;
 
 use crate::error::Error;
@@ -37,7 +39,9 @@ pub(crate) struct Topology<N: Member> {
 }
 
 struct State<N> {
-    cluster_id: String,
+    cluster: ClusterName,
+    /// For each address that leads to another cluster, a sentence that names both clusters.
+    foreign: BTreeMap<String, String>,
     /// The greatest history id that a node has reported.
     history: u64,
     /// The nodes that calls are routed to, in discovery order. Never empty.
@@ -79,7 +83,8 @@ impl<N: Member> Topology<N> {
     /// Starts with the configured nodes and no knowledge of shards.
     pub(crate) fn new(endpoints: &[String], setting: N::Setting) -> Result<Self, Error> {
         let mut state = State {
-            cluster_id: String::new(),
+            cluster: ClusterName::default(),
+            foreign: BTreeMap::new(),
             history: 0,
             nodes: Vec::new(),
             seeds: Vec::new(),
@@ -115,7 +120,12 @@ impl<N: Member> Topology<N> {
 
     /// The cluster id, or empty before the first refresh.
     pub(crate) fn cluster_id(&self) -> String {
-        self.state.read().cluster_id.clone()
+        self.state.read().cluster.id.clone()
+    }
+
+    /// The greatest history id that a node has reported.
+    pub(crate) fn history(&self) -> u64 {
+        self.state.read().history
     }
 
     /// Every node that is known.
@@ -173,21 +183,18 @@ impl<N: Member> Topology<N> {
         }
     }
 
+    /// Merges the view of `node`, unless that belongs to another cluster.
+    pub(crate) fn accept(&self, node: &Arc<N>, view: &GetTopologyResponse) -> Result<(), Error> {
+        self.identify(node, view)?;
+        self.merge(view)
+    }
+
     /// Merges a node's view, ignoring leaders from older terms.
-    pub(crate) fn merge(&self, view: &GetTopologyResponse) -> Result<(), Error> {
-        let count = view.shard_count;
-        if count == 0 || count > MAX_SHARDS {
-            return Err(Error::protocol(format!("invalid shard count {count}")));
-        }
+    fn merge(&self, view: &GetTopologyResponse) -> Result<(), Error> {
         let mut state = self.state.write();
-        if state.shards.is_empty() {
-            let unknown =
-                || Shard { leader: None, leader_id: 0, voters: Vec::new(), term: 0, moves: 0 };
-            state.shards.resize_with(count as usize, unknown);
-            state.cluster_id.clone_from(&view.cluster_id);
-            self.shard_count.store(count, Ordering::Relaxed);
-        } else if state.shards.len() != count as usize || state.cluster_id != view.cluster_id {
-            return Err(Error::protocol("a node belongs to another cluster"));
+        self.begin_with(&mut state, view)?;
+        if let Some(other) = state.other_cluster(view) {
+            return Err(Error::Unavailable { message: format!("a node belongs to {other}") });
         }
         if view.history < state.history {
             let message = "a node predates a restore or unsafe recovery".to_owned();
@@ -229,7 +236,7 @@ impl<N: Member> Topology<N> {
     /// cluster or changed its address, and is forgotten.
     pub(crate) fn prune(&self, responded: &[Arc<N>], silent: &[Arc<N>], listed: &HashSet<String>) {
         let mut state = self.state.write();
-        let State { nodes, seeds, by_endpoint, shards, .. } = &mut *state;
+        let State { nodes, seeds, by_endpoint, shards, foreign, .. } = &mut *state;
         for seed in seeds.iter().filter(|seed| contains(responded, seed)) {
             if !contains(nodes, seed) {
                 nodes.push(seed.clone());
@@ -246,6 +253,7 @@ impl<N: Member> Topology<N> {
         }
         nodes.retain(|node| !contains(&left, node));
         by_endpoint.retain(|_, node| !contains(&left, node) || contains(seeds, node));
+        foreign.retain(|address, _| by_endpoint.contains_key(address));
         let mut moved = false;
         for shard in shards {
             shard.voters.retain(|node| !contains(&left, node));

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, RwLock};
 use proto::limits::{CONNECTION_WINDOW_BYTES, FRAME_BYTES, STREAM_WINDOW_BYTES};
+use proto::metadata::ClusterName;
 use proto::pb::GetTopologyResponse;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
@@ -157,11 +158,14 @@ impl Node {
         }
         let mut current = slot.write();
         if Arc::ptr_eq(&current, &pipe) {
-            let _runtime = self.runtime.enter();
-            *current = open_pipe(&self.dialer, &self.target, &self.health);
-            pipe.retire();
+            self.replace_pipe(&mut current);
         }
         current.clone()
+    }
+
+    fn replace_pipe(&self, pipe: &mut Arc<Pipe>) {
+        let _runtime = self.runtime.enter();
+        std::mem::replace(pipe, open_pipe(&self.dialer, &self.target, &self.health)).retire();
     }
 }
 
@@ -185,6 +189,16 @@ impl Member for Node {
 
     fn open(endpoint: &str, dialer: &Dialer) -> Result<Self, Error> {
         Self::new(endpoint, dialer)
+    }
+
+    fn name_cluster(dialer: &Dialer, cluster: &ClusterName) {
+        dialer.name_cluster(cluster);
+    }
+
+    fn reopen_streams(&self) {
+        for pipe in &self.pipes {
+            self.replace_pipe(&mut pipe.write());
+        }
     }
 
     fn health(&self) -> &Health {

@@ -6,15 +6,16 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::StreamExt as _;
+use futures::future::join_all;
 use futures::stream::FuturesUnordered;
 use proto::pb::cluster_client::ClusterClient;
-use proto::pb::{GetTopologyRequest, GetTopologyResponse, Problem};
+use proto::pb::{Code, GetTopologyRequest, GetTopologyResponse, Problem};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
 use crate::error::Error;
 use crate::retry::Shared;
-use crate::retry::attempt::is_access_denied;
+use crate::topology::Topology;
 use crate::topology::member::Member;
 use crate::topology::node::{Node, address};
 
@@ -98,29 +99,89 @@ pub async fn read<N: Member>(shared: &Arc<Shared<N>>) -> Result<(), Error> {
         }
         (view, node)
     };
-    let mut sources = shared.topology.sources();
-    sources.retain(|node| !node.health().is_polled.swap(true, Ordering::Relaxed));
+    let topology = &shared.topology;
+    let is_polled = |node: &Arc<N>| node.health().is_polled.swap(true, Ordering::Relaxed);
+    let (left_out, sources): (Vec<_>, Vec<_>) = topology.sources().into_iter().partition(is_polled);
     let mut answers: FuturesUnordered<_> = sources.into_iter().map(ask).collect();
-    let mut outcome = Err(Error::Unavailable { message: "no node responded".into() });
-    let (mut responded, mut silent, mut listed) = (Vec::new(), Vec::new(), HashSet::new());
+    let mut round = Round::default();
+    let mut views = Vec::new();
     while let Some((answer, node)) = answers.next().await {
-        match answer.and_then(|view| shared.topology.merge(&view).map(|()| view)) {
+        match answer {
             Ok(view) => {
-                listed.extend(view.nodes.iter().map(|node| address(&node.endpoint).to_owned()));
-                responded.push(node);
-                outcome = Ok(());
+                round.take(topology, &node, &view);
+                views.push((node, view));
             }
-            Err(error) => {
-                silent.push(node);
-                // A rejected credential says more than an unreachable node.
-                if !matches!(outcome, Ok(()) | Err(Error::Invalid(_))) {
-                    outcome = Err(error);
-                }
-            }
+            Err(error) => round.fail(&node, error),
         }
     }
-    shared.topology.prune(&responded, &silent, &listed);
-    outcome
+    if topology.successor(&views).is_some() {
+        // A node that is only slow may still answer for the client's cluster.
+        views.extend(views_of(&left_out).await.0);
+        if topology.adopt_successor(&views) {
+            round = Round::default();
+            views.iter().for_each(|(node, view)| round.take(topology, node, view));
+        }
+    }
+    topology.prune(&round.responded, &round.silent, &round.listed);
+    if round.responded.is_empty() { Err(round.error) } else { Ok(()) }
+}
+
+/// What one refresh has found.
+struct Round<N> {
+    responded: Vec<Arc<N>>,
+    /// The nodes that gave no view, or none that the client can use.
+    silent: Vec<Arc<N>>,
+    /// The addresses in the views.
+    listed: HashSet<String>,
+    error: Error,
+}
+
+impl<N> Default for Round<N> {
+    fn default() -> Self {
+        Self {
+            responded: Vec::new(),
+            silent: Vec::new(),
+            listed: HashSet::new(),
+            error: no_response(),
+        }
+    }
+}
+
+impl<N: Member> Round<N> {
+    fn take(&mut self, topology: &Topology<N>, node: &Arc<N>, view: &GetTopologyResponse) {
+        if let Err(error) = topology.accept(node, view) {
+            return self.fail(node, error);
+        }
+        self.listed.extend(view.nodes.iter().map(|node| address(&node.endpoint).to_owned()));
+        self.responded.push(node.clone());
+    }
+
+    fn fail(&mut self, node: &Arc<N>, error: Error) {
+        self.silent.push(node.clone());
+        // A rejected credential says more than an unreachable node.
+        if !matches!(self.error, Error::Invalid(_)) {
+            self.error = error;
+        }
+    }
+}
+
+fn no_response() -> Error {
+    Error::Unavailable { message: "no node responded".into() }
+}
+
+/// Asks `nodes` side by side. Returns their views, and the error to report if none is of use.
+pub(crate) async fn views_of<N: Member>(
+    nodes: &[Arc<N>],
+) -> (Vec<(Arc<N>, GetTopologyResponse)>, Error) {
+    let mut views = Vec::new();
+    let mut last_error = no_response();
+    for (node, answer) in nodes.iter().zip(join_all(nodes.iter().map(|node| node.view())).await) {
+        match answer {
+            Ok(view) => views.push((node.clone(), view)),
+            Err(error) => last_error = error,
+        }
+    }
+    (views, last_error)
 }
 
 /// Fetches one node's view of the topology.
@@ -142,6 +203,11 @@ pub(crate) async fn fetch(node: &Node) -> Result<GetTopologyResponse, Error> {
             Err(Error::Unavailable { message: format!("{} timed out", node.endpoint) })
         }
     }
+}
+
+/// Whether a node has rejected the client's credential.
+fn is_access_denied(status: &tonic::Status) -> bool {
+    matches!(Problem::from_status(status).code(), Code::Unauthenticated | Code::PermissionDenied)
 }
 
 /// The root cause of a transport error. The outer errors are too generic to be useful.

@@ -38,6 +38,15 @@ impl<N: Member> Topology<N> {
     ) -> Route<N> {
         let direct = self.direct(shard, turn);
         let health = direct.node.health();
+        if health.is_foreign() {
+            // Without another address, the caller finds that the node is foreign and sends nothing.
+            let other = self.healthiest(None, turn).or_else(|| self.own_seed(turn));
+            return Route {
+                node: other.unwrap_or(direct.node),
+                forward: true,
+                moves: direct.moves,
+            };
+        }
         let is_open = health.is_open();
         // The probe is a topology request, so that no call has to wait for it.
         if is_open && health.allow(now.into_std()) {
@@ -54,8 +63,15 @@ impl<N: Member> Topology<N> {
     /// A route for a read that any replica may answer.
     pub(crate) fn any_replica(&self, shard: ShardId, turn: usize) -> Route<N> {
         let direct = self.direct(shard, turn);
-        let node = self.healthiest(None, turn).unwrap_or(direct.node);
-        Route { node, forward: true, moves: direct.moves }
+        let node = self.healthiest(None, turn).or_else(|| self.own_seed(turn));
+        Route { node: node.unwrap_or(direct.node), forward: true, moves: direct.moves }
+    }
+
+    /// Picks by `turn` among the configured endpoints that do not lead to another cluster.
+    fn own_seed(&self, turn: usize) -> Option<Arc<N>> {
+        let mut seeds = self.seeds();
+        seeds.retain(|seed| !seed.health().is_foreign());
+        seeds.get(turn % seeds.len().max(1)).cloned()
     }
 
     /// Picks by `turn` among the nodes that have answered and not failed since, or else among all.
@@ -63,6 +79,7 @@ impl<N: Member> Topology<N> {
         let state = self.state.read();
         let is_other = |node: &&Arc<N>| except.is_none_or(|except| !Arc::ptr_eq(node, except));
         let mut nodes = Vec::from_iter(state.nodes.iter().filter(is_other));
+        nodes.retain(|node| !node.health().is_foreign());
         if nodes.iter().any(|node| node.health().is_proven()) {
             nodes.retain(|node| node.health().is_proven());
         }

@@ -4,8 +4,10 @@ mod stream;
 pub(crate) mod view;
 
 use std::cmp::Ordering;
+use std::sync::Arc;
 use std::time::Duration;
 
+use proto::code::{Retry, meaning};
 use proto::ids::{ShardId, TripId};
 use proto::limits::MAX_RESPONSE_BYTES;
 use proto::pb;
@@ -17,7 +19,7 @@ use self::stream::{OpenStream, PROGRESS_MS, Received, SILENCE};
 use crate::client::Client;
 use crate::error::Error;
 use crate::pipeline::Lost;
-use crate::retry::attempt::{Attempts, Failure, Verdict};
+use crate::retry::attempt::Failure;
 use crate::retry::backoff::Backoff;
 use crate::topology::routes::Route;
 
@@ -179,6 +181,7 @@ impl Watch {
         }
         self.outage_since = None;
         let message = format!("no node has served the watch for {} ms", outage.as_millis());
+        let message = self.client.shared.topology.with_foreign_addresses(&message);
         Err(Error::Unavailable { message })
     }
 
@@ -189,6 +192,10 @@ impl Watch {
             topology.route(self.shard, self.turn, self.avoids_leader, Instant::now());
         self.turn += usize::from(forward || moves == 0);
         self.was_direct = !forward;
+        if node.health.is_foreign() {
+            self.lost(Duration::ZERO).await;
+            return Ok(());
+        }
         let mut request = tonic::Request::new(pb::WatchRequest {
             trip_id: self.trip.as_str().to_owned(),
             from_version: self.sequence.last,
@@ -228,7 +235,9 @@ impl Watch {
                 Failure::Lost(Lost::TimedOut)
             }
         };
-        if matches!(failure, Failure::Lost(_)) {
+        if let Some(answer) = failure.other_cluster() {
+            topology.refused_by_other_cluster(Arc::as_ptr(&node).addr(), answer);
+        } else if matches!(failure, Failure::Lost(_)) {
             node.health.failure(Instant::now().into_std());
         } else if forward && failure.is_without_leader() {
             connection.liveness.set_suspect();
@@ -249,18 +258,22 @@ impl Watch {
     }
 
     async fn refused_or_lost(&mut self, failure: Failure) -> Result<(), Error> {
-        match Attempts::default().classify(failure) {
-            Verdict::Final(error) => Err(error),
-            Verdict::Again { after, leader } => {
-                let moved = leader.is_some_and(|hint| self.client.shared.topology.learn(&hint));
-                if moved {
-                    (self.stream, self.avoids_leader) = (None, false);
-                } else {
-                    self.lost(after).await;
-                }
-                Ok(())
-            }
+        let Failure::Problem(problem) = failure else {
+            self.lost(Duration::ZERO).await;
+            return Ok(());
+        };
+        if meaning(problem.code()).retry != Retry::SameId {
+            return Err(Error::from(*problem));
         }
+        let topology = &self.client.shared.topology;
+        let has_moved = problem.leader.as_ref().is_some_and(|hint| topology.learn(hint));
+        if has_moved {
+            self.stream = None;
+            self.avoids_leader = false;
+        } else {
+            self.lost(Duration::from_millis(problem.retry_after_ms)).await;
+        }
+        Ok(())
     }
 
     /// Drops the stream and backs off. The next one takes the other route.

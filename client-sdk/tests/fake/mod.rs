@@ -42,7 +42,7 @@ struct State {
     topology: watch::Receiver<pb::GetTopologyResponse>,
     /// Pipelines opened so far.
     pipelines: AtomicUsize,
-    /// See [`Node::commands`].
+    /// Commands received so far.
     commands: AtomicUsize,
     /// Ends every pipeline when it changes.
     cut: watch::Sender<u64>,
@@ -143,8 +143,7 @@ impl Node {
         self.state.pipelines.load(Ordering::SeqCst)
     }
 
-    /// Commands received so far, except those marked `resent`. On a busy machine, the client can
-    /// send an early second attempt of any call.
+    /// Commands received so far.
     pub fn commands(&self) -> usize {
         self.state.commands.load(Ordering::SeqCst)
     }
@@ -182,20 +181,6 @@ pub async fn single(answer: Answer) -> Node {
     Node::serve(listener, rx, answer, None)
 }
 
-/// One node that grants everything. Like a real node, it executes a command only once.
-pub async fn granting(execute: impl Fn(&PipelineCommand) + Send + Sync + 'static) -> Node {
-    let executed = std::sync::Mutex::new(Vec::new());
-    single(Arc::new(move |command: &PipelineCommand| {
-        let mut executed = executed.lock().unwrap();
-        if !(command.resent && executed.contains(&command.command)) {
-            executed.push(command.command.clone());
-            execute(command);
-        }
-        yes(command)
-    }))
-    .await
-}
-
 /// Replies with success.
 pub fn yes(command: &PipelineCommand) -> Vec<PipelineReply> {
     use pb::pipeline_command::Command;
@@ -227,10 +212,11 @@ impl State {
     }
 
     /// Answers a command that arrives as a unary call, as a forwarded attempt does.
-    async fn answer_unary(&self, command: PipelineCommand) -> Result<Reply, Status> {
+    async fn answer_unary(&self, command: pb::pipeline_command::Command) -> Result<Reply, Status> {
         self.alive()?;
-        self.commands.fetch_add(usize::from(!command.resent), Ordering::SeqCst);
-        let mut cut = self.cut.subscribe();
+        self.commands.fetch_add(1, Ordering::SeqCst);
+        let (mut cut, command) = (self.cut.subscribe(), Some(command));
+        let command = PipelineCommand { command, ..Default::default() };
         let is_silent = self.silent.load(Ordering::SeqCst);
         let replies = if is_silent { Vec::new() } else { (self.answer)(&command) };
         match replies.into_iter().find_map(|it| it.reply.filter(|_| it.tag == command.tag)) {
@@ -262,8 +248,7 @@ async fn answer_all(
         };
         let Ok(Some(commands)) = request else { return };
         let commands: Vec<_> = commands.decoded().map(Result::unwrap).collect();
-        let new = commands.iter().filter(|command| !command.resent);
-        state.commands.fetch_add(new.count(), Ordering::SeqCst);
+        state.commands.fetch_add(commands.len(), Ordering::SeqCst);
         if state.silent.load(Ordering::SeqCst) {
             continue;
         }
@@ -284,9 +269,7 @@ macro_rules! inventory {
                 &self,
                 request: Request<pb::$takes>,
             ) -> Result<Response<pb::$gives>, Status> {
-                let resent = proto::metadata::is_resent(request.metadata());
-                let command = Some(pb::pipeline_command::Command::$command(request.into_inner()));
-                let command = PipelineCommand { command, resent, ..Default::default() };
+                let command = pb::pipeline_command::Command::$command(request.into_inner());
                 match self.0.answer_unary(command).await? {
                     Reply::$reply(response) => Ok(Response::new(response)),
                     other => Err(Status::internal(format!("scripted {other:?}"))),

@@ -15,6 +15,7 @@ use seatgrid_client_sdk::{
 use testkit::until;
 use tokio::sync::watch;
 
+use crate::clock;
 use crate::fake;
 use crate::fake::{Events, Node, topology, yes};
 
@@ -22,11 +23,11 @@ fn trip() -> TripId {
     TripId::new("trip-1").unwrap()
 }
 
-/// A node that records the types of the commands that it answers.
+/// A node that records the types of the commands it receives.
 async fn recording() -> (Node, Arc<Mutex<Vec<&'static str>>>) {
     let seen: Arc<Mutex<Vec<&'static str>>> = Arc::default();
     let log = seen.clone();
-    let node = fake::granting(move |command| {
+    let node = fake::single(Arc::new(move |command: &PipelineCommand| {
         log.lock().unwrap().push(match command.command.as_ref().unwrap() {
             Command::Hold(_) => "hold",
             Command::Confirm(_) => "confirm",
@@ -35,21 +36,24 @@ async fn recording() -> (Node, Arc<Mutex<Vec<&'static str>>>) {
             Command::OpenTrip(_) => "open_trip",
             _ => "other",
         });
-    })
+        yes(command)
+    }))
     .await;
     (node, seen)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_guard_that_is_dropped_releases_its_hold() {
+    clock::start();
     let (node, seen) = recording().await;
     let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
     drop(client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap());
     until("the release", async || *seen.lock().unwrap() == ["hold", "release"]).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_guarded_call_that_is_dropped_releases_what_it_may_have_held() {
+    clock::start();
     let (node, seen) = recording().await;
     let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
     node.set_silent(true);
@@ -65,8 +69,9 @@ async fn a_guarded_call_that_is_dropped_releases_what_it_may_have_held() {
     until("the release", async || *seen.lock().unwrap() == ["hold", "release"]).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_confirm_that_is_dropped_releases_nothing() {
+    clock::start();
     let (node, seen) = recording().await;
     let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
     let guard = client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap();
@@ -80,11 +85,12 @@ async fn a_confirm_that_is_dropped_releases_nothing() {
     for _ in 0..3 {
         let _held = client.hold(Hold::seats(&trip(), ["1B"])).await.unwrap();
     }
-    assert!(!seen.lock().unwrap().contains(&"release"), "{seen:?}");
+    assert_eq!(*seen.lock().unwrap(), ["hold"; 4]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_guard_that_is_confirmed_or_kept_releases_nothing() {
+    clock::start();
     let (node, seen) = recording().await;
     let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
     let guard = client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap();
@@ -95,8 +101,9 @@ async fn a_guard_that_is_confirmed_or_kept_releases_nothing() {
     assert_eq!(*seen.lock().unwrap(), ["hold", "confirm", "hold", "confirm"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_the_last_guard_of_a_hold_releases_it() {
+    clock::start();
     let (node, seen) = recording().await;
     let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
     let first = client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap();
@@ -111,8 +118,9 @@ async fn only_the_last_guard_of_a_hold_releases_it() {
         .await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_guard_of_a_duplicate_request_leaves_the_hold_alone() {
+    clock::start();
     let node = fake::single(Arc::new(|command: &PipelineCommand| {
         let state = pb::HoldState::Held.into();
         let held = pb::HoldResponse { replayed: true, state, ..Default::default() };
@@ -126,8 +134,9 @@ async fn the_guard_of_a_duplicate_request_leaves_the_hold_alone() {
     assert_eq!(node.commands(), 3, "only the holds were sent");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn an_older_node_gets_no_request_whose_stops_or_guard_it_would_ignore() {
+    clock::start();
     let (node, _) = recording().await;
     let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
     let best = HoldBest::new(&trip(), 1);
@@ -143,8 +152,9 @@ async fn an_older_node_gets_no_request_whose_stops_or_guard_it_would_ignore() {
     assert_eq!(node.commands(), 0);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_guard_extends_itself_until_it_ends() {
+    clock::start();
     let (node, seen) = recording().await;
     let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
     let guard = client.hold_guarded(Hold::seats(&trip(), ["1A"])).await.unwrap();
@@ -155,8 +165,9 @@ async fn a_guard_extends_itself_until_it_ends() {
     assert_eq!(seen.lock().unwrap().last(), Some(&"release"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_trip_too_large_for_one_message_is_streamed() {
+    clock::start();
     let (node, seen) = recording().await;
     let client = Client::connect([&node.endpoint], Options::default()).await.unwrap();
     let row = |n: u32| pb::Row {
@@ -185,8 +196,9 @@ fn snapshot(version: u64) -> pb::WatchResponse {
     pb::WatchResponse { event: Some(Wire::Snapshot(trip)), progress: false }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_watch_resumes_after_a_break_and_repairs_gaps() {
+    clock::start();
     let asked: Arc<Mutex<Vec<u64>>> = Arc::default();
     let log = asked.clone();
     let feed = move |from: u64| -> Events {

@@ -5,6 +5,8 @@
 #[path = "../fake/mod.rs"]
 mod fake;
 
+mod clock;
+mod closing;
 mod guard_and_watch;
 mod lagging_replica;
 mod layout_formats;
@@ -12,6 +14,7 @@ mod layout_geometry;
 mod layout_refusals;
 mod layout_samples;
 mod layout_seat_lists;
+mod other_cluster;
 mod overload;
 mod pipeline;
 mod plan;

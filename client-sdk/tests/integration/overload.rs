@@ -8,6 +8,7 @@ use seatgrid_client_sdk::pb::pipeline_reply::Reply;
 use seatgrid_client_sdk::pb::{Code, HoldRequest, PipelineCommand, Problem, ReleaseRequest};
 use seatgrid_client_sdk::{Answer, Client, Completion, Lane, Options, new_hold_id};
 
+use crate::clock;
 use crate::fake;
 use crate::fake::{problem, yes};
 
@@ -55,8 +56,9 @@ async fn crowd(
     done
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn holds_are_throttled_after_an_overload_reply() {
+    clock::start();
     let (node, client, shard) = overloaded().await;
     let mut lane = client.lane();
     crowd(&mut lane, shard, 1, hold).await;
@@ -67,8 +69,9 @@ async fn holds_are_throttled_after_an_overload_reply() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn releases_are_never_throttled() {
+    clock::start();
     let (node, client, shard) = overloaded().await;
     let mut lane = client.lane();
     crowd(&mut lane, shard, 1, hold).await;
@@ -78,8 +81,9 @@ async fn releases_are_never_throttled() {
     assert!(answers.iter().all(released));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn list_trips_retries_on_overload() {
+    clock::start();
     let (node, client, _) = overloaded().await;
     node.refuse_lists(2);
     assert_eq!(client.list_trips("", 10).await.unwrap().len(), 10);

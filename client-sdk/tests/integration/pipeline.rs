@@ -9,10 +9,11 @@ use seatgrid_client_sdk::ids::{Fence, TripId};
 use seatgrid_client_sdk::pb::pipeline_command::Command;
 use seatgrid_client_sdk::pb::{self, Code, LeaderHint, PipelineCommand, Problem};
 use seatgrid_client_sdk::{Advice, Client, Error, Hold, Options, Release, new_hold_id};
-use testkit::{retry, until};
+use testkit::until;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
+use crate::clock;
 use crate::fake;
 use crate::fake::{Node, problem, topology, yes};
 
@@ -36,8 +37,9 @@ fn hold_id(command: &PipelineCommand) -> Vec<u8> {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_hold_is_answered_with_its_fence() {
+    clock::start();
     let node = fake::single(Arc::new(yes)).await;
     let client = Client::connect([&node.endpoint], quick()).await.unwrap();
     let held = client.hold(Hold::seats(&trip(), ["1A"])).await.unwrap();
@@ -45,8 +47,9 @@ async fn a_hold_is_answered_with_its_fence() {
     assert!(client.confirm(&held).await.is_ok());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn many_callers_share_one_stream_and_each_gets_its_own_answer() {
+    clock::start();
     // Each reply carries a checksum of its hold id in `fence`.
     let node = fake::single(Arc::new(|command: &PipelineCommand| {
         let fence = hold_id(command).iter().map(|&byte| u64::from(byte)).sum();
@@ -68,13 +71,12 @@ async fn many_callers_share_one_stream_and_each_gets_its_own_answer() {
     for task in tasks {
         task.await.unwrap();
     }
-    // The node shares this thread. On a busy machine, the burst keeps it silent until the client
-    // replaces the stream.
-    assert!(node.pipelines() < 20, "{} streams", node.pipelines());
+    assert_eq!((node.pipelines(), node.commands()), (1, 2_000));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_broken_stream_is_opened_again_and_the_same_id_is_sent() {
+    clock::start();
     let seen: Arc<Mutex<Vec<Vec<u8>>>> = Arc::default();
     let ids = seen.clone();
     // Drop the first reply.
@@ -93,13 +95,14 @@ async fn a_broken_stream_is_opened_again_and_the_same_id_is_sent() {
     node.cut();
     assert_eq!(call.await.unwrap().unwrap().hold, id);
     let seen = seen.lock().unwrap();
-    assert!(seen.len() >= 2);
+    assert_eq!(seen.len(), 2);
     assert!(seen.iter().all(|seen| seen == id.as_bytes()));
-    assert!(node.pipelines() >= 2);
+    assert_eq!(node.pipelines(), 2);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_silent_attempt_is_made_again_with_the_same_id() {
+    clock::start();
     let attempts = Arc::new(AtomicUsize::new(0));
     let count = attempts.clone();
     let node = fake::single(Arc::new(move |command: &PipelineCommand| {
@@ -109,7 +112,7 @@ async fn a_silent_attempt_is_made_again_with_the_same_id() {
     let options = Options { attempt_timeout: Duration::from_millis(200), ..quick() };
     let client = Client::connect([&node.endpoint], options).await.unwrap();
     assert!(client.hold(Hold::seats(&trip(), ["1A"])).await.is_ok());
-    assert!(attempts.load(Ordering::SeqCst) >= 2);
+    assert_eq!(attempts.load(Ordering::SeqCst), 2);
 }
 
 /// Starts two nodes with a stale topology that names the first as leader.
@@ -132,26 +135,29 @@ async fn redirected(hint: bool) -> (Node, Node) {
     (first, Node::serve(two, rx, Arc::new(yes), None))
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_hint_leads_to_the_leader_and_is_remembered() {
-    let (first, _second) = redirected(true).await;
+    clock::start();
+    let (first, second) = redirected(true).await;
     let client = Client::connect([&first.endpoint], quick()).await.unwrap();
     for _ in 0..10 {
         assert!(client.hold(Hold::seats(&trip(), ["1A"])).await.is_ok());
     }
-    assert_eq!(first.commands(), 1);
+    assert_eq!((first.commands(), second.commands()), (1, 10));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn without_a_hint_the_topology_is_read_again() {
-    let (first, _second) = redirected(false).await;
+    clock::start();
+    let (first, second) = redirected(false).await;
     let client = Client::connect([&first.endpoint], quick()).await.unwrap();
-    // Only the second node grants a hold.
     assert!(client.hold(Hold::seats(&trip(), ["1A"])).await.is_ok());
+    assert_eq!(second.commands(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_dead_leader_is_replaced_by_the_next() {
+    clock::start();
     let (one, two) = (
         TcpListener::bind("127.0.0.1:0").await.unwrap(),
         TcpListener::bind("127.0.0.1:0").await.unwrap(),
@@ -167,11 +173,12 @@ async fn a_dead_leader_is_replaced_by_the_next() {
     let call = tokio::spawn(async move { client.hold(Hold::seats(&trip(), ["1B"])).await });
     tx.send_replace(topology(&endpoints, &[2], 2));
     assert!(call.await.unwrap().is_ok());
-    assert_eq!(first.commands(), 1);
+    assert_eq!(second.commands(), 1);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn duplicate_replies_are_ignored() {
+    clock::start();
     let node = fake::single(Arc::new(|command: &PipelineCommand| {
         [yes(command), yes(command), yes(command)].concat()
     }))
@@ -184,8 +191,9 @@ async fn duplicate_replies_are_ignored() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn overload_is_retried_only_within_the_deadline() {
+    clock::start();
     let busy = Problem { retry_after_ms: 30, ..Problem::new(Code::Overloaded, "busy") };
     let attempts = Arc::new(AtomicUsize::new(0));
     let count = attempts.clone();
@@ -199,7 +207,7 @@ async fn overload_is_retried_only_within_the_deadline() {
     .await;
     let client = Client::connect([&node.endpoint], quick()).await.unwrap();
     assert!(client.hold(Hold::seats(&trip(), ["1A"])).await.is_ok());
-    assert!(attempts.load(Ordering::SeqCst) >= 4);
+    assert_eq!(attempts.load(Ordering::SeqCst), 4);
 
     // This wait would end after the deadline.
     let wait = Duration::from_secs(3_600);
@@ -216,8 +224,9 @@ async fn overload_is_retried_only_within_the_deadline() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_refusal_is_never_sent_again() {
+    clock::start();
     let node = fake::single(Arc::new(|command: &PipelineCommand| {
         problem(command, Problem::new(Code::SeatTaken, "seat 1A is taken"))
     }))
@@ -227,8 +236,9 @@ async fn a_refusal_is_never_sent_again() {
     assert_eq!((error.code(), node.commands()), (Code::SeatTaken, 1));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn silence_until_the_deadline_leaves_the_outcome_unknown() {
+    clock::start();
     let node = fake::single(Arc::new(yes)).await;
     node.set_silent(true);
     let options = Options { deadline: Duration::from_millis(300), ..quick() };
@@ -241,15 +251,20 @@ async fn silence_until_the_deadline_leaves_the_outcome_unknown() {
 async fn noting() -> (Node, Client, Arc<Mutex<Vec<bool>>>) {
     let seen: Arc<Mutex<Vec<bool>>> = Arc::default();
     let log = seen.clone();
-    let node = fake::granting(move |command| log.lock().unwrap().push(command.resent)).await;
+    let node = fake::single(Arc::new(move |command: &PipelineCommand| {
+        log.lock().unwrap().push(command.resent);
+        yes(command)
+    }))
+    .await;
     let options = Options { deadline: Duration::from_secs(1), ..quick() };
     let client = Client::connect([&node.endpoint], options).await.unwrap();
     (node, client, seen)
 }
 
 /// The original may still be in flight, so the node must store the retry's result.
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_retry_after_an_unknown_outcome_is_marked_resent() {
+    clock::start();
     let (node, client, seen) = noting().await;
     node.set_silent(true);
     let hold = Hold::seats(&trip(), ["1A"]);
@@ -261,8 +276,9 @@ async fn a_retry_after_an_unknown_outcome_is_marked_resent() {
     assert_eq!(*seen.lock().unwrap(), [false, true]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_retry_after_cancellation_is_marked_resent() {
+    clock::start();
     let (node, client, seen) = noting().await;
     node.set_silent(true);
     let release = Release::new(&trip(), new_hold_id());
@@ -278,30 +294,24 @@ async fn a_retry_after_cancellation_is_marked_resent() {
     assert_eq!(*seen.lock().unwrap(), [true]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn without_any_node_nothing_happened() {
+    clock::start();
     let node = fake::single(Arc::new(yes)).await;
     let options = Options { deadline: Duration::from_millis(400), ..quick() };
-    let connect = async || Client::connect([&node.endpoint], options.clone()).await;
-    let client = retry("the node", &connect).await;
+    let client = Client::connect([&node.endpoint], options.clone()).await.unwrap();
     node.stop();
     // Connections that the node had accepted end some time after it stopped listening.
     until("the node is gone", async || std::net::TcpStream::connect(node.address).is_err()).await;
-    // On a busy machine, the deadline can pass during an attempt. Its outcome is then unknown.
-    retry("a call that has had no effect", async || {
-        match client.release(Release::new(&trip(), new_hold_id())).await.unwrap_err() {
-            Error::Unavailable { .. } => Ok(()),
-            error @ Error::Unknown { .. } => Err(error),
-            error => panic!("{error:?}"),
-        }
-    })
-    .await;
-    let error = connect().await.unwrap_err();
+    let error = client.release(Release::new(&trip(), new_hold_id())).await.unwrap_err();
+    assert!(matches!(error, Error::Unavailable { .. }), "{error:?}");
+    let error = Client::connect([&node.endpoint], options).await.unwrap_err();
     assert!(matches!(error, Error::Unavailable { .. }), "{error:?}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_full_window_applies_backpressure() {
+    clock::start();
     let most = Arc::new(AtomicUsize::new(0));
     let in_message = most.clone();
     let node = fake::single(Arc::new(move |command: &PipelineCommand| {
@@ -324,8 +334,9 @@ async fn a_full_window_applies_backpressure() {
     assert!(most.load(Ordering::SeqCst) <= 16, "{most:?} slots");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn cancellation_leaves_the_stream_usable() {
+    clock::start();
     let node = fake::single(Arc::new(yes)).await;
     let client = Client::connect([&node.endpoint], quick()).await.unwrap();
     for _ in 0..100 {
@@ -335,8 +346,9 @@ async fn cancellation_leaves_the_stream_usable() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_command_too_large_is_refused_before_it_is_sent() {
+    clock::start();
     let node = fake::single(Arc::new(yes)).await;
     let client = Client::connect([&node.endpoint], quick()).await.unwrap();
     let seats = (0..1_000_000).map(|n| format!("seat-{n}"));
@@ -345,8 +357,9 @@ async fn a_command_too_large_is_refused_before_it_is_sent() {
     assert!(client.hold(Hold::seats(&trip(), ["1A"])).await.is_ok(), "the stream is not harmed");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_lane_tells_what_to_send_again() {
+    clock::start();
     let node = fake::single(Arc::new(|command: &PipelineCommand| {
         if hold_id(command)[15].is_multiple_of(2) { Vec::new() } else { yes(command) }
     }))
@@ -376,17 +389,13 @@ async fn a_lane_tells_what_to_send_again() {
     assert_eq!(tokens.len(), 100);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_hold_is_read_through_the_pipeline_unless_the_node_is_too_old() {
-    let reads = Arc::new(Mutex::new(HashSet::new()));
-    let ids = reads.clone();
-    let is_first = move |read: &pb::GetHoldRequest| {
-        let mut ids = ids.lock().unwrap();
-        ids.insert(read.hold_id.to_vec());
-        ids.len() == 1
-    };
-    let node = fake::single(Arc::new(move |command: &PipelineCommand| match &command.command {
-        Some(Command::GetHold(read)) if is_first(read) => {
+    clock::start();
+    let reads = Arc::new(AtomicUsize::new(0));
+    let count = reads.clone();
+    let node = fake::single(Arc::new(move |command: &PipelineCommand| match command.command {
+        Some(Command::GetHold(_)) if count.fetch_add(1, Ordering::SeqCst) == 0 => {
             let hold = pb::GetHoldResponse { fence: 7, ..Default::default() };
             let reply = Some(pb::pipeline_reply::Reply::Hold(hold.into()));
             vec![pb::PipelineReply { tag: command.tag, reply }]
@@ -403,5 +412,5 @@ async fn a_hold_is_read_through_the_pipeline_unless_the_node_is_too_old() {
     let _held = client.hold(Hold::seats(&trip(), ["1A"])).await.unwrap();
     assert_eq!(read().await.unwrap().fence, 7);
     assert!(is_unary().await && is_unary().await);
-    assert_eq!(reads.lock().unwrap().len(), 2);
+    assert_eq!(reads.load(Ordering::SeqCst), 2);
 }

@@ -27,7 +27,7 @@ use super::lanes::LaneQueue;
 use super::slots::{Lost, Outcome, Slots, Waiter};
 use super::throttle::{Answered, Throttle};
 use super::wire::{Body, Sendable, put_command};
-use crate::clock::Deadline;
+use crate::clock::{self, Deadline};
 use crate::retry::call::Attempt;
 use crate::topology::liveness::Liveness;
 
@@ -111,7 +111,7 @@ impl Pipe {
     pub(crate) fn new(window: usize) -> Self {
         let state = State {
             slots: Slots::default(),
-            throttle: Throttle::new(Instant::now()),
+            throttle: Throttle::new(clock::now()),
             messages: VecDeque::new(),
             usual_bytes: 0,
             sender: None,
@@ -188,7 +188,7 @@ impl Pipe {
     fn offer(&self) -> bool {
         let mut state = self.state.lock();
         let in_flight = state.slots.in_flight();
-        let passes = state.throttle.offer(Instant::now(), in_flight);
+        let passes = state.throttle.offer(clock::now(), in_flight);
         self.throttling.store(state.throttle.is_engaged(), Ordering::Relaxed);
         passes
     }
@@ -298,7 +298,7 @@ impl Pipe {
         }
         state.slots.lanes.flush(wake);
         let in_flight = state.slots.in_flight();
-        state.throttle.record(Instant::now(), answered, refused, in_flight);
+        state.throttle.record(clock::now(), answered, refused, in_flight);
         self.throttling.store(state.throttle.is_engaged(), Ordering::Relaxed);
     }
 
@@ -416,6 +416,7 @@ mod tests {
             node,
             forward: false,
             resent: false,
+            overlaps: false,
             reconnect_before: None,
             sent_at,
             overdue_at: deadline,

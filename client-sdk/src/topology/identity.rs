@@ -1,0 +1,177 @@
+//! Keeps a client with its own cluster.
+//!
+//! An advertised address can lead to another cluster, for example through a port forward or a
+//! reused IP address. Such an address is *foreign*, and gets only topology requests until it
+//! answers for the client's cluster. Only the configured endpoints say which cluster that is.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use proto::metadata::ClusterName;
+use proto::pb::GetTopologyResponse;
+use proto::ring::MAX_SHARDS;
+
+use super::member::Member;
+use super::{Shard, State, Topology, contains};
+use crate::error::Error;
+
+impl<N: Member> Topology<N> {
+    /// Takes the cluster's id and shard count from the first view.
+    pub(super) fn begin_with(
+        &self,
+        state: &mut State<N>,
+        view: &GetTopologyResponse,
+    ) -> Result<(), Error> {
+        let count = view.shard_count;
+        if count == 0 || count > MAX_SHARDS {
+            return Err(Error::protocol(format!("invalid shard count {count}")));
+        }
+        if state.shards.is_empty() {
+            let unknown =
+                || Shard { leader: None, leader_id: 0, voters: Vec::new(), term: 0, moves: 0 };
+            state.shards.resize_with(count as usize, unknown);
+            state.cluster.id.clone_from(&view.cluster_id);
+            N::name_cluster(&self.setting, &state.cluster);
+            self.shard_count.store(count, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+
+    /// The addresses that the client was configured with.
+    pub(crate) fn seeds(&self) -> Vec<Arc<N>> {
+        self.state.read().seeds.clone()
+    }
+
+    /// Takes the cluster and the nodes that another client with the same endpoints knows.
+    pub(crate) fn inherit(&self, other: &Self) -> Result<(), Error> {
+        let other = other.state.read();
+        let view = GetTopologyResponse {
+            cluster_id: other.cluster.id.clone(),
+            shard_count: other.shards.len() as u32,
+            ..Default::default()
+        };
+        let mut state = self.state.write();
+        self.begin_with(&mut state, &view)?;
+        self.set_uid(&mut state, &other.cluster.uid);
+        for (address, known) in &other.by_endpoint {
+            let node = state.node(address, &self.setting)?;
+            node.health().set_foreign(known.health().is_foreign());
+        }
+        state.foreign.clone_from(&other.foreign);
+        Ok(())
+    }
+
+    fn set_uid(&self, state: &mut State<N>, uid: &str) {
+        uid.clone_into(&mut state.cluster.uid);
+        N::name_cluster(&self.setting, &state.cluster);
+    }
+
+    /// Records which cluster `node` has answered for. Fails if that is another one.
+    pub(crate) fn identify(&self, node: &Arc<N>, view: &GetTopologyResponse) -> Result<(), Error> {
+        let mut state = self.state.write();
+        self.begin_with(&mut state, view)?;
+        if let Some(other) = state.other_cluster(view) {
+            drop(state);
+            let answer = format!("this node belongs to {other}");
+            let message = self.set_foreign(Arc::as_ptr(node).addr(), &answer);
+            return Err(Error::Unavailable { message });
+        }
+        if state.cluster.uid.is_empty() && contains(&state.seeds, node) {
+            self.set_uid(&mut state, &view.cluster_uid);
+        }
+        if node.health().set_foreign(false) {
+            let State { foreign, by_endpoint, .. } = &mut *state;
+            foreign.retain(|at, _| by_endpoint.get(at).is_some_and(|it| it.health().is_foreign()));
+        }
+        Ok(())
+    }
+
+    /// Records that the [`Member`] at the memory address `node` has refused a call with `answer`.
+    pub(crate) fn refused_by_other_cluster(&self, node: usize, answer: &str) {
+        self.set_foreign(node, answer);
+        // The cluster may have been created again.
+        self.refresh.request();
+    }
+
+    /// Returns the sentence that names both clusters.
+    fn set_foreign(&self, node: usize, answer: &str) -> String {
+        let mut state = self.state.write();
+        let State { cluster, foreign, by_endpoint, shards, .. } = &mut *state;
+        let known = by_endpoint.iter().find(|(_, known)| Arc::as_ptr(known).addr() == node);
+        let Some((address, node)) = known else { return answer.to_owned() };
+        let sentence =
+            format!("the client's cluster is `{}`, but {address} answered: {answer}", cluster.id);
+        foreign.insert(address.clone(), sentence.clone());
+        let is_new = node.health().set_foreign(true);
+        if is_new {
+            // Watches and feed polls of the shards that it seemed to lead take another route.
+            for shard in shards {
+                let is_led = shard.leader.as_ref().is_some_and(|it| Arc::ptr_eq(it, node));
+                shard.moves += u64::from(is_led);
+            }
+        }
+        drop(state);
+        self.announce(is_new);
+        sentence
+    }
+
+    /// Appends the addresses that lead to other clusters to an error message.
+    pub(crate) fn with_foreign_addresses(&self, message: &str) -> String {
+        let state = self.state.read();
+        let mut parts = vec![message];
+        parts.extend(state.foreign.values().map(String::as_str));
+        parts.join("; ")
+    }
+
+    /// The uid of a cluster that has replaced the client's own, as a restore or a new start does.
+    /// It has the same id and shards, and a configured endpoint leads to it.
+    pub(crate) fn successor<'a>(
+        &self,
+        views: &'a [(Arc<N>, GetTopologyResponse)],
+    ) -> Option<&'a str> {
+        let state = self.state.read();
+        let own = &state.cluster;
+        if own.uid.is_empty() || views.iter().any(|(_, view)| view.cluster_uid == own.uid) {
+            return None;
+        }
+        let is_successor = |(node, view): &&(Arc<N>, GetTopologyResponse)| {
+            let is_alike =
+                view.cluster_id == own.id && view.shard_count as usize == state.shards.len();
+            is_alike && !view.cluster_uid.is_empty() && contains(&state.seeds, node)
+        };
+        views.iter().find(is_successor).map(|(_, view)| view.cluster_uid.as_str())
+    }
+
+    /// Moves to the [successor](Self::successor), if there is one. `views` must have the answer of
+    /// every node that gives one. Returns whether the client has moved.
+    pub(crate) fn adopt_successor(&self, views: &[(Arc<N>, GetTopologyResponse)]) -> bool {
+        let Some(uid) = self.successor(views) else { return false };
+        let mut state = self.state.write();
+        self.set_uid(&mut state, uid);
+        // Histories and terms of different clusters are not comparable.
+        state.history = 0;
+        for shard in &mut state.shards {
+            shard.term = 0;
+            shard.set_leader(None, 0);
+        }
+        drop(state);
+        self.sources().iter().for_each(|node| node.reopen_streams());
+        self.announce(true);
+        true
+    }
+}
+
+impl<N> State<N> {
+    /// Describes the cluster of `view`, if that is not the client's.
+    pub(super) fn other_cluster(&self, view: &GetTopologyResponse) -> Option<String> {
+        let name = ClusterName::new(&view.cluster_id, &view.cluster_uid);
+        let has_other_shards = view.shard_count as usize != self.shards.len();
+        if name.id != self.cluster.id {
+            Some(format!("cluster `{}`", name.id))
+        } else if has_other_shards || name.differs_from(&self.cluster) {
+            Some(format!("another cluster named `{}`", name.id))
+        } else {
+            None
+        }
+    }
+}
