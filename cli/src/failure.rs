@@ -162,6 +162,9 @@ impl From<Error> for Failure {
         if error.is_replayed() {
             detail["replayed"] = json!(true);
         }
+        if error.is_final() {
+            detail["is_final"] = json!(true);
+        }
         let mut hint = None;
         let mut message = error.to_string();
         match &error {

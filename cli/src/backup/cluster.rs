@@ -59,8 +59,13 @@ impl Cluster {
     /// Stores an event in the cluster's metadata.
     pub(super) async fn record(&self, event: Event) -> Result<(), BackupError> {
         let started = Instant::now();
+        // A late copy of a report only makes the nodes keep more log, until the next report.
+        let is_report = !matches!(event, Event::ForgetArchives(_));
         loop {
             match self.client.record_backup(event.clone()).await {
+                Err(error @ client_sdk::Error::Unknown { .. }) if !is_report => {
+                    return Err(error.into());
+                }
                 Err(error) if error.is_retryable() && started.elapsed() < RECORD_RETRY_TIME => {
                     sleep(RETRY_DELAY).await;
                 }

@@ -99,6 +99,9 @@ pub(crate) struct HoldArgs {
     /// Bundle id, which is also the idempotency key. Default: a new id.
     #[arg(long)]
     id: Option<HoldId>,
+    /// Store a refusal under --id, so that an earlier attempt with that id cannot succeed later.
+    #[arg(long, requires = "id")]
+    final_refusal: bool,
 }
 
 fn trip_seats(text: &str) -> Result<(String, Vec<String>), String> {
@@ -130,7 +133,8 @@ impl HoldArgs {
         let names = per_trip("--if-names-on", &self.trips, self.if_names_on)?;
         let parts =
             parts.zip(names).map(|(hold, id)| id.into_iter().fold(hold, HoldWith::if_names));
-        Ok(HoldBundle::new(parts).id(self.id.unwrap_or_else(new_hold_id)))
+        let id = self.id.unwrap_or_else(new_hold_id);
+        Ok(HoldBundle::new(parts).id(id).final_refusal(self.final_refusal))
     }
 }
 

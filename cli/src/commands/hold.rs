@@ -37,6 +37,9 @@ pub(crate) struct Args {
     /// Hold id, which is also the idempotency key. Default: a new id.
     #[arg(long)]
     id: Option<HoldId>,
+    /// Store a refusal under --id, so that an earlier attempt with that id cannot succeed later.
+    #[arg(long, requires = "id")]
+    final_refusal: bool,
 }
 
 /// The places and options of a hold, a bundle or a season ticket.
@@ -163,6 +166,7 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
     let request = args.wanted.into_hold(&args.trip, args.legs).id(id).split_seats(args.split);
     let request =
         request.between(args.ride.from.unwrap_or_default(), args.ride.to.unwrap_or_default());
+    let request = request.final_refusal(args.final_refusal);
     let outcome = match send_checked(&client, Some(id.into()), request).await {
         Err(failure) if could_split => {
             return Err(suggest_split(&client, &args.trip, args.legs, failure).await);

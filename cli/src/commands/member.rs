@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::join::address;
+use super::member_change;
 use super::ok_to_stop::{self, Verdict};
 use super::rebalance::{self, Wait};
 use crate::context::Context;
@@ -128,31 +129,31 @@ pub(crate) async fn run(context: &Context, command: MemberCommand) -> Result<(),
                 weight: share.weight.unwrap_or(0),
                 ..Default::default()
             };
-            (id, client.add_member(member).await?, None)
+            (id, member_change::add(context, &client, member).await?, None)
         }
         MemberCommand::Set { id, share: Share { zone, weight }, wait } => {
             let request = pb::UpdateMemberRequest { node_id: id, zone, weight, draining: None };
-            (id, client.update_member(request).await?, Some(wait))
+            (id, member_change::update(context, &client, request).await?, Some(wait))
         }
         MemberCommand::OkToStop(args) => return ok_to_stop::run(context, &client, args).await,
         MemberCommand::Drain { id, strict, wait } if !wait.no_wait => {
-            let revision = client.update_member(drain(id, true)).await?;
+            let revision = member_change::update(context, &client, drain(id, true)).await?;
             rebalance::follow(context, &client, revision, &wait).await?;
             return report_drain(context, &client, id, strict).await;
         }
         MemberCommand::Drain { id, wait, .. } => {
-            (id, client.update_member(drain(id, true)).await?, Some(wait))
+            (id, member_change::update(context, &client, drain(id, true)).await?, Some(wait))
         }
         MemberCommand::Undrain { id, wait } => {
-            (id, client.update_member(drain(id, false)).await?, Some(wait))
+            (id, member_change::update(context, &client, drain(id, false)).await?, Some(wait))
         }
         MemberCommand::Remove { id, force, wait } => {
             let request = pb::RemoveMemberRequest { node_id: id, replacement: 0, force };
-            (id, client.remove_member(request).await?, Some(wait))
+            (id, member_change::remove(context, &client, request).await?, Some(wait))
         }
         MemberCommand::Replace { id, with, wait } => {
             let request = pb::RemoveMemberRequest { node_id: id, replacement: with, force: false };
-            let revision = client.remove_member(request).await?;
+            let revision = member_change::remove(context, &client, request).await?;
             let is_waiting = member(&client, with).await?.is_some_and(|new| new.state == "joining");
             if is_waiting {
                 context.output.status(&format!(

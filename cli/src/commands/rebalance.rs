@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::rebalance_progress::{Progress, pending, zone_delay};
+use super::unknown_outcome::send_until_found;
 use crate::context::Context;
 use crate::escape;
 use crate::failure::{Exit, Failure};
@@ -86,7 +87,8 @@ pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Resul
     let replication_factor = args.replication_factor.unwrap_or(0);
     if let Some(action) = args.action {
         let paused = matches!(action, Action::Pause);
-        client.rebalance(pb::RebalanceRequest { paused: Some(paused), replication_factor }).await?;
+        let request = pb::RebalanceRequest { paused: Some(paused), replication_factor };
+        change_settings(context, client, request).await?;
         let message = match action {
             Action::Pause => "rebalancing is paused; running moves finish",
             Action::Resume => "rebalancing has resumed; `seatgrid cluster rebalance` follows it",
@@ -95,11 +97,31 @@ pub(crate) async fn run(context: &Context, client: &Client, args: Args) -> Resul
     }
     if !args.dry_run {
         let request = pb::RebalanceRequest { paused: None, replication_factor };
-        follow(context, client, client.rebalance(request).await?, &args.wait).await?;
+        let revision = change_settings(context, client, request).await?;
+        follow(context, client, revision, &args.wait).await?;
     }
     let status = client.rebalance_status(pb::GetRebalanceRequest { replication_factor }).await?;
     let warnings = redundancy_warnings(status.replication_factor, &client.members().await?);
     context.print(&RebalanceStatus { warnings, ..RebalanceStatus::from(status) })
+}
+
+/// Returns a revision that has the change.
+async fn change_settings(
+    context: &Context,
+    client: &Client,
+    request: pb::RebalanceRequest,
+) -> Result<u64, client_sdk::Error> {
+    let find = || async {
+        let status = client.rebalance_status(pb::GetRebalanceRequest::default()).await?;
+        let has_factor = [0, status.replication_factor].contains(&request.replication_factor);
+        let has_change = match request.paused {
+            Some(paused) => paused == status.paused,
+            // The status does not show a request to spread the leaders, only its result.
+            None => status.leader_transfers.is_empty(),
+        };
+        if has_factor && has_change { Ok(Some(status.revision)) } else { Ok(None) }
+    };
+    send_until_found(context, || client.rebalance(request), find).await
 }
 
 /// What the cluster lacks even if nothing is left to move.

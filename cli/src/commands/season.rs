@@ -12,6 +12,7 @@ use super::bundle;
 use super::hold::Wanted;
 use super::metadata_change::{Change, Wait};
 use super::names;
+use super::unknown_outcome::look_up;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{Show, optional, pairs, table, table_text};
@@ -82,6 +83,9 @@ pub(crate) struct HoldArgs {
     /// Bundle id, which is also the idempotency key. Default: a new id.
     #[arg(long)]
     id: Option<HoldId>,
+    /// Store a refusal under --id, so that an earlier attempt with that id cannot succeed later.
+    #[arg(long, requires = "id")]
+    final_refusal: bool,
 }
 
 #[derive(Debug, Serialize)]
@@ -151,12 +155,25 @@ impl Show for Availability {
     }
 }
 
+/// `Some` if the season has exactly these trips, or if it does not exist and `wanted` is `None`.
+async fn has_trips(
+    client: &client_sdk::Client,
+    name: &TripId,
+    wanted: Option<&Vec<String>>,
+) -> Result<Option<()>, client_sdk::Error> {
+    let seasons = client.list_seasons(name.as_str()).await?;
+    let season = seasons.iter().find(|season| season.name == name.as_str());
+    if season.map(|season| &season.trip_ids) == wanted { Ok(Some(())) } else { Ok(None) }
+}
+
 pub(crate) async fn run(context: &Context, command: SeasonCommand) -> Result<(), Failure> {
     match command {
         SeasonCommand::Set { name, trips, wait } => {
             let client = context.client().await?;
             let old = client.list_seasons(name.as_str()).await.unwrap_or_default();
-            client.set_season(name.as_str(), &trips).await?;
+            let trip_ids = Vec::from_iter(trips.iter().map(TripId::to_string));
+            let result = client.set_season(name.as_str(), &trips).await;
+            look_up(result, || has_trips(&client, &name, Some(&trip_ids))).await?;
             if let Some(old) = old.iter().find(|old| old.name == name.as_str()) {
                 for new in trips.iter().filter(|trip| !old.trip_ids.contains(&trip.to_string())) {
                     context.output.warn(&format!(
@@ -178,15 +195,17 @@ pub(crate) async fn run(context: &Context, command: SeasonCommand) -> Result<(),
         }
         SeasonCommand::Show(args) => show(context, args).await,
         SeasonCommand::Hold(args) => {
-            let HoldArgs { name, wanted, trips, id } = *args;
+            let HoldArgs { name, wanted, trips, id, final_refusal } = *args;
             let id = id.unwrap_or_else(new_hold_id);
             let request = HoldSeason::new(wanted.into_hold(&name, None)).id(id).trips(trips);
+            let request = request.final_refusal(final_refusal);
             let held = bundle::send(context, Some(id.into()), request).await;
             held.map_err(|failure| suggest_trips(failure, &name))
         }
         SeasonCommand::Delete { name, wait } => {
             let client = context.client().await?;
-            client.delete_season(name.as_str()).await?;
+            let result = client.delete_season(name.as_str()).await;
+            look_up(result, || has_trips(&client, &name, None)).await?;
             Change::DeletedSeason { name: name.as_str() }.confirm(context, &client, &wait).await?;
             let result = json!({ "done": "season deleted", "season": name.as_str() });
             context.output.done(&format!("season {name} deleted"), &result)

@@ -1,11 +1,12 @@
 //! `seatgrid tenant`: owners of trip id prefixes, and their limits.
 
 use clap::Subcommand;
-use client_sdk::pb;
+use client_sdk::{Client, Error, pb};
 use serde::Serialize;
 use serde_json::json;
 
 use super::metadata_change::{Change, Members, Wait};
+use super::unknown_outcome::send_until_found;
 use crate::context::Context;
 use crate::failure::{Exit, Failure};
 use crate::output::{Show, pairs, table, table_text};
@@ -71,6 +72,37 @@ impl Limits {
     }
 }
 
+async fn find_tenant(
+    client: &Client,
+    is_wanted: impl Fn(&pb::Tenant) -> bool,
+) -> Result<Option<pb::Tenant>, Error> {
+    Ok(client.tenants().await?.into_iter().find(is_wanted))
+}
+
+fn has_update(tenant: &pb::Tenant, update: &pb::UpdateTenantRequest) -> bool {
+    tenant.name == update.name
+        && update.rate.is_none_or(|rate| rate == tenant.rate)
+        && update.max_trips.is_none_or(|max| max == tenant.max_trips)
+        && update.max_idempotency_records.is_none_or(|max| max == tenant.max_idempotency_records)
+}
+
+/// Returns the number of tokens that the deletion has revoked.
+async fn delete(context: &Context, client: &Client, name: &str) -> Result<u32, Error> {
+    let count_revoked = || async {
+        let tokens = client.tokens().await?;
+        let revoked = tokens.iter().filter(|it| it.tenant == name && it.revoked_at_ms > 0);
+        Ok::<_, Error>(revoked.count() as u32)
+    };
+    let revoked_before = count_revoked().await?;
+    let find = || async {
+        if find_tenant(client, |tenant| tenant.name == name).await?.is_some() {
+            return Ok(None);
+        }
+        Ok(Some(count_revoked().await?.saturating_sub(revoked_before)))
+    };
+    send_until_found(context, || client.delete_tenant(name), find).await
+}
+
 pub(crate) async fn run(context: &Context, command: TenantCommand) -> Result<(), Failure> {
     let client = context.client().await?.near_metadata_leader().await;
     match command {
@@ -83,7 +115,9 @@ pub(crate) async fn run(context: &Context, command: TenantCommand) -> Result<(),
                 max_idempotency_records: limits.max_idempotency_records.unwrap_or(0),
             };
             let members = Members::read(context, &client).await?;
-            let tenant = client.create_tenant(tenant).await?;
+            let find = || find_tenant(&client, |found| *found == tenant);
+            let tenant =
+                send_until_found(context, || client.create_tenant(tenant.clone()), find).await?;
             members.announce(Change::Tenant(&tenant)).await;
             context.print(&Row::from(tenant))
         }
@@ -92,7 +126,9 @@ pub(crate) async fn run(context: &Context, command: TenantCommand) -> Result<(),
             let request =
                 pb::UpdateTenantRequest { name, rate, max_trips, max_idempotency_records };
             let members = Members::read(context, &client).await?;
-            let tenant = client.update_tenant(request).await?;
+            let find = || find_tenant(&client, |found| has_update(found, &request));
+            let tenant =
+                send_until_found(context, || client.update_tenant(request.clone()), find).await?;
             members.enforce(Change::Tenant(&tenant), &wait).await?;
             context.print(&Row::from(tenant))
         }
@@ -111,7 +147,7 @@ pub(crate) async fn run(context: &Context, command: TenantCommand) -> Result<(),
         }
         TenantCommand::Delete { name, wait } => {
             let members = Members::read(context, &client).await?;
-            let revoked = client.delete_tenant(&name).await?;
+            let revoked = delete(context, &client, &name).await?;
             let enforced = members.enforce(Change::DeletedTenant { name: &name }, &wait).await;
             // A second attempt would find no such tenant.
             enforced.map_err(|failure| {

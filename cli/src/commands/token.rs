@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use client_sdk::pb;
+use client_sdk::{Client, Error, pb};
 use serde::Serialize;
 use tls::Role;
 
 use super::metadata_change::{Change, Members, Wait};
+use super::unknown_outcome::send_until_found;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{Show, table, table_text, unix_ms_text};
@@ -42,6 +43,32 @@ pub(crate) enum TokenCommand {
     },
 }
 
+/// Returns the token and its secret.
+async fn create(
+    context: &Context,
+    client: &Client,
+    request: pb::CreateTokenRequest,
+) -> Result<(pb::Token, String), Failure> {
+    let earlier = client.tokens().await?;
+    let is_new = |token: &pb::Token| {
+        token.name == request.name && earlier.iter().all(|old| old.id != token.id)
+    };
+    let send = || async {
+        let (token, secret) = client.create_token(request.clone()).await?;
+        Ok::<_, Error>((token, Some(secret)))
+    };
+    let find =
+        || async { Ok(client.tokens().await?.into_iter().find(is_new).map(|it| (it, None))) };
+    match send_until_found(context, send, find).await? {
+        (token, Some(secret)) => Ok((token, secret)),
+        (token, None) => {
+            let message = format!("token {} was created, but its secret was lost", token.id);
+            let hint = format!("run `seatgrid token revoke {}`, and create another", token.id);
+            Err(Failure::from(Error::Unknown { message }).hint(hint))
+        }
+    }
+}
+
 pub(crate) async fn run(context: &Context, command: TokenCommand) -> Result<(), Failure> {
     let client = context.client().await?.near_metadata_leader().await;
     match command {
@@ -53,7 +80,7 @@ pub(crate) async fn run(context: &Context, command: TokenCommand) -> Result<(), 
                 ttl_ms: u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX),
             };
             let members = Members::read(context, &client).await?;
-            let (token, secret) = client.create_token(request).await?;
+            let (token, secret) = create(context, &client, request).await?;
             members.announce(Change::NewToken { id: &token.id }).await;
             let row = Row::from(token);
             let (id, until) = (&row.id, &row.expires_at);

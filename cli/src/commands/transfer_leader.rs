@@ -5,6 +5,7 @@ use client_sdk::{Client, pb};
 use futures::future::{join_all, select_ok};
 use serde_json::json;
 
+use super::unknown_outcome::send_until_found;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::node_problem::{self, NodeProblem, poll};
@@ -47,10 +48,10 @@ pub(super) async fn run(context: &Context, client: &Client, args: Args) -> Resul
         Some(_) => None,
         None => watcher.await_leader(nodes.iter()).await,
     };
-    request().await?;
     let is_wanted =
         |node: &&pb::NodeInfo| to.is_none_or(|to| to == node.node_id) && old != Some(node.node_id);
     let wanted = Vec::from_iter(nodes.iter().filter(is_wanted).cloned());
+    send_until_found(context, request, || watcher.any_leads(&wanted)).await?;
     let Some(leader) = watcher.await_leader(wanted.iter()).await else {
         let mut problems = Vec::new();
         for node in &wanted {
@@ -91,6 +92,12 @@ impl Watcher<'_> {
         };
         let ready = poll(self.context.timeout, is_ready).await;
         ready.map_err(|cause| NodeProblem { node: node.node_id, cause })
+    }
+
+    /// `Some` if one of `nodes` leads now.
+    async fn any_leads(&self, nodes: &[pb::NodeInfo]) -> Result<Option<()>, client_sdk::Error> {
+        let replicas = join_all(nodes.iter().map(|node| self.replica(node))).await;
+        Ok(replicas.into_iter().flatten().find(|replica| replica.role == "leader").map(drop))
     }
 
     /// The first of `nodes` to report that it leads with a majority.

@@ -83,6 +83,9 @@ pub(crate) struct JoinArgs {
     /// Id of the entry and its offer, which is also the idempotency key. Default: a new id.
     #[arg(long)]
     id: Option<HoldId>,
+    /// Store a refusal under --id, so that an earlier attempt with that id cannot succeed later.
+    #[arg(long, requires = "id")]
+    final_refusal: bool,
     #[command(flatten)]
     names: Names,
 }
@@ -220,6 +223,7 @@ fn request(args: JoinArgs) -> JoinWaitlist {
         ..HoldBest::new(&args.trip, args.quantity)
     };
     JoinWaitlist::new(hold)
+        .final_refusal(args.final_refusal)
         .between(args.ride.from.unwrap_or_default(), args.ride.to.unwrap_or_default())
         .reference(args.reference.unwrap_or_default())
         .channel(args.channel.unwrap_or_default())

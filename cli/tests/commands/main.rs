@@ -34,6 +34,7 @@ mod json_output;
 mod leader_zone;
 mod load_and_check;
 mod load_inventory;
+mod lost_attempts;
 mod management;
 mod membership;
 mod metadata_routes;

@@ -7,6 +7,7 @@ mod io_errors;
 mod operator_commands;
 mod other_copies;
 mod preload;
+mod resolver;
 
 use std::collections::BTreeMap;
 use std::fs;
