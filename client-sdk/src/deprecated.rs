@@ -5,7 +5,3 @@ use std::time::Duration;
 /// Renamed to [`crate::SNAPSHOT_TIMEOUT`].
 #[deprecated(note = "use `SNAPSHOT_TIMEOUT`")]
 pub const SNAPSHOT_PATIENCE: Duration = crate::SNAPSHOT_TIMEOUT;
-
-/// Renamed to [`crate::layout::Location`].
-#[deprecated(note = "use `Location`")]
-pub type Spot = crate::layout::Location;

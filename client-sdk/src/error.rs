@@ -6,7 +6,7 @@ use proto::code::{Actor, Retry, is_in_refusal_range, meaning};
 use proto::ids::{Fence, ShardId, Timestamp, TripId};
 use proto::pb::{BlockingSeat, Code, HoldPlaces, HoldState, Problem};
 
-use crate::reply::position::Position;
+use crate::position::Position;
 
 /// The reason a call failed.
 ///

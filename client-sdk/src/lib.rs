@@ -36,17 +36,20 @@
 #![warn(missing_docs)]
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod backoff;
 mod client;
 mod clock;
 mod credentials;
 mod deprecated;
 mod error;
 mod feed;
+mod health;
 pub mod layout;
 mod manifest;
 mod options;
 mod pipeline;
 pub mod plan;
+mod position;
 mod replica;
 mod reply;
 pub mod request;
@@ -63,12 +66,12 @@ pub use proto::{code, ids, pb, trace};
 /// The retry loop without a transport, for simulators that supply their own nodes and randomness.
 #[doc(hidden)]
 pub mod simulation {
+    pub use crate::health::Health;
     pub use crate::retry::Shared;
     pub use crate::retry::attempt::Failure;
     pub use crate::retry::call::{Attempt, Call, Progress};
-    pub use crate::topology::health::Health;
+    pub use crate::retry::refresh::{keep_fresh, read};
     pub use crate::topology::member::Member;
-    pub use crate::topology::refresh::{keep_fresh, read};
 }
 
 pub use self::client::Client;
@@ -89,14 +92,15 @@ pub use self::feed::{Consumer, Delivery, FeedBatch, FeedStart, FeedTail, GroupOp
 pub use self::layout::wire::{attribute_bits, attribute_names, layout_seats, wire_layout};
 pub use self::manifest::{Manifest, seat_changes, text_cell};
 pub use self::options::Options;
+pub use self::position::Position;
+pub use self::replica::event::{Event, Gap};
 pub use self::replica::{ReplicaError, TripReplica};
 pub use self::reply::outcome::Outcome;
-pub use self::reply::position::Position;
 pub use self::reply::{
     Batched, Blocked, Booked, Confirmed, Done, Extended, Held, Opened, PaymentBegun, Reduced,
     Swapped, Transferred,
 };
 pub use self::request::id::{new_command_id, new_hold_id};
 pub use self::request::*;
-pub use self::watch::view::{Gap, SeatMapView, SeatView};
-pub use self::watch::{Event, Watch};
+pub use self::watch::Watch;
+pub use self::watch::view::{SeatMapView, SeatView};

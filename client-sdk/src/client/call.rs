@@ -13,8 +13,9 @@ use tokio::time::{Instant, timeout_at};
 use tracing::Instrument as _;
 
 use crate::client::unary::{self, Target};
+use crate::clock::Deadline;
 use crate::error::Error;
-use crate::pipeline::{Lost, Pending, SubmitError};
+use crate::pipeline::{Lost, Pending, Sendable, SubmitError};
 use crate::retry;
 use crate::retry::attempt::{Failure, throttled, too_large};
 use crate::retry::call::{Attempt, Call, Progress};
@@ -74,10 +75,12 @@ pub(super) async fn send(mut attempt: Attempt<Node>, command: &Command) -> Progr
 
 /// Also returns the number of replies that the connection had delivered.
 async fn submit(attempt: &mut Attempt<Node>, command: &Command) -> Result<(Pending, u64), Failure> {
+    let command = Sendable::from(command).sent_before(attempt.resent);
+    let deadline = Deadline::new(attempt.deadline.into_std(), attempt.sent_at.into_std());
     loop {
         let pipe = attempt.node.pipe(attempt.overlaps);
         let replies = pipe.liveness.replies();
-        match pipe.submit(command, attempt) {
+        match pipe.submit(command, attempt.overdue_at.into_std(), deadline) {
             Ok(pending) => return Ok((pending, replies)),
             Err(SubmitError::TooLarge { bytes }) => return Err(too_large(bytes).into()),
             Err(SubmitError::Throttled) => return Err(throttled().into()),

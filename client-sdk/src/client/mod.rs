@@ -37,7 +37,7 @@ use crate::client::lane::Lane;
 use crate::credentials::{Credentials, Dialer};
 use crate::error::Error;
 use crate::options::Options;
-use crate::topology::refresh;
+use crate::retry::refresh;
 
 /// The default of [`Client::with_close_timeout`].
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(30);

@@ -21,7 +21,7 @@ use crate::client::call;
 use crate::client::unary::Target;
 use crate::credentials::Channel;
 use crate::error::Error;
-use crate::reply::position::Position;
+use crate::position::Position;
 use crate::reply::unexpected;
 use crate::retry::attempt::Failure;
 use crate::retry::call::{Attempt, Call, Progress};

@@ -14,7 +14,6 @@ use super::limits::{MAX_FILE_BYTES, MAX_SEATS};
 use super::model::Layout;
 use super::wire::wire_layout;
 use super::{encoding, json, native, pretix, seat_list, text};
-use crate::plan::Plan;
 
 /// The first bytes of a ZIP archive and of an OLE compound file.
 const SPREADSHEET_SIGNATURES: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"];
@@ -126,12 +125,6 @@ impl LayoutDocument {
     #[must_use]
     pub fn to_wire(&self) -> pb::Layout {
         pb::Layout { geometry: self.geometry.clone(), ..wire_layout(&self.layout) }
-    }
-
-    /// The plan that a trip with this layout shows.
-    #[must_use]
-    pub fn plan(&self) -> Plan {
-        Plan::from_layout(&self.to_wire())
     }
 }
 

@@ -61,8 +61,10 @@ pub use self::error::{DuplicateSeat, LayoutError, Location, Problem};
 #[doc(hidden)]
 pub use self::json::without_comments as json_without_comments;
 pub use self::model::{Layout, Row, Seat, Zone, ZoneKind};
-#[allow(deprecated)]
-pub use crate::deprecated::Spot;
+
+/// Renamed to [`Location`].
+#[deprecated(note = "use `Location`")]
+pub type Spot = Location;
 
 impl Layout {
     /// Reads a layout file without its geometry and warnings. [`LayoutDocument::read`] keeps them.

@@ -13,10 +13,10 @@ use tonic::{Request, Status, Streaming};
 
 use super::stream::Pipe;
 use super::wire::PipelineCodec;
+use crate::backoff::Backoff;
 use crate::clock;
 use crate::credentials::Channel;
-use crate::retry::backoff::Backoff;
-use crate::topology::health::Health;
+use crate::health::Health;
 
 /// Interval between deadline checks.
 const SWEEP: Duration = Duration::from_millis(10);

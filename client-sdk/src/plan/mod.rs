@@ -21,6 +21,7 @@ use std::ops::Range;
 
 use proto::pb;
 
+use crate::layout::LayoutDocument;
 use crate::layout::wire::layout_seats;
 
 /// An x and a y coordinate.
@@ -121,6 +122,14 @@ pub struct Shape {
     pub zone: Option<usize>,
     /// The index into [`Plan::sections`], if the shape belongs to one.
     pub section: Option<usize>,
+}
+
+impl LayoutDocument {
+    /// The plan that a trip with this layout shows.
+    #[must_use]
+    pub fn plan(&self) -> Plan {
+        Plan::from_layout(&self.to_wire())
+    }
 }
 
 impl Plan {

@@ -3,8 +3,8 @@
 use proto::pb::{self, ChangeKind, SeatState};
 
 use super::TripReplica;
+use super::event::removes_trip;
 use super::seats::ALL_LEGS;
-use crate::watch::removes_trip;
 
 impl TripReplica {
     /// Applies the next change, apart from its definition.

@@ -2,6 +2,7 @@
 
 mod change;
 mod definition;
+pub(crate) mod event;
 mod seats;
 
 use std::collections::BTreeMap;
@@ -10,10 +11,9 @@ use bytes::Bytes;
 use proto::ids::{HoldId, Legs};
 use proto::pb::{self, ChangeKind, SeatState};
 
+use self::event::{Event, Gap};
 use self::seats::{ALL_LEGS, Seats};
 use crate::request::wire_legs;
-use crate::watch::Event;
-use crate::watch::view::Gap;
 
 /// A trip's definition, and the owner of every place on every leg. Does no I/O.
 ///

@@ -1,14 +1,13 @@
 //! The results of successful commands.
 
 pub(crate) mod outcome;
-pub(crate) mod position;
 
 use proto::ids::{CommandId, Fence, HoldId, Timestamp, TripId};
 use proto::pb;
 use proto::pb::pipeline_reply::Reply;
 
 use crate::error::Error;
-use crate::reply::position::Position;
+use crate::position::Position;
 
 /// A granted hold. It expires unless it is confirmed or released.
 #[derive(Clone, Debug, PartialEq, Eq)]

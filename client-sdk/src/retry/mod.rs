@@ -3,10 +3,10 @@
 //! `docs/booking/connections.md` states the policy, which the other SDKs share.
 
 pub(crate) mod attempt;
-pub(crate) mod backoff;
 mod budget;
 pub(crate) mod call;
 mod latency;
+pub(crate) mod refresh;
 mod schedule;
 #[cfg(test)]
 mod tests;
@@ -22,9 +22,9 @@ use proto::ids::ShardId;
 use proto::pb::{Code, Problem};
 use tokio::time::{Instant, sleep_until};
 
+use crate::backoff::Backoff;
 use crate::error::Error;
 use crate::options::Options;
-use crate::retry::backoff::Backoff;
 use crate::retry::budget::RetryBudget;
 use crate::retry::call::{Attempt, Call, Progress};
 use crate::retry::latency::Latency;

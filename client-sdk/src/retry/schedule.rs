@@ -9,9 +9,9 @@ use proto::pb::{Code, LeaderHint};
 use tokio::time::{Instant, sleep_until};
 
 use super::attempt::{Attempts, Failure, Verdict};
-use super::backoff::Backoff;
 use super::call::{Attempt, Call, Progress};
 use super::{Shared, Step};
+use crate::backoff::Backoff;
 use crate::error::Error;
 use crate::topology::member::Member;
 use crate::topology::refresh::Polling;

@@ -8,8 +8,8 @@ use tokio::time::sleep;
 
 use super::attempt::Failure;
 use super::*;
+use crate::health::Health;
 use crate::pipeline::Lost;
-use crate::topology::health::Health;
 
 const SHARD: ShardId = ShardId::new(0);
 

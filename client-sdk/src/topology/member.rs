@@ -6,7 +6,7 @@ use proto::metadata::ClusterName;
 use proto::pb::GetTopologyResponse;
 
 use crate::error::Error;
-use crate::topology::health::Health;
+use crate::health::Health;
 
 /// A cluster node, backed by gRPC connections in a [`Client`](crate::Client) or by a simulator.
 pub trait Member: Send + Sync + Sized + 'static {

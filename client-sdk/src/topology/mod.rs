@@ -1,9 +1,6 @@
 //! The client's view of the cluster: nodes, their health, and shard leaders.
 
-mod breaker;
-pub(crate) mod health;
 mod identity;
-pub(crate) mod liveness;
 pub(crate) mod member;
 pub(crate) mod node;
 pub(crate) mod refresh;

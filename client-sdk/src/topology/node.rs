@@ -14,9 +14,9 @@ use tonic::transport::Endpoint;
 
 use crate::credentials::{Addressee, Channel, Dialer};
 use crate::error::Error;
+use crate::health::Health;
+use crate::health::liveness::Liveness;
 use crate::pipeline::{Pipe, drive};
-use crate::topology::health::Health;
-use crate::topology::liveness::Liveness;
 use crate::topology::member::Member;
 use crate::topology::refresh;
 

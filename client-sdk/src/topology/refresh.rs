@@ -1,8 +1,8 @@
-//! The background task that refreshes the topology.
+//! Asks the nodes for the topology.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::StreamExt as _;
@@ -14,13 +14,9 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
 use crate::error::Error;
-use crate::retry::Shared;
 use crate::topology::Topology;
 use crate::topology::member::Member;
 use crate::topology::node::{Node, address};
-
-/// Minimum time between refreshes, so that a burst of failures triggers only one.
-const MIN_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Timeout for one node's response.
 const TIMEOUT: Duration = Duration::from_millis(500);
@@ -51,45 +47,19 @@ impl Refresh {
         Polling { _count: Arc::clone(&self.pollers) }
     }
 
-    fn is_polling(&self) -> bool {
-        Arc::strong_count(&self.pollers) > 1
+    /// Waits for a request.
+    pub(crate) async fn requested(&self) {
+        self.requested.notified().await;
     }
-}
 
-/// Refreshes the topology periodically and on demand, until the last client is dropped.
-pub async fn keep_fresh<N: Member>(shared: Weak<Shared<N>>) {
-    loop {
-        let Some(pause) = shared.upgrade().map(|shared| shared.options.topology_refresh) else {
-            return;
-        };
-        tokio::time::sleep(MIN_INTERVAL).await;
-        // Wake every second to check whether the client has been dropped.
-        let asked = async {
-            let mut waited = MIN_INTERVAL;
-            while waited < pause {
-                let Some(strong) = shared.upgrade() else { return };
-                let (refresh, step) = (&strong.topology.refresh, Duration::from_secs(1));
-                if refresh.is_polling() || timeout(step, refresh.requested.notified()).await.is_ok()
-                {
-                    return;
-                }
-                waited += step;
-            }
-        };
-        asked.await;
-        let Some(shared) = shared.upgrade() else { return };
-        // A silent node must not delay the next request to the others.
-        tokio::spawn(async move {
-            if let Err(error) = read(&shared).await {
-                tracing::debug!(%error, "topology refresh failed");
-            }
-        });
+    pub(crate) fn is_polling(&self) -> bool {
+        Arc::strong_count(&self.pollers) > 1
     }
 }
 
 /// Queries all nodes concurrently and merges their views. Fails if none responds. A node that has
 /// not answered the previous request yet is left out.
-pub async fn read<N: Member>(shared: &Arc<Shared<N>>) -> Result<(), Error> {
+pub(crate) async fn read<N: Member>(topology: &Topology<N>) -> Result<(), Error> {
     let ask = |node: Arc<N>| async move {
         let view = node.view().await;
         node.health().is_polled.store(false, Ordering::Relaxed);
@@ -99,7 +69,6 @@ pub async fn read<N: Member>(shared: &Arc<Shared<N>>) -> Result<(), Error> {
         }
         (view, node)
     };
-    let topology = &shared.topology;
     let is_polled = |node: &Arc<N>| node.health().is_polled.swap(true, Ordering::Relaxed);
     let (left_out, sources): (Vec<_>, Vec<_>) = topology.sources().into_iter().partition(is_polled);
     let mut answers: FuturesUnordered<_> = sources.into_iter().map(ask).collect();

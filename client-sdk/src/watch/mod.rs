@@ -16,11 +16,12 @@ use proto::pb::watch_response;
 use tokio::time::{Instant, sleep};
 
 use self::stream::{OpenStream, PROGRESS_MS, Received, SILENCE};
+use crate::backoff::Backoff;
 use crate::client::Client;
 use crate::error::Error;
 use crate::pipeline::Lost;
+use crate::replica::event::{Event, removes_trip};
 use crate::retry::attempt::Failure;
-use crate::retry::backoff::Backoff;
 use crate::topology::routes::Route;
 
 /// The most that the silence limit grows to.
@@ -28,18 +29,6 @@ const MAX_SILENCE: Duration = Duration::from_secs(60);
 
 /// While a stream takes longer than this to open, the client looks for another leader.
 const SLOW_OPEN: Duration = Duration::from_millis(100);
-
-/// An event from a [`Watch`].
-#[derive(Clone, Debug, PartialEq)]
-#[expect(clippy::large_enum_variant, reason = "almost every event is a change")]
-pub enum Event {
-    /// The trip's full state. Sent at the start, after an update of the trip, and whenever missed
-    /// changes are no longer retained. Versions restart if the trip was deleted and opened again,
-    /// and can go back after a restore.
-    Snapshot(Box<pb::GetTripResponse>),
-    /// The next change.
-    Change(pb::Change),
-}
 
 /// A stream of one trip's changes. Reconnects automatically and resumes from the last version.
 #[derive(Debug)]
@@ -339,12 +328,6 @@ impl Sequence {
             watch_response::Event::Change(_) => Step::Resume,
         }
     }
-}
-
-/// Whether this is a trip's last change.
-pub(crate) fn removes_trip(change: &pb::Change) -> bool {
-    matches!(change.kind(), pb::ChangeKind::Deleted | pb::ChangeKind::Archived)
-        && change.hold_id.is_empty()
 }
 
 #[cfg(test)]

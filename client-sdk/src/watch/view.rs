@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use proto::pb::SeatState;
 
 use crate::replica::TripReplica;
-use crate::watch::Event;
+use crate::replica::event::{Event, Gap};
 
 /// The state of every seat on a trip, built from [`Event`]s. Each seat shows its least available
 /// leg; [`SeatMapView::replica`] has the state per leg.
@@ -28,16 +28,6 @@ pub struct SeatView {
     pub zone: String,
     /// Its state.
     pub state: SeatState,
-}
-
-/// A change does not directly follow the view's version.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("version gap: received change {found} after {after}")]
-pub struct Gap {
-    /// The version of the view.
-    pub after: u64,
-    /// The version of the change.
-    pub found: u64,
 }
 
 impl SeatMapView {

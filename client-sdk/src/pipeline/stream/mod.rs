@@ -13,7 +13,6 @@ use parking_lot::Mutex;
 use prost::DecodeError;
 use proto::code::{Retry, meaning};
 use proto::limits::MAX_REQUEST_BYTES;
-use proto::pb::pipeline_command::Command;
 use proto::pb::pipeline_reply::Reply;
 use proto::pb::{Code, Problem};
 use proto::pipeline::fields::ROOM_BYTES;
@@ -28,8 +27,7 @@ use super::slots::{Lost, Outcome, Slots, Waiter};
 use super::throttle::{Answered, Throttle};
 use super::wire::{Body, Sendable, put_command};
 use crate::clock::{self, Deadline};
-use crate::retry::call::Attempt;
-use crate::topology::liveness::Liveness;
+use crate::health::liveness::Liveness;
 
 /// Limits how long the first command in a message waits for the last to be encoded.
 const MAX_COMMANDS_PER_MESSAGE: usize = 1_024;
@@ -132,14 +130,13 @@ impl Pipe {
     }
 
     /// Enqueues a command unless the window is full.
-    pub(crate) fn submit<N>(
+    pub(crate) fn submit(
         self: &Arc<Self>,
-        command: &Command,
-        attempt: &Attempt<N>,
+        command: Sendable<'_>,
+        overdue_at: Instant,
+        deadline: Deadline,
     ) -> Result<Pending, SubmitError> {
-        let command = Sendable::from(command).sent_before(attempt.resent);
-        let deadline = Deadline::new(attempt.deadline.into_std(), attempt.sent_at.into_std());
-        let tag = self.put(command, Caller::Task(attempt.overdue_at.into_std()), deadline)?;
+        let tag = self.put(command, Caller::Task(overdue_at), deadline)?;
         Ok(Pending::new(self.clone(), tag))
     }
 
@@ -405,24 +402,16 @@ mod tests {
     use futures::FutureExt as _;
     use futures::StreamExt as _;
     use prost::Message as _;
+    use proto::pb::pipeline_command::Command;
     use proto::pb::{self, HoldRequest, PipelineRequest};
 
     use super::*;
 
     fn hold(pipe: &Arc<Pipe>) -> Pending {
-        let sent_at = tokio::time::Instant::now();
-        let (node, deadline) = (Arc::new(()), sent_at + Duration::from_secs(5));
-        let attempt = Attempt {
-            node,
-            forward: false,
-            resent: false,
-            overlaps: false,
-            reconnect_before: None,
-            sent_at,
-            overdue_at: deadline,
-            deadline,
-        };
-        pipe.submit(&Command::Hold(HoldRequest::default()), &attempt).expect("there is room")
+        let now = clock::now();
+        let deadline = Deadline::new(now + Duration::from_secs(5), now);
+        let command = Command::Hold(HoldRequest::default());
+        pipe.submit(Sendable::from(&command), deadline.at, deadline).expect("there is room")
     }
 
     #[test]

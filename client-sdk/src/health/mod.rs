@@ -1,12 +1,15 @@
 //! A node's health, shared by all connections to it.
 
+mod breaker;
+pub(crate) mod liveness;
+
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use parking_lot::Mutex;
 
+use crate::health::breaker::Breaker;
 use crate::options::Options;
-use crate::topology::breaker::Breaker;
 
 /// A circuit breaker behind an atomic flag, so checking a healthy node takes no lock.
 #[derive(Debug)]
@@ -18,7 +21,7 @@ pub struct Health {
     /// The address leads to another cluster.
     foreign: AtomicBool,
     /// A topology request is in flight.
-    pub(super) is_polled: AtomicBool,
+    pub(crate) is_polled: AtomicBool,
     breaker: Mutex<Breaker>,
 }
 
@@ -70,7 +73,7 @@ impl Health {
     }
 
     /// Returns whether that is a change.
-    pub(super) fn set_foreign(&self, is_foreign: bool) -> bool {
+    pub(crate) fn set_foreign(&self, is_foreign: bool) -> bool {
         self.foreign.swap(is_foreign, Ordering::Relaxed) != is_foreign
     }
 
