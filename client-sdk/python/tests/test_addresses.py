@@ -2,12 +2,16 @@
 
 import asyncio
 import socket
+import ssl
 import sys
 from contextlib import ExitStack
 
 import pytest
 
 from seatgrid import AsyncClient, Client, Options, UnavailableError, call_deadline
+from seatgrid._transport import Address, Dialer
+from seatgrid.testing import TestCluster
+from testkit.processes import BINARY
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs several loopback addresses")
 
@@ -60,6 +64,25 @@ def test_the_asyncio_client_connects_past_dead_addresses(trip, resolve):
             return await client.hold(trip, "1A")
 
     assert asyncio.run(main()).seats == ("1A",)
+
+
+def test_the_certificate_is_checked_against_the_name_and_not_its_address(monkeypatch, patient):
+    def getaddrinfo(_, *args, **kwargs):
+        return look_up("127.0.0.1", *args, **kwargs)
+
+    async def connect(address):
+        async with Dialer(cluster.credentials).channel(address) as channel:
+            await channel.__connect__()
+
+    look_up = socket.getaddrinfo
+    monkeypatch.setenv("SEATGRID_BIN", BINARY)
+    with TestCluster(secure=True) as cluster:
+        port = cluster.endpoints[0].rpartition(":")[2]
+        monkeypatch.setattr(socket, "getaddrinfo", getaddrinfo)
+        with Client(f"localhost:{port}", options=patient, credentials=cluster.credentials):
+            pass
+        with pytest.raises(ssl.SSLCertVerificationError, match="Hostname mismatch"):
+            asyncio.run(connect(Address(NAME, int(port))))
 
 
 def test_a_name_with_only_dead_addresses_is_unavailable_at_the_deadline_of_the_call(resolve):
