@@ -45,7 +45,7 @@ pub mod simulation {
     pub use crate::bundle::coordinator;
     pub use crate::wire::bundle::{dry_run_response, new_bundle, part_response};
     pub use crate::wire::feed::change as feed_change;
-    pub use crate::wire::{failure_problem, owners, read_problem};
+    pub use crate::wire::{failure_problem, lost_position, owners, read_problem};
 }
 
 #[doc(hidden)]

@@ -42,6 +42,11 @@ impl History {
         LogPosition::new(LogIndex::new(index + self.skipped), slot)
     }
 
+    /// The highest position that a command in the entry with this index can have.
+    pub(crate) fn last_position(self, index: u64) -> LogPosition {
+        self.position(index, u16::MAX)
+    }
+
     pub(crate) fn first_feed_offset(self) -> u64 {
         self.id.saturating_mul(OFFSETS_PER_MS)
     }
@@ -49,6 +54,27 @@ impl History {
     /// `None` for the first history, whose encodings earlier releases can read.
     pub(crate) fn stored(self) -> Option<Self> {
         (self.id > 0).then_some(self)
+    }
+}
+
+/// The positions that a new history has skipped. Commands that were lost had such positions.
+#[derive(Clone, Copy, PartialEq, Eq, prost::Message)]
+pub(crate) struct LostPositions {
+    /// The last position that has survived.
+    #[prost(uint64, tag = "1")]
+    after: u64,
+    /// The first position of the new history.
+    #[prost(uint64, tag = "2")]
+    before: u64,
+}
+
+impl LostPositions {
+    pub(crate) fn between(after: LogPosition, before: LogPosition) -> Self {
+        Self { after: after.packed(), before: before.packed() }
+    }
+
+    pub(crate) fn contains(self, position: LogPosition) -> bool {
+        self.after < position.packed() && position.packed() < self.before
     }
 }
 

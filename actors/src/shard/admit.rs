@@ -8,6 +8,7 @@ use tracing::warn;
 use super::Shard;
 use super::batch::{CommandBatch, Payload, Queued};
 use super::eviction::Shedding;
+use super::finality::{self, Source};
 use super::mailbox::Overload;
 use super::prefetch::{PREFETCH_WINDOW, find_trips};
 use crate::ids::{LogPosition, Timestamp, TripId};
@@ -35,16 +36,21 @@ pub(super) struct Response {
 }
 
 impl Response {
-    /// A caller that opens an existing trip without an id has not reused one. Only the answer
-    /// changes, so this needs no cluster version.
+    /// Adapts the refusal of a command that opens a trip. Only the answer changes, so this needs no
+    /// cluster version.
     #[inline]
     pub(super) fn for_open(mut self, trip: &str, command: &CommandRef<'_>) -> Self {
-        if let Answer::Decided { outcome: Err(refusal @ Refusal::IdReused), .. } = &mut self.answer
-            && command.body.opening().is_some()
-            && command.id == derived_id::of_open(trip)
-        {
-            (*refusal, self.status) = (Refusal::TripExists, None);
+        let Answer::Decided { outcome: Err(refusal), .. } = &mut self.answer else { return self };
+        if command.body.opening().is_none() {
+            return self;
         }
+        // A caller that opens an existing trip without an id has not reused one.
+        if *refusal == Refusal::IdReused && command.id == derived_id::of_open(trip) {
+            *refusal = Refusal::TripExists;
+        }
+        // The stored refusal is deleted with the trip, and a delayed attempt then opens it again.
+        // So the answer is neither final nor replayed, which clients also take as final.
+        self.status = None;
         self
     }
 }
@@ -83,8 +89,7 @@ struct Incoming<'a> {
 #[derive(Clone, Copy)]
 pub(super) struct Origin {
     pub(super) position: LogPosition,
-    /// Whether it is the stored outcome of an earlier request.
-    pub(super) replayed: bool,
+    pub(super) source: Source,
 }
 
 impl Decision {
@@ -234,13 +239,13 @@ impl Shard {
         let may_answer = is_settled && (may_answer || planted(Mutant::IgnoresTheLease));
         match check {
             Check::Known(position, outcome) if may_answer => {
-                let origin = Origin { position, replayed: true };
+                let origin = Origin { position, source: Source::Replay };
                 Decision::Answer(decided(map, origin, command, outcome))
             }
             // This refusal is not stored, so a delayed duplicate could still succeed. Retries
             // therefore go through the log.
             Check::Refuse(refusal) if may_answer && !must_store_outcome(request) => {
-                let origin = Origin { position: map.position(), replayed: false };
+                let origin = Origin { position: map.position(), source: Source::Precheck };
                 Decision::Answer(decided(map, origin, command, Err(refusal)))
             }
             _ if context.shedding.rejects(&command.body, &check) => self.shed(Overload::Memory),
@@ -369,10 +374,15 @@ fn refused(position: LogPosition, refusal: Refusal) -> Decision {
 /// Builds the answer, attaching the layout if it has to name assigned or conflicting seats.
 pub(super) fn decided(
     map: &SeatMap,
-    Origin { position, replayed }: Origin,
+    Origin { position, source }: Origin,
     command: &CommandRef<'_>,
     outcome: Outcome,
 ) -> Response {
+    let replayed = source == Source::Replay;
+    let is_final = match &outcome {
+        Ok(_) => false,
+        Err(refusal) => finality::is_final(map, source, command, refusal),
+    };
     let names_seats = match &outcome {
         Ok(Reply::Held(_)) => !matches!(command.body.op, OpRef::Hold(_)),
         Ok(Reply::Batch(_)) => true,
@@ -382,6 +392,7 @@ pub(super) fn decided(
     let layout = names_seats
         .then(|| if replayed { map.definition_at(position) } else { map.trip() }.layout.clone());
     let needs_status = replayed
+        || is_final
         || match outcome {
             Ok(Reply::Held(_)) => {
                 let options = &command.body.options;
@@ -398,7 +409,9 @@ pub(super) fn decided(
             ) => true,
             _ => false,
         };
-    let status = needs_status
-        .then(|| Box::new(map.status_ref(command, &outcome, replayed.then_some(position))));
+    let status = needs_status.then(|| {
+        let status = map.status_ref(command, &outcome, replayed.then_some(position));
+        Box::new(ReplyStatus { is_final, ..status })
+    });
     Response { answer: Answer::Decided { outcome, position, layout }, status }
 }

@@ -6,6 +6,7 @@ use tracing::error;
 
 use super::admit::{Origin, Response, decided};
 use super::deletion::{self, Deleted};
+use super::finality::Source;
 use super::lookahead::{Lookahead, Upcoming};
 use super::{Applied, Shard};
 use crate::collections::prefetch::fetch_to_read;
@@ -58,6 +59,7 @@ impl Shard {
             })?;
         }
         self.publish_feed_end();
+        self.publish_position();
         Ok(())
     }
 
@@ -107,10 +109,11 @@ impl Shard {
     /// Applies the parts of an entry that concern the shard. Returns whether a snapshot covers them.
     fn advance(&mut self, index: u64, entry: &EntryReader<'_>) -> bool {
         let is_covered = index <= self.applied.index;
+        self.positions.replayed_index = index;
         if !is_covered {
+            self.enter_history(index, entry.history);
             self.applied = Applied { index, at: entry.at, gaps: GapTotals::of(&entry.settings) };
             self.sequencer.outage.applied(entry.at, self.applied.gaps);
-            self.enter_history(index, entry.history);
             self.apply_group_commands(index, entry);
         }
         let mut spill = self.directory.spill.lock();
@@ -209,7 +212,7 @@ impl Shard {
                     u64::from(trip.map().swept()) * u64::from(context.own);
                 let origin = Origin {
                     position: trip.map().decided_at(),
-                    replayed: trip.map().was_replayed(),
+                    source: if trip.map().was_replayed() { Source::Replay } else { Source::Log },
                 };
                 let managed = if let Ok(Reply::Managed(receipt)) = outcome {
                     Some((receipt, trip.map().is_removed()))

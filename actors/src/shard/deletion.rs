@@ -62,10 +62,8 @@ pub(super) fn replay(
         position: LogPosition::from_packed(first.position),
         layout: None,
     };
-    Ok(Some(Response {
-        answer,
-        status: Some(Box::new(ReplyStatus { replayed, ..ReplyStatus::default() })),
-    }))
+    let status = ReplyStatus { replayed, is_final: !replayed, ..ReplyStatus::default() };
+    Ok(Some(Response { answer, status: Some(Box::new(status)) }))
 }
 
 /// The ids of the last deleted trip of this id, while any is within its window.

@@ -12,7 +12,7 @@ use raft::snapshot::ShardSnapshots;
 use tokio::sync::{mpsc, oneshot};
 
 use super::machine::ShardMachine;
-use super::read_queue::{PendingQuery, Read, ReadLimiter};
+use super::read_queue::{PendingQuery, Query, Read, ReadLimiter};
 use super::{
     CommandBatch, Counts, Mailbox, Page, Retention, Shard, ShardActor, ShardArgs, ShardMessage,
     ShardScheduler, Signals, TenantLimits,
@@ -206,13 +206,20 @@ impl ShardHandle {
         stale: bool,
         query: impl FnOnce(&SeatMap) -> T + Send + 'static,
     ) -> Result<T, ReadFailure> {
+        self.read_trip(query, |query| Read::Trip { trip, stale, query }).await
+    }
+
+    /// Submits the read that `request` makes of `query`, unless commands are waiting too long.
+    pub(super) async fn read_trip<T: Send + 'static>(
+        &self,
+        query: impl FnOnce(&SeatMap) -> T + Send + 'static,
+        request: impl FnOnce(Box<dyn Query>) -> Read,
+    ) -> Result<T, ReadFailure> {
         if self.mailbox.is_late(MAX_WAIT_READS_MS) {
             self.read_limiter.count_refusal();
             return Err(ReadFailure::Overloaded);
         }
-        let read =
-            |reply| Read::Trip { trip, stale, query: Box::new(PendingQuery { query, reply }) };
-        self.submit_read(read).await?
+        self.submit_read(|reply| request(Box::new(PendingQuery { query, reply }))).await?
     }
 
     /// Trips after an id, in order.

@@ -4,7 +4,8 @@ use tracing::info;
 
 use super::{Shard, ShardHandle, ShardMessage};
 use crate::ids::Fence;
-use crate::log::history::History;
+use crate::log::history::{History, LostPositions};
+use crate::seat_map::gate;
 
 impl ShardHandle {
     /// Sets the node's history id. If the log has an earlier one, the leader's next entry begins
@@ -22,12 +23,20 @@ impl Shard {
         }
     }
 
-    /// Invalidates the feed cursors and leases of earlier histories, if the entry begins a new one.
+    /// Invalidates the positions, feed cursors and leases that earlier histories have lost, if the
+    /// entry begins a new one. The entry must not count as applied yet.
     pub(super) fn enter_history(&mut self, index: u64, history: History) {
         if history.id <= self.history.id {
             return;
         }
         info!(shard = %self.id, history = history.id, "a new history begins");
+        // The snapshots of earlier versions do not say which entry was the last to survive.
+        if self.version.has(gate::ENTRY_SETTINGS) {
+            let last_survivor = self.history.last_position(self.applied.index);
+            self.positions
+                .lost
+                .push(LostPositions::between(last_survivor, history.position(index, 0)));
+        }
         self.history = history;
         self.feed.leave_gap(history.first_feed_offset());
         self.groups.revoke_all(history.position(index, 0).packed(), &self.feed.gaps);

@@ -16,6 +16,7 @@ mod eviction;
 mod expire;
 mod fairness;
 mod feed;
+mod finality;
 mod handle;
 mod history;
 mod lease_backoff;
@@ -32,6 +33,7 @@ mod reply_batch;
 mod restored;
 mod retention;
 mod scheduler;
+mod session;
 mod snapshot;
 mod stalled;
 mod tenants;
@@ -58,6 +60,8 @@ pub use mailbox::Overload;
 pub use read::Page;
 pub use retention::Retention;
 pub use scheduler::ShardScheduler;
+#[doc(hidden)]
+pub use session::SessionFailure;
 pub use tenants::TenantLimits;
 
 use self::audit::Audits;
@@ -72,6 +76,7 @@ use self::reply_batch::ReplyBatch;
 use self::restored::Restored;
 use self::retention::Signals;
 use self::scheduler::{Member, Proposal, run_other_tasks};
+use self::session::Positions;
 use self::snapshot::{RecordStep, SnapshotThrottle};
 use crate::feed::{Feed, GroupCommand, Groups};
 use crate::ids::{LogPosition, ShardId, Timestamp, TripId};
@@ -261,6 +266,7 @@ pub(crate) struct Shard {
     applied: Applied,
     /// The history of that entry.
     history: History,
+    positions: Positions,
     /// Removed trips that the snapshot being written has deleted.
     removals_written: usize,
     audits: Audits,
@@ -330,6 +336,7 @@ impl Actor for ShardActor {
             signals: args.signals,
             applied: Applied::default(),
             history: History::default(),
+            positions: Positions::default(),
             removals_written: 0,
             replies: ReplyBatch::default(),
             hot_trips: HotTrips::default(),

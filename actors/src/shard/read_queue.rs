@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use tokio::sync::oneshot;
 
 use super::{ReadFailure, Shard, ShardMessage};
-use crate::ids::TripId;
+use crate::ids::{LogPosition, TripId};
 use crate::limits::{MAX_READ_STEP_MICROS, MAX_WAITING_READS, READ_SHARE, READ_STEP_MICROS};
 use crate::seat_map::SeatMap;
 use crate::trips::watch::WatchQueue;
@@ -22,6 +22,17 @@ pub(crate) enum Read {
         stale: bool,
         /// Runs on the trip's seat map.
         query: Box<dyn Query>,
+    },
+    /// Read a trip, including the command at a position.
+    Session {
+        /// The trip.
+        trip: TripId,
+        /// The position of a command of this shard.
+        position: LogPosition,
+        /// Runs on the trip's seat map.
+        query: Box<dyn Query>,
+        /// Is notified instead if that command was lost.
+        lost: oneshot::Sender<()>,
     },
     /// Read the directory or the feed.
     Shard(Box<dyn FnOnce(&Shard) + Send>),
@@ -41,7 +52,7 @@ pub(crate) enum Read {
 impl Read {
     fn is_wanted(&self) -> bool {
         match self {
-            Self::Trip { query, .. } => query.is_wanted(),
+            Self::Trip { query, .. } | Self::Session { query, .. } => query.is_wanted(),
             Self::Shard(_) => true,
             Self::Watch { reply, .. } => !reply.is_closed(),
         }
@@ -153,6 +164,9 @@ impl Shard {
     fn answer_read(&mut self, read: Read) {
         match read {
             Read::Trip { trip, stale, query } => self.read(&trip, stale, query),
+            Read::Session { trip, position, query, lost } => {
+                self.session_read(&trip, position, query, lost);
+            }
             Read::Shard(read) => read(self),
             Read::Watch { trip, has, queue, reply } => {
                 drop(reply.send(self.watch(&trip, has, queue)));

@@ -22,6 +22,8 @@ pub(crate) struct Restored {
     pub(crate) spill: SpillLog,
     /// The highest log index in any trip. Records may be newer than the snapshot's manifest.
     pub(crate) upto: u64,
+    /// The last entry that every record includes. The log is replayed from the next one.
+    pub(crate) manifest_index: u64,
     pub(crate) layouts: Vec<Arc<Layout>>,
     pub(crate) trips: Vec<(TripId, RestoredTrip)>,
 }
@@ -53,7 +55,8 @@ struct ActiveRecord {
 /// Reads every record of a snapshot.
 pub(super) fn read(view: SnapshotView) -> Result<Restored, MachineFailed> {
     let failed = |why: String| MachineFailed(format!("cannot restore snapshot: {why}"));
-    let mut restored = Restored::default();
+    let manifest_index = view.manifest().last.as_ref().map_or(0, |last| last.index);
+    let mut restored = Restored { manifest_index, ..Restored::default() };
     let mut busy: BTreeMap<TripId, ActiveRecord> = BTreeMap::new();
     let mut pages = Parts::new();
     for item in view.records() {

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::sync::{Semaphore, watch};
 
 use super::Shard;
-use crate::ids::Timestamp;
+use crate::ids::{LogPosition, Timestamp};
 
 /// Feed pages in memory at which the shard asks for a snapshot.
 const MAX_UNSTORED_FEED_BYTES: usize = 32 << 20;
@@ -47,6 +47,8 @@ pub(crate) struct Signals {
     /// Log time less monotonic time; 0 while it is not known.
     pub(super) log_time_origin_ms: AtomicU64,
     pub(super) feed_end: watch::Sender<u64>,
+    /// The position up to which every trip includes the log.
+    pub(super) position: watch::Sender<LogPosition>,
     pub(super) feed_readers: Semaphore,
     pub(super) stalled: super::stalled::StalledParts,
 }
@@ -57,6 +59,7 @@ impl Default for Signals {
             wants_snapshot: AtomicBool::new(false),
             log_time_origin_ms: AtomicU64::new(0),
             feed_end: watch::Sender::new(0),
+            position: watch::Sender::default(),
             feed_readers: Semaphore::new(FEED_READERS),
             stalled: Default::default(),
         }

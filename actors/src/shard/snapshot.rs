@@ -104,6 +104,9 @@ impl Shard {
             shard.feed_complete_after_ms = self.feed.complete_after.as_unix_ms();
             shard.groups = self.groups.to_vec();
         }
+        if self.version.has(gate::LOST_POSITIONS) {
+            shard.lost_positions.clone_from(&self.positions.lost);
+        }
         records.push(Changed::new(record::SHARD_KEY.to_vec(), record::encode_shard(&shard)));
         self.feed.take_records(records);
         self.directory.spill.lock().take_records(records);
@@ -182,6 +185,9 @@ impl Shard {
             },
         };
         self.history = shard.history.unwrap_or_default();
+        self.positions.replayed_index = restored.manifest_index;
+        self.positions.lost.clone_from(&shard.lost_positions);
+        self.publish_position();
         let upto = restored.upto.saturating_sub(self.history.skipped);
         self.audits.restart(upto.max(shard.applied_index));
         let version = ClusterVersion::new(shard.cluster_version).unwrap_or_default();

@@ -9,7 +9,7 @@ use prost::Message as _;
 
 use crate::feed::{Gap, Group};
 use crate::ids::{LogPosition, Timestamp, TripId};
-use crate::log::history::History;
+use crate::log::history::{History, LostPositions};
 use crate::seat_map::{ClusterVersion, Layout, LayoutDigest, RetentionLag, SeatMap, codec};
 use crate::storage::key_prefix;
 use crate::trips::audit::Tally;
@@ -202,6 +202,9 @@ pub(crate) struct ShardRecord {
     /// The retention lag of the last applied entry, from version 6 on.
     #[prost(message, optional, tag = "11")]
     pub(crate) retention_lag: Option<RetentionLag>,
+    /// One range for each restore or unsafe recovery, from version 7 on.
+    #[prost(message, repeated, tag = "12")]
+    pub(crate) lost_positions: Vec<LostPositions>,
 }
 
 impl ShardRecord {

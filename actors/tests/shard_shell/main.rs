@@ -9,6 +9,7 @@ mod long_commands;
 mod overload;
 mod reads;
 mod rig;
+mod session_reads;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -32,7 +32,7 @@ OLD = os.environ["SEATGRID_OLD"]
 RELEASE = tuple(map(int, seatgrid("--version", program=OLD).stdout.split()[1].split(".")[:2]))
 # The last breaking migration is in 0.3.0.
 IS_BREAKING = RELEASE < (0, 3)
-CLUSTER_VERSION = 6
+CLUSTER_VERSION = 7
 BUYERS = 3
 PAUSE_S = 1
 SETTINGS = {"payments": {"provider": "sandbox"}, "stripe": None, "saga": {"step_timeout_ms": 5000}}

@@ -10,7 +10,6 @@ use proto::metadata::HISTORY_KEY;
 use proto::pb::{Code, Problem};
 use tonic::body::Body;
 use tonic::codegen::http::{HeaderMap, Request, Response};
-use tonic::service::Interceptor;
 use tower::{Layer, Service};
 
 use super::Histories;
@@ -20,20 +19,13 @@ use crate::net::until_revoked::UntilRevoked;
 pub(crate) const PEER_KEY: &str = "seatgrid-peer-history";
 
 /// Clients learn the history from this call, so it is never refused.
-const TOPOLOGY: &str = "/seatgrid.v1.Cluster/GetTopology";
+pub(crate) const TOPOLOGY: &str = "/seatgrid.v1.Cluster/GetTopology";
 
 const STREAMS: [&str; 2] = ["/seatgrid.v1.Inventory/Pipeline", "/seatgrid.v1.Changes/Watch"];
 
-/// Checks incoming calls as a layer, and marks calls to other nodes as an interceptor.
+/// Checks the history of incoming calls.
 #[derive(Clone)]
 pub(crate) struct HistoryLayer(pub(crate) Arc<Histories>);
-
-impl Interceptor for HistoryLayer {
-    fn call(&mut self, mut request: tonic::Request<()>) -> tonic::Result<tonic::Request<()>> {
-        request.metadata_mut().insert(PEER_KEY, self.0.peer_id().into());
-        Ok(request)
-    }
-}
 
 impl<S> Layer<S> for HistoryLayer {
     type Service = HistoryCheck<S>;

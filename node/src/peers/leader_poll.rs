@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use proto::ids::ShardId;
-use proto::metadata::select_shards;
+use proto::metadata::{ClusterName, select_shards};
 use proto::pb;
 use tokio::time::{sleep, timeout};
 use tonic::Request;
@@ -55,8 +55,13 @@ async fn poll(peers: &Peers, peer: u64, shards: Vec<ShardId>) -> u64 {
     let view = async {
         let mut cluster = peers.client(peer)?.cluster();
         let view = timeout(POLL_TIMEOUT, cluster.get_topology(request)).await.ok()?.ok()?;
-        let own = (&*peers.directory.cluster_id, peers.directory.history.id());
-        Some(view.into_inner()).filter(|view| (&*view.cluster_id, view.history) == own)
+        let view = view.into_inner();
+        let theirs = ClusterName::new(&view.cluster_id, &view.cluster_uid);
+        let is_other_cluster = theirs.differs_from(&peers.directory.cluster_name());
+        if is_other_cluster || view.history != peers.directory.history.id() {
+            return None;
+        }
+        Some(view)
     };
     let (view, cache) = (view.await, peers.shards.cache());
     cache.set_reachable(peer, view.is_some());

@@ -1,5 +1,6 @@
 //! Connections to the client ports of the other nodes.
 
+mod connection;
 pub(crate) mod leader_poll;
 
 use std::collections::BTreeMap;
@@ -21,16 +22,13 @@ use proto::pb::trip_restore_client::TripRestoreClient;
 use proto::pb::waitlist_client::WaitlistClient;
 use tonic::body::Body;
 use tonic::codegen::http::{Request, Response};
-use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Endpoint;
 use tower::ServiceExt as _;
 
+use self::connection::Connection;
 use crate::directory::Directory;
-use crate::history::layer::HistoryLayer;
 use crate::net::node_tls::NodeTls;
 use crate::shards::ShardTable;
-
-type Channel = InterceptedService<tonic::transport::Channel, HistoryLayer>;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -42,7 +40,7 @@ const MAX_TRAILER_BYTES: u32 = 64 << 10;
 
 /// A connection to another node.
 #[derive(Clone)]
-pub(crate) struct Client(Channel);
+pub(crate) struct Client(Connection);
 
 impl Client {
     /// Sends a call that is already encoded.
@@ -50,50 +48,50 @@ impl Client {
         self,
         request: Request<Body>,
     ) -> Result<Response<Body>, tonic::transport::Error> {
-        Ok(self.0.oneshot(request).await?.map(Body::new))
+        self.0.oneshot(request).await
     }
 
-    pub(crate) fn inventory(self) -> InventoryClient<Channel> {
+    pub(crate) fn inventory(self) -> InventoryClient<Connection> {
         InventoryClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
     }
 
-    pub(crate) fn management(self) -> ManagementClient<Channel> {
+    pub(crate) fn management(self) -> ManagementClient<Connection> {
         ManagementClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
     }
 
-    pub(crate) fn waitlist(self) -> WaitlistClient<Channel> {
+    pub(crate) fn waitlist(self) -> WaitlistClient<Connection> {
         WaitlistClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
     }
 
-    pub(crate) fn parts(self) -> PartsClient<Channel> {
+    pub(crate) fn parts(self) -> PartsClient<Connection> {
         PartsClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
     }
 
-    pub(crate) fn changes(self) -> ChangesClient<Channel> {
+    pub(crate) fn changes(self) -> ChangesClient<Connection> {
         ChangesClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
     }
 
-    pub(crate) fn trip_restore(self) -> TripRestoreClient<Channel> {
+    pub(crate) fn trip_restore(self) -> TripRestoreClient<Connection> {
         TripRestoreClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
     }
 
-    pub(crate) fn feed(self) -> FeedClient<Channel> {
+    pub(crate) fn feed(self) -> FeedClient<Connection> {
         FeedClient::new(self.0).max_decoding_message_size(MAX_RESPONSE_BYTES)
     }
 
-    pub(crate) fn cluster(self) -> ClusterClient<Channel> {
+    pub(crate) fn cluster(self) -> ClusterClient<Connection> {
         ClusterClient::new(self.0)
     }
 
-    pub(crate) fn security(self) -> SecurityClient<Channel> {
+    pub(crate) fn security(self) -> SecurityClient<Connection> {
         SecurityClient::new(self.0)
     }
 
-    pub(crate) fn faults(self) -> FaultsClient<Channel> {
+    pub(crate) fn faults(self) -> FaultsClient<Connection> {
         FaultsClient::new(self.0)
     }
 
-    pub(crate) fn test_clock(self) -> TestClockClient<Channel> {
+    pub(crate) fn test_clock(self) -> TestClockClient<Connection> {
         TestClockClient::new(self.0)
     }
 }
@@ -127,7 +125,11 @@ impl Peers {
     /// The client for `node` at `endpoint`, or `None` if that is not a valid URI.
     fn client_at(&self, node: u64, endpoint: &str) -> Option<Client> {
         let mut clients = self.clients.lock();
-        if let Some((_, client)) = clients.get(&node).filter(|(dials, _)| dials == endpoint) {
+        // A connection that is replaced stays open until its calls have ended.
+        if let Some((dials, client)) = clients.get(&node)
+            && dials == endpoint
+            && !client.0.is_silent()
+        {
             return Some(client.clone());
         }
         let client = self.connect(node, endpoint)?;
@@ -150,7 +152,7 @@ impl Peers {
             .http2_max_header_list_size(MAX_TRAILER_BYTES)
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES);
-        let history = HistoryLayer(Arc::clone(&self.directory.history));
-        Some(Client(InterceptedService::new(self.tls.channel(&endpoint, node), history)))
+        let channel = self.tls.channel(&endpoint, node);
+        Some(Client(Connection::new(channel, Arc::clone(&self.directory))))
     }
 }

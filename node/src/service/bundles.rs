@@ -70,8 +70,8 @@ impl BundlesService {
         resent: bool,
     ) -> Result<pb::HoldBundleResponse, Problem> {
         let priority = command_priority(resent);
-        scope::admit_trips(&bundle::trips(&request)?, priority)?;
-        let new = bundle::new_bundle(request, resent)?;
+        scope::admit_trips(&bundle::trips(&request).map_err(wire::malformed)?, priority)?;
+        let new = bundle::new_bundle(request, resent).map_err(wire::malformed)?;
         let hold = |trips: Arc<Leaders>| async move { coordinator::hold(&*trips, new).await };
         self.coordinators.run(priority, hold).await
     }
@@ -82,10 +82,10 @@ impl BundlesService {
         id: &[u8],
         action: impl FnOnce(HoldId) -> Result<Action, Problem>,
     ) -> Result<Option<pb::Bundle>, Problem> {
-        let trip = wire::trip_id(trip)?;
+        let trip = wire::trip_id(trip).map_err(wire::malformed)?;
         scope::check_trip(trip.as_str())?;
-        let id = bundle::bundle_id(id)?;
-        let action = action(id)?;
+        let id = bundle::bundle_id(id).map_err(wire::malformed)?;
+        let action = action(id).map_err(wire::malformed)?;
         let priority = action.priority();
         if scope::is_tenant()? {
             scope::admit_trips(&[trip.as_str()], priority)?;

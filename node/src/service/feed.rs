@@ -19,7 +19,7 @@ use crate::net::closed;
 use crate::peers::Client;
 use crate::security::scope;
 use crate::shards::LocalShard;
-use crate::wire::feed;
+use crate::wire::{feed, malformed};
 
 const DEFAULT_CHANGES: u32 = 1_000;
 const MAX_CHANGES: u32 = 10_000;
@@ -118,7 +118,7 @@ impl FeedService {
         request: pb::UpdateGroupRequest,
     ) -> Result<pb::UpdateGroupResponse, Problem> {
         let (shard, cursor) = (ShardId::new(request.shard), feed::cursor(request.cursor));
-        let mut command = feed::group_command(request)?;
+        let mut command = feed::group_command(request).map_err(malformed)?;
         let local = self.node.shards.readable(shard)?;
         let shard = &local.handle;
         command.offset = match (command.action(), cursor) {
@@ -130,8 +130,9 @@ impl FeedService {
             _ => self.read(shard, cursor, 0).await?.next_offset,
         };
         let hint = |leader| self.node.shards.hint(shard.shard(), leader);
-        let group =
-            shard.update_group(command).await.map_err(|error| feed::group_problem(error, hint))?;
+        let action = command.action();
+        let updated = shard.update_group(command).await;
+        let group = updated.map_err(|error| feed::group_problem(action, error, hint))?;
         Ok(pb::UpdateGroupResponse { group: group.map(feed::group) })
     }
 

@@ -10,8 +10,8 @@ use actors::limits::OVERLOAD_RETRY_MS;
 use prost::Message;
 use proto::ids::ShardId;
 use proto::metadata::{
-    allows_forwarding, disable_forwarding, is_resent, mark_resent, request_exact_codes,
-    wants_exact_codes,
+    allows_forwarding, declare_finality, disable_forwarding, is_resent, mark_resent,
+    request_exact_codes, wants_exact_codes,
 };
 use proto::pb::{Code, LeaderHint, Problem, ReadMode};
 use proto::problem::PROBLEM_KEY;
@@ -25,6 +25,7 @@ use super::older_sdks::downgrade;
 use crate::peers::Client;
 use crate::security::scope;
 use crate::wire;
+use crate::wire::query::Freshness;
 
 /// Maximum time that a call waits for a reachable leader.
 const LEADER_WAIT: Duration = Duration::from_secs(2);
@@ -44,12 +45,24 @@ const MIN_CALL_BYTES: usize = 8 << 10;
 pub(super) enum CallKind {
     Command,
     Read,
+    /// Runs on the local replica if that can serve it, and otherwise on the leader.
+    SessionRead,
     StaleRead,
+}
+
+impl From<Freshness> for CallKind {
+    fn from(freshness: Freshness) -> Self {
+        match freshness {
+            Freshness::Linearizable => Self::Read,
+            Freshness::After(_) => Self::SessionRead,
+            Freshness::Stale => Self::StaleRead,
+        }
+    }
 }
 
 impl From<ReadMode> for CallKind {
     fn from(mode: ReadMode) -> Self {
-        if mode == ReadMode::Stale { Self::StaleRead } else { Self::Read }
+        Freshness::from(mode).into()
     }
 }
 
@@ -82,7 +95,7 @@ impl Forwarder {
         trip: &str,
         request: &Request<M>,
     ) -> Result<Call, Status> {
-        let trip = wire::trip_id(trip).map_err(Problem::into_status)?;
+        let trip = wire::trip_id(trip).map_err(|it| wire::malformed(it).into_status())?;
         scope::check_trip(trip.as_str()).map_err(Problem::into_status)?;
         Ok(Call::new(kind, self.node.shards.shard_of(&trip), request))
     }
@@ -100,7 +113,7 @@ impl Forwarder {
     /// Passes `message` to `remote` if another node has to run the call, and otherwise to `local`.
     pub(super) async fn run<M, T, L, R>(
         &self,
-        call: Call,
+        mut call: Call,
         message: M,
         local: impl Fn(M) -> L,
         remote: impl Fn(Client, Request<M>) -> R,
@@ -128,6 +141,11 @@ impl Forwarder {
                 Err(problem) if problem.code() == Code::NotLeader => problem,
                 result => return result,
             };
+            if call.kind == CallKind::SessionRead && target.is_none() {
+                // The local replica is behind. The request keeps its position for the leader.
+                call.kind = CallKind::Read;
+                continue;
+            }
             if let Some(node) = target.filter(|_| table.serving(call.shard).is_none()) {
                 tried.push(node);
                 hinted = problem.leader.map(|hint| hint.node_id).filter(|&id| id != node);
@@ -169,7 +187,7 @@ impl Forwarder {
             return nodes.find(|node| is_other(node) && !tried.contains(node));
         }
         match call.kind {
-            CallKind::StaleRead => None,
+            CallKind::SessionRead | CallKind::StaleRead => None,
             CallKind::Command | CallKind::Read => table.live_leader(call.shard).filter(is_other),
         }
     }
@@ -254,6 +272,7 @@ impl Call {
         request.set_timeout(self.remaining());
         disable_forwarding(request.metadata_mut());
         request_exact_codes(request.metadata_mut());
+        declare_finality(request.metadata_mut());
         scope::forward(request.metadata_mut());
         proto::trace::inject(request.metadata_mut());
         if self.resent {
@@ -276,6 +295,11 @@ impl Call {
         };
         let (problem, node) = (Problem::from_status(&status), leader.node_id);
         Err(match problem.code() {
+            // The client must not conclude that this node belongs to another cluster.
+            _ if problem.other_cluster => {
+                let message = format!("the address of node {node} leads to another cluster");
+                Problem { leader: Some(leader), ..Problem::new(Code::NotLeader, message) }
+            }
             Code::DeadlineExceeded => deadline_exceeded(),
             // Older leaders also reply `SHUTTING_DOWN` to commands that they have proposed.
             code if code != Code::ShuttingDown && status.metadata().contains_key(PROBLEM_KEY) => {
@@ -369,6 +393,7 @@ mod tests {
     async fn only_the_leaders_own_errors_are_definite() {
         use CallKind::{Command, Read};
         let typed = |code| Problem::new(code, "").into_status();
+        let foreign = Problem { other_cluster: true, ..Problem::new(Code::Unavailable, "") };
         for (kind, status, expected) in [
             (Command, typed(Code::SeatTaken), Code::SeatTaken),
             (Command, typed(Code::Overloaded), Code::Overloaded),
@@ -377,6 +402,7 @@ mod tests {
             (Command, Status::resource_exhausted("proxy"), Code::UnknownOutcome),
             (Command, Status::cancelled("Timeout expired"), Code::DeadlineExceeded),
             (Read, Status::unavailable("proxy"), Code::NotLeader),
+            (Command, foreign.into_status(), Code::NotLeader),
         ] {
             let outcome = call(kind).outcome::<()>(LeaderHint::default(), async { Err(status) });
             assert_eq!(outcome.await.unwrap_err().code(), expected);

@@ -21,7 +21,8 @@ use super::reply_sinks::encode;
 use crate::net::connection::OpenCall;
 use crate::peers::Client;
 use crate::security::scope;
-use crate::wire::{self, TripParts, query};
+use crate::wire::query::{self, Freshness};
+use crate::wire::{self, TripParts};
 
 /// Serves `seatgrid.v1.Inventory`.
 pub(crate) struct InventoryService {
@@ -35,7 +36,8 @@ impl InventoryService {
     }
 
     async fn execute(&self, wire: Wire, resent: bool) -> Result<Reply, Problem> {
-        let (shard, answer) = self.node.execute(wire::route(wire)?, resent).await?;
+        let routed = wire::route(wire).map_err(wire::malformed)?;
+        let (shard, answer) = self.node.execute(routed, resent).await?;
         match encode(&self.node.shards, shard, answer, true) {
             Reply::Problem(problem) => Err(*problem),
             reply => Ok(reply),
@@ -133,13 +135,11 @@ impl Inventory for InventoryService {
 
     async fn get_trip(
         &self,
-        mut request: Request<pb::GetTripRequest>,
+        request: Request<pb::GetTripRequest>,
     ) -> Result<Response<pb::GetTripResponse>, Status> {
-        let body = request.get_mut();
-        let min_position = std::mem::take(&mut body.min_position);
-        body.mode = self.node.shards.read_mode(&body.trip_id, body.mode, min_position).await;
         let body = request.get_ref();
-        let call = self.forwarder.call(body.mode().into(), &body.trip_id, &request)?;
+        let freshness = Freshness::of(body.mode(), body.min_position);
+        let call = self.forwarder.call(freshness.into(), &body.trip_id, &request)?;
         let local = |body| self.node.get_trip(body);
         let remote = |to: Client, request| async move { to.inventory().get_trip(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)
@@ -147,13 +147,11 @@ impl Inventory for InventoryService {
 
     async fn get_hold(
         &self,
-        mut request: Request<pb::GetHoldRequest>,
+        request: Request<pb::GetHoldRequest>,
     ) -> Result<Response<pb::GetHoldResponse>, Status> {
-        let body = request.get_mut();
-        let min_position = std::mem::take(&mut body.min_position);
-        body.mode = self.node.shards.read_mode(&body.trip_id, body.mode, min_position).await;
         let body = request.get_ref();
-        let call = self.forwarder.call(body.mode().into(), &body.trip_id, &request)?;
+        let freshness = Freshness::of(body.mode(), body.min_position);
+        let call = self.forwarder.call(freshness.into(), &body.trip_id, &request)?;
         let local = |body| self.node.run_query(query::get_hold(&body));
         let remote = |to: Client, request| async move { to.inventory().get_hold(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)

@@ -6,9 +6,10 @@ use actors::feed::{FeedError, TripState};
 use actors::ids::{ShardId, Timestamp};
 use actors::request::{NEVER, Waiter};
 use actors::seat_map::SeatMap;
-use actors::shard::CommandBatch;
+use actors::shard::{CommandBatch, SessionFailure};
 use actors::telemetry::spans::is_followed;
 use proto::pb::{self, Code, Problem};
+use raft::ShardLog as _;
 use tonic::{Response, Status};
 
 use super::backend::Backend;
@@ -19,7 +20,7 @@ use crate::faults::{self, Injection, LOST_REPLY_TIMEOUT};
 use crate::security::scope;
 use crate::shards::ShardTable;
 use crate::telemetry::traces;
-use crate::wire::query::{self, Query, ReadFn};
+use crate::wire::query::{self, Freshness, Query, ReadFn};
 use crate::wire::{self, Routed};
 
 impl Backend {
@@ -87,7 +88,13 @@ impl Backend {
         if as_of_ms == 0 {
             return self.run_query(query::get_trip(request, self.now())).await;
         }
-        let Query { trip, stale, read } = query::get_trip(request, self.now())?;
+        let Query { trip, freshness, read } = query::get_trip(request, self.now())?;
+        if let Freshness::After(_) = freshness {
+            // A replica that passes this check also includes the position in the read below.
+            let check = Query { trip: trip.clone(), freshness, read: |_: &SeatMap, _| Ok(()) };
+            run_query(&self.shards, check).await?;
+        }
+        let stale = freshness != Freshness::Linearizable;
         let local = self.shards.readable(self.shards.shard_of(&trip))?;
         let handle = &local.handle;
         let earlier = handle.trip_as_of(trip, stale, Timestamp::from_unix_ms(as_of_ms)).await;
@@ -103,7 +110,8 @@ impl Backend {
         let local = self.shards.readable(self.shards.shard_of(&trip))?;
         let (handle, id) = (&local.handle, trip.clone());
         let read = |map: &SeatMap, _| Ok(TripState::of(id, map));
-        let state = self.run_query(Ok(Query { trip, stale: false, read })).await?;
+        let state =
+            self.run_query(Ok(Query { trip, freshness: Freshness::Linearizable, read })).await?;
         let earlier = match handle.recent_changes(state, 0).await {
             Err(FeedError::Inactive) => Vec::new(),
             changes => changes.map_err(|error| self.feed_problem(handle.shard(), error))?,
@@ -141,11 +149,27 @@ pub(super) async fn run_query<T: Send + 'static>(
     shards: &ShardTable,
     query: Query<impl ReadFn<T>>,
 ) -> Result<T, Problem> {
-    let Query { trip, stale, read } = query;
+    let Query { trip, freshness, read } = query;
     let shard = shards.shard_of(&trip);
     let local = shards.readable(shard)?;
-    let seen = local.handle.read(trip, stale, move |map| read(map, shard)).await;
-    seen.map_err(|failure| shards.read_problem(shard, failure))?
+    let read = move |map: &SeatMap| read(map, shard);
+    let Freshness::After(position) = freshness else {
+        let seen = local.handle.read(trip, freshness == Freshness::Stale, read).await;
+        return seen.map_err(|failure| shards.read_problem(shard, failure))?;
+    };
+    // A session read may lack later commands, but a replica without a leader falls behind without
+    // limit.
+    if local.is_cut_off() {
+        return Err(shards.cut_off_problem(shard));
+    }
+    if !local.replica.leadership().leads {
+        local.handle.await_position(position).await;
+    }
+    let seen = local.handle.read_after(trip, position, read).await;
+    seen.map_err(|failure| match failure {
+        SessionFailure::Read(failure) => shards.read_problem(shard, failure),
+        _ => wire::lost_position(),
+    })?
 }
 
 pub(super) fn respond<T>(result: Result<T, Problem>) -> Result<Response<T>, Status> {

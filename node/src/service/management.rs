@@ -17,7 +17,7 @@ use super::older_sdks::list_losses_as_allocations;
 use super::reply_sinks::encode;
 use crate::peers::Client;
 use crate::security::scope;
-use crate::wire::{Origin, Routed, holds, manage, preview, query};
+use crate::wire::{Origin, Routed, holds, malformed, manage, preview, query};
 
 /// Serves `seatgrid.v1.Management`.
 pub(crate) struct ManagementService {
@@ -35,11 +35,11 @@ impl Backend {
     /// Runs a management command, and builds the response from its receipt.
     pub(super) async fn manage<T>(
         &self,
-        routed: Routed,
+        routed: Result<Routed, Problem>,
         resent: bool,
         respond: fn(Receipt, Origin, &ReplyStatus) -> T,
     ) -> Result<T, Problem> {
-        match self.execute(routed, resent).await? {
+        match self.execute(routed.map_err(malformed)?, resent).await? {
             (
                 shard,
                 (Answer::Decided { outcome: Ok(Reply::Managed(receipt)), position, .. }, status),
@@ -60,7 +60,11 @@ impl ManagementService {
         }
     }
 
-    async fn execute(&self, routed: Routed, call: Call) -> Result<Option<pb::Receipt>, Problem> {
+    async fn execute(
+        &self,
+        routed: Result<Routed, Problem>,
+        call: Call,
+    ) -> Result<Option<pb::Receipt>, Problem> {
         self.node.manage(routed, call.resent, manage::receipt).await.map(Some)
     }
 }
@@ -81,7 +85,7 @@ macro_rules! handler {
                 let trip = &request.get_ref().trip_id;
                 let call = self.forwarder.call(CallKind::Command, trip, &request)?;
                 let local = |body| async move {
-                    Ok(pb::$response { receipt: self.execute(manage::$method(body)?, call).await? })
+                    Ok(pb::$response { receipt: self.execute(manage::$method(body), call).await? })
                 };
                 let remote =
                     |to: Client, request| async move { to.management().$method(request).await };
@@ -106,7 +110,7 @@ impl Management for ManagementService {
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
         let local = |body| async move {
             Ok(pb::UpdateTripResponse {
-                receipt: self.execute(manage::update_trip(body)?, call).await?,
+                receipt: self.execute(manage::update_trip(body), call).await?,
             })
         };
         let remote =
@@ -120,7 +124,7 @@ impl Management for ManagementService {
     ) -> Result<Response<pb::TransferResponse>, Status> {
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
         let local = |body| async move {
-            self.node.manage(manage::transfer(body)?, call.resent, manage::transferred).await
+            self.node.manage(manage::transfer(body), call.resent, manage::transferred).await
         };
         let remote = |to: Client, request| async move { to.management().transfer(request).await };
         respond(self.forwarder.run(call, request.into_inner(), local, remote).await)

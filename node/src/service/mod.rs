@@ -22,6 +22,7 @@ mod parts;
 mod pipeline;
 mod pipeline_reads;
 mod progress;
+mod refusal_mask;
 mod relay;
 mod reply_sinks;
 mod router;

@@ -16,7 +16,7 @@ use super::local::respond;
 use crate::bundle::coordinator::{Call as PartCall, Trips};
 use crate::metadata::Metadata;
 use crate::peers::Client;
-use crate::wire::query::Query;
+use crate::wire::query::{Freshness, Query};
 use crate::wire::{self, Routed, availability, bundle};
 
 /// Time limit for one call to another node.
@@ -162,12 +162,13 @@ impl Backend {
         call: PartCall,
         executed: Option<pb::RunPartResponse>,
     ) -> Result<pb::RunPartResponse, Problem> {
-        let (name, stale) = (trip.clone(), executed.is_some());
+        let name = trip.clone();
+        let freshness = if executed.is_some() { Freshness::Stale } else { Freshness::Linearizable };
         let read = move |map: &SeatMap, shard| {
             bundle::read_part(map, &name, shard, id, executed.unwrap_or_default())
                 .map(|part| bundle::dry_run_response(map, &call, part))
         };
-        self.run_query(Ok(Query { trip, stale, read })).await
+        self.run_query(Ok(Query { trip, freshness, read })).await
     }
 }
 

@@ -27,7 +27,8 @@ use super::backend::Backend;
 use super::call_limits::decoding_problem;
 use super::forward::Forwarder;
 use super::pipeline_reads::{self, Read};
-use super::reply_sinks::{Queue, StreamSink, put, put_legacy, tagged};
+use super::refusal_mask::needs_mask;
+use super::reply_sinks::{Dialect, Queue, StreamSink, put, tagged};
 use super::spans;
 use crate::faults::{Faults, Injection, Late, overloaded};
 use crate::net::closed;
@@ -53,13 +54,16 @@ type Outbound = BoxStream<'static, Result<Replies, Status>>;
 
 /// Starts to read the commands and returns the response stream.
 pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Outbound {
-    let legacy_codes = node.clients.legacy_codes && !wants_exact_codes(request.metadata());
+    let dialect = Dialect {
+        has_legacy_codes: node.clients.legacy_codes && !wants_exact_codes(request.metadata()),
+        masks_refusals: needs_mask(request.metadata()),
+    };
     let shards = node.shards.clone();
     let queue = Arc::new(Queue::default());
     let in_flight = Arc::new(Window::default());
     let (refusals, refused) = mpsc::channel(REFUSALS_QUEUED);
     let reader = Reader {
-        sinks: shards.ids().map(|shard| queue.sink(shard)).collect(),
+        sinks: shards.ids().map(|shard| queue.sink(shard, false)).collect(),
         queue: Arc::clone(&queue),
         shards: shards.clone(),
         in_flight: Arc::clone(&in_flight),
@@ -76,17 +80,8 @@ pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Ou
     let ready = VecDeque::new();
     let _pipeline = node.traffic.pipeline();
     let broken = None;
-    let writer = Writer {
-        shards,
-        queue,
-        in_flight,
-        refused,
-        open: true,
-        broken,
-        ready,
-        legacy_codes,
-        _pipeline,
-    };
+    let writer =
+        Writer { shards, queue, in_flight, refused, open: true, broken, ready, dialect, _pipeline };
     futures::stream::unfold(writer, |mut writer| async move {
         writer.next().await.map(|message| (message, writer))
     })
@@ -119,6 +114,7 @@ impl Window {
 
 struct Reader {
     shards: ShardTable,
+    /// By shard, for first attempts.
     sinks: Vec<Arc<StreamSink>>,
     queue: Arc<Queue>,
     in_flight: Arc<Window>,
@@ -275,8 +271,8 @@ impl Reader {
 
     /// Adds a command to its shard's batch, or rejects it.
     fn take(&self, command: Incoming<'_>, admission: &mut Admission) {
-        let Incoming { envelope: Envelope { tag, timeout_ms, resent }, traceparent, routed } =
-            command;
+        let Incoming { envelope, traceparent, routed } = command;
+        let Envelope { tag, timeout_ms, resent } = envelope;
         let routed = match routed {
             Ok(routed) => routed,
             Err(Unrouted::Invalid(problem)) => return admission.refuse(tag, problem),
@@ -288,7 +284,7 @@ impl Reader {
                 return admission.reads.push(Read { tag, timeout_ms, request });
             }
         };
-        let (shard, mut waiter) = match self.try_admit(tag, routed, admission) {
+        let (shard, mut waiter) = match self.try_admit(envelope, routed, admission) {
             Ok(try_admit) => try_admit,
             Err(problem) => return admission.refuse(tag, problem),
         };
@@ -313,7 +309,7 @@ impl Reader {
     /// Checks faults and the window, then returns the command's shard and reply destination.
     fn try_admit(
         &self,
-        tag: u32,
+        Envelope { tag, resent, .. }: Envelope,
         routed: &RoutedRef<'_>,
         admission: &mut Admission,
     ) -> Result<(ShardId, Waiter), Box<Problem>> {
@@ -334,7 +330,11 @@ impl Reader {
             spans::routed(hold, routed, shard);
             self.queue.traced.add(tag, hold);
         }
-        let sink = Arc::clone(&self.sinks[shard.get() as usize]);
+        let sink = if resent {
+            self.queue.sink(shard, true)
+        } else {
+            Arc::clone(&self.sinks[shard.get() as usize])
+        };
         let sink: Arc<dyn AnswerSink> = match admission.sample.take() {
             Some(since) => Arc::new(Timed { sink, since, traffic: Arc::clone(&self.traffic) }),
             None => sink,
@@ -375,8 +375,7 @@ struct Writer {
     broken: Option<Status>,
     /// Encoded messages in send order.
     ready: VecDeque<Replies>,
-    /// The client may know only the refusal codes of 0.1.0.
-    legacy_codes: bool,
+    dialect: Dialect,
     _pipeline: OpenPipeline,
 }
 
@@ -396,10 +395,8 @@ impl Writer {
                     if is_followed() {
                         self.queue.traced.replied(&answers);
                     }
-                    self.ready = match self.legacy_codes {
-                        false => messages(answers, |into, one| put(into, &self.shards, one)),
-                        true => messages(answers, |into, one| put_legacy(into, &self.shards, one)),
-                    };
+                    let put = |into: &mut _, one| put(into, &self.shards, self.dialect, one);
+                    self.ready = messages(answers, put);
                 }
                 refused = self.refused.recv(), if self.open => match refused {
                     Some(Ok(replies)) => self.ready = messages(replies, |into, one| into.push(&one)),

@@ -39,9 +39,7 @@ pub(super) fn refusal(mut problem: Problem) -> Box<Problem> {
 }
 
 impl Read {
-    async fn answer(mut self, shards: &ShardTable) -> pb::PipelineReply {
-        let request = &mut self.request;
-        request.mode = shards.read_mode(&request.trip_id, request.mode, request.min_position).await;
+    async fn answer(self, shards: &ShardTable) -> pb::PipelineReply {
         match self.run(shards).await {
             Ok(hold) => tagged(self.tag, Reply::Hold(hold.into())),
             Err(problem) => tagged(self.tag, Reply::Problem(refusal(problem))),

@@ -12,6 +12,7 @@ use proto::pipeline::replies::ReplyWriter;
 use tokio::sync::{Notify, oneshot};
 
 use super::older_sdks::downgrade;
+use super::refusal_mask::mask;
 use super::spans::TracedHolds;
 use crate::shards::ShardTable;
 use crate::wire::{self, Origin};
@@ -46,11 +47,27 @@ impl AnswerSink for UnarySink {
 /// The sink that queues one shard's replies for a stream's writer.
 pub(super) struct StreamSink {
     shard: ShardId,
+    /// Whether it receives the replies to attempts that are marked as resent.
+    is_resent: bool,
     queue: Arc<Queue>,
 }
 
-/// A reply with its shard and request tag.
-pub(super) type Tagged = (ShardId, u32, Answered);
+/// A reply with what its encoding needs to know about the request.
+pub(super) struct Tagged {
+    shard: ShardId,
+    pub(super) tag: u32,
+    is_resent: bool,
+    pub(super) answer: Answered,
+}
+
+/// How the replies of a stream are adapted to an earlier SDK.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Dialect {
+    /// The client may know only the refusal codes of 0.1.0.
+    pub(super) has_legacy_codes: bool,
+    /// See [`super::refusal_mask`].
+    pub(super) masks_refusals: bool,
+}
 
 /// A stream's pending replies from all shards, bounded by the stream's window.
 #[derive(Default)]
@@ -88,8 +105,8 @@ impl Waiting {
 }
 
 impl Queue {
-    pub(super) fn sink(self: &Arc<Self>, shard: ShardId) -> Arc<StreamSink> {
-        Arc::new(StreamSink { shard, queue: Arc::clone(self) })
+    pub(super) fn sink(self: &Arc<Self>, shard: ShardId, is_resent: bool) -> Arc<StreamSink> {
+        Arc::new(StreamSink { shard, is_resent, queue: Arc::clone(self) })
     }
 
     /// Waits for replies and takes them all. May return none, such as after a dropped reply.
@@ -118,7 +135,8 @@ impl AnswerSink for StreamSink {
     }
 
     fn answer_batch(&self, answers: &mut dyn Iterator<Item = (u32, Answered)>) {
-        let tagged = answers.map(|(tag, answer)| (self.shard, tag, answer));
+        let Self { shard, is_resent, .. } = *self;
+        let tagged = answers.map(|(tag, answer)| Tagged { shard, tag, is_resent, answer });
         let first = self.queue.waiting.lock().add(tagged);
         if first {
             self.queue.filled.notify_one();
@@ -147,9 +165,38 @@ pub(super) fn encode(
     }
 }
 
-/// Encodes a pipeline reply. Common kinds are written without building a protobuf message.
-pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, (shard, tag, answer): Tagged) {
+/// Encodes a pipeline reply.
+pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, dialect: Dialect, one: Tagged) {
+    let is_masked = dialect.masks_refusals && one.is_resent;
+    if !is_masked && !dialect.has_legacy_codes {
+        return put_unchanged(into, shards, one);
+    }
+    let mut reply = encode(shards, one.shard, one.answer, false);
+    if let Reply::Problem(problem) = &mut reply {
+        if is_masked {
+            **problem = mask(std::mem::take(problem));
+        }
+        if dialect.has_legacy_codes {
+            **problem = downgrade(std::mem::take(problem));
+        }
+    }
+    into.push(&tagged(one.tag, reply));
+}
+
+/// Common kinds of replies are written without building a protobuf message.
+#[inline]
+fn put_unchanged(into: &mut ReplyWriter, shards: &ShardTable, one: Tagged) {
+    let Tagged { shard, tag, is_resent, answer } = one;
+    let is_replayed = answer.1.as_ref().is_some_and(|status| status.replayed);
     match &answer.0 {
+        // The short encoding has no `is_final`. The buyers who lose a race for a seat do not need
+        // it, because their attempt is the only one.
+        Answer::Decided { outcome: Err(Refusal::SeatsTaken(taken)), position, layout }
+            if !is_resent && !is_replayed =>
+        {
+            let origin = Origin { shard, position: *position };
+            wire::put_taken(into, tag, taken, layout.as_deref(), origin);
+        }
         Answer::Decided { outcome: Ok(seat_map::Reply::Held(grant)), position, layout: None }
             if answer.1.as_deref().is_none_or(adds_only_a_class) =>
         {
@@ -169,10 +216,6 @@ pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, (shard, tag, answ
         Answer::Decided { outcome: Ok(seat_map::Reply::Released { .. }), position, .. } => {
             into.released(tag, (shard.get(), position.packed()));
         }
-        Answer::Decided { outcome: Err(Refusal::SeatsTaken(taken)), position, layout } => {
-            let origin = Origin { shard, position: *position };
-            wire::put_taken(into, tag, taken, layout.as_deref(), origin);
-        }
         _ => into.push(&tagged(tag, encode(shards, shard, answer, false))),
     }
 }
@@ -180,19 +223,6 @@ pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, (shard, tag, answ
 fn adds_only_a_class(status: &ReplyStatus) -> bool {
     let ReplyStatus { replayed, superseded, state, places, .. } = status;
     !replayed && !superseded && *state == Some(HoldState::Held) && places.is_none()
-}
-
-/// Like [`put`], with the refusal codes of 0.1.0.
-pub(super) fn put_legacy(
-    into: &mut ReplyWriter,
-    shards: &ShardTable,
-    (shard, tag, answer): Tagged,
-) {
-    let reply = match encode(shards, shard, answer, false) {
-        Reply::Problem(problem) => Reply::Problem(Box::new(downgrade(*problem))),
-        reply => reply,
-    };
-    into.push(&tagged(tag, reply));
 }
 
 /// Attaches the request tag to a reply.
@@ -241,7 +271,8 @@ mod tests {
         });
         for answer in statuses.chain([None]).map(|status| (answer.clone(), status)) {
             let (mut in_place, mut whole) = (ReplyWriter::default(), ReplyWriter::default());
-            put(&mut in_place, &shards, (shard, 300, answer.clone()));
+            let one = Tagged { shard, tag: 300, is_resent: false, answer: answer.clone() };
+            put(&mut in_place, &shards, Dialect::default(), one);
             whole.push(&tagged(300, encode(&shards, shard, answer, false)));
             assert_eq!(in_place.finish(), whole.finish());
         }

@@ -21,6 +21,7 @@ use super::cluster::ClusterService;
 use super::coordinators::Coordinators;
 use super::faults::FaultsService;
 use super::health::HealthService;
+use super::refusal_mask::RefusalMask;
 use super::relay::Relay;
 use super::{
     bundles, feed, inventory, management, membership, parts, seasons, security, test_clock,
@@ -84,8 +85,16 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
         .add_service(reflection().build_v1().map_err(failed)?.accept_compressed(Gzip))
         .add_service(reflection().build_v1alpha().map_err(failed)?.accept_compressed(Gzip));
     let own = NodeName::new(&control.directory.cluster_id, node);
+    let reveals_id = !access.is_enabled;
+    let directory = &control.directory;
     let layers = ServiceBuilder::new()
-        .layer_fn(|inner| AddresseeCheck { inner, own })
+        .layer_fn(|inner| AddresseeCheck {
+            inner,
+            own,
+            directory: Arc::clone(directory),
+            reveals_id,
+        })
+        .layer_fn(RefusalMask)
         .layer(CallLimitsLayer)
         .layer(AccessLayer(access))
         .layer(HistoryLayer(Arc::clone(history)));

@@ -19,7 +19,7 @@ use crate::bundle::coordinator::{self, Call, Trips as _};
 use crate::bundle::season_store::SeasonStore;
 use crate::security::{Priority, scope};
 use crate::wire::bundle::bundle_id;
-use crate::wire::{season, trip_id};
+use crate::wire::{malformed, season, trip_id};
 
 type Reply<T> = Result<Response<T>, Status>;
 
@@ -79,7 +79,7 @@ impl SeasonsService {
         let priority = command_priority(resent);
         scope::admit_trips(&[&request.name], priority)?;
         let (trips, is_retry) = self.trips_of_ticket(&request, priority).await?;
-        let mut ticket = season::new_ticket(request, &trips, resent)?;
+        let mut ticket = season::new_ticket(request, &trips, resent).map_err(malformed)?;
         let hold = |leaders: Arc<Leaders>| async move {
             season_hold::prepare(&leaders, &mut ticket, is_retry).await?;
             coordinator::hold(&*leaders, ticket).await

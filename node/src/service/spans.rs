@@ -25,7 +25,7 @@ impl TracedHolds {
     #[cold]
     pub(super) fn replied(&self, answers: &[Tagged]) {
         let mut traced = self.0.lock();
-        for (_, tag, (answer, _)) in answers {
+        for Tagged { tag, answer: (answer, _), .. } in answers {
             if let Some(hold) = traced.remove(tag) {
                 replied(hold, answer.code());
             }

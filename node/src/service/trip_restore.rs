@@ -18,7 +18,7 @@ use super::inventory::reply_mismatch;
 use super::local::respond;
 use super::reply_sinks::encode;
 use crate::peers::Client;
-use crate::wire::query::Query;
+use crate::wire::query::{Freshness, Query};
 use crate::wire::{Routed, trip_id};
 
 /// The changes of all trips that one call reads, as in the largest `ReadFeed`.
@@ -58,7 +58,7 @@ impl TripRestoreService {
             let (page, next_page_token) = (page.bytes.into(), next.unwrap_or_default());
             Ok(pb::ExportTripResponse { page, next_page_token })
         };
-        self.node.run_query(Ok(Query { trip, stale: false, read })).await
+        self.node.run_query(Ok(Query { trip, freshness: Freshness::Linearizable, read })).await
     }
 
     async fn changes(

@@ -31,7 +31,7 @@ impl Waitlist for WaitlistService {
     ) -> Result<Response<pb::JoinWaitlistResponse>, Status> {
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
         let local = |body| async move {
-            self.node.manage(waitlist::join(body)?, call.resent, waitlist::joined).await
+            self.node.manage(waitlist::join(body), call.resent, waitlist::joined).await
         };
         let remote =
             |to: Client, request| async move { to.waitlist().join_waitlist(request).await };
@@ -44,7 +44,7 @@ impl Waitlist for WaitlistService {
     ) -> Result<Response<pb::LeaveWaitlistResponse>, Status> {
         let call = self.forwarder.call(CallKind::Command, &request.get_ref().trip_id, &request)?;
         let local = |body| async move {
-            let routed = waitlist::leave(&body)?;
+            let routed = waitlist::leave(&body);
             let receipt = self.node.manage(routed, call.resent, manage::receipt).await?;
             Ok(pb::LeaveWaitlistResponse { receipt: Some(receipt) })
         };

@@ -8,7 +8,6 @@ use actors::shard::Counts;
 use actors::telemetry::metrics::ShardMetrics;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use proto::ids::LogPosition;
 use proto::pb;
 use raft::ShardLog as _;
 use tokio::sync::watch;
@@ -17,9 +16,6 @@ use super::{Routing, Shard};
 
 /// How long a status report waits for the actor of a stalled replica.
 const STALLED_ACTOR_WAIT: Duration = Duration::from_millis(100);
-
-/// How long a read waits for a position. A healthy follower can lag by 40 ms.
-const POSITION_WAIT: Duration = Duration::from_millis(100);
 
 /// A shard that this node hosts, or did until recently.
 #[derive(Debug)]
@@ -87,21 +83,6 @@ impl LocalShard {
             // `self` owns the sender, so the channel cannot close.
             let _ = changes.changed().await;
         }
-    }
-
-    /// Whether the replica applies the command at `position` within [`POSITION_WAIT`].
-    pub(crate) async fn reaches(&self, position: LogPosition) -> bool {
-        let applied = async {
-            loop {
-                // Subscribed first, so that no change is missed.
-                let changed = self.replica.leadership_moves();
-                if self.replica.status().applied_index >= position.index().get() {
-                    return;
-                }
-                changed.await;
-            }
-        };
-        tokio::time::timeout(POSITION_WAIT, applied).await.is_ok()
     }
 
     /// A replica that has moved away may stay for an archiver, and never learns of its removal.

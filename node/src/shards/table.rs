@@ -9,7 +9,7 @@ use actors::request::Failure;
 use actors::shard::CommandBatch;
 use arc_swap::{ArcSwap, ArcSwapOption};
 use parking_lot::Mutex;
-use proto::ids::{LogPosition, ShardId, TripId};
+use proto::ids::{ShardId, TripId};
 use proto::pb::{self, LeaderHint, Problem};
 use proto::ring;
 use raft::{ShardLog as _, Stall};
@@ -220,17 +220,6 @@ impl ShardTable {
         };
         let endpoint = self.endpoint(node_id).filter(|_| node_id != self.0.node)?;
         Some(LeaderHint { shard: shard.get(), node_id, endpoint })
-    }
-
-    /// The mode in which to run a read. One that names a position runs on the local replica if that
-    /// has applied the position, and otherwise on the leader.
-    pub(crate) async fn read_mode(&self, trip: &str, mode: i32, min_position: u64) -> i32 {
-        let (1.., Ok(trip)) = (min_position, TripId::new(trip)) else { return mode };
-        let position = LogPosition::from_packed(min_position);
-        match self.serving(self.shard_of(&trip)) {
-            Some(local) if local.reaches(position).await => pb::ReadMode::Stale.into(),
-            _ => pb::ReadMode::Linearizable.into(),
-        }
     }
 
     /// The log time of a local shard, because this node's own `clock` may be wrong.

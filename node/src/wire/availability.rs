@@ -6,7 +6,7 @@ use actors::ids::{Timestamp, ZoneNo};
 use actors::seat_map::{Availability, HoldOptions, Layout, SeatMap, Span, ZoneKind};
 use proto::pb::{self, Problem};
 
-use super::query::{Query, ReadFn};
+use super::query::{Freshness, Query, ReadFn};
 use super::request::invalid_option;
 use super::{refusal_problem, trip_id, view};
 
@@ -87,7 +87,7 @@ pub(crate) fn query(
             ends_at: map.ends_at(),
         })
     };
-    Ok(Query { trip: trip_id(&request.trip_id)?, stale: false, read })
+    Ok(Query { trip: trip_id(&request.trip_id)?, freshness: Freshness::Linearizable, read })
 }
 
 fn places(map: &SeatMap, at: Timestamp, options: &HoldOptions) -> Result<Availability, Problem> {

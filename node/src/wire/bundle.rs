@@ -15,7 +15,7 @@ use proto::pb::{self, Code, Problem};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::bundle_parts::{Call, NewBundle, NewPart};
-use super::query::{Query, ReadFn, page_size};
+use super::query::{Freshness, Query, ReadFn, page_size};
 use super::request::{self, NewHold, command_id, invalid_option, late_policy, with_id};
 use super::{
     Origin, at_trip, decided_problem, failure_problem, hold_id, holds, layout_hashes,
@@ -263,7 +263,7 @@ pub(crate) fn list_tickets(
         let ids = found.iter().map(|part| Bytes::copy_from_slice(part.hold.id.as_bytes()));
         Ok(pb::ListTicketsResponse { bundle_ids: ids.collect() })
     };
-    Ok(Query { trip: trip_id(&request.trip_id)?, stale: false, read })
+    Ok(Query { trip: trip_id(&request.trip_id)?, freshness: Freshness::Linearizable, read })
 }
 
 /// The response of `RunPart`, given the answer to its command if it had one.

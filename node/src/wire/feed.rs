@@ -90,10 +90,13 @@ pub(crate) fn info(feed: FeedInfo, shard: ShardId) -> pb::ShardFeed {
 }
 
 pub(crate) fn group_problem(
+    action: GroupAction,
     error: GroupError,
     hint: impl FnOnce(Option<u64>) -> Option<LeaderHint>,
 ) -> Problem {
-    match error {
+    // Epochs only grow, so an outdated one stays outdated. A lease that refuses a claim can end.
+    let is_final = action == GroupAction::Commit && matches!(error, GroupError::Fenced(_));
+    let problem = match error {
         GroupError::Invalid(field, reason) => Problem::invalid(field, reason),
         GroupError::Failed(failure) => failure_problem(failure, hint),
         GroupError::Fenced(Some(group)) if !group.consumer.is_empty() => Problem {
@@ -104,5 +107,6 @@ pub(crate) fn group_problem(
             )
         },
         _ => Problem::new(Code::GroupFenced, "the group was reset or deleted; claim it again"),
-    }
+    };
+    Problem { is_final, ..problem }
 }

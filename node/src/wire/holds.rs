@@ -146,7 +146,7 @@ pub(crate) fn list(
         };
         Ok(pb::ListHoldsResponse { holds, next_page_token, version: map.version() })
     };
-    Ok(Query { trip, stale: request.mode() == pb::ReadMode::Stale, read })
+    Ok(Query { trip, freshness: request.mode().into(), read })
 }
 
 /// Queries a page of a trip's blocks. A page token is the id of the last block.
@@ -167,7 +167,7 @@ pub(crate) fn list_blocks(
         let next_page_token = last.unwrap_or_default();
         Ok(pb::ListBlocksResponse { blocks, next_page_token, version: map.version() })
     };
-    Ok(Query { trip, stale: request.mode() == pb::ReadMode::Stale, read })
+    Ok(Query { trip, freshness: request.mode().into(), read })
 }
 
 fn describe_block(HoldDetails { hold, layout, .. }: &HoldDetails<'_>) -> pb::BlockInfo {

@@ -10,6 +10,7 @@ use proto::pipeline::Envelope;
 use proto::pipeline::hold_end::HoldEnd;
 use proto::pipeline::seat_hold::{OptionalFields, SeatHold};
 
+use super::problem::malformed;
 use super::request::{RoutedRef, hold_end, route, seat_hold, set_optional_fields};
 
 /// A decoded command with its pipeline envelope.
@@ -80,7 +81,7 @@ fn decode<T>(command: &[u8], take: impl FnOnce(Incoming<'_>) -> T) -> Result<T, 
     let traceparent = is_traced.then(|| traceparent.into());
     let routed = match command {
         Ok(Wire::GetHold(read)) => Err(Unrouted::Read(read.into())),
-        command => command.and_then(route).map_err(|problem| Unrouted::Invalid(problem.into())),
+        command => command.and_then(route).map_err(|it| Unrouted::Invalid(malformed(it).into())),
     };
     Ok(match routed {
         Ok(routed) => take(Incoming { envelope, traceparent, routed: Ok(&routed.borrowed()) }),

@@ -27,8 +27,10 @@ mod view;
 pub(crate) mod waitlist;
 
 pub(crate) use incoming::{Incoming, Unrouted};
-pub(crate) use problem::{at_trip, decided_problem, not_leader, put_taken, refusal_problem};
-pub use problem::{failure_problem, read_problem};
+pub(crate) use problem::{
+    at_trip, decided_problem, malformed, not_leader, put_taken, refusal_problem,
+};
+pub use problem::{failure_problem, lost_position, read_problem};
 pub(crate) use reply::{Origin, reply};
 pub(crate) use request::{
     Routed, RoutedRef, buyer_id, hold_id, legs, new_command_id, route, trip_id,

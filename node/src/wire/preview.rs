@@ -11,7 +11,7 @@ use proto::pb::{self, Problem};
 
 use super::holds::{self, PAGE_BYTES};
 use super::problem::legs_out;
-use super::query::{Query, ReadFn};
+use super::query::{Freshness, Query, ReadFn};
 use super::seat_labels::SeatLabels;
 use super::view::id;
 use super::{definition, manage, refusal_problem, trip_id};
@@ -32,7 +32,7 @@ pub(crate) fn query(
             Ok(page(map, &id, shard, plan, Pager { next: skip, total: 0, bytes: 0 }))
         })
     };
-    Ok(Query { trip, stale: false, read })
+    Ok(Query { trip, freshness: Freshness::Linearizable, read })
 }
 
 fn page(

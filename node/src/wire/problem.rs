@@ -105,6 +105,7 @@ pub(crate) fn decided_problem(
     Problem {
         position: Some(origin.wire()),
         replayed: status.is_some_and(|status| status.replayed),
+        is_final: status.is_some_and(|status| status.is_final),
         ..refusal_problem(refusal, layout, verbose)
     }
 }
@@ -201,6 +202,19 @@ pub(crate) fn not_leader(leader: Option<LeaderHint>) -> Problem {
     Problem { leader, ..Problem::new(Code::NotLeader, message) }
 }
 
+/// The error of a session read whose position belongs to a lost history.
+pub fn lost_position() -> Problem {
+    let message = "a restore or unsafe recovery has lost the command at this position; \
+                   read without a position to see the present state";
+    Problem { field: "min_position".into(), ..Problem::new(Code::HistoryChanged, message) }
+}
+
+/// Marks the error of a request that is invalid in itself. Every attempt has the same request, so
+/// none can run.
+pub(crate) fn malformed(problem: Problem) -> Problem {
+    Problem { is_final: true, ..problem }
+}
+
 /// Converts a shard failure. `hint` resolves the leader's address.
 pub fn failure_problem(
     failure: Failure,
@@ -293,6 +307,7 @@ mod tests {
         let problem = Problem {
             position: Some(pb::Position { shard: u32::MAX, index: u64::MAX }),
             replayed: true,
+            is_final: true,
             ..at_trip(&"t".repeat(128), refusal_problem(&refusal, None, true))
         };
         let status = problem.into_status();

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use actors::ids::{Timestamp, TripId};
+use actors::ids::{LogPosition, Timestamp, TripId};
 use actors::seat_map::{Change, NameMapping, SeatMap};
 use proto::ids::ShardId;
 use proto::limits::{MAX_PAGE_SIZE, MAX_SEAT_PAGE_SIZE};
@@ -25,11 +25,37 @@ impl<F, Answer> ReadFn<Answer> for F where
 {
 }
 
+/// What a read must include.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Freshness {
+    /// Every acknowledged command. Only the leader serves it.
+    Linearizable,
+    /// The command at this position. Any replica that has applied it serves it.
+    After(LogPosition),
+    /// Nothing. Any replica serves it, with unbounded staleness.
+    Stale,
+}
+
+impl Freshness {
+    /// A position overrides the mode, which callers set only for nodes that ignore the position.
+    pub(crate) fn of(mode: ReadMode, min_position: u64) -> Self {
+        match min_position {
+            0 => mode.into(),
+            position => Self::After(LogPosition::from_packed(position)),
+        }
+    }
+}
+
+impl From<ReadMode> for Freshness {
+    fn from(mode: ReadMode) -> Self {
+        if mode == ReadMode::Stale { Self::Stale } else { Self::Linearizable }
+    }
+}
+
 /// A validated read of one trip.
 pub(crate) struct Query<L> {
     pub(crate) trip: TripId,
-    /// Allows any replica to serve the read, with unbounded staleness.
-    pub(crate) stale: bool,
+    pub(crate) freshness: Freshness,
     pub(crate) read: L,
 }
 
@@ -40,7 +66,8 @@ pub(crate) fn get_trip(
 ) -> Result<Query<impl ReadFn<pb::GetTripResponse>>, Problem> {
     let (trip, span) = (trip_id(&request.trip_id)?, legs(request.legs)?);
     let page = seat_page(&request)?;
-    let (id, stale) = (trip.clone(), request.mode() == ReadMode::Stale);
+    let id = trip.clone();
+    let freshness = Freshness::of(request.mode(), request.min_position);
     let seller = request.seller.map(availability::options).transpose()?;
     if seller.is_some() && request.as_of_ms != 0 {
         return Err(Problem::invalid("seller", "cannot be combined with as_of_ms"));
@@ -59,7 +86,7 @@ pub(crate) fn get_trip(
         }
         Ok(pb::GetTripResponse { geometry, cluster_version: map.cluster_version().get(), ..trip })
     };
-    Ok(Query { trip, stale, read })
+    Ok(Query { trip, freshness, read })
 }
 
 /// The seat numbers to list. A page token is the number of the page's first seat.
@@ -82,7 +109,7 @@ pub(crate) fn get_hold(
     let (trip, hold) = (trip_id(&request.trip_id)?, hold_id(&request.hold_id)?);
     let id = trip.clone();
     let read = move |map: &SeatMap, shard| holds::get(map, &id, shard, hold);
-    Ok(Query { trip, stale: request.mode() == ReadMode::Stale, read })
+    Ok(Query { trip, freshness: Freshness::of(request.mode(), request.min_position), read })
 }
 
 /// Queries a seat's owners and history.
@@ -92,7 +119,7 @@ pub(crate) fn explain_seat(
 ) -> Result<Query<impl ReadFn<pb::ExplainSeatResponse>>, Problem> {
     let (trip, span) = (trip_id(&request.trip_id)?, legs(request.legs)?);
     let read = move |map: &SeatMap, shard| explain(map, shard, &request.seat, span, &from_feed);
-    Ok(Query { trip, stale: false, read })
+    Ok(Query { trip, freshness: Freshness::Linearizable, read })
 }
 
 /// Queries where the stops and zones of an earlier definition are now.
@@ -114,7 +141,7 @@ pub(crate) fn map_names(
         let stops = stops.into_iter().map(|stop| stop.map_or(-1, i32::from)).collect();
         Ok(pb::MapNamesResponse { names_id, stops, zones: zone_mapping(zones) })
     };
-    Ok(Query { trip, stale: false, read })
+    Ok(Query { trip, freshness: Freshness::Linearizable, read })
 }
 
 /// The size of a page of trips or holds.

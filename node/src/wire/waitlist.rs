@@ -6,7 +6,7 @@ use actors::seat_map::{
     WaitlistEntry, ZoneRef, derived_id,
 };
 use proto::pb::get_waitlist_entry_response::Status;
-use proto::pb::{self, Code, Problem, ReadMode};
+use proto::pb::{self, Code, Problem};
 
 use super::problem::legs_out;
 use super::query::{Query, ReadFn, page_size};
@@ -72,7 +72,7 @@ pub(crate) fn get(
         };
         Ok(pb::GetWaitlistEntryResponse { status: Some(status), length: length(map) })
     };
-    Ok(Query { trip, stale: request.mode() == ReadMode::Stale, read })
+    Ok(Query { trip, freshness: request.mode().into(), read })
 }
 
 /// Queries a page of entries. A page token is the log position of the page's first entry.
@@ -95,7 +95,7 @@ pub(crate) fn list(
             matches.next().map(|(_, next)| next.position.packed().to_string()).unwrap_or_default();
         Ok(pb::ListWaitlistResponse { entries, next_page_token, length: length(map) })
     };
-    Ok(Query { trip, stale: request.mode() == ReadMode::Stale, read })
+    Ok(Query { trip, freshness: request.mode().into(), read })
 }
 
 fn length(map: &SeatMap) -> u32 {

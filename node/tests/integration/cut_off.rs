@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use crate::support::{Cluster, hold_request};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lone_node_ends_its_streams_and_still_answers_reads_of_what_it_has_applied() {
+async fn a_lone_node_ends_its_streams_and_serves_no_session_reads() {
     let mut cluster = Cluster::start().await;
     cluster.open("trip", 4).await;
     let position = cluster.hold("trip", 1, "1A").await.unwrap().position.unwrap();
@@ -49,12 +49,9 @@ async fn a_lone_node_ends_its_streams_and_still_answers_reads_of_what_it_has_app
     let pb::HoldRequest { trip_id, hold_id, .. } = hold_request("trip", 1, "1A");
     let own =
         pb::GetHoldRequest { trip_id, hold_id, min_position: position.index, ..Default::default() };
-    assert_eq!(
-        inventory.get_hold(own.clone()).await.unwrap().get_ref().state(),
-        pb::HoldState::Held
-    );
-    let mut future = tonic::Request::new(pb::GetHoldRequest { min_position: u64::MAX, ..own });
-    future.set_timeout(std::time::Duration::from_millis(500));
-    inventory.get_hold(future).await.unwrap_err();
+    let refused = Problem::from_status(&inventory.get_hold(own.clone()).await.unwrap_err());
+    assert_eq!(refused.code(), Code::NotLeader, "{refused:?}");
+    let stale = pb::GetHoldRequest { min_position: 0, mode: pb::ReadMode::Stale.into(), ..own };
+    assert_eq!(inventory.get_hold(stale).await.unwrap().get_ref().state(), pb::HoldState::Held);
     cluster.stop().await;
 }

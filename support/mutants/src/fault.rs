@@ -28,6 +28,12 @@ pub enum FaultMutant {
     TrustsUnstoredRefusals,
     /// A client gives the attempt that another node forwards a new id.
     ForwardsWithNewId,
+    /// A node calls every refusal from the log final, also one that it has not stored.
+    CallsUnstoredRefusalsFinal,
+    /// A replica serves a session read although it has not applied the position.
+    IgnoresReadPositions,
+    /// A replica serves a session read whose position was lost in a restore.
+    ReadsAfterLostPositions,
 }
 
 impl FaultMutant {
@@ -42,6 +48,9 @@ impl FaultMutant {
         Self::ForgetsOutcomesInJump,
         Self::TrustsUnstoredRefusals,
         Self::ForwardsWithNewId,
+        Self::CallsUnstoredRefusalsFinal,
+        Self::IgnoresReadPositions,
+        Self::ReadsAfterLostPositions,
     ];
 
     /// Its name on the command line.
@@ -57,6 +66,9 @@ impl FaultMutant {
             Self::ForgetsOutcomesInJump => "forgets-outcomes-in-jump",
             Self::TrustsUnstoredRefusals => "trusts-unstored-refusals",
             Self::ForwardsWithNewId => "forwards-with-new-id",
+            Self::CallsUnstoredRefusalsFinal => "calls-unstored-refusals-final",
+            Self::IgnoresReadPositions => "ignores-read-positions",
+            Self::ReadsAfterLostPositions => "reads-after-lost-positions",
         }
     }
 

@@ -169,8 +169,7 @@ impl SeatMap {
     ) {
         let skip = match outcome {
             Ok(reply) => matches!(reply, Reply::Held(_) | Reply::Blocked { .. }),
-            Err(refusal) if is_never_recorded(refusal) => true,
-            Err(refusal) => self.has(gate::RETRY_AFTER_REFUSAL) && is_temporary(command, refusal),
+            Err(refusal) => !self.records_refusal(command, refusal),
         };
         if skip || planted(Mutant::ForgetsAnswers) {
             return;
@@ -188,6 +187,15 @@ impl SeatMap {
         if lasts_with_booking && !planted(Mutant::DropsBookingOutcomes) {
             self.pin(&command.body, &finished);
         }
+    }
+
+    /// Whether applying the command stores this refusal under its id.
+    pub(crate) fn records_refusal(&self, command: &CommandRef<'_>, refusal: &Refusal) -> bool {
+        if !command.body.is_deduplicated() || is_never_recorded(refusal) {
+            return false;
+        }
+        // Before cluster version 3, a command without an id kept its first refusal too.
+        !(self.has(gate::RETRY_AFTER_REFUSAL) && is_temporary(command, refusal))
     }
 
     /// Adds an outcome to the histories of the live records that the command changed.

@@ -86,3 +86,6 @@ pub const KEEP_REMAINING_SEATS: ClusterVersion = ClusterVersion::V6;
 pub const TRIP_RESTORE: ClusterVersion = ClusterVersion::V6;
 /// A long gap in log time does not count towards the idempotency window.
 pub const RETENTION_LAG: ClusterVersion = ClusterVersion::V6;
+
+/// A shard's snapshot record lists the log positions that restores have lost.
+pub const LOST_POSITIONS: ClusterVersion = ClusterVersion::V7;

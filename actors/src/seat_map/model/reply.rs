@@ -122,6 +122,8 @@ pub struct ReplyStatus {
     pub places: Option<HoldPlaces>,
     /// The fare class of the command's hold; empty for none.
     pub fare_class: String,
+    /// The outcome is a refusal, and no other attempt of the command can run.
+    pub is_final: bool,
 }
 
 /// The places that a hold or booking has now.

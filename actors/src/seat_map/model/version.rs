@@ -25,8 +25,10 @@ impl ClusterVersion {
     pub const V5: Self = Self(5);
     /// A precondition on what names mean, seats that are matched by labels, and trip restores.
     pub const V6: Self = Self(6);
+    /// Snapshots record which log positions a restore has lost.
+    pub const V7: Self = Self(7);
     /// The highest version that this build supports.
-    pub const LATEST: Self = Self::V6;
+    pub const LATEST: Self = Self::V7;
 
     /// Returns `None` if this build does not support the version.
     pub fn new(number: u32) -> Option<Self> {

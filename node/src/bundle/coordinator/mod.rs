@@ -9,6 +9,7 @@ mod abort;
 mod cancel;
 mod change;
 mod confirm;
+mod finality;
 mod hold;
 mod join;
 mod machine;
@@ -49,14 +50,18 @@ pub trait Trips: Sync {
 
 async fn drive(trips: &impl Trips, mut machine: Machine) -> Result<Machine, Problem> {
     let mut results = Vec::new();
-    while let Progress::Calls(calls) = machine.advance(results)? {
+    loop {
+        let calls = match machine.advance(results) {
+            Ok(Progress::Calls(calls)) => calls,
+            Ok(Progress::Done) => return Ok(machine),
+            Err(problem) => return Err(finality::judge(&machine, problem)),
+        };
         let mut running = Vec::with_capacity(calls.len());
         for (trip, call) in &calls {
             running.push(trips.call(trip, machine.view.id, call.clone()));
         }
         results = join_all(running).await;
     }
-    Ok(machine)
 }
 
 async fn run(
@@ -70,7 +75,7 @@ async fn run(
 
 /// Holds every part, or releases those it got.
 pub async fn hold(trips: &impl Trips, new: NewBundle) -> Result<pb::HoldBundleResponse, Problem> {
-    Ok(hold::response(&drive(trips, hold::machine(new)?).await?))
+    Ok(hold::response(&drive(trips, hold::machine(new).map_err(crate::wire::malformed)?).await?))
 }
 
 /// Runs an `Extend` or `BeginPayment` for the id of the bundle on every part, or on none.

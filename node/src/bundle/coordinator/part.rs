@@ -40,6 +40,10 @@ impl Part {
         self.is_held() && self.mark.stage() == BundleStage::Suspended
     }
 
+    pub(super) fn is_released(&self) -> bool {
+        self.hold.state() == HoldState::Released
+    }
+
     pub(super) fn is_booked(&self) -> bool {
         self.hold.state() == HoldState::Confirmed
     }

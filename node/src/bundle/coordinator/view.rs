@@ -175,7 +175,7 @@ impl View {
 
     /// Whether a part was released, so that the bundle can no longer be confirmed.
     pub(super) fn is_released(&self) -> bool {
-        !self.is_committed && self.any(|part| part.hold.state() == HoldState::Released)
+        !self.is_committed && self.any(Part::is_released)
     }
 
     pub(super) fn describe(&self) -> pb::Bundle {

@@ -1,0 +1,120 @@
+//! Session reads: a read that must include the command at a given position.
+//!
+//! The shard compares the position with its own state in the step that runs the read. Nothing
+//! outside the shard can do that. A Raft index is not a position after a restore, and a group's
+//! index counts the entries of other shards after a split.
+//!
+//! 1. If a restore or unsafe recovery has lost the position, the read fails.
+//! 2. If this replica has applied the position, it answers.
+//! 3. Otherwise only the leader answers, under its lease, as for a default read.
+//!
+//! Example: a backup ends at index 40, and a confirm has index 50. After the restore, the next entry
+//! has a position above 2^30. A read after index 30 is answered, and one after index 50 fails.
+
+use std::time::Duration;
+
+use mutants::FaultMutant;
+use tokio::sync::oneshot;
+
+use super::read_queue::{Query, Read};
+use super::{ReadFailure, Shard, ShardHandle};
+use crate::ids::{LogPosition, TripId};
+use crate::log::history::LostPositions;
+use crate::seat_map::SeatMap;
+
+/// How long a follower waits for a position. A healthy one can lag by 40 ms.
+const POSITION_WAIT: Duration = Duration::from_millis(100);
+
+/// Why a session read failed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum SessionFailure {
+    /// A restore or unsafe recovery has lost the command at the position.
+    Lost,
+    /// As for any read. A follower that is behind names the leader.
+    Read(ReadFailure),
+}
+
+/// What a replica knows about the positions of its log.
+#[derive(Default)]
+pub(super) struct Positions {
+    /// The last entry that was applied, or replayed after a snapshot was loaded.
+    pub(super) replayed_index: u64,
+    /// One range for each restore or unsafe recovery.
+    pub(super) lost: Vec<LostPositions>,
+}
+
+impl ShardHandle {
+    /// Waits briefly until this replica has applied `position`, so that it can serve a session read.
+    #[doc(hidden)]
+    pub async fn await_position(&self, position: LogPosition) {
+        let mut included = self.signals.position.subscribe();
+        let reached = included.wait_for(|&included| included >= position);
+        // The read itself finds out whether the replica is still behind.
+        drop(tokio::time::timeout(POSITION_WAIT, reached).await);
+    }
+
+    /// Reads a trip in a state that includes the command at `position`.
+    #[doc(hidden)]
+    pub async fn read_after<T: Send + 'static>(
+        &self,
+        trip: TripId,
+        position: LogPosition,
+        query: impl FnOnce(&SeatMap) -> T + Send + 'static,
+    ) -> Result<T, SessionFailure> {
+        let (lost, mut was_lost) = oneshot::channel();
+        let read = self.read_trip(query, |query| Read::Session { trip, position, query, lost });
+        read.await.map_err(|failure| match was_lost.try_recv() {
+            Ok(()) => SessionFailure::Lost,
+            Err(_) => SessionFailure::Read(failure),
+        })
+    }
+}
+
+impl Shard {
+    pub(super) fn session_read(
+        &mut self,
+        trip: &TripId,
+        position: LogPosition,
+        query: Box<dyn Query>,
+        lost: oneshot::Sender<()>,
+    ) {
+        let is_lost = self.positions.lost.iter().any(|range| range.contains(position));
+        if is_lost && !FaultMutant::ReadsAfterLostPositions.is_planted() {
+            // The caller looks for this once the query has been dropped.
+            let _ = lost.send(());
+            return;
+        }
+        if position <= self.included_position() || FaultMutant::IgnoresReadPositions.is_planted() {
+            return self.read(trip, true, query);
+        }
+        // Until the first entry of a new history is applied, a lost position looks like a future
+        // one, and the leader would answer without that command.
+        let awaits_history = self.sequencer.history.wanted > self.history.id;
+        if awaits_history {
+            let leadership = self.leadership();
+            let failure =
+                ReadFailure::NotLeader { leader: leadership.leader, leads: leadership.leads };
+            return query.run(Err(failure));
+        }
+        self.read(trip, false, query);
+    }
+
+    /// The position up to which every trip includes the log.
+    fn included_position(&self) -> LogPosition {
+        // The trips of a snapshot can be older than `applied`, until the replay has got there.
+        if self.positions.replayed_index < self.applied.index {
+            return LogPosition::default();
+        }
+        self.history.last_position(self.applied.index)
+    }
+
+    /// Wakes the reads that wait for a position.
+    pub(super) fn publish_position(&self) {
+        let signal = &self.signals.position;
+        signal.send_if_modified(|position| {
+            *position = self.included_position();
+            signal.receiver_count() > 0
+        });
+    }
+}

@@ -1,0 +1,159 @@
+//! `Problem.is_final`: a final refusal holds for a delayed attempt too. No other one claims to.
+
+use proto::metadata::{declare_finality, mark_resent, request_exact_codes};
+use proto::pb::pipeline_command::Command;
+use proto::pb::pipeline_reply::Reply;
+use proto::pb::{self, Code, Problem};
+use tonic::Request;
+use tonic::metadata::MetadataMap;
+
+use crate::bundles::{bundle_of, on_bundle};
+use crate::calls::{Bundles, Inventory, TRIP, coach, id};
+use crate::support::{Cluster, hold_request};
+
+/// Sets the metadata of a kind of client.
+type Caller = fn(&mut MetadataMap);
+
+fn plain_grpc(_: &mut MetadataMap) {}
+
+fn released_sdk(metadata: &mut MetadataMap) {
+    request_exact_codes(metadata);
+}
+
+fn current_sdk(metadata: &mut MetadataMap) {
+    request_exact_codes(metadata);
+    declare_finality(metadata);
+}
+
+fn marked<T>(caller: Caller, message: T) -> Request<T> {
+    let mut request = Request::new(message);
+    caller(request.metadata_mut());
+    mark_resent(request.metadata_mut());
+    request
+}
+
+/// The refusal of a marked attempt. With several nodes, the first one may have to forward it.
+macro_rules! refusal {
+    ($cluster:ident, $service:ident.$method:ident, $request:expr) => {{
+        let request = &$request;
+        let call =
+            |to| async { $service::new(to).$method(marked(current_sdk, request.clone())).await };
+        let problem = $cluster.call_service(&$cluster.running(), call).await.unwrap_err();
+        (problem.code(), problem.is_final || problem.replayed)
+    }};
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_refusal_is_final_if_it_is_stored_or_permanent() {
+    let cluster = Cluster::start().await.with_coach().await;
+    cluster.hold(TRIP, 1, "1A").await.unwrap();
+    let cancel = request!(CancelRequest { hold_id: id(1) });
+    let cancel_with_id = pb::CancelRequest { command_id: id(11), ..cancel.clone() };
+    let confirm = request!(ConfirmRequest { hold_id: id(2) });
+    let taken = hold_request(TRIP, 3, "1A");
+    let nowhere = hold_request("nowhere", 4, "1A");
+    let malformed = pb::HoldRequest { hold_id: vec![1].into(), ..taken.clone() };
+
+    assert_eq!(refusal!(cluster, Inventory.cancel, cancel), (Code::HoldNotConfirmed, false));
+    assert_eq!(refusal!(cluster, Inventory.confirm, confirm), (Code::UnknownHold, false));
+    assert_eq!(refusal!(cluster, Inventory.hold, nowhere), (Code::TripNotFound, false));
+    assert_eq!(refusal!(cluster, Inventory.cancel, cancel_with_id), (Code::HoldNotConfirmed, true));
+    assert_eq!(refusal!(cluster, Inventory.hold, taken), (Code::SeatTaken, true));
+    assert_eq!(refusal!(cluster, Inventory.hold, malformed), (Code::InvalidArgument, true));
+
+    let open = pb::OpenTripRequest { command_id: id(12), ..coach(TRIP) };
+    for _ in 0..2 {
+        assert_eq!(refusal!(cluster, Inventory.open_trip, open), (Code::TripExists, false));
+    }
+
+    // The state changes, and the delayed attempts arrive.
+    cluster.confirm(TRIP, 1).await.unwrap();
+    let release = request!(ReleaseRequest { hold_id: id(1) });
+    assert_eq!(refusal!(cluster, Inventory.release, release), (Code::HoldConfirmed, true));
+    let delayed = rpc!(cluster, Inventory.cancel, cancel_with_id).unwrap_err();
+    assert_eq!((delayed.code(), delayed.replayed), (Code::HoldNotConfirmed, true));
+    rpc!(cluster, Inventory.cancel, cancel).unwrap();
+    assert_eq!(rpc!(cluster, Inventory.hold, taken).unwrap_err().code(), Code::SeatTaken);
+
+    cluster.hold(TRIP, 2, "1B").await.unwrap();
+    rpc!(cluster, Inventory.release, request!(ReleaseRequest { hold_id: id(2) })).unwrap();
+    assert_eq!(refusal!(cluster, Inventory.confirm, confirm), (Code::HoldReleased, true));
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_state_of_a_bundle_decides_whether_its_refusal_is_final() {
+    let (cluster, trips) = Cluster::with_trips(2).await;
+    let cancel = |bundle| on_bundle!(CancelBundleRequest, trips[0], bundle);
+    let confirm = |bundle| on_bundle!(ConfirmBundleRequest, trips[0], bundle);
+    let release = |bundle| on_bundle!(ReleaseBundleRequest, trips[0], bundle);
+    assert_eq!(refusal!(cluster, Bundles.confirm_bundle, confirm(1)), (Code::UnknownHold, false));
+
+    cluster.hold_bundle(&bundle_of(1, &trips, "1A")).await.unwrap();
+    assert_eq!(
+        refusal!(cluster, Bundles.cancel_bundle, cancel(1)),
+        (Code::HoldNotConfirmed, false)
+    );
+    rpc!(cluster, Bundles.confirm_bundle, confirm(1)).unwrap();
+    assert_eq!(refusal!(cluster, Bundles.release_bundle, release(1)), (Code::HoldConfirmed, true));
+
+    cluster.hold_bundle(&bundle_of(2, &trips, "1B")).await.unwrap();
+    rpc!(cluster, Bundles.release_bundle, release(2)).unwrap();
+    assert_eq!(refusal!(cluster, Bundles.confirm_bundle, confirm(2)), (Code::HoldReleased, true));
+    assert_eq!(refusal!(cluster, Bundles.cancel_bundle, cancel(2)), (Code::HoldNotConfirmed, true));
+
+    // The first seat is taken on the lead trip, and the second only on the other one.
+    cluster.hold(&trips[0], 9, "1C").await.unwrap();
+    let holds = [bundle_of(3, &trips, "1A"), bundle_of(4, &trips, "1C")];
+    for hold in &holds {
+        assert_eq!(refusal!(cluster, Bundles.hold_bundle, *hold), (Code::SeatTaken, true));
+    }
+    rpc!(cluster, Bundles.cancel_bundle, cancel(1)).unwrap();
+    let trip_id = trips[0].clone();
+    let free = pb::ReleaseRequest { trip_id, hold_id: id(9), ..Default::default() };
+    rpc!(cluster, Inventory.release, free).unwrap();
+    for delayed in &holds {
+        assert_eq!(cluster.hold_bundle(delayed).await.unwrap_err().code(), Code::SeatTaken);
+    }
+    cluster.stop().await;
+}
+
+/// The errors of one marked attempt as a unary call and in a pipeline.
+async fn errors_of(cluster: &Cluster, caller: Caller, cancel: &pb::CancelRequest) -> [Code; 2] {
+    let mut client = cluster.inventory(1).await;
+    let unary = client.cancel(marked(caller, cancel.clone())).await.unwrap_err();
+    let command = Some(Command::Cancel(cancel.clone()));
+    let commands = vec![pb::PipelineCommand { command, resent: true, ..Default::default() }];
+    let mut stream = Request::new(tokio_stream::once(pb::PipelineRequest { commands }));
+    caller(stream.metadata_mut());
+    let mut replies = client.pipeline(stream).await.unwrap().into_inner();
+    let reply = replies.message().await.unwrap().unwrap().replies.remove(0).reply.unwrap();
+    let Reply::Problem(pipelined) = reply else { panic!("{reply:?}") };
+    [Problem::from_status(&unary).code(), pipelined.code()]
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_released_sdk_gets_no_refusal_that_it_would_wrongly_trust() {
+    let mut cluster = Cluster::prepare(1);
+    cluster.start_all().await;
+    let cluster = cluster.with_coach().await;
+    cluster.hold(TRIP, 1, "1A").await.unwrap();
+    let cancel = request!(CancelRequest { hold_id: id(1) });
+    let cancel_with_id = pb::CancelRequest { command_id: id(11), ..cancel.clone() };
+
+    assert_eq!(errors_of(&cluster, released_sdk, &cancel).await, [Code::Unavailable; 2]);
+    let refused = [Code::HoldNotConfirmed; 2];
+    assert_eq!(errors_of(&cluster, released_sdk, &cancel_with_id).await, refused);
+    assert_eq!(errors_of(&cluster, current_sdk, &cancel).await, refused);
+    assert_eq!(errors_of(&cluster, plain_grpc, &cancel).await, refused);
+
+    let mut client = cluster.inventory(1).await;
+    let mut unmarked = Request::new(cancel);
+    released_sdk(unmarked.metadata_mut());
+    let first = client.cancel(unmarked).await.unwrap_err();
+    assert_eq!(Problem::from_status(&first).code(), Code::HoldNotConfirmed);
+    let read = marked(released_sdk, request!(GetHoldRequest { hold_id: id(2) }));
+    let unknown = client.get_hold(read).await.unwrap_err();
+    assert_eq!(Problem::from_status(&unknown).code(), Code::UnknownHold);
+    cluster.stop().await;
+}
