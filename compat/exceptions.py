@@ -23,13 +23,15 @@ class Rule:
 class Report:
     """Fails on findings without an exception, and on exceptions in `tables` that match nothing.
 
-    An exception that names only releases in `unchecked` need not match.
+    An exception that names only releases in `unchecked` need not match. Nor does one that is marked
+    as `slow`, if the check skips the slow tests.
     """
 
     def __init__(
         self,
         *tables: str,
         unchecked: Iterable[Release] = (),
+        skips_slow: bool = False,
         source: Path = ROOT / "compat/exceptions.toml",
     ) -> None:
         listed = tomllib.loads(source.read_text())
@@ -39,6 +41,7 @@ class Report:
             for table in tables
             for entry in listed.get(table, [])
             if not entry.get("releases") or not ignored.issuperset(entry["releases"])
+            if not (skips_slow and entry.get("slow"))
             for pattern in entry["patterns"]
         ]
         self._errors: list[str] = []

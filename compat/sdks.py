@@ -36,7 +36,7 @@ def main() -> None:
     if arguments.all:
         check([newest, *earlier], Report(*tables))
     else:
-        check([newest], Report(*tables, SLOW, unchecked=earlier))
+        check([newest], Report(*tables, SLOW, unchecked=earlier, skips_slow=True))
 
 
 def released_tree(release: Release) -> Tree:

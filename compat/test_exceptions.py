@@ -48,3 +48,14 @@ def test_only_an_exception_for_unchecked_releases_may_be_unused(
     report = Report("semver", unchecked=[Release("old")], source=source)
     with pytest.raises(SystemExit, match="matches nothing") if must_match else nullcontext():
         report.exit_on_errors()
+
+
+@pytest.mark.parametrize("skips_slow", [False, True])
+def test_an_exception_for_a_slow_test_must_match_only_if_those_run(
+    tmp_path: Path, skips_slow: bool
+) -> None:
+    source = tmp_path / "exceptions.toml"
+    source.write_text('sdk-test = [{ slow = true, patterns = ["a"], reason = "Why." }]')
+    report = Report("sdk-test", skips_slow=skips_slow, source=source)
+    with nullcontext() if skips_slow else pytest.raises(SystemExit, match="matches nothing"):
+        report.exit_on_errors()
