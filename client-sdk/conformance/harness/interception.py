@@ -44,9 +44,11 @@ class Interception:
     def __exit__(self, *_: object) -> None:
         self._proxies.release(self._rule)
 
-    def has_reply(self) -> bool:
-        """Whether a node has answered the first attempt."""
-        return bool(self.attempts) and self.attempts[0].has_reply()
+    def is_answered(self) -> bool:
+        """Whether a node has answered the first attempt, or no longer can."""
+        if not self.attempts:
+            return False
+        return self.attempts[0].has_reply() or self.attempts[0].link.has_target_closed
 
     def _matches(self, chunk: Chunk) -> bool:
         if chunk.route.source != CLIENT:
@@ -91,7 +93,7 @@ class DelayedAttempt(Interception):
         # A client that reached its deadline while it was sending has left no attempt.
         if first.is_whole(self._is_upload):
             self._proxies.call(first.link.deliver_without_cancellations, first.stream)
-            until(lambda: first.has_reply() or first.link.has_target_closed)
+            until(self.is_answered)
         self._proxies.call(first.link.abort)
 
     def _keeps_back(self, chunk: Chunk) -> bool:

@@ -29,7 +29,7 @@ def test_every_rpc_executes_once_when_its_connection_breaks(connect, observer, p
             effect = trial.observe()
             with LostReplies(proxies, trial.trip) as fault:
                 call = trial.start()
-                until(fault.has_reply)
+                until(fault.is_answered)
                 fault.cut()
             outcome = call.outcome()
             if rpcs.is_sent_once(rpc):
