@@ -98,7 +98,7 @@ export class Dispatcher {
 
   /** Sends a command over the pipeline of its shard's leader, or through another node. */
   async execute<Result>(command: Command<Result>, options?: CallOptions): Promise<Result> {
-    const { id, wire, needs } = command;
+    const { id, wire, needs, timeoutMs } = command;
     const shard = this.shardOf(wire.value.tripId);
     const envelope = PipelineCommand.create();
     envelope.command = wire;
@@ -110,7 +110,7 @@ export class Dispatcher {
     };
     this.settlements.notice(wire, options?.signal);
     const key = (): string => this.#key(wire.$case, id, body);
-    const request = { policy: { shard }, id, key, isOnce: false, send };
+    const request = { policy: { shard, timeoutMs }, id, key, isOnce: false, send };
     const reply = await this.#run(request, needs, options);
     const refusal = supersededError(wire, reply);
     if (refusal === undefined) return command.result(reply);

@@ -224,6 +224,8 @@ export async function holdGuarded(
   const command = builders.hold(request, newId);
   const { lifecycle, settlements, settings, admitted } = dispatcher;
   const isOwnId = !request.holdId;
+  // An early attempt can be answered with a replay, which looks like a duplicate request's hold.
+  if (!isOwnId) command.timeoutMs = settings.attemptTimeoutMs;
   const scope = lifecycle.openGuard();
   trackAsyncContexts();
   // The call outlives an abort, because a release that overtook its hold would do nothing.

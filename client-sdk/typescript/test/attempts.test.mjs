@@ -53,6 +53,13 @@ test("a node that answers others gets the next attempt only after the attempt ti
   assert.deepEqual(times(), [0, 0, 1_000]);
 });
 
+test("a guarded hold gets no early attempt if its caller chose the id", async (t) => {
+  const { client, times, advance } = await scripted(t);
+  observe(client.holdGuarded({ ...HOLD, seats: ["1A"] }));
+  await advance(1_000);
+  assert.deepEqual(times(), [0, 1_000]);
+});
+
 test("early attempts stop when the retry budget is empty", async (t) => {
   const { client, sent, advance } = await scripted(t);
   for (let call = 0; call < 2_100; call++) observe(client.cancel({ ...HOLD, holdId: newId() }));

@@ -28,6 +28,8 @@ export interface Command<Result> {
   id: string | undefined;
   wire: WireCommand;
   needs?: Feature;
+  /** The attempt timeout of a command that must get no early attempts. */
+  timeoutMs?: number;
   result(reply: WireReply): Result;
 }
 
