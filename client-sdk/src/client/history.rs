@@ -3,7 +3,6 @@
 use proto::pb::GetTopologyResponse;
 
 use crate::client::Client;
-use crate::client::call::Shared;
 use crate::error::Error;
 use crate::topology::refresh;
 
@@ -35,12 +34,8 @@ impl Client {
     /// Needs a tokio runtime.
     #[must_use]
     pub fn in_history(&self, history: u64) -> Self {
-        let topology = &self.shared.topology;
-        let endpoints = Vec::from_iter(topology.seeds().iter().map(|it| it.endpoint.clone()));
-        let dialer = topology.setting.clone().in_history(history);
-        let shared = Shared::new(&endpoints, dialer, self.options().clone(), rand::random)
-            .expect("this client uses the same endpoints");
-        shared.topology.inherit(topology).expect("this client has the same nodes and shards");
+        let dialer = self.shared.topology.setting.clone().in_history(history);
+        let shared = self.sibling(dialer).expect("this client has the same nodes and shards");
         shared.topology.refresh.request();
         Self::start(shared)
     }

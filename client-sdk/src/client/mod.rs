@@ -83,7 +83,26 @@ impl Client {
         let dialer = Dialer::new(options.clone(), credentials)?;
         let endpoints: Vec<String> =
             endpoints.into_iter().map(|endpoint| endpoint.as_ref().to_owned()).collect();
-        let shared = Shared::new(&endpoints, dialer, options, rand::random)?;
+        Self::discover(Shared::new(&endpoints, dialer, options, rand::random)?).await
+    }
+
+    /// Connects another client to this client's cluster, with other credentials.
+    #[doc(hidden)]
+    pub async fn connect_as(&self, credentials: &Credentials) -> Result<Self, Error> {
+        Self::discover(self.sibling(Dialer::new(self.options().clone(), credentials)?)?).await
+    }
+
+    /// The state of another client with the same endpoints, cluster and nodes.
+    fn sibling(&self, dialer: Dialer) -> Result<Arc<Shared>, Error> {
+        let topology = &self.shared.topology;
+        let endpoints = Vec::from_iter(topology.seeds().iter().map(|it| it.endpoint.clone()));
+        let shared = Shared::new(&endpoints, dialer, self.options().clone(), rand::random)?;
+        shared.topology.inherit(topology)?;
+        Ok(shared)
+    }
+
+    /// Waits for the first topology.
+    async fn discover(shared: Arc<Shared>) -> Result<Self, Error> {
         let deadline = Instant::now() + shared.options.deadline;
         while let Err(error) = refresh::read(&shared).await {
             let pause = shared.options.backoff_cap;
@@ -99,6 +118,7 @@ impl Client {
 
     fn start(shared: Arc<Shared>) -> Self {
         tokio::spawn(refresh::keep_fresh(Arc::downgrade(&shared)));
+        tokio::spawn(refresh::learn_uid(Arc::downgrade(&shared)));
         Self {
             shared,
             guarded: Arc::default(),

@@ -333,7 +333,8 @@ mod tests {
             else {
                 panic!("{code:?} has settled a lost attempt");
             };
-            assert_eq!(message, "because; an earlier attempt got no reply and can still run");
+            let ending = "because; an earlier attempt got no reply and can still run";
+            assert!(message.ends_with(ending), "{message}");
         }
     }
 

@@ -12,6 +12,12 @@ use crate::topology::member::Member;
 /// Minimum time between refreshes, so that a burst of failures triggers only one.
 const MIN_INTERVAL: Duration = Duration::from_millis(50);
 
+/// How often a new client asks for its cluster's uid.
+const UID_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Nodes before 0.5.0 never have a uid.
+const MAX_UID_REQUESTS: u32 = 20;
+
 /// Refreshes the topology periodically and on demand, until the last client is dropped.
 pub async fn keep_fresh<N: Member>(shared: Weak<Shared<N>>) {
     loop {
@@ -45,4 +51,17 @@ pub async fn keep_fresh<N: Member>(shared: Weak<Shared<N>>) {
 /// Refreshes the topology once. Fails if no node responds.
 pub async fn read<N: Member>(shared: &Arc<Shared<N>>) -> Result<(), Error> {
     crate::topology::refresh::read(&shared.topology).await
+}
+
+/// Requests refreshes until the cluster's uid is known. A new cluster serves calls before it has
+/// one, and until then the client cannot tell it from another cluster with the same id.
+pub(crate) async fn learn_uid<N: Member>(shared: Weak<Shared<N>>) {
+    for _ in 0..MAX_UID_REQUESTS {
+        tokio::time::sleep(UID_INTERVAL).await;
+        let Some(shared) = shared.upgrade() else { return };
+        if shared.topology.has_uid() {
+            return;
+        }
+        shared.topology.refresh.request();
+    }
 }

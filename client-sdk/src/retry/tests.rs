@@ -42,9 +42,14 @@ fn refused(code: Code) -> Fate {
     (0, Err(Problem::new(code, "refused").into()))
 }
 
-/// Two nodes, of which the first leads. There is no backoff, so that times are exact.
+/// A client without backoff, so that times are exact.
 fn client() -> Arc<Shared<ScriptedNode>> {
-    let shared = Shared::new(&["n1".into()], (), Options::default(), || 0).unwrap();
+    client_with_backoff(0)
+}
+
+/// Knows two nodes, of which the first leads.
+fn client_with_backoff(backoff_us: u64) -> Arc<Shared<ScriptedNode>> {
+    let shared = Shared::new(&["n1".into()], (), Options::default(), move || backoff_us).unwrap();
     let node = |node_id| NodeInfo { node_id, endpoint: format!("n{node_id}") };
     let view = GetTopologyResponse {
         cluster_id: "own".into(),
@@ -172,7 +177,8 @@ async fn such_a_call_does_not_go_to_a_new_leader_while_its_attempt_is_open() {
 async fn each_address_of_another_cluster_gets_one_call_and_the_error_names_both_clusters() {
     let problem = Problem::new(Code::Unavailable, "this node belongs to cluster `other`");
     let foreign = (0, Err(Problem { other_cluster: true, ..problem }.into()));
-    let trace = cancel(&[foreign.clone(), foreign]).await;
+    let call = Call::to(Method::Cancel, SHARD);
+    let trace = run(&client_with_backoff(10_000), call, &[foreign.clone(), foreign]).await;
     assert_eq!(trace.attempts, [(0, false); 2]);
     let Err(Error::Unavailable { message }) = trace.result else { panic!("{trace:?}") };
     let sentence = "cluster is `own`, but n1 answered: this node belongs to cluster `other`";

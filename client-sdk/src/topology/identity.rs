@@ -61,6 +61,10 @@ impl<N: Member> Topology<N> {
         Ok(())
     }
 
+    pub(crate) fn has_uid(&self) -> bool {
+        !self.state.read().cluster.uid.is_empty()
+    }
+
     fn set_uid(&self, state: &mut State<N>, uid: &str) {
         uid.clone_into(&mut state.cluster.uid);
         N::name_cluster(&self.setting, &state.cluster);
@@ -76,8 +80,12 @@ impl<N: Member> Topology<N> {
             let message = self.set_foreign(Arc::as_ptr(node).addr(), &answer);
             return Err(Error::Unavailable { message });
         }
-        if state.cluster.uid.is_empty() && contains(&state.seeds, node) {
+        let brings_uid = state.cluster.uid.is_empty() && !view.cluster_uid.is_empty();
+        if brings_uid && contains(&state.seeds, node) {
             self.set_uid(&mut state, &view.cluster_uid);
+            // The other addresses and the open pipelines have not been checked against it yet.
+            self.refresh.request();
+            state.by_endpoint.values().for_each(|node| node.reopen_streams());
         }
         if node.health().set_foreign(false) {
             let State { foreign, by_endpoint, .. } = &mut *state;

@@ -1,11 +1,13 @@
 //! A client stays with its cluster. The fake node ignores the cluster's name, like one before 0.5.0.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use seatgrid_client_sdk::ids::TripId;
 use seatgrid_client_sdk::pb::GetTopologyResponse;
 use seatgrid_client_sdk::{Client, Error, Hold, Options};
 use tokio::sync::watch;
+use tokio::time::sleep;
 
 use crate::clock;
 use crate::fake::{Node, topology, yes};
@@ -89,4 +91,19 @@ async fn a_cluster_that_is_created_again_keeps_working_on_new_pipelines() {
     assert_eq!(client.topology().await.unwrap().cluster_uid, "2");
     hold(&client).await.unwrap();
     assert_eq!((seed.commands(), seed.pipelines()), (2, 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_uid_of_a_starting_cluster_is_learned_before_the_periodic_refresh() {
+    clock::start();
+    let (seed, seed_view) = node().await;
+    let (advertised, advertised_view) = node().await;
+    belong(&seed_view, "staging", "", &advertised);
+    belong(&advertised_view, "staging", "2", &advertised);
+    let client = connect(&seed).await;
+    sleep(Duration::from_millis(200)).await;
+    belong(&seed_view, "staging", "1", &advertised);
+    sleep(Duration::from_secs(2)).await;
+    hold(&client).await.unwrap();
+    assert_eq!((seed.commands(), advertised.commands()), (1, 0));
 }

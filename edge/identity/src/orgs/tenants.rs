@@ -206,7 +206,7 @@ pub(super) async fn is_in_use(app: &App, org: &Org) -> Result<bool> {
 
 async fn connect(app: &App, credentials: &Credentials) -> Result<Client, client_sdk::Error> {
     let own = &app.cluster.client;
-    let client = Client::connect_with(own.endpoints(), own.options().clone(), credentials);
+    let client = own.connect_as(credentials);
     Box::pin(client).await
 }
 
