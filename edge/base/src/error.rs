@@ -180,6 +180,9 @@ impl Error {
         if refusal.replayed {
             self = self.detail("replayed", true);
         }
+        if refusal.is_final {
+            self = self.detail("is_final", true);
+        }
         if let Some(at) = refusal.retry_at {
             if self.is(pb::Code::SaleNotOpen) {
                 self.message = format!("the sale begins at {}", Time::from(at));

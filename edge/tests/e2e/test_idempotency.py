@@ -30,6 +30,25 @@ def test_inventory_key_is_scoped_to_api_key_and_trip(sqlite_shop, trip):
     assert trip.taken() == {"1A": "held", "1C": "held"}
 
 
+def test_a_final_refusal_keeps_its_key_from_succeeding_later(trip):
+    taken = trip.hold("1A")
+    keyed = trip.keyed("order")
+    assert "is_final" not in refused(keyed.post("holds", seats=["1A"]), 409, "SEAT_TAKEN")
+    asking = Trip(keyed.gateway.header("Final-Refusal", "true"), trip.id)
+    assert refused(asking.post("holds", seats=["1A"]), 409, "SEAT_TAKEN")["is_final"]
+    ok(trip.command(taken, "release"))
+    # This is what a delayed first request through another gateway would get.
+    assert refused(keyed.post("holds", seats=["1A"]), 409, "SEAT_TAKEN")["replayed"]
+    assert trip.taken() == {}
+
+
+@pytest.mark.parametrize("value", ["true", "yes"])
+def test_a_final_refusal_needs_a_key_and_a_valid_value(trip, value):
+    gateway = trip.gateway.keyed() if value == "yes" else trip.gateway
+    response = Trip(gateway.header("Final-Refusal", value), trip.id).post("holds", seats=["1A"])
+    assert invalid(response)["field"] == "Final-Refusal"
+
+
 def test_repeated_inventory_commands_apply_once(trip):
     hold, other = trip.hold(zone="Floor", quantity=4), unique("trip")
     ok(trip.command(hold, "confirm"))

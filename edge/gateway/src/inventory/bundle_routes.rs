@@ -21,6 +21,7 @@ use utoipa_axum::routes;
 use super::access::Booker;
 use super::bundles::{self, Bundle, HeldBundle, reachable_trips};
 use super::commands::{BeginPaymentRequest, ExtendRequest};
+use super::final_refusal::FinalRefusal;
 use super::holds::HoldRequest;
 use super::receipt::Outcome;
 use super::views::LatePolicy;
@@ -53,12 +54,13 @@ struct BundlePartRequest {
 }
 
 /// Hold places on several trips, all or none
-#[utoipa::path(post, path = "/api/v1/bundles",
+#[utoipa::path(post, path = "/api/v1/bundles", params(FinalRefusal),
     security(("api_key" = ["book"])), responses((status = 201, body = Data<HeldBundle>)))]
 async fn hold_bundle(
     State(app): State<App>,
     Booker(api_key): Booker,
     key: IdempotencyKey,
+    final_refusal: FinalRefusal,
     Json(body): Json<BundleRequest>,
 ) -> Result<Outcome<HeldBundle>> {
     let trips = reachable_trips(&api_key, "parts", body.parts.iter().map(|part| &part.trip_id))?;
@@ -66,6 +68,7 @@ async fn hold_bundle(
     let parts = parts.map(|(part, trip)| bundles::wire_part(&app, &api_key, trip, part.hold));
     let id = key.command_id(&api_key.id).unwrap_or_else(new_command_id);
     let hold = HoldBundle::with_wire_parts(try_join_all(parts).await?).id(id.into());
+    let hold = hold.final_refusal(final_refusal.is_wanted);
     HeldBundle::outcome(bundles::write(&app, &trips, |client| client.send(hold)).await?)
 }
 

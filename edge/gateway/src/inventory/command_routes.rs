@@ -9,7 +9,7 @@ use base::http::{Data, Empty, IdempotencyKey, Json, Path};
 use base::ids;
 use client_sdk::ids::{CommandId, TripId};
 use client_sdk::pb::pipeline_command::Command;
-use client_sdk::{new_command_id, pb};
+use client_sdk::{Client, new_command_id, pb};
 use identity::auth::api_keys::ApiKey;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -20,6 +20,7 @@ use super::commands::{
     Action, BeginPaymentRequest, BlockRequest, CancelHoldRequest, ConfirmRequest, ExtendRequest,
     PartRequest, SaleRequest, SwapRequest,
 };
+use super::final_refusal::FinalRefusal;
 use super::holds::{HoldRequest, wire_id};
 use super::receipt::{Outcome, Receipt};
 use crate::app::{App, Routes};
@@ -47,6 +48,7 @@ struct Call {
     /// The hold or block in the path, if there is one.
     target: String,
     command_id: Option<CommandId>,
+    final_refusal: FinalRefusal,
 }
 
 #[derive(Deserialize)]
@@ -64,7 +66,9 @@ impl FromRequestParts<App> for Call {
         let Path(CallPath { trip, hold }) = Path::from_request_parts(parts, app).await?;
         let command_id =
             IdempotencyKey::from_request_parts(parts, app).await?.command_id(&api_key.id);
-        Ok(Self { app: app.clone(), api_key, trip: trip.parse()?, target: hold, command_id })
+        let final_refusal = FinalRefusal::from_request_parts(parts, app).await?;
+        let trip = trip.parse()?;
+        Ok(Self { app: app.clone(), api_key, trip, target: hold, command_id, final_refusal })
     }
 }
 
@@ -90,15 +94,19 @@ impl Call {
 
     async fn send(&self, command: Command) -> Result<Outcome<Receipt>> {
         let Self { app, trip, .. } = self;
-        let reply =
-            app.cluster.call(trip, |client| client.execute_outcome(trip, &command)).await?.value;
+        let execute = |client: &Client| {
+            let client = client.clone().with_final_refusal(self.final_refusal.is_wanted);
+            let command = &command;
+            async move { client.execute_outcome(trip, command).await }
+        };
+        let reply = app.cluster.call(trip, execute).await?.value;
         app.trips.record_write(trip);
         Receipt::new(command, reply).into_outcome()
     }
 }
 
 /// Hold seats, all or none
-#[utoipa::path(post, path = "/api/v1/trips/{trip}/holds",
+#[utoipa::path(post, path = "/api/v1/trips/{trip}/holds", params(FinalRefusal),
     security(("api_key" = ["book"])), responses((status = 201, body = Data<Receipt>)))]
 async fn create_hold(call: Call, Json(body): Json<HoldRequest>) -> Result<Outcome<Receipt>> {
     call.run(Action::Hold { id: None, body }).await.map(Outcome::created)
@@ -150,7 +158,7 @@ async fn swap_seats(call: Call, Json(body): Json<SwapRequest>) -> Result<Outcome
 }
 
 /// Take free seats off sale
-#[utoipa::path(post, path = "/api/v1/trips/{trip}/blocks",
+#[utoipa::path(post, path = "/api/v1/trips/{trip}/blocks", params(FinalRefusal),
     security(("api_key" = ["manage"])), responses((status = 201, body = Data<Receipt>)))]
 async fn block_seats(call: Call, Json(body): Json<BlockRequest>) -> Result<Outcome<Receipt>> {
     call.run(Action::Block { id: None, body }).await.map(Outcome::created)
@@ -178,7 +186,7 @@ struct BatchRequest {
 }
 
 /// Run several commands atomically
-#[utoipa::path(post, path = "/api/v1/trips/{trip}/batch",
+#[utoipa::path(post, path = "/api/v1/trips/{trip}/batch", params(FinalRefusal),
     security(("api_key" = ["book"])), responses((status = 200, body = Data<Receipt>)))]
 async fn run_batch(call: Call, Json(body): Json<BatchRequest>) -> Result<Outcome<Receipt>> {
     if !(1..=64).contains(&body.commands.len()) {

@@ -12,6 +12,7 @@ mod command_routes;
 mod commands;
 pub(crate) mod definition;
 mod feed_routes;
+mod final_refusal;
 pub mod general_sale;
 mod hold_routes;
 pub mod holds;

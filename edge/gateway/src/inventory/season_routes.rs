@@ -18,6 +18,7 @@ use utoipa_axum::routes;
 use super::access::{Booker, Manager};
 use super::availability_routes::SellerQuery;
 use super::bundles::{self, HeldBundle, reachable_trips};
+use super::final_refusal::FinalRefusal;
 use super::holds::HoldRequest;
 use super::management_routes::record;
 use super::receipt::Outcome;
@@ -346,13 +347,14 @@ struct SeasonHoldRequest {
 }
 
 /// Hold the same places on the trips of a season, as one bundle
-#[utoipa::path(post, path = "/api/v1/seasons/{season}/holds",
+#[utoipa::path(post, path = "/api/v1/seasons/{season}/holds", params(FinalRefusal),
     security(("api_key" = ["book"])), responses((status = 201, body = Data<HeldBundle>)))]
 async fn hold_season(
     State(app): State<App>,
     Booker(api_key): Booker,
     Path(name): Path<String>,
     key: IdempotencyKey,
+    final_refusal: FinalRefusal,
     Json(body): Json<SeasonHoldRequest>,
 ) -> Result<Outcome<HeldBundle>> {
     let season = Target::existing(&app, &api_key, name.clone()).await?;
@@ -366,5 +368,6 @@ async fn hold_season(
     let id = key.command_id(&api_key.id).unwrap_or_else(new_command_id);
     let scope = season.scope(&trips);
     let hold = HoldSeason::with_wire_places(name, places).id(id.into()).trips(trips);
+    let hold = hold.final_refusal(final_refusal.is_wanted);
     HeldBundle::outcome(bundles::write(&app, &scope, |client| client.send(hold)).await?)
 }

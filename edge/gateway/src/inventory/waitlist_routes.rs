@@ -17,6 +17,7 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::access::Booker;
+use super::final_refusal::FinalRefusal;
 use super::holds::{attributes, legs};
 use super::names::NamesId;
 use super::receipt::{Outcome, Receipt};
@@ -92,19 +93,20 @@ impl TripWaitlistRequest {
 }
 
 /// Wait for places, or hold them at once if they are free
-#[utoipa::path(post, path = "/api/v1/trips/{trip}/waitlist",
+#[utoipa::path(post, path = "/api/v1/trips/{trip}/waitlist", params(FinalRefusal),
     security(("api_key" = ["book"])), responses((status = 201, body = Data<Receipt>)))]
 async fn join_trip_waitlist(
     State(app): State<App>,
     Booker(api_key): Booker,
     Path(trip): Path<String>,
     key: IdempotencyKey,
+    final_refusal: FinalRefusal,
     Json(body): Json<TripWaitlistRequest>,
 ) -> Result<Outcome<Receipt>> {
     let trip: TripId = trip.parse()?;
     app.auth.credentials.ensure_trip_active(&trip)?;
     let id = key.command_id(&api_key.id).unwrap_or_else(new_command_id);
-    let request = body.into_command(&trip, id.into())?;
+    let request = body.into_command(&trip, id.into())?.final_refusal(final_refusal.is_wanted);
     let joined = app.cluster.call(&trip, |client| client.send(request)).await?;
     app.trips.record_write(&trip);
     Receipt::of_join(&joined).into_outcome().map(Outcome::created)
