@@ -1,6 +1,17 @@
 //! Adds a date to a season ticket: books the new part, and then links the others to it.
 //!
 //! A concurrent cancel either finds the link, or has left its intent where the link arrives.
+//!
+//! 1. Read every part. If the date already has one, continue at step 4.
+//! 2. Skip a bundle that has ended, is no ticket of the season or has no claim to the date. List a
+//!    ticket as unserved if it is unconfirmed, transferred or full, or had the date before.
+//! 3. Book the ticket's places on the date, with an intent. A refusal leaves it unserved.
+//! 4. Link the parts. Cancel the new one if the ticket was cancelled meanwhile, and otherwise
+//!    remove the intent.
+//!
+//! For example, a confirmed ticket has seat A1 on three dates, and its season gains a fourth. If A1
+//! is free there, the ticket is served, and all four parts list four trips. If another buyer has
+//! A1, the ticket is unserved and keeps its three dates.
 
 use actors::seat_map::{BundleAction, BundleLinks, IntentKind, JoiningPart};
 use proto::limits::MAX_BUNDLE_TRIPS;
@@ -37,13 +48,19 @@ pub(super) fn start(m: &mut Machine) -> Step {
     }
     m.view.check_reachable()?;
     let trip = date(m).trip.clone();
-    if m.view.part(&trip).is_some() {
+    // An earlier attempt has booked the date, and may have stopped before it linked every part.
+    let is_already_added = m.view.part(&trip).is_some();
+    if is_already_added {
         return announce(m);
     }
     match new_part(&m.view, date(m)) {
         Ok(Some(part)) => call(m.view.steps([trip], &BundleAction::Join(Box::new(part))), booked),
-        other => {
-            m.cause = other.err();
+        Ok(None) => {
+            m.cause = None;
+            DONE
+        }
+        Err(refusal) => {
+            m.cause = Some(refusal);
             DONE
         }
     }
@@ -56,17 +73,21 @@ fn booked(m: &mut Machine) -> Step {
 }
 
 pub(super) fn announce(m: &mut Machine) -> Step {
-    let (view, intent) = (&m.view, IntentKind::Join.into());
+    let view = &m.view;
+    let intent = IntentKind::Join.into();
     let calls = view.read_or_link();
     if !calls.is_empty() {
         return call(calls, announce);
     }
     view.check_reachable().map_err(unknown)?;
     // A transferred part is left alone, so there is nothing to undo for it.
-    let is_new = view.any(|part| part.has(&intent) && part.is_own_booking());
-    let was_cancelled = view.any(|part| part.hold.state() == HoldState::Cancelled)
-        && !view.any(|part| part.is_own_booking() && !part.has(&intent));
-    if is_new && (was_cancelled || is_being_cancelled(view)) {
+    let has_new_booking = view.any(|part| part.has(&intent) && part.is_own_booking());
+    // A cancel that ended before the links arrived has missed the new part. One cancelled date
+    // does not show that, because the holder can give back single dates.
+    let has_cancelled_part = view.any(|part| part.hold.state() == HoldState::Cancelled);
+    let has_older_booking = view.any(|part| part.is_own_booking() && !part.has(&intent));
+    let was_cancelled = has_cancelled_part && !has_older_booking;
+    if has_new_booking && (was_cancelled || is_being_cancelled(view)) {
         return cancel::run(m);
     }
     call(view.end(&intent), finish)
@@ -81,33 +102,56 @@ fn new_part(view: &View, date: &NewDate) -> Result<Option<JoiningPart>, Problem>
     let refuse = |code, why: &str| Err(Problem::new(code, why));
     let mut links = view.known_links();
     let has_ended = view.is_released() || is_being_cancelled(view);
-    let Some(model) = model(view).filter(|_| !has_ended) else { return Ok(None) };
+    if has_ended {
+        return Ok(None);
+    }
+    let Some(model) = model(view) else { return Ok(None) };
     if !is_ticket(view, &links, date)? {
         return Ok(None);
-    } else if view.any(Part::is_held) {
+    }
+    // The new part is booked at once, which would give places to a ticket that can still expire.
+    let is_unconfirmed = view.any(Part::is_held);
+    if is_unconfirmed {
         let why = "the ticket is not confirmed yet; add the date again once it is";
         return refuse(Code::HoldNotConfirmed, why);
-    } else if !date.is_claimed(view)? {
+    }
+    if !date.is_claimed(view)? {
         return Ok(None);
-    } else if model.reply.transferred {
+    }
+    if model.reply.transferred {
         return Err(all_transferred());
-    } else if links.trips().any(|trip| trip == date.trip.as_str()) {
+    }
+    // The ticket lists the date, but `start` has found no part there.
+    let had_date_before = links.trips().any(|trip| trip == date.trip.as_str());
+    if had_date_before {
         let why = "the ticket had this date before; if the trip was deleted, use a new trip id";
         return refuse(Code::HoldCancelled, why);
-    } else if links.trips().count() >= MAX_BUNDLE_TRIPS {
+    }
+    let is_full = links.trips().count() >= MAX_BUNDLE_TRIPS;
+    if is_full {
         return refuse(Code::TooLarge, &format!("the ticket already has {MAX_BUNDLE_TRIPS} dates"));
     }
+
     links.add(date.trip.as_str());
     links.season = Some(date.season.name.clone());
-    let (hold, mut part) = (on_date(view, date)?, JoiningPart::default());
-    (part.buyer, part.seats, part.if_names) = (hold.buyer_id, hold.seats, date.known_names()?.id);
-    (part.zone, part.quantity) = (hold.zone, hold.quantity);
+    let hold = on_date(view, date)?;
+    let mut part = JoiningPart::default();
+    part.buyer = hold.buyer_id;
+    part.seats = hold.seats;
+    // An update of the date could give these names to other seats before the booking arrives.
+    part.if_names = date.known_names()?.id;
+    part.zone = hold.zone;
+    part.quantity = hold.quantity;
     let options = &mut part.options;
-    (options.reference, options.channel) = (hold.reference, hold.channel);
-    (options.fare_class, options.entitlements) = (hold.fare_class, hold.entitlements);
+    options.reference = hold.reference;
+    options.channel = hold.channel;
+    options.fare_class = hold.fare_class;
+    options.entitlements = hold.entitlements;
     let mark = options.bundle.insert(Box::default());
-    (mark.lead_trip, mark.request_hash) = (view.lead.to_string(), model.mark.request_hash);
-    (mark.follows_lead, mark.links) = (true, Some(links));
+    mark.lead_trip = view.lead.to_string();
+    mark.request_hash = model.mark.request_hash;
+    mark.follows_lead = true;
+    mark.links = Some(links);
     Ok(Some(part))
 }
 
@@ -117,7 +161,10 @@ fn is_ticket(view: &View, links: &BundleLinks, date: &NewDate) -> Result<bool, P
     if let Some(season) = &links.season {
         return Ok(*season == date.season.name);
     }
-    if view.parts().any(|(trip, part)| *trip != view.lead && !part.mark.follows_lead) {
+    // Every date of a season ticket takes the places of its lead part.
+    let has_independent_part =
+        view.parts().any(|(trip, part)| *trip != view.lead && !part.mark.follows_lead);
+    if has_independent_part {
         return Ok(false);
     }
     let size = |season: &pb::Season| {
@@ -129,9 +176,13 @@ fn is_ticket(view: &View, links: &BundleLinks, date: &NewDate) -> Result<bool, P
     // A lead part alone does not show that its bundle has the same places on all trips.
     let has_same_places = view.any(|part| part.mark.follows_lead)
         || date.season.trip_ids.iter().all(|trip| links.trips().any(|own| own == trip));
-    if own < other && has_same_places && view.links.is_some() {
+    let is_smallest_season = own < other;
+    let knows_all_parts = view.links.is_some();
+    if is_smallest_season && has_same_places && knows_all_parts {
         return Ok(true);
-    } else if own == usize::MAX && other < own {
+    }
+    let fits_only_other_season = own == usize::MAX && other < own;
+    if fits_only_other_season {
         return Ok(false);
     }
     let why = "the bundle is from before cluster version 5, and its season cannot be determined";
