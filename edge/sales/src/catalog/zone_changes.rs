@@ -2,6 +2,21 @@
 //!
 //! A price follows the update's own mapping. Where that leaves a doubt, the zone has no price until
 //! staff give it one, so its places never become cheaper or go on sale by accident.
+//!
+//! A new zone's *sources* are the old zones that the update has mapped to it, and the vanished
+//! zones whose places it may have. The first rule that applies decides:
+//!
+//! 1. A zone without a source of another name stays as it is. If it is new, it costs the default.
+//! 2. If a source has no price, the zone needs one, unless it has a price of its own.
+//! 3. A mapped zone whose sources are all sold alike takes their price.
+//! 4. Any other zone keeps its present price, unless that puts places on sale that were not, or is
+//!    a default below the price of a source.
+//!
+//! A zone also needs a price if a price rule or the fare table cannot follow it.
+//!
+//! For example, VIP costs 90.00 and the default is 20.00. If VIP is renamed to Premium, Premium
+//! costs 90.00. If VIP is merged into Stalls with its own price of 50.00, all its seats cost 50.00.
+//! If Stalls has only the default, it needs a price.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -38,6 +53,15 @@ struct NewZone {
     inherited: Vec<String>,
 }
 
+/// Whether the old prices decide what a new zone costs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Carried {
+    /// The price list applies to the zone as it stands.
+    Decided,
+    /// Staff must choose a price.
+    NeedsPrice,
+}
+
 impl ZoneChange {
     /// `mapping` has each old zone with its new name. A zone has vanished if it has none, or if the
     /// layout lacks that name.
@@ -50,18 +74,23 @@ impl ZoneChange {
     ) -> Result<Self> {
         let mut sources = HashMap::<&String, Vec<String>>::new();
         for (old, new) in mapping {
-            new.iter().for_each(|new| sources.entry(new).or_default().push(old.clone()));
+            if let Some(new) = new {
+                sources.entry(new).or_default().push(old.clone());
+            }
         }
-        let mut zones = Vec::from_iter(layout.zones.iter().map(|zone| NewZone {
-            name: zone.name.clone(),
-            mapped: sources.remove(&zone.name).unwrap_or_default(),
-            inherited: Vec::new(),
-        }));
+        let mut zones = Vec::new();
+        for zone in &layout.zones {
+            let mapped = sources.remove(&zone.name).unwrap_or_default();
+            zones.push(NewZone { name: zone.name.clone(), mapped, inherited: Vec::new() });
+        }
         let unmapped = mapping.iter().filter(|(_, new)| new.is_none()).map(|(old, _)| old.clone());
         let vanished = BTreeSet::from_iter(unmapped.chain(sources.into_values().flatten()));
         let has_labels = layout.geometry.as_ref().is_some_and(|it| !it.seat_labels.is_empty());
         let is_hall = has_labels && show.terms.stops.len() <= 2;
-        if !vanished.is_empty() && (is_hall || zones.iter().any(|zone| zone.mapped.is_empty())) {
+        // Outside a hall, only a zone that the update has added can inherit.
+        let has_added_zone = zones.iter().any(NewZone::is_added);
+        let may_inherit = is_hall || has_added_zone;
+        if !vanished.is_empty() && may_inherit {
             let old = definitions::find(&app.store, &show.id).await?.map(|it| it.layout);
             let new = layout.clone();
             let compare = move || {
@@ -71,7 +100,7 @@ impl ZoneChange {
             zones = spawn_blocking(compare).await.map_err(Error::internal)?;
         }
         let mut named_elsewhere = BTreeSet::new();
-        for zone in zones.iter().filter(|zone| zone.others().next().is_some()) {
+        for zone in zones.iter().filter(|zone| zone.has_other_sources()) {
             for name in zone.others().chain([&zone.name]) {
                 if is_named_elsewhere(app, show, name).await? {
                     named_elsewhere.insert(name.clone());
@@ -84,22 +113,33 @@ impl ZoneChange {
     /// Rewrites an offer for the old zones as one for the new.
     pub fn apply(&self, offer: &mut Offer) {
         let old = offer.clone();
-        // A zone that is merged or dropped keeps its entry, for a later layout that has it again.
-        let moved = self.zones.iter().flat_map(|zone| {
-            zone.mapped
-                .iter()
-                .filter(|it| **it != zone.name)
-                .filter(|it| zone.mapped.len() == 1 || self.has(it))
-        });
-        let moved = BTreeSet::from_iter(moved.map(String::as_str));
+        let moved = self.moved_names();
         offer.prices.retain(|price| price.zone().is_none_or(|zone| !moved.contains(zone)));
         offer.unpriced.clear();
         for zone in &self.zones {
-            if !(zone.carry_price(&old, &mut offer.prices) && self.can_follow_elsewhere(zone)) {
+            let carried = zone.carry_price(&old, &mut offer.prices);
+            if carried == Carried::NeedsPrice || !self.can_follow_elsewhere(zone) {
                 offer.unpriced.insert(zone.name.clone());
             }
         }
         offer.set_zones(None, self.zones.iter().map(|zone| zone.name.clone()));
+    }
+
+    /// The old zones whose entries leave the price list. A zone that is merged or dropped keeps its
+    /// entry, for a later layout that has it again.
+    fn moved_names(&self) -> BTreeSet<&str> {
+        let mut moved = BTreeSet::new();
+        for zone in &self.zones {
+            for old in zone.mapped.iter().filter(|old| **old != zone.name) {
+                let is_renamed = zone.mapped.len() == 1;
+                // The entry would price the other zone that now has this name.
+                let is_name_reused = self.has(old);
+                if is_renamed || is_name_reused {
+                    moved.insert(old.as_str());
+                }
+            }
+        }
+        moved
     }
 
     fn has(&self, name: &str) -> bool {
@@ -109,18 +149,27 @@ impl ZoneChange {
     /// Price rules and fare tables are shared by many trips, so they cannot be rewritten. They find
     /// a zone by a former name, unless several zones were merged or another zone has that name.
     fn can_follow_elsewhere(&self, zone: &NewZone) -> bool {
-        zone.others().filter(|old| self.named_elsewhere.contains(*old)).all(|old| {
-            !self.has(old) && (zone.mapped.len() == 1 || self.named_elsewhere.contains(&zone.name))
-        })
+        for old in zone.others().filter(|old| self.named_elsewhere.contains(*old)) {
+            // A rule for the old name would now apply to other places.
+            let is_name_reused = self.has(old);
+            if is_name_reused {
+                return false;
+            }
+            // Without a single former name, the rules must know the zone by its present one.
+            let has_one_former_name = zone.mapped.len() == 1;
+            let is_named_itself = self.named_elsewhere.contains(&zone.name);
+            if !has_one_former_name && !is_named_itself {
+                return false;
+            }
+        }
+        true
     }
 
     /// The former names of the new zones, from those of the old ones.
     pub(super) fn former_names(&self, old: &FormerNames, offer: &Offer) -> FormerNames {
-        let of_zone = |zone: &NewZone| {
-            let survivor = zone.mapped.iter().find(|it| **it == zone.name);
-            // Zones that were merged at one price count as the first of them.
-            let is_one_zone = zone.mapped.len() == 1 || !offer.unpriced.contains(&zone.name);
-            let source = survivor.or(zone.mapped.first().filter(|_| is_one_zone))?;
+        let mut former = FormerNames::new();
+        for zone in &self.zones {
+            let Some(source) = zone.predecessor(offer) else { continue };
             let earlier = old.get(source).into_iter().flatten();
             let mut names = Vec::from_iter([source].into_iter().chain(earlier).cloned());
             // A zone that gets an earlier name back is as it was then.
@@ -128,9 +177,11 @@ impl ZoneChange {
                 names.drain(..=at);
             }
             names.truncate(MAX_FORMER_NAMES);
-            (!names.is_empty()).then(|| (zone.name.clone(), names))
-        };
-        self.zones.iter().filter_map(of_zone).collect()
+            if !names.is_empty() {
+                former.insert(zone.name.clone(), names);
+            }
+        }
+        former
     }
 }
 
@@ -140,29 +191,77 @@ impl NewZone {
         self.mapped.iter().chain(&self.inherited).filter(|it| **it != self.name)
     }
 
-    /// Adds its price to `prices`. Returns false if staff must choose one.
-    fn carry_price(&self, old: &Offer, prices: &mut Vec<Price>) -> bool {
-        let has_entry =
-            |prices: &[Price], zone: &str| prices.iter().any(|it| it.zone() == Some(zone));
-        if self.others().next().is_none() {
-            return !old.unpriced.contains(&self.name) || self.mapped.is_empty();
+    fn has_other_sources(&self) -> bool {
+        self.others().next().is_some()
+    }
+
+    /// Whether the update has mapped no old zone to it.
+    fn is_added(&self) -> bool {
+        self.mapped.is_empty()
+    }
+
+    /// The old zone whose names it continues. `offer` is for the new zones.
+    fn predecessor(&self, offer: &Offer) -> Option<&String> {
+        if let Some(survivor) = self.mapped.iter().find(|old| **old == self.name) {
+            return Some(survivor);
         }
+        // Zones that were merged at one price count as the first of them.
+        let is_one_zone = self.mapped.len() == 1 || !offer.unpriced.contains(&self.name);
+        if is_one_zone { self.mapped.first() } else { None }
+    }
+
+    /// Adds its price to `prices`, if it takes that of its sources.
+    fn carry_price(&self, old: &Offer, prices: &mut Vec<Price>) -> Carried {
+        let was_unpriced = old.unpriced.contains(&self.name);
+        let has_own_price = has_entry(prices, &self.name);
+
+        if !self.has_other_sources() {
+            // Only staff end the wait for a price. An added zone just has the same name.
+            let is_still_unpriced = was_unpriced && !self.is_added();
+            return if is_still_unpriced { Carried::NeedsPrice } else { Carried::Decided };
+        }
+
         let sources = self.mapped.iter().chain(&self.inherited);
         let Some(sources) = sources.map(|it| old.price_of(it)).collect::<Option<Vec<_>>>() else {
-            return !old.unpriced.contains(&self.name) && has_entry(prices, &self.name);
+            // A source has no price to compare the default with.
+            let is_priced_by_staff = has_own_price && !was_unpriced;
+            return if is_priced_by_staff { Carried::Decided } else { Carried::NeedsPrice };
         };
-        if !self.mapped.is_empty() && sources.windows(2).all(|it| it[0].is_sold_like(&it[1])) {
-            if let Some(own) = sources.iter().find(|it| has_entry(&old.prices, &it.name)) {
+
+        // A rename, or a merge of zones with one price, changes the price of no place.
+        let are_sold_alike = sources.windows(2).all(|pair| pair[0].is_sold_like(&pair[1]));
+        if !self.is_added() && are_sold_alike {
+            // Sources that all cost the default leave no entry to copy.
+            if let Some(source) = sources.iter().find(|it| has_entry(&old.prices, &it.name)) {
                 prices.retain(|price| price.zone() != Some(&self.name));
-                prices.push(own.to_price().for_zone(&self.name));
+                prices.push(source.to_price().for_zone(&self.name));
             }
-            return true;
+            return Carried::Decided;
         }
-        let Some(present) = PricedZone::new(prices, &self.name, false) else { return true };
-        let is_own = has_entry(prices, &self.name);
-        let is_safe = |it: &PricedZone| !it.is_off_sale && (is_own || present.is_at_least(it));
-        present.is_off_sale || sources.iter().all(is_safe)
+
+        // A zone that has neither a price nor a default, or is off sale, sells nothing by accident.
+        let Some(present) = PricedZone::new(prices, &self.name, false) else {
+            return Carried::Decided;
+        };
+        if present.is_off_sale {
+            return Carried::Decided;
+        }
+        let puts_places_on_sale = sources.iter().any(|source| source.is_off_sale);
+        if puts_places_on_sale {
+            return Carried::NeedsPrice;
+        }
+        // Staff have chosen a zone's own price, so only the default can be too low by accident.
+        let lowers_a_price = sources.iter().any(|source| !present.is_at_least(source));
+        if lowers_a_price && !has_own_price {
+            return Carried::NeedsPrice;
+        }
+        Carried::Decided
     }
+}
+
+/// Whether the zone has a price of its own, not the default.
+fn has_entry(prices: &[Price], zone: &str) -> bool {
+    prices.iter().any(|price| price.zone() == Some(zone))
 }
 
 /// A new zone inherits from the vanished zones whose places it has. In a hall, it also inherits
@@ -177,29 +276,38 @@ fn find_inherited(
     vanished: &BTreeSet<String>,
     is_hall: bool,
 ) {
-    let (old, new) = (old.map(Plan::from_layout), Plan::from_layout(new));
+    let old = old.map(Plan::from_layout);
+    let new = Plan::from_layout(new);
     // By what a visitor reads for a seat. All standing places count as the same place.
     let mut former = HashMap::<Option<String>, BTreeSet<&String>>::new();
     for (place, zone) in old.iter().flat_map(places) {
         former.entry(place).or_default().extend(vanished.get(zone));
     }
-    let is_new =
-        BTreeMap::from_iter(zones.iter().map(|it| (it.name.clone(), it.mapped.is_empty())));
-    let (mut inherited, mut found) = (HashMap::<&String, BTreeSet<&String>>::new(), HashSet::new());
+    let is_added = BTreeMap::from_iter(zones.iter().map(|it| (it.name.clone(), it.is_added())));
+    let mut inherited = HashMap::<&String, BTreeSet<&String>>::new();
+    let mut found = HashSet::new();
     for (place, zone) in places(&new) {
-        if is_new.get(zone) == Some(&true) || is_hall && place.is_some() {
+        let is_in_added_zone = is_added.get(zone) == Some(&true);
+        let is_seat_of_hall = is_hall && place.is_some();
+        if is_in_added_zone || is_seat_of_hall {
             inherited.entry(zone).or_default().extend(former.get(&place).into_iter().flatten());
         }
         found.insert(place);
     }
-    let missing = former.iter().filter(|(place, _)| is_hall && !found.contains(*place));
-    let missing: BTreeSet<&String> = match old {
-        Some(_) => missing.flat_map(|(_, zones)| zones.iter().copied()).collect(),
-        None => vanished.iter().collect(),
+    // The vanished zones whose places may be in any added zone.
+    let missing: BTreeSet<&String> = if old.is_none() {
+        // Without the old layout, no place can be traced.
+        vanished.iter().collect()
+    } else if is_hall {
+        let not_found = former.iter().filter(|(place, _)| !found.contains(*place));
+        not_found.flat_map(|(_, zones)| zones.iter().copied()).collect()
+    } else {
+        // The seats that are missing have left with the other vehicle.
+        BTreeSet::new()
     };
     for zone in zones {
         let mut sources = inherited.remove(&zone.name).unwrap_or_default();
-        if zone.mapped.is_empty() {
+        if zone.is_added() {
             sources.extend(missing.iter().copied());
         }
         zone.inherited = sources.into_iter().cloned().collect();
