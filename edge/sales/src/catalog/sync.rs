@@ -1,4 +1,18 @@
 //! Copies a trip's present definition into its show. The show's revision admits one writer.
+//!
+//! The first rule that applies decides:
+//!
+//! 1. While the trip is being restored, the show stays as it is. After that, it adopts the trip.
+//! 2. A removed show does not come back for a frozen trip, unless staff give it an offer.
+//! 3. The show follows its own trip. With an offer, it also follows another that has the same id.
+//! 4. Otherwise the trip is gone or replaced, and the show is removed.
+//!
+//! The prices follow the zones, as `zone_changes` decides. A zone without a price takes the whole
+//! show off sale.
+//!
+//! For example, VIP costs 90.00, and an update renames it to Premium. The show stays open, sells
+//! Premium at 90.00, and queues a job that updates its tickets. Had the update merged VIP into a
+//! zone at the default of 20.00, the show would be `unpriced`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,7 +67,10 @@ pub async fn run(app: &App, trip: &TripId, offer: Option<&Offer>) -> Result<()> 
         let written = match definitions::read(app, trip).await {
             // The feed reports the end of the restore as an update.
             Ok(trip) if trip_restore::is_running(&trip) => {
-                return offer.map_or(Ok(()), |_| Err(trip_restore::unfinished()));
+                if offer.is_some() {
+                    return Err(trip_restore::unfinished());
+                }
+                return Ok(());
             }
             Ok(trip) if trip_restore::is_ahead_of(&show, &trip) => {
                 trip_restore::adopt(app, &mut show, &trip).await?;
@@ -91,9 +108,10 @@ pub(crate) async fn set_incarnation(app: &App, id: &str, incarnation: u64) -> Re
     loop {
         let mut show = shows::get(&app.store, id).await?;
         definitions::keep_first_incarnation(&app.store.writer, id, show.terms.incarnation).await?;
-        if show.terms.incarnation.replace(incarnation) == Some(incarnation) {
+        if show.terms.incarnation == Some(incarnation) {
             return Ok(show);
         }
+        show.terms.incarnation = Some(incarnation);
         sql!(update, id, show.revision, show.terms).execute(&app.store.writer).await?;
     }
 }
@@ -103,7 +121,8 @@ async fn remove(app: &App, show: &Show) -> Result<bool> {
     let update = "UPDATE shows SET revision = revision + 1, trip_state = 'removed'
         WHERE id = $1 AND revision = $2";
     let mut tx = app.store.begin().await?;
-    if sql!(update, show.id, show.revision).execute(&mut *tx).await? == 0 {
+    let updated_rows = sql!(update, show.id, show.revision).execute(&mut *tx).await?;
+    if updated_rows == 0 {
         return Ok(false);
     }
     if show.trip_state != TripState::Removed {
@@ -125,9 +144,11 @@ async fn next_terms(
     offer: Option<&Offer>,
 ) -> Result<Option<Terms>> {
     if !show.terms.describe(trip) {
+        // No update leads from the show's zones to those of another trip.
         return Ok(Some(Terms::new(trip, offer.unwrap_or(&show.terms.offer()))));
     }
-    let (mut followed, mut former_names) = (show.terms.offer(), show.terms.former_names.clone());
+    let mut followed = show.terms.offer();
+    let mut former_names = show.terms.former_names.clone();
     if let Some(basis) = followed.basis.clone().filter(|basis| !is_for(basis, trip)) {
         let Some(mapping) = zone_mapping(app, show, &basis, trip).await? else { return Ok(None) };
         let change = ZoneChange::new(app, show, layout, &mapping).await?;
@@ -137,6 +158,7 @@ async fn next_terms(
     if trip_restore::is_ahead_of(show, trip) {
         trip_restore::withhold_lower_prices(&show.terms, trip, &mut followed);
     }
+    // Staff may have made their offer before the latest update, so it follows the zones too.
     let mut offer = offer.cloned().unwrap_or(followed);
     if let Some(basis) = offer.basis.clone().filter(|basis| !is_for(basis, trip)) {
         let Some(mapping) = zone_mapping(app, show, &basis, trip).await? else { return Ok(None) };
@@ -162,11 +184,14 @@ async fn zone_mapping(
     basis: &Basis,
     trip: &pb::GetTripResponse,
 ) -> Result<Option<BTreeMap<String, Option<String>>>> {
-    let mapping = match basis.names_id.filter(|_| trip.names_id != 0) {
-        Some(since) => names::mapping(app, show, since).await?,
-        None => None,
+    // Before cluster version 6, a trip has no names id and the cluster no mappings.
+    let has_names_id = trip.names_id != 0;
+    let mapping = match basis.names_id {
+        Some(since) if has_names_id => names::mapping(app, show, since).await?,
+        _ => None,
     };
-    if mapping.as_ref().is_some_and(|mapping| mapping.names_id() != trip.names_id) {
+    let was_updated_again = mapping.as_ref().is_some_and(|it| it.names_id() != trip.names_id);
+    if was_updated_again {
         return Ok(None);
     }
     let follow = |zone: &String| {
@@ -192,7 +217,8 @@ async fn write(
     let state = if trip.cancelled {
         TripState::Cancelled
     } else if !terms.unpriced.is_empty() {
-        let (trip, zones) = (&show.trip_id, &terms.unpriced);
+        let trip = &show.trip_id;
+        let zones = &terms.unpriced;
         tracing::warn!(%trip, ?zones, "zones have no price; set the trip's prices to sell it");
         TripState::Unpriced
     } else if terms.zones.is_empty() {
@@ -211,10 +237,13 @@ async fn write(
         sql!(update, show.id, show.revision, state, terms, starts_at, until, title, search_text)
             .bind(&terms.starts_on());
     let mut tx = app.store.begin().await?;
-    if update.execute(&mut *tx).await? == 0 {
+    let updated_rows = update.execute(&mut *tx).await?;
+    if updated_rows == 0 {
         return Ok(false);
     }
-    if !show.terms.describe(trip) {
+    // What is stored for the earlier trip with this id does not apply to the new one.
+    let is_other_trip = !show.terms.describe(trip);
+    if is_other_trip {
         definitions::delete(&mut tx, &show.id).await?;
         classes::clear_prices(&mut tx, &show.id).await?;
         app.hooks()?.show_replaced(&mut tx, show).await?;
@@ -225,17 +254,18 @@ async fn write(
         trip_restore::record(&mut tx, show, trip).await?;
     }
     let names = |terms: &Terms| Vec::from_iter(terms.all_zones().map(|zone| zone.name.clone()));
-    if is_restored
-        || state != show.trip_state
-        || terms.stops != show.terms.stops
-        || show.terms.was_swapped(&terms)
+    let has_other_state = state != show.trip_state;
+    let has_other_places = show.terms.was_swapped(&terms)
         || terms.geometry_id != show.terms.geometry_id
-        || names(&terms) != names(&show.terms)
-        || show.event_id.is_none() && title != show.title
-    {
+        || names(&terms) != names(&show.terms);
+    // The show of an event keeps the event's title.
+    let has_other_title = show.event_id.is_none() && title != show.title;
+    // A booking stores the stops, places and title that its tickets show.
+    let has_other_ride = terms.stops != show.terms.stops || has_other_places || has_other_title;
+    if is_restored || has_other_state || has_other_ride {
         FollowShow(show.id.clone()).job(&show.tenant_id).unique().enqueue(&mut tx).await?;
     }
-    if state != show.trip_state || to_json(&terms) != to_json(&show.terms) {
+    if has_other_state || to_json(&terms) != to_json(&show.terms) {
         changes::record(&mut tx, &[&show.id]).await?;
     }
     app.store.commit_jobs(tx).await?;
