@@ -1,4 +1,18 @@
 //! Reconciliation: compares the provider, the database and the cluster.
+//!
+//! The provider's listing is older than the rows that it is compared with. A difference therefore
+//! only makes the shop read the payment again, and is unresolved if it remains. A run compares:
+//!
+//! 1. The listed refunds and disputes with their payments, of whatever age.
+//! 2. Each recent payment with its state at the provider, then its order's ledger with the money
+//!    that the provider holds, and then its bookings with the cluster.
+//! 3. The listed payments with the database, to find those that it lacks.
+//!
+//! It then reports the open issues, and queues the dead payment jobs again.
+//!
+//! For example, a buyer pays 20.00 for seat 1A. Staff refund 5.00 in the provider's dashboard, and
+//! the event is lost. Step 1 records the refund, and reports it as repaired. In step 2, the
+//! provider and the ledger both hold 15.00, and 1A is still booked, so there is no further finding.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -102,24 +116,25 @@ pub(super) async fn compare(app: &App, report: &mut Reconciliation) -> Result<Ve
         for payment in &page {
             let intent = payment.transaction_id.as_ref();
             report.checked += 1;
-            if intent.is_some_and(|id| activity.invalid.contains_key(id)) {
+            // Its values cannot be compared. It gets an issue below, and does not stop the run.
+            let is_invalid = intent.is_some_and(|id| activity.invalid.contains_key(id));
+            if is_invalid {
                 continue;
             }
             let listed = intent.and_then(|id| states.get(id).copied());
             let finding = against_provider(app, payment, listed).await;
             report.record(payment, payment.booking_id.booking(0), finding);
             let order = orders::get(&app.store, payment.booking_id).await?;
-            if restore::is_database_in_doubt() && !order.confirming().is_empty() {
+            let may_have_lost_confirm =
+                restore::is_database_in_doubt() && !order.confirming().is_empty();
+            if may_have_lost_confirm {
                 // Its job would refund a ride that is over, although the buyer may have taken it.
                 let confirmed = saga::confirm_order(app, order.id()).await;
                 report.record(payment, order.first().id, confirmed.map(|()| Finding::Consistent));
             }
             let listed = intent.and_then(|id| held.get(id.as_str()).copied());
-            report.record(
-                payment,
-                order.first().id,
-                against_ledger(app, &order, payment.id, listed).await,
-            );
+            let finding = against_ledger(app, &order, payment.id, listed).await;
+            report.record(payment, order.first().id, finding);
             for booking in order.bookings {
                 if booking.payment_id.as_ref() == Some(&payment.id) {
                     report.record(payment, booking.id, against_cluster(app, booking.id).await);
@@ -155,18 +170,21 @@ pub(super) async fn finish(
     unknown::update_issues(app, unknown).await?;
     for issue in issues::list_open(&app.store, i32::MAX.cast_unsigned()).await? {
         // The job of such a refund is queued again below.
-        if issue.kind != IssueKind::RefundNotSent {
-            let amount = money::format(issue.amount, &issue.currency).map(|it| it + " of ");
-            let subject = match issue.order_id.filter(|_| issue.transaction_id.is_empty()) {
-                Some(order) => format!("order {order}"),
-                None => issue.transaction_id,
-            };
-            let choices = Vec::from_iter(issue.kind.resolutions().iter().map(ToString::to_string));
-            let (id, amount, detail) = (issue.id, amount.unwrap_or_default(), issue.detail);
-            let choices = choices.join(" or ");
-            let line = format!("issue {id}, {amount}{subject}: {detail}; resolve it as {choices}");
-            report.unresolved.push(line);
+        if issue.kind == IssueKind::RefundNotSent {
+            continue;
         }
+        let amount = money::format(issue.amount, &issue.currency).map(|it| it + " of ");
+        let amount = amount.unwrap_or_default();
+        let subject = match issue.order_id {
+            Some(order) if issue.transaction_id.is_empty() => format!("order {order}"),
+            _ => issue.transaction_id,
+        };
+        let choices = Vec::from_iter(issue.kind.resolutions().iter().map(ToString::to_string));
+        let choices = choices.join(" or ");
+        let id = issue.id;
+        let detail = issue.detail;
+        let line = format!("issue {id}, {amount}{subject}: {detail}; resolve it as {choices}");
+        report.unresolved.push(line);
     }
     for kind in [SyncPayment::KIND, WatchPayment::KIND, RefundPayment::KIND] {
         let revived = jobs::retry(&app.store, None, Some(kind)).await?;
@@ -198,11 +216,19 @@ async fn against_returns(
     let mut outdated = BTreeSet::new();
     for (intent, refund) in &listed.refunds {
         let payment = payments::by_intent(&app.store, intent).await?;
-        outdated.extend(payment.filter(|it| !it.provider_refunds.contains(refund)).map(|it| it.id));
+        if let Some(payment) = payment
+            && !payment.provider_refunds.contains(refund)
+        {
+            outdated.insert(payment.id);
+        }
     }
     for (intent, dispute) in &listed.disputes {
         let payment = payments::by_intent(&app.store, intent).await?;
-        outdated.extend(payment.filter(|it| !it.disputes.contains(dispute)).map(|it| it.id));
+        if let Some(payment) = payment
+            && !payment.disputes.contains(dispute)
+        {
+            outdated.insert(payment.id);
+        }
     }
     for id in outdated {
         let old = payments::get(&app.store.reader, id).await?;
@@ -210,10 +236,15 @@ async fn against_returns(
             continue;
         }
         let synced = saga::sync_payment(app, id).await;
-        let (before, now) = (old.settled(), payments::get(&app.store.reader, id).await?.settled());
-        let finding = if now.charged_back > before.charged_back {
+        let before = old.settled();
+        let now = payments::get(&app.store.reader, id).await?.settled();
+        let was_charged_back = now.charged_back > before.charged_back;
+        let was_refunded_outside = now.unrequested() > before.unrequested();
+        // The journal of a refund brings back a return or goodwill that a restore has lost.
+        let has_new_refund_due = now.due > before.due;
+        let finding = if was_charged_back {
             Finding::Repaired("charged back at the provider; order updated")
-        } else if now.unrequested() > before.unrequested() || now.due > before.due {
+        } else if was_refunded_outside || has_new_refund_due {
             Finding::Repaired("refunded at the provider; order updated")
         } else {
             Finding::Consistent
@@ -242,7 +273,11 @@ async fn against_provider(
         (Pending | Failed, None) => Finding::Consistent,
         (Success, Some(IntentState::Captured)) => return Ok(Finding::Consistent),
         // The listing is older than the row, so the provider is asked again before an alarm.
-        (Success, _) if !provider.statement(intent).await?.intent.is_captured() => {
+        (Success, _) => {
+            let is_captured = provider.statement(intent).await?.intent.is_captured();
+            if is_captured {
+                return Ok(Finding::Consistent);
+            }
             return Ok(Finding::Unresolved("confirmed but not captured at the provider"));
         }
         _ => return Ok(Finding::Consistent),
@@ -269,58 +304,79 @@ async fn against_ledger(
     id: PaymentId,
     listed: Option<i64>,
 ) -> Result<Finding> {
-    // For a capture of another amount, earlier releases recorded the price. It funds nothing.
-    let held = |order: &Order| {
-        let payment = order.payment(id).filter(|it| it.captured_amount == Some(it.amount))?;
-        Some(order.held(id) + payment.paid_manually)
+    let recorded =
+        captured_as_priced(order, id).map(|payment| order.held(id) + payment.paid_manually);
+    let agrees_with_listing = match (listed, recorded) {
+        (Some(listed), Some(recorded)) => listed == recorded,
+        _ => true,
     };
+    // A successful read closes that issue, and the listing shows that one may now succeed.
     let was_unreadable = order.open_issues(id).any(|it| it.kind == IssueKind::UnreadablePayment);
-    if listed.zip(held(order)).is_none_or(|(listed, held)| listed == held)
-        && order.is_funded()
-        && !(was_unreadable && listed.is_some())
-    {
+    let is_readable_again = was_unreadable && listed.is_some();
+    if agrees_with_listing && order.is_funded() && !is_readable_again {
         return Ok(Finding::Consistent);
     }
     // The listing is older than the order, so the payment is read again, and then the order.
     saga::sync_payment(app, id).await?;
     let order = super::get(&app.store, order.id()).await?;
-    let payment = order.payment(id).filter(|it| it.captured_amount == Some(it.amount));
-    Ok(match payment.map(Payment::settled) {
-        Some(read) if order.held(id) != read.captured - read.returned() => {
-            Finding::Unresolved("the ledger differs from what the provider holds")
+    if let Some(read) = captured_as_priced(&order, id).map(Payment::settled) {
+        let held_by_provider = read.captured - read.returned();
+        if order.held(id) != held_by_provider {
+            return Ok(Finding::Unresolved("the ledger differs from what the provider holds"));
         }
-        _ if !order.is_funded() => {
-            Finding::Unresolved("the ledger differs from the tickets' prices")
-        }
-        _ => Finding::Consistent,
-    })
+    }
+    if !order.is_funded() {
+        return Ok(Finding::Unresolved("the ledger differs from the tickets' prices"));
+    }
+    Ok(Finding::Consistent)
 }
 
+/// The payment, if the provider has captured its recorded amount. For a capture of another amount,
+/// earlier releases recorded the price. It funds nothing.
+fn captured_as_priced(order: &Order, id: PaymentId) -> Option<&Payment> {
+    order.payment(id).filter(|payment| payment.captured_amount == Some(payment.amount))
+}
+
+/// Makes the booking follow the cluster, and then frees the places that it should no longer have.
 async fn against_cluster(app: &App, id: HoldId) -> Result<Finding> {
     let Synced { booking, read, changed } = sync::run(app, id, None).await?;
-    let is_sold = matches!(booking.status, BookingStatus::Confirmed | BookingStatus::Review);
-    let hold =
+    let now = Time::now();
+    if changed && booking.has_ended() {
+        return Ok(Finding::Repaired("cancelled in the cluster; refund started"));
+    }
+    if changed {
+        return Ok(Finding::Repaired("changed in the cluster; tickets updated"));
+    }
+
+    // The shop frees only places that are still the booking's own.
+    let sold_hold =
         read.hold.as_ref().filter(|it| it.state() == HoldState::Confirmed && booking.owns(it));
-    let (ride, now) = (&booking.ride, Time::now());
-    let is_removed = read.show.trip_state == TripState::Removed || read.is_replaced(&booking);
-    Ok(match hold {
-        _ if changed && booking.has_ended() => {
-            Finding::Repaired("cancelled in the cluster; refund started")
-        }
-        _ if changed => Finding::Repaired("changed in the cluster; tickets updated"),
-        Some(_) if booking.has_ended() => {
+    if let Some(hold) = sold_hold {
+        if booking.has_ended() {
             saga::release_seats(app, id).await?;
-            Finding::Repaired("ended but still sold in the cluster; seats released")
+            return Ok(Finding::Repaired("ended but still sold in the cluster; seats released"));
         }
-        Some(hold) if booking.matches(hold) => Finding::Consistent,
-        Some(hold) if booking.surplus(hold) > 0 => {
+        if booking.matches(hold) {
+            return Ok(Finding::Consistent);
+        }
+        let has_returned_places = booking.surplus(hold) > 0;
+        if has_returned_places {
             let release = |it: &mut Change| it.effects.push(Effect::ReleaseSurplus(id));
             driver::update(app, booking.order_id(), release).await?;
-            Finding::Repaired("returned places still sold in the cluster; release started")
+            let text = "returned places still sold in the cluster; release started";
+            return Ok(Finding::Repaired(text));
         }
-        _ if !is_sold || ride.is_over(now) || is_removed && ride.has_started(now) => {
-            Finding::Consistent
-        }
-        _ => Finding::Unresolved("missing or changed in the cluster"),
-    })
+    }
+
+    // The cluster lacks the booking's places. That matters only while a buyer still needs them.
+    let is_sold = matches!(booking.status, BookingStatus::Confirmed | BookingStatus::Review);
+    if !is_sold || booking.ride.is_over(now) {
+        return Ok(Finding::Consistent);
+    }
+    // A trip that is gone after its departure may have been archived.
+    let is_removed = read.show.trip_state == TripState::Removed || read.is_replaced(&booking);
+    if is_removed && booking.ride.has_started(now) {
+        return Ok(Finding::Consistent);
+    }
+    Ok(Finding::Unresolved("missing or changed in the cluster"))
 }
