@@ -2,6 +2,16 @@
 //!
 //! Staff that see two payments at the provider may refund either. The tickets therefore end with a
 //! reversed payment only once no other attempt can replace it.
+//!
+//! 1. Before a second capture is recorded, the attempt that pays is read again.
+//! 2. A first capture that comes late must be admitted like a new reservation, or is refunded.
+//! 3. A whole capture replaces a reversed payment, unless the order has refunds of that payment.
+//! 4. Otherwise a reversed payment's places end, once no other attempt is processing.
+//!
+//! For example, a buyer pays 20.00 for seat 1A twice. Staff refund the first payment at the
+//! provider before the shop has recorded the second. The second then pays for 1A, and the first
+//! counts as the duplicate, which is already refunded. The ticket stays valid, and the shop keeps
+//! 20.00.
 
 use base::error::Result;
 use futures::FutureExt as _;
@@ -27,7 +37,8 @@ pub(super) fn examine<'a>(
     read: &'a Statement,
 ) -> BoxFuture<'a, Result<Option<&'static str>>> {
     async move {
-        let (order, purchase) = (&driver.order, driver.order.purchase_of(payment.id));
+        let order = &driver.order;
+        let purchase = order.purchase_of(payment.id);
         if let Some(other) = order.paying(purchase).map(|it| it.id) {
             // It may have been refunded at the provider, with an event that is still on its way.
             return payment_sync::read(driver, other).await.map(|_| None);
@@ -39,12 +50,20 @@ pub(super) fn examine<'a>(
             && payment.delayed_since.is_none()
             && order.payments.last().is_some_and(|last| last.id == payment.id)
             && !driver.jobs_of(payment.id).iter().any(|job| job.id.ends_with(".deadline"));
-        let is_late =
-            payment.has_lapsed() || was_unpaid || read.intent.submitted_at > Some(deadline);
+        let was_submitted_late = read.intent.submitted_at > Some(deadline);
+        let is_late = payment.has_lapsed() || was_unpaid || was_submitted_late;
+        // A capture of another amount, or one that has gone back, buys nothing in any case.
+        let can_pay = read.intent.matches(payment) && read.kept() > 0;
         // A journal proves that the order was sold, before a restore.
-        let is_new = read.intent.matches(payment) && read.kept() > 0 && read.journals.is_empty();
-        let needs_admission = is_late && is_new && order.first().is_unpaid();
-        Ok((needs_admission && !driver.app.readmit(order).await?).then_some(NOT_ADMITTED))
+        let was_sold = !read.journals.is_empty();
+        // A late payment must not skip the waiting room, the present price or the state of the
+        // sale.
+        let needs_admission = is_late && can_pay && !was_sold && order.first().is_unpaid();
+        if !needs_admission {
+            return Ok(None);
+        }
+        let is_admitted = driver.app.readmit(order).await?;
+        if is_admitted { Ok(None) } else { Ok(Some(NOT_ADMITTED)) }
     }
     .boxed()
 }
@@ -63,7 +82,8 @@ impl Order {
     /// The attempt that was accepted for the purchase's places.
     fn paying(&self, purchase: Purchase) -> Option<&Payment> {
         let payment = self.payment(self.lead(purchase).payment_id?)?;
-        (self.purchase_of(payment.id) == purchase && self.is_paid_by(payment.id)).then_some(payment)
+        let is_of_purchase = self.purchase_of(payment.id) == purchase;
+        if is_of_purchase && self.is_paid_by(payment.id) { Some(payment) } else { None }
     }
 
     /// That attempt, if all of it has gone back without the shop.
@@ -82,31 +102,46 @@ impl Order {
 
     /// Whether [`follow_reversal`] decides what becomes of this payment's places.
     pub(super) fn may_be_replaced(&self, id: PaymentId) -> bool {
-        let reversed = self.reversed(self.purchase_of(id)).filter(|it| it.id == id);
-        reversed.is_some_and(|it| self.others_of(it).iter().any(|it| !it.status.is_captured()))
+        let Some(reversed) = self.reversed(self.purchase_of(id)) else { return false };
+        if reversed.id != id {
+            return false;
+        }
+        // Only a capture that is yet to be recorded can replace it.
+        self.others_of(reversed).iter().any(|other| !other.status.is_captured())
     }
 }
 
 impl Change {
     fn end_if_reversed(&mut self, purchase: Purchase) {
-        if let Some(reversed) = self.order.reversed(purchase).cloned()
-            && self.order.others_of(&reversed).iter().all(|it| it.delayed_since.is_none())
-        {
-            self.end_unfunded(reversed.id, reversed.expected().charged_back > 0);
-            self.settle(&reversed);
+        let Some(reversed) = self.order.reversed(purchase).cloned() else { return };
+        // A payment that a bank is processing can still be captured, and replace this one.
+        let is_other_processing =
+            self.order.others_of(&reversed).iter().any(|other| other.delayed_since.is_some());
+        if is_other_processing {
+            return;
         }
+        let is_charged_back = reversed.expected().charged_back > 0;
+        self.end_unfunded(reversed.id, is_charged_back);
+        self.settle(&reversed);
     }
 
     /// Lets a new capture pay for the places of a reversed one, which becomes the duplicate.
     pub(super) fn replace_reversed(&mut self, id: PaymentId, read: &Statement) {
-        let (order, purchase) = (&self.order, self.order.purchase_of(id));
+        let order = &self.order;
+        let purchase = order.purchase_of(id);
         let Some(old) = order.reversed(purchase).cloned() else { return };
         let is_confirmed = order.lead(purchase).status == BookingStatus::Confirmed;
+        // The new payment takes over every ledger entry of the old one, so it needs all the money.
         let is_whole = read.intent.matches(&old) && read.kept() == old.amount;
         // The refunds of returned tickets cannot move to another payment.
         let has_refunds = order.refunds.iter().any(|refund| refund.payment_id == old.id);
-        let new = self.order.payment_mut(id).filter(|it| !it.status.is_captured());
-        let Some(new) = new.filter(|_| is_whole && !has_refunds) else { return };
+        if !is_whole || has_refunds {
+            return;
+        }
+        let Some(new) = self.order.payment_mut(id) else { return };
+        if new.status.is_captured() {
+            return;
+        }
         new.status = if is_confirmed { PaymentStatus::Success } else { PaymentStatus::Processing };
         new.failed_reason = None;
         for booking in self.order.bookings.clone() {
