@@ -1,5 +1,17 @@
 //! Applies the provider's statement to an order. It is pure, and depends only on the present
 //! state, so events can be late, repeated or missing.
+//!
+//! 1. A payment that is not captured takes the state of its intent, unless it has lapsed.
+//! 2. A capture copies the provider's refunds and disputes. It buys places only if it has the right
+//!    amount, and not all of it has gone back.
+//! 3. If the last of the money has gone back without the shop, the tickets end, unless another
+//!    payment has money for them or may replace this one.
+//! 4. The order's refunds follow the balance. Those that it no longer covers are due again, and
+//!    then those that it covers are complete.
+//!
+//! For example, a buyer pays 40.00 for seats 1A and 1B, and returns 1B for 20.00. A statement with
+//! a successful refund of 20.00 completes the order's refund, and 1A stays valid. If a later
+//! statement shows that refund as failed, the 20.00 are due again, and staff get an issue.
 
 use base::time::Time;
 
@@ -23,13 +35,19 @@ impl Change {
         self.close_issues(id, IssueKind::UnreadablePayment);
         let Some(payment) = self.order.payment_mut(id) else { return };
         let is_delayed = read.intent.state == IntentState::Processing;
-        payment.delayed_since = is_delayed.then_some(payment.delayed_since.unwrap_or(self.now));
+        if is_delayed {
+            payment.delayed_since.get_or_insert(self.now);
+        } else {
+            payment.delayed_since = None;
+        }
         match &read.intent.state {
             IntentState::Captured => self.capture_read(id, read),
+            // No other state undoes a recorded capture, or reopens a payment after its deadline.
             _ if payment.status.is_captured() => {}
             _ if payment.has_lapsed() => payment.lapse(),
             IntentState::Open | IntentState::Processing => {
-                (payment.status, payment.failed_reason) = (PaymentStatus::Pending, None);
+                payment.status = PaymentStatus::Pending;
+                payment.failed_reason = None;
             }
             IntentState::Declined(reason) => self.payment_failed(id, reason),
             IntentState::Cancelled => self.payment_failed(id, "The payment was cancelled."),
@@ -39,8 +57,11 @@ impl Change {
         if is_delayed && self.order.lead(purchase).is_unpaid() {
             self.attach(purchase, id);
         }
-        let poll = self.order.payment(id).and_then(|payment| next_poll(payment, self.now));
-        self.effects.extend(poll.map(|at| Effect::WatchPayment(id, at)));
+        if let Some(payment) = self.order.payment(id)
+            && let Some(at) = next_poll(payment, self.now)
+        {
+            self.effects.push(Effect::WatchPayment(id, at));
+        }
     }
 
     fn capture_read(&mut self, id: PaymentId, read: &Statement) {
@@ -55,7 +76,8 @@ impl Change {
         if !read.disputes.is_empty() {
             payment.disputes.clone_from(&read.disputes);
         }
-        if before.captured_amount.is_none() {
+        let is_first_statement = before.captured_amount.is_none();
+        if is_first_statement {
             payment.outside_credit = payment.unmarked_due;
         } else if is_with_staff {
             // A dashboard refund then replaces the failed one, and is not goodwill.
@@ -63,14 +85,19 @@ impl Change {
             payment.outside_credit += new.clamp(0, before.expected().owed());
         }
         payment.outside_credit = payment.outside_credit.min(payment.outside_total());
-        let (old, new) = (before.expected(), payment.expected());
+        let old = before.expected();
+        let new = payment.expected();
         let objection = if read.kept() == 0 {
             Some("the payment was refunded at the provider")
+        } else if !read.intent.matches(payment) {
+            Some("the amount paid differs from the price")
         } else {
-            (!read.intent.matches(payment)).then_some("the amount paid differs from the price")
+            None
         };
+        // Reports and messages must show what was paid, which may not be the order's price.
         if !payment.status.is_captured() {
-            (payment.amount, payment.currency) = (read.intent.amount, read.intent.currency.clone());
+            payment.amount = read.intent.amount;
+            payment.currency.clone_from(&read.intent.currency);
         }
         self.payment_captured(id, objection);
         // The shop's own refund ends no other ticket, even if it takes the last of the money.
@@ -88,7 +115,8 @@ impl Change {
     /// because ending them would refund that money.
     pub(super) fn end_unfunded(&mut self, id: PaymentId, is_charged_back: bool) {
         let reason = if is_charged_back { CHARGED_BACK } else { CANCELLED };
-        let (order, purchase) = (&self.order, self.order.purchase_of(id));
+        let order = &self.order;
+        let purchase = order.purchase_of(id);
         let mut others =
             order.payments.iter().filter(|it| it.id != id && order.is_funded_by(it.id));
         if order.lead(purchase).is_open_exchange() {
@@ -101,11 +129,13 @@ impl Change {
     /// A refund has a message of its own. Tickets that bring none, such as free ones, need another.
     fn void_order(&mut self, reason: &'static str) {
         let sold = self.order.bookings.iter().filter(|it| it.status == BookingStatus::Confirmed);
-        let (sold, known) = (Vec::from_iter(sold.cloned()), self.order.refunds.len());
+        let sold = Vec::from_iter(sold.cloned());
+        let known = self.order.refunds.len();
         self.cancel(None, reason);
         for booking in sold {
             let mut refunds = self.order.refunds[known..].iter();
-            if !refunds.any(|it| it.booking_id == booking.id && it.amount > 0) {
+            let has_refund = refunds.any(|it| it.booking_id == booking.id && it.amount > 0);
+            if !has_refund {
                 self.effects.push(Effect::Announce(booking.id, Notice::voided(&booking, reason)));
             }
         }
@@ -121,7 +151,9 @@ impl Change {
         self.update_statuses(&mut payment);
         self.update_issues(before, &payment);
         self.announce_delays(&payment);
-        if before.is_disputed() && self.order.amount_to_send(&payment) > 0 {
+        // The provider refuses refunds during a dispute, so one that has waited is started here.
+        let is_refund_unblocked = before.is_disputed() && self.order.amount_to_send(&payment) > 0;
+        if is_refund_unblocked {
             self.effects.push(Effect::Refund(payment.id));
         }
         if let Some(stored) = self.order.payment_mut(payment.id) {
@@ -131,17 +163,21 @@ impl Change {
 
     /// Tells the buyer once of each refund that waits for a dispute or for staff.
     pub(super) fn announce_delays(&mut self, payment: &Payment) {
-        if self.order.amount_to_send(payment) == payment.expected().owed()
-            || self.order.has_lost_action()
-        {
+        let is_held_up = self.order.amount_to_send(payment) != payment.expected().owed();
+        // After a restore, the buyer may already have the money or other tickets.
+        let is_debt_in_doubt = self.order.has_lost_action();
+        if !is_held_up || is_debt_in_doubt {
             return;
         }
         for index in self.refunds_in(payment.id, RefundState::Due) {
             let refund = &mut self.order.refunds[index];
             // The shop has promised no refund for a chargeback that the bank has taken back.
-            if refund.delayed_since.is_none() && refund.reason != CHARGED_BACK {
+            let was_promised = refund.reason != CHARGED_BACK;
+            let was_announced = refund.delayed_since.is_some();
+            if was_promised && !was_announced {
                 refund.delayed_since = Some(self.now);
-                let (reason, disputed) = (refund.reason.clone(), payment.is_disputed());
+                let reason = refund.reason.clone();
+                let disputed = payment.is_disputed();
                 let notice = Notice::RefundDelayed { reason, disputed };
                 self.effects.push(Effect::Announce(refund.booking_id, notice));
             }
@@ -161,28 +197,29 @@ impl Change {
         });
         // `covered` includes chargebacks, which cannot replace goodwill that has come back.
         let balance = payment.settled();
-        if balance.returned() < before.settled().returned() && balance.owed() > 0 {
+        let has_money_come_back = balance.returned() < before.settled().returned();
+        if has_money_come_back && balance.owed() > 0 {
             let refunds = &self.order.refunds;
             let all = done.iter().filter(|&&at| refunds[at].kind == RefundKind::Goodwill);
             let mut goodwill = Vec::from_iter(all.map(|&at| (at, refunds[at].amount)));
-            while goodwill.iter().map(|(_, amount)| amount).sum::<i64>() > balance.sent
-                && let Some((index, _)) = goodwill.pop()
-            {
+            while goodwill.iter().map(|(_, amount)| amount).sum::<i64>() > balance.sent {
+                let Some((index, _)) = goodwill.pop() else { break };
                 done.retain(|&other| other != index);
                 self.reopen_refund(payment, index);
             }
         }
-        while payment.refunded_amount > covered
-            && let Some(index) = done.pop()
-        {
+        while payment.refunded_amount > covered {
+            let Some(index) = done.pop() else { break };
             self.reopen_refund(payment, index);
         }
     }
 
     fn reopen_refund(&mut self, payment: &mut Payment, index: usize) {
         let refund = &mut self.order.refunds[index];
-        (refund.state, refund.returned_earlier) = (RefundState::Due, 0);
-        (refund.transaction_id, refund.delayed_since) = (None, None);
+        refund.state = RefundState::Due;
+        refund.returned_earlier = 0;
+        refund.transaction_id = None;
+        refund.delayed_since = None;
         payment.refunded_amount -= refund.amount;
         self.log_refund(&self.order.refunds[index].clone(), -1);
     }
@@ -199,14 +236,17 @@ impl Change {
             // A chargeback covers the refunds for places, and no goodwill.
             let is_goodwill = refund.kind == RefundKind::Goodwill;
             let is_unsent = is_goodwill && unannounced < refund.amount && balance.owed() > 0;
-            if is_unsent || payment.refunded_amount + refund.amount > covered {
+            // A refund completes whole or not at all.
+            let is_covered = payment.refunded_amount + refund.amount <= covered;
+            if is_unsent || !is_covered {
                 continue;
             }
             let amount = unannounced.clamp(0, refund.amount);
             let earlier = (refund.amount - amount).min(balance.returned() - balance.sent);
             unannounced -= amount;
             payment.refunded_amount += refund.amount;
-            (refund.state, refund.returned_earlier) = (RefundState::Refunded, earlier);
+            refund.state = RefundState::Refunded;
+            refund.returned_earlier = earlier;
             refund.transaction_id = transaction.map(|it| it.id.clone());
             let notice = Notice::Refunded {
                 amount,
@@ -222,7 +262,11 @@ impl Change {
 
     fn update_statuses(&mut self, payment: &mut Payment) {
         for booking in self.order.bookings.clone() {
-            let refund_status = booking.refund_status.map(|_| self.order.refund_status(&booking));
+            let refund_status = if booking.refund_status.is_some() {
+                Some(self.order.refund_status(&booking))
+            } else {
+                None
+            };
             self.replace(Booking { refund_status, ..booking });
         }
         let refunds = self.order.refunds.iter().filter(|refund| refund.payment_id == payment.id);
@@ -254,7 +298,9 @@ impl Order {
     /// Of a booking that has ended after it was paid.
     pub(super) fn refund_status(&self, booking: &Booking) -> PaymentStatus {
         let refunds = self.refunds_for(booking.id);
-        if booking.amount > 0 && refunds.iter().all(|refund| refund.amount == 0) {
+        let keeps_whole_price =
+            booking.amount > 0 && refunds.iter().all(|refund| refund.amount == 0);
+        if keeps_whole_price {
             return PaymentStatus::Success;
         }
         status_of(refunds.into_iter())
