@@ -1,4 +1,16 @@
 //! The saga's steps that read a payment from its provider and refund it, and their jobs.
+//!
+//! A statement is recorded only if no newer one may have been stored. A refund takes these steps:
+//!
+//! 1. Read the payment, and record what has already gone back.
+//! 2. Send what is still owed, unless a dispute or an issue holds it up.
+//! 3. Record the refund.
+//!
+//! A job waits if the provider limits its rate or rejects the credentials. A refusal becomes an
+//! issue at once. Any other error is retried, and becomes an issue when a refund has no retry left.
+//!
+//! For example, the shop owes 20.00 for seat 1A. It sends the refund, and stops before step 3. The
+//! next attempt finds the 20.00 in step 1, so nothing is owed and nothing is sent again.
 
 use std::time::Duration;
 
@@ -43,7 +55,8 @@ async fn run(app: App, id: PaymentId, job: Job) -> Result<Progress> {
     if job.kind != SyncPayment::KIND && app.provider.as_ref().is_some_and(Provider::is_throttled) {
         return wait(1);
     }
-    let (is_refund, started) = (job.kind == RefundPayment::KIND, Time::now());
+    let is_refund = job.kind == RefundPayment::KIND;
+    let started = Time::now();
     let step =
         async { if is_refund { refund(&app, id).await } else { sync_payment(&app, id).await } };
     // Ends ahead of the worker's timeout, so that a silent provider also leads to an issue.
@@ -85,7 +98,8 @@ pub(super) async fn sync_payment(app: &App, id: PaymentId) -> Result<()> {
 /// Like [`sync_payment`], for the repair of one of the order's trips.
 #[base::boxed]
 pub(super) async fn sync_for_repair(app: &App, id: PaymentId) -> Result<()> {
-    let (mut driver, gate) = (Driver::of_payment(app, id).await?, app.cluster.gate());
+    let mut driver = Driver::of_payment(app, id).await?;
+    let gate = app.cluster.gate();
     let is_blocked = |it| driver.show(it).is_ok_and(|show| gate.blocked.contains(&show.trip_id));
     driver.is_repairing = driver.order.bookings.iter().all(is_blocked);
     sync(&mut driver, id).await
@@ -96,9 +110,13 @@ pub(super) async fn sync(driver: &mut Driver<'_>, id: PaymentId) -> Result<()> {
     let Some((payment, Statement { intent, .. })) = Box::pin(read(driver, id)).await? else {
         return Ok(());
     };
-    if intent.is_payable() && Box::pin(deadlines::must_cancel(driver, id)).await? {
-        Provider::of(driver.app, &payment)?.cancel(&intent.id).await?;
-        Box::pin(read(driver, id)).await?;
+    // An intent that stays payable would take money for a reservation that has ended.
+    if intent.is_payable() {
+        let must_cancel = Box::pin(deadlines::must_cancel(driver, id)).await?;
+        if must_cancel {
+            Provider::of(driver.app, &payment)?.cancel(&intent.id).await?;
+            Box::pin(read(driver, id)).await?;
+        }
     }
     Box::pin(attempts::follow_reversal(driver, driver.order.purchase_of(id))).await
 }
@@ -108,10 +126,13 @@ pub(super) async fn sync(driver: &mut Driver<'_>, id: PaymentId) -> Result<()> {
 #[base::boxed]
 pub(crate) async fn recover(app: &App, order: OrderId) -> Result<()> {
     let driver = &mut Driver::of_order(app, order).await?;
-    if !read_journals(driver).await? {
+    let has_read_all = read_journals(driver).await?;
+    if !has_read_all {
         return Err(Error::unavailable("the payment provider", "earlier refunds cannot be read"));
     }
-    if driver.order.payments.iter().map(Payment::expected).any(|it| it.sent > it.due) {
+    let has_unexplained_refund =
+        driver.order.payments.iter().map(Payment::expected).any(|it| it.sent > it.due);
+    if has_unexplained_refund {
         let message = "the shop has already sent more than this order explains; \
             refund any further amount at the provider";
         return Err(Code::CONFLICT.error(message));
@@ -124,23 +145,27 @@ pub(crate) async fn recover(app: &App, order: OrderId) -> Result<()> {
 pub(super) async fn read_journals(driver: &mut Driver<'_>) -> Result<bool> {
     let deadline = tokio::time::Instant::now() + JOURNAL_TIMEOUT;
     for id in Vec::from_iter(driver.order.payments.iter().map(|payment| payment.id)) {
-        if let Some(payment) =
-            driver.order.payment(id).filter(|it| it.status.is_captured()).cloned()
-            && let Some(intent) = &payment.transaction_id
-            && let Ok(provider) = Provider::of(driver.app, &payment)
-            && provider.keeps_journals()
-        {
-            if provider.is_throttled() {
-                return Ok(false);
-            }
-            match tokio::time::timeout_at(deadline, provider.statement(intent)).await {
-                Ok(Ok(read)) if read.refunds.iter().all(|refund| refund.outside) => {}
-                Ok(Ok(read)) => drop(record(driver, &payment, &read).await?),
-                // No refund of this payment can be sent, so each becomes an issue.
-                Ok(Err(error)) if ProviderFailure::of(&error) == Some(ProviderFailure::Refused) => {
+        let captured = driver.order.payment(id).filter(|it| it.status.is_captured()).cloned();
+        let Some(payment) = captured else { continue };
+        let Some(intent) = &payment.transaction_id else { continue };
+        let Ok(provider) = Provider::of(driver.app, &payment) else { continue };
+        if !provider.keeps_journals() {
+            continue;
+        }
+        if provider.is_throttled() {
+            return Ok(false);
+        }
+        match tokio::time::timeout_at(deadline, provider.statement(intent)).await {
+            Ok(Ok(read)) => {
+                // Only the shop's own refunds have journals.
+                let has_own_refund = read.refunds.iter().any(|refund| !refund.outside);
+                if has_own_refund {
+                    record(driver, &payment, &read).await?;
                 }
-                _ => return Ok(false),
             }
+            // No refund of this payment can be sent, so each becomes an issue.
+            Ok(Err(error)) if ProviderFailure::of(&error) == Some(ProviderFailure::Refused) => {}
+            _ => return Ok(false),
         }
     }
     Ok(true)
@@ -177,7 +202,9 @@ async fn refund(app: &App, id: PaymentId) -> Result<()> {
         Some(ProviderFailure::Refused) => {
             driver.apply(|it| it.count_refund_errors(id, ERRORS_PER_KEY)).await?;
             let now = read(driver, id).await?;
-            if now.is_some_and(|(payment, _)| driver.order.amount_to_send(&payment) < amount) {
+            let has_debt_shrunk =
+                now.is_some_and(|(payment, _)| driver.order.amount_to_send(&payment) < amount);
+            if has_debt_shrunk {
                 return Err(Error::unavailable("the refund", "the payment has just changed"));
             }
         }
@@ -185,7 +212,8 @@ async fn refund(app: &App, id: PaymentId) -> Result<()> {
     }
     statement.refunds.push(sent?);
     crash::point("refund_sent");
-    if !record(driver, &payment, &statement).await? {
+    let is_recorded = record(driver, &payment, &statement).await?;
+    if !is_recorded {
         read(driver, id).await?;
     }
     crash::point("refund_recorded");
@@ -202,7 +230,8 @@ pub(super) async fn read(
         let Some(intent) = &payment.transaction_id else { return Ok(None) };
         let statement = Provider::of(driver.app, &payment)?.statement(intent).await?;
         crash::point("provider_read");
-        if Box::pin(record(driver, &payment, &statement)).await? {
+        let is_recorded = Box::pin(record(driver, &payment, &statement)).await?;
+        if is_recorded {
             if statement.intent.is_captured() {
                 crash::point("capture_recorded");
             }
@@ -219,11 +248,8 @@ async fn record(driver: &mut Driver<'_>, before: &Payment, statement: &Statement
     let objection =
         if is_capture { attempts::examine(driver, before, statement).await? } else { None };
     let replaced = if is_capture { driver.jobs_of(before.id) } else { Vec::new() };
-    while driver
-        .order
-        .payment(before.id)
-        .is_some_and(|it| it == before || statement.is_stored_in(it))
-    {
+    // Another task may save the order first, so each attempt checks the payment again.
+    while may_record(driver.order.payment(before.id), before, statement) {
         let mut change = driver.change();
         if driver.is_repairing {
             change.replay_sale(before.id, statement);
@@ -235,9 +261,17 @@ async fn record(driver: &mut Driver<'_>, before: &Payment, statement: &Statement
         }
         change.payment_read(before.id, statement);
         change.effects.extend(replaced.iter().cloned().map(Effect::WithdrawJob));
-        if driver.save(change).await? {
+        let is_saved = driver.save(change).await?;
+        if is_saved {
             return Ok(true);
         }
     }
     Ok(false)
+}
+
+/// Whether the statement would overwrite no newer one.
+fn may_record(stored: Option<&Payment>, before: &Payment, statement: &Statement) -> bool {
+    let Some(stored) = stored else { return false };
+    let is_unchanged_since_read = stored == before;
+    is_unchanged_since_read || statement.is_stored_in(stored)
 }
