@@ -1,4 +1,18 @@
 //! Opens an order's issues, and closes those whose cause is gone. It is pure.
+//!
+//! After each change of a payment's balance, the rules apply in this order:
+//!
+//! 1. A refund that has just failed opens a debt if money is owed. If it was made in the provider's
+//!    dashboard and nothing is owed, it is failed goodwill.
+//! 2. A chargeback that shrinks opens a debt if money is then owed.
+//! 3. The open debt takes the amount that is owed, and closes at zero.
+//! 4. Disputes, refunds that stay pending and overpayments have an issue while their cause lasts.
+//!
+//! An issue's id derives from its cause, so one that is closed never opens again.
+//!
+//! For example, the shop owes 20.00 for seat 1A, and the bank rejects the refund. That opens a
+//! `refund_failed` issue of 20.00, and the shop sends nothing more. Staff then refund 15.00 in the
+//! dashboard, and the issue shows 5.00. It closes when they refund the rest.
 
 use base::{ids, money, tenant};
 
@@ -49,22 +63,33 @@ impl Change {
         let was_known =
             |id| before.provider_refunds.iter().any(|it| it.id == id && it.has_failed());
         for refund in payment.provider_refunds.iter().filter(|it| it.has_failed()) {
+            // Every statement repeats a failure, and staff may have resolved its issue.
             if was_known(refund.id.as_str()) {
                 continue;
-            } else if owed > 0 {
+            }
+            // A failure does not matter once the buyer has the whole payment back in other ways.
+            let is_missing_goodwill =
+                refund.outside && payment.expected().returned() < payment.amount;
+            if owed > 0 {
                 self.open_debt(payment, IssueKind::RefundFailed, &failure(refund));
-            } else if refund.outside && payment.expected().returned() < payment.amount {
-                let (kind, key, amount) =
-                    (IssueKind::GoodwillFailed, refund.id.clone(), refund.amount);
-                self.set_issue(payment, true, Cause { kind, key, amount, detail: failure(refund) });
+            } else if is_missing_goodwill {
+                let cause = Cause {
+                    kind: IssueKind::GoodwillFailed,
+                    key: refund.id.clone(),
+                    amount: refund.amount,
+                    detail: failure(refund),
+                };
+                self.set_issue(payment, true, cause);
             }
         }
-        if payment.expected().charged_back < before.expected().charged_back {
+        // The chargeback had counted towards the refunds for places, which are now owed again.
+        let is_chargeback_undone = payment.expected().charged_back < before.expected().charged_back;
+        if is_chargeback_undone {
             let detail = "a lost dispute was reopened or won after the tickets had been voided";
             self.open_debt(payment, IssueKind::RefundFailed, detail);
         }
         for issue in &mut self.order.issues {
-            if issue.payment_id == Some(payment.id) && issue.is_open() && issue.kind.is_debt() {
+            if is_open_debt(issue, payment.id) {
                 match owed {
                     0 => issue.closed_at = Some(self.now),
                     _ => issue.amount = owed,
@@ -74,9 +99,13 @@ impl Change {
         self.update_disputes(payment);
         for refund in &payment.provider_refunds {
             let is_late = refund.is_pending() && refund.created_at.plus_s(MAX_PENDING_S) < self.now;
-            let (kind, key, amount) = (IssueKind::RefundPending, refund.id.clone(), refund.amount);
-            let detail = format!("refund {key} has been pending for more than a week");
-            self.set_issue(payment, is_late, Cause { kind, key, amount, detail });
+            let cause = Cause {
+                kind: IssueKind::RefundPending,
+                key: refund.id.clone(),
+                amount: refund.amount,
+                detail: format!("refund {} has been pending for more than a week", refund.id),
+            };
+            self.set_issue(payment, is_late, cause);
         }
         self.update_overpayment(payment);
     }
@@ -85,7 +114,7 @@ impl Change {
     pub(in crate::orders) fn update_issue_amounts(&mut self, id: PaymentId) {
         let Some(payment) = self.order.payment(id).cloned() else { return };
         for issue in &mut self.order.issues {
-            if issue.payment_id == Some(id) && issue.is_open() && issue.kind.is_debt() {
+            if is_open_debt(issue, id) {
                 issue.amount = payment.expected().owed();
             }
         }
@@ -96,10 +125,13 @@ impl Change {
 
     fn update_disputes(&mut self, payment: &Payment) {
         let balance = payment.expected();
+        // The buyer keeps tickets, and gets back more than the order explains.
         let is_unbalanced = self.order.is_paid_by(payment.id)
             && balance.sent + balance.owed() + balance.charged_back > balance.due;
         for dispute in &payment.disputes {
-            let (id, amount, reason) = (&dispute.id, dispute.amount, &dispute.reason);
+            let id = &dispute.id;
+            let amount = dispute.amount;
+            let reason = &dispute.reason;
             let cause = |kind, key: String, text: &str| Cause {
                 kind,
                 key,
@@ -122,8 +154,12 @@ impl Change {
     }
 
     fn update_overpayment(&mut self, payment: &Payment) {
-        let (kind, amount) = (IssueKind::Overpaid, payment.settled().overpaid());
-        if self.order.open_issues(payment.id).any(|it| it.kind == kind && it.amount != amount) {
+        let kind = IssueKind::Overpaid;
+        let amount = payment.settled().overpaid();
+        // The amount is a part of the key, so another amount is another issue.
+        let is_outdated =
+            self.order.open_issues(payment.id).any(|it| it.kind == kind && it.amount != amount);
+        if is_outdated {
             self.close_issues(payment.id, kind);
         }
         let key = format!("{amount} of {}", payment.settled().returned());
@@ -142,25 +178,33 @@ impl Change {
         let own =
             self.order.issues.iter().filter(|it| (it.payment_id, it.kind) == (Some(id), kind));
         let ended = own.filter(|it| !it.is_open() && it.resolution.is_none()).count();
-        let (key, amount) = ("+".repeat(ended), payment.amount);
+        let key = "+".repeat(ended);
+        let amount = payment.amount;
         self.set_issue(&payment, true, Cause { kind, key, amount, detail: error.into() });
     }
 
     /// Tells staff of an ended booking that a restore of its trip has brought back.
     pub(in crate::orders) fn list_refunded_booking(&mut self, booking: &Booking) {
         let payment = booking.payment_id.and_then(|id| self.order.payment(id)).cloned();
-        let Some(payment) = payment.filter(|_| self.order.tickets_of(booking.id).next().is_some())
-        else {
+        let Some(payment) = payment else { return };
+        let had_tickets = self.order.tickets_of(booking.id).next().is_some();
+        if !had_tickets {
             return;
-        };
-        let (id, quantity, amount) = (booking.id, booking.quantity, booking.amount);
+        }
+        let id = booking.id;
+        let quantity = booking.quantity;
+        let amount = booking.amount;
         let seats = booking.ride.seat_labels.texts(&booking.seats).join(", ");
-        let places = booking.zone.as_ref().filter(|_| seats.is_empty()).unwrap_or(&seats);
+        let places = match &booking.zone {
+            Some(zone) if seats.is_empty() => zone,
+            _ => &seats,
+        };
         let detail = format!(
             "booking {id} ({quantity}: {places}) was cancelled and its refund had begun before its \
             trip was restored; it has no tickets, and its places are on sale again"
         );
-        let (kind, key) = (IssueKind::RefundedBooking, id.to_string());
+        let kind = IssueKind::RefundedBooking;
+        let key = id.to_string();
         self.set_issue(&payment, true, Cause { kind, key, amount, detail });
     }
 
@@ -176,11 +220,11 @@ impl Change {
 
     /// Leaves what the payment owes to staff. Their decision stands until the order's next refund.
     pub(in crate::orders) fn hold_debt(&mut self, id: PaymentId) {
-        let (kind, key) = (IssueKind::LostAction, self.order.refunds.len().to_string());
+        let kind = IssueKind::LostAction;
+        let key = self.order.refunds.len().to_string();
         let issue = issue_id(id, kind, &key);
-        if let Some(payment) = self.order.payment(id).cloned()
-            && self.order.issues.iter().all(|it| it.id != issue)
-        {
+        let was_left_to_staff = self.order.issues.iter().any(|it| it.id == issue);
+        if !was_left_to_staff && let Some(payment) = self.order.payment(id).cloned() {
             self.set_debt(&payment, kind, key, LOST_ACTION);
         }
     }
@@ -196,11 +240,14 @@ impl Change {
 
     /// A payment has at most one open issue about what it owes.
     fn set_debt(&mut self, payment: &Payment, kind: IssueKind, key: String, cause: &str) {
+        // That kind does not stop the refund job, so a debt that needs staff replaces it.
         if kind != IssueKind::RefundNotSent {
             self.close_issues(payment.id, IssueKind::RefundNotSent);
         }
-        let (amount, detail) = (payment.expected().owed(), cause.to_owned() + &goodwill(payment));
-        if amount > 0 && !self.order.open_issues(payment.id).any(|issue| issue.kind.is_debt()) {
+        let amount = payment.expected().owed();
+        let detail = cause.to_owned() + &goodwill(payment);
+        let has_open_debt = self.order.open_issues(payment.id).any(|issue| issue.kind.is_debt());
+        if amount > 0 && !has_open_debt {
             self.set_issue(payment, true, Cause { kind, key, amount, detail });
         }
     }
@@ -238,6 +285,10 @@ impl Change {
     }
 }
 
+fn is_open_debt(issue: &PaymentIssue, payment: PaymentId) -> bool {
+    issue.payment_id == Some(payment) && issue.is_open() && issue.kind.is_debt()
+}
+
 fn issue_id(payment: PaymentId, kind: IssueKind, key: &str) -> String {
     ids::derive(&["issue", &payment.to_string(), &kind.to_string(), key]).to_string()
 }
@@ -256,7 +307,8 @@ fn goodwill(payment: &Payment) -> String {
 }
 
 fn failure(refund: &ProviderRefund) -> String {
-    let (id, reason) = (&refund.id, refund.failure_reason.as_deref().unwrap_or("no reason given"));
+    let id = &refund.id;
+    let reason = refund.failure_reason.as_deref().unwrap_or("no reason given");
     match refund.state {
         ProviderRefundState::Cancelled => format!("refund {id} was cancelled at the provider"),
         _ => format!("refund {id} failed: {reason}"),
