@@ -1,4 +1,22 @@
 //! Decides the status of each departure and of each trip without one.
+//!
+//! A departure without a trip is opened, unless a sync finds that it has arrived, the feed is
+//! damaged, or it overlaps a trip that stays on sale. One with a trip is compared with it: a sync
+//! updates the trip, and a plain import refuses a difference.
+//!
+//! Ended bookings are never restored, so a trip without a departure is cancelled only if nothing
+//! else explains it. The first rule that applies decides:
+//!
+//! 1. Some departures could be it: it is ambiguous, or a conflict if it has another feed's tag.
+//! 2. It is cancelled, belongs to another feed, or left before the feed's first day: it is ignored.
+//! 3. The feed may have lost its rows: it is unreadable.
+//! 4. Nothing shows that it came from this feed: it is unclaimed.
+//! 5. The feed does not cover its day: it is uncovered.
+//! 6. Otherwise it has vanished, and a sync cancels it.
+//!
+//! For example, `17@2030-06-03` has a booking of seat 1A, and the next feed lacks it. If that feed
+//! begins on 4 June, the trip is uncovered until it departs. If the feed covers 3 June and is
+//! undamaged, the trip has vanished. A sync lists 1A, and cancels the trip only with `--force`.
 
 use std::sync::atomic::Ordering;
 
@@ -27,9 +45,11 @@ impl Importer<'_> {
         target: Target<'_>,
         step: Step,
     ) -> Outcome {
-        let (instance, blockers) = (&instance, self.survey.blockers(index));
+        let instance = &instance;
+        let blockers = self.survey.blockers(index);
         let mut outcome = match target {
             Target::Existing(trip) => self.follow(trip, Some(instance), &blockers, step).await,
+            // A feed that is renumbered and cut off would put the departure on sale twice.
             Target::New { id, has_rival: true }
                 if self.damage.may_be_fragment(&instance.trip_key) =>
             {
@@ -56,7 +76,7 @@ impl Importer<'_> {
             }
         };
         outcome.repeats =
-            self.repeats.get(&index).filter(|_| outcome.status != Status::Past).cloned();
+            if outcome.status == Status::Past { None } else { self.repeats.get(&index).cloned() };
         outcome.outside_range = !self.import.includes(instance.service_date, 0);
         outcome.departed = instance.stops[0].departure_ms.is_some_and(has_passed);
         outcome
@@ -74,10 +94,13 @@ impl Importer<'_> {
         // Publishers drop past days from their feeds.
         let is_history = self.import.feed.service_span().is_some_and(|(first, _)| day < first)
             && has_passed(trip.departure.start.saturating_mul(1000));
-        if !outcome.candidates.is_empty() && trip.tagged && trip.owner.is_foreign() {
+        let has_candidates = !outcome.candidates.is_empty();
+        // Only an import with the same tag may change a trip.
+        let has_other_tag = trip.tagged && trip.owner.is_foreign();
+        if has_candidates && has_other_tag {
             outcome.status = Status::Conflict;
             outcome.refuse(Refusal::OtherFeed);
-        } else if !outcome.candidates.is_empty() {
+        } else if has_candidates {
             outcome.status = Status::Ambiguous;
             outcome.refuse(Refusal::Ambiguous);
         } else if trip.cancelled || is_history || trip.owner.is_foreign() {
@@ -106,6 +129,7 @@ impl Importer<'_> {
         blockers: &[&OnSale],
         step: Step,
     ) -> Outcome {
+        // A buyer has booked between the preview and the change, so a new preview may succeed.
         let outdated =
             |error: &Error| matches!(error.code(), Code::VersionMismatch | Code::BookingsAffected);
         let mut attempts = 1;
@@ -115,16 +139,21 @@ impl Importer<'_> {
                 Some(instance) => self.compare(trip, instance, blockers, step, &mut outcome).await,
                 None => self.cancel(trip, &mut outcome).await,
             };
-            if attempts == MAX_ATTEMPTS || outcome.applied || !result.as_ref().is_err_and(outdated)
-            {
-                let would_apply =
-                    self.import.mode == Mode::Preview && result.is_ok() && outcome.change.is_some();
-                if outcome.applied || would_apply && step != Step::Check {
-                    trip.synced.store(true, Ordering::Relaxed);
-                }
-                return outcome.with_result(result);
+            let needs_new_plan = !outcome.applied && result.as_ref().is_err_and(outdated);
+            if needs_new_plan && attempts < MAX_ATTEMPTS {
+                attempts += 1;
+                continue;
             }
-            attempts += 1;
+            // Departures that overlap this trip wait for its change. A dry run must release them
+            // as the sync would, but a check changes nothing in either.
+            let would_apply = self.import.mode == Mode::Preview
+                && step != Step::Check
+                && result.is_ok()
+                && outcome.change.is_some();
+            if outcome.applied || would_apply {
+                trip.synced.store(true, Ordering::Relaxed);
+            }
+            return outcome.with_result(result);
         }
     }
 
@@ -145,9 +174,10 @@ impl Importer<'_> {
         blockers: &[&OnSale],
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
-        // The cluster keeps no record of archived trips.
+        // The cluster keeps no record of archived trips, so a sync would open them again.
         let arrival = instance.stops.last().and_then(|stop| stop.arrival_ms);
-        if self.import.mode != Mode::Open && arrival.is_some_and(has_passed) {
+        let has_arrived = arrival.is_some_and(has_passed);
+        if self.import.mode != Mode::Open && has_arrived {
             outcome.status = Status::Past;
             return Ok(());
         }
@@ -165,8 +195,8 @@ impl Importer<'_> {
             hold_back(blockers, outcome);
             return Ok(());
         }
-        outcome.details.extend(withdrawn.map(|_| "runs again, with the import's layout".into()));
         if let Some(old) = withdrawn {
+            outcome.details.push("runs again, with the import's layout".into());
             outcome.allocations =
                 classes::losses_to_new_trip(&old.classes, self.import, "the reopened trip");
         }
@@ -192,18 +222,23 @@ impl Importer<'_> {
         }
         let mut current = self.read(trip).await?;
         if current.cancelled {
-            if SourceKey::of(&current).is_some_and(|key| key.withdrawn) {
+            // Only a trip that a sync has cancelled without any sales may open again.
+            let may_reopen = SourceKey::of(&current).is_some_and(|key| key.withdrawn);
+            if may_reopen {
                 return self.add(instance, Some(&current), blockers, outcome).await;
             }
             outcome.status = Status::Cancelled;
             return Ok(());
         }
+        // An interrupted import has opened the trip. It must not go on sale without its class
+        // limits.
         let is_pending = classes::are_pending(current.rules);
         if is_pending && self.import.classes.is_empty() {
             outcome.status = Status::Changed;
             outcome.refuse(Refusal::NeedsClasses);
             return Ok(());
-        } else if is_pending && self.import.mode != Mode::Preview {
+        }
+        if is_pending && self.import.mode != Mode::Preview {
             self.set_classes(&trip.id).await?;
         }
         // A plain import also completes a trip that was never on sale.
@@ -214,7 +249,8 @@ impl Importer<'_> {
         let damage = self.damage.of_update(&key.trip, &recognized, &wanted);
         let stored_stops = current.stops.clone();
         // Other ids alone are no reason for a plain import to refuse a trip.
-        let key = (!only_opens && self.stores_ids(&trip.id).await?).then_some(key);
+        let compares_ids = if only_opens { false } else { self.stores_ids(&trip.id).await? };
+        let key = if compares_ids { Some(key) } else { None };
         if key.is_none() {
             stops::clear_ids(&mut current.stops);
             stops::clear_ids(&mut recognized);
@@ -224,35 +260,61 @@ impl Importer<'_> {
         let matched =
             StopMatch::new(&current.stops, &recognized, &wanted.stops, &self.stop_names, rename);
         matched.keep_expected_times(&current.stops, &mut wanted.stops);
-        outcome.details = difference::describe(&current, &wanted, &matched);
-        outcome.details.extend(key.iter().flat_map(|key| difference::describe_key(&current, key)));
-        if outcome.details.is_empty() && current.stops != wanted.stops {
-            outcome.details.push("stop ids added".into());
-        }
+        outcome.details = self.differences(&current, &wanted, &matched, key.as_ref());
+
         if outcome.details.is_empty() {
-            outcome
-                .details
-                .extend(key.iter().filter_map(|it| difference::describe_stored(&current, it)));
+            outcome.status = Status::Unchanged;
+            // A sync keeps each trip's layout, so only a plain import compares it.
+            if only_opens {
+                self.check_layout(wanted.stops(stored_stops), outcome).await?;
+            }
+            return Ok(());
+        }
+        outcome.status = Status::Changed;
+        // The difference may only be rows that the feed has lost.
+        if let Some(cause) = damage {
+            outcome.leave_unreadable(cause);
+            return Ok(());
+        }
+        if only_opens {
+            outcome.refuse(Refusal::Differs);
+            return Ok(());
+        }
+        // The other steps put no new part on sale, so they need not wait for another trip.
+        let would_sell_twice = step == Step::Whole && !blockers.is_empty();
+        if would_sell_twice {
+            hold_back(blockers, outcome);
+            return Ok(());
+        }
+        outcome.allocations.clone_from(&trip.lost_classes);
+        self.update(&current, wanted, &matched, key, step, outcome).await
+    }
+
+    /// One line for each difference. Those in stored ids and coordinates are named only if nothing
+    /// else shows that the trip needs an update.
+    fn differences(
+        &self,
+        current: &pb::GetTripResponse,
+        wanted: &OpenTrip,
+        matched: &StopMatch,
+        key: Option<&SourceKey>,
+    ) -> Vec<String> {
+        let mut lines = difference::describe(current, wanted, matched);
+        if let Some(key) = key {
+            lines.extend(difference::describe_key(current, key));
+        }
+        if lines.is_empty() && current.stops != wanted.stops {
+            lines.push("stop ids added".into());
+        }
+        if lines.is_empty()
+            && let Some(key) = key
+        {
+            lines.extend(difference::describe_stored(current, key));
         }
         if current.source != self.import.source {
-            outcome.details.push("feed id added".into());
+            lines.push("feed id added".into());
         }
-        let changed = !outcome.details.is_empty();
-        outcome.status = if changed { Status::Changed } else { Status::Unchanged };
-        match (changed, only_opens, damage) {
-            (true, _, Some(cause)) => outcome.leave_unreadable(cause),
-            (true, true, None) => outcome.refuse(Refusal::Differs),
-            (true, false, None) if step == Step::Whole && !blockers.is_empty() => {
-                hold_back(blockers, outcome);
-            }
-            (true, false, None) => {
-                outcome.allocations.clone_from(&trip.lost_classes);
-                self.update(&current, wanted, &matched, key, step, outcome).await?;
-            }
-            (false, true, _) => self.check_layout(wanted.stops(stored_stops), outcome).await?,
-            (false, false, _) => {}
-        }
-        Ok(())
+        lines
     }
 
     /// Refuses a trip that is on sale with another layout.
