@@ -1,4 +1,15 @@
 //! Previews and applies changes. A change fails if it would affect other bookings than it listed.
+//!
+//! Each change first lists what it affects. Then the first rule that applies decides:
+//!
+//! 1. A dry run applies nothing.
+//! 2. With a plan, a change that differs from its dry run is refused.
+//! 3. A change that ends a booking or takes from an allocation is refused without `--force`.
+//! 4. The change is sent, on the condition that the trip is still as it was listed.
+//!
+//! For example, a trip runs from Central over Riverside to Coast, and seat 1A is booked to Coast. A
+//! feed that makes the trip 5 minutes later lists 1A as retimed, and is applied. A feed that ends
+//! the trip at Riverside would end the booking, so it needs `--force`.
 
 use std::collections::{HashMap, HashSet};
 
@@ -36,14 +47,19 @@ impl Importer<'_> {
         Ok(*self.stores_ids.get_or_init(|| preview.plan_id != 0))
     }
 
-    /// Whether to apply a change. `ends` says that it ends bookings or shrinks allocations.
-    fn may_apply(&self, ends: bool, outcome: &mut Outcome) -> bool {
+    /// Whether to apply a change, and otherwise records why not. A change `needs_consent` if it
+    /// ends bookings or shrinks allocations.
+    fn approve(&self, needs_consent: bool, outcome: &mut Outcome) -> bool {
         if self.import.mode == Mode::Preview {
             return false;
         }
-        if self.import.plan.is_some_and(|plan| !plan.allows(outcome)) {
+        // With a plan, `--force` consents only to what the operator has reviewed.
+        let differs_from_plan = self.import.plan.is_some_and(|plan| !plan.allows(outcome));
+        // Ended bookings are never restored.
+        let lacks_consent = needs_consent && !self.import.force;
+        if differs_from_plan {
             outcome.refuse(Refusal::Outdated);
-        } else if ends && !self.import.force {
+        } else if lacks_consent {
             outcome.refuse(Refusal::BookingsAffected);
         }
         outcome.error.is_none()
@@ -58,24 +74,33 @@ impl Importer<'_> {
         outcome: &mut Outcome,
     ) -> Result<(), Error> {
         outcome.change = Some(hash(&(self.hash_of(&wanted), self.template_hash)));
-        if !self.may_apply(!outcome.allocations.is_empty(), outcome) {
+        let needs_consent = !outcome.allocations.is_empty();
+        let is_approved = self.approve(needs_consent, outcome);
+        if !is_approved {
             return Ok(());
         }
-        let (trip, source) = (wanted.trip.clone(), self.import.source);
-        let (rules, has_classes) = (wanted.rules, !self.import.classes.is_empty());
+        let trip = wanted.trip.clone();
+        let source = self.import.source;
+        let rules = wanted.rules;
+        // The trip must refuse holds until it has its class limits.
+        let has_classes = !self.import.classes.is_empty();
         if has_classes {
             wanted.rules = classes::pending_rules(rules);
         }
         if replaces {
             self.client.delete_trip(DeleteTrip::new(&trip)).await?;
         }
-        if self.stores_ids.get() == Some(&true) {
+        // Only the preview of a live trip tells the cluster's version, so the first trip may have
+        // to be opened without ids.
+        let is_known_to_store_ids = self.stores_ids.get() == Some(&true);
+        if is_known_to_store_ids {
             self.client.open_trip_with(wanted.source(source).source_key(key.encode())).await?;
         } else {
             let with_ids = wanted.stops.clone();
             stops::clear_ids(&mut wanted.stops);
             self.client.open_trip_with(wanted.source(source)).await?;
-            if self.stores_ids(&trip).await? {
+            let stores_ids = self.stores_ids(&trip).await?;
+            if stores_ids {
                 self.set_ids(&trip, with_ids, Some(key.encode())).await?;
             }
         }
@@ -100,8 +125,9 @@ impl Importer<'_> {
         if step != Step::Whole {
             matched.close_new_ends(&current.stops, &mut wanted.stops);
         }
+        let has_other_rules = current.rules != Some(wanted.rules);
         let update = pb::TripUpdate {
-            rules: (current.rules != Some(wanted.rules)).then_some(wanted.rules),
+            rules: if has_other_rules { Some(wanted.rules) } else { None },
             rename_stops: matched.by_position,
             title: Some(wanted.title.clone()),
             stops: matched.for_update(&current.stops, &wanted.stops),
@@ -125,22 +151,31 @@ impl Importer<'_> {
             let all = holds.into_iter().filter_map(|hold| renamed(hold, &current.stops, &names));
             outcome.renamed = all.filter(|it| !listed.contains(&it.hold)).collect();
         }
+        // Bookings would end, so the operator must learn if `--rename-stops` could keep them.
         if preview.unfit > 0 {
             for &(old, new) in &matched.possible_renames {
-                let (old, new) = (&current.stops[old].name, &wanted.stops[new].name);
+                let old = &current.stops[old].name;
+                let new = &wanted.stops[new].name;
                 outcome.details.push(format!("{new}: another stop, or a new name of {old}"));
                 outcome.may_be_renamed = true;
             }
         }
         let ends = preview.unfit > 0 || preview.shrunk > 0;
         let needs_consent = ends || !outcome.allocations.is_empty();
-        if !self.may_apply(needs_consent, outcome) || step == Step::Check {
+        // A check needs the refusal too.
+        let is_approved = self.approve(needs_consent, outcome);
+        if !is_approved || step == Step::Check {
             return Ok(());
         }
+        // The update can carry the old ids, which make the node pair the stops. The feed's ids
+        // follow.
         let lacks_ids = update.stops != wanted.stops;
         let mut request =
             UpdateTrip::new(&wanted.trip, update).force(ends).if_plan(preview.plan_id);
-        if preview.plan_id == 0 && outcome.affects_sales() {
+        // Before cluster version 4 there are no plan ids, so the version guards the listed
+        // bookings.
+        let has_plan_id = preview.plan_id != 0;
+        if !has_plan_id && outcome.affects_sales() {
             request = request.if_version(preview.version);
         }
         self.client.update_trip(request).await?;
@@ -183,17 +218,20 @@ impl Importer<'_> {
         outcome.allocations = [allocations(&current), trip.lost_classes.clone()].concat();
         let ended = |hold| AffectedBooking::new(hold, "ends with the trip".into());
         outcome.bookings = self.holds(&trip.id).await?.into_iter().map(ended).collect();
-        if self.stores_ids(&trip.id).await? {
+        let has_version_4 = self.stores_ids(&trip.id).await?;
+        if has_version_4 {
             let trip_id = trip.id.to_string();
             let request = pb::ListWaitlistRequest { trip_id, page_size: 1, ..Default::default() };
             outcome.drop_waitlist(self.client.list_waitlist_page(request).await?.length);
         }
-        if !self.may_apply(outcome.affects_sales(), outcome) {
+        let is_approved = self.approve(outcome.affects_sales(), outcome);
+        if !is_approved {
             return Ok(());
         }
-        if self.stores_ids(&trip.id).await? {
+        if has_version_4 {
             // A sale that the operator has stopped must not start again with a later feed.
-            let may_reopen = !(outcome.affects_sales() || current.closed || current.frozen);
+            let is_stopped = current.closed || current.frozen;
+            let may_reopen = !outcome.affects_sales() && !is_stopped;
             let version = self.mark_withdrawn(&trip.id, &current, may_reopen).await?;
             let request = CancelTrip::new(&trip.id).if_version(version);
             self.client.cancel_trip(request.if_incarnation(current.incarnation)).await?;
@@ -230,7 +268,10 @@ impl Importer<'_> {
         if freezes {
             self.client.set_sale(SetSale::new(&trip.id, pb::SaleAction::Freeze)).await?;
         }
-        if self.read(trip).await?.version == listed.version + u64::from(freezes) {
+        // The freeze itself counts as one version. Any other may be a hold that was not listed.
+        let version = self.read(trip).await?.version;
+        let is_as_listed = version == listed.version + u64::from(freezes);
+        if is_as_listed {
             return self.client.cancel_trip(CancelTrip::new(&trip.id)).await.map(drop);
         }
         if freezes {
@@ -247,8 +288,12 @@ pub(super) fn allocations(trip: &pb::GetTripResponse) -> Vec<String> {
         .iter()
         .filter(|it| it.release_at_ms == 0 || !has_passed(it.release_at_ms.cast_signed()));
     let channels = channels.map(|it| loss(&it.name, it.quota.max(it.seats.len() as u32), 0));
+    let mut losses = Vec::from_iter(channels);
     let blocked = trip.totals.unwrap_or_default().blocked;
-    channels.chain((blocked > 0).then(|| loss("", blocked, 0))).collect()
+    if blocked > 0 {
+        losses.push(loss("", blocked, 0));
+    }
+    losses
 }
 
 /// What an update takes away besides bookings.
@@ -266,8 +311,10 @@ fn losses(preview: &pb::PreviewUpdateResponse) -> impl Iterator<Item = String> {
 }
 
 fn shrunk(change: &pb::AllocationChange) -> Option<String> {
-    (change.new_places < change.places)
-        .then(|| loss(&change.channel, change.places, change.new_places))
+    if change.new_places >= change.places {
+        return None;
+    }
+    Some(loss(&change.channel, change.places, change.new_places))
 }
 
 fn loss(channel: &str, before: u32, after: u32) -> String {
@@ -297,7 +344,10 @@ fn renamed(
     let parts = Vec::from_iter(ends.into_iter().filter_map(|(what, at)| {
         names.get(&at).map(|name| format!("{what} at {name} (was {})", stops[at].name))
     }));
-    (!parts.is_empty()).then(|| AffectedBooking::new(hold, parts.join(", ")))
+    if parts.is_empty() {
+        return None;
+    }
+    Some(AffectedBooking::new(hold, parts.join(", ")))
 }
 
 fn retimed(change: pb::Retiming) -> AffectedBooking {
