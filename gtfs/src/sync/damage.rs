@@ -1,6 +1,21 @@
 //! Tells what a publisher has removed from what a feed has lost or does not cover.
 //!
 //! A damaged feed may also be renumbered, so a missing row can concern a trip with any id.
+//!
+//! For a departure that is missing on a covered day, the first rule that applies decides:
+//!
+//! 1. It is removed if `calendar_dates.txt` takes the day from its service, and none of its own
+//!    rows was skipped.
+//! 2. It may still run if trips of its day lack stop times and one of them may be it, or if rows of
+//!    its id or route were skipped.
+//! 3. It may still run if its service id may be mistyped, or its rows in `frequencies.txt` are
+//!    gone.
+//! 4. It may still run if the feed has lost rows anywhere, or its time zone.
+//! 5. Otherwise it is removed.
+//!
+//! For example, `17@2030-06-03` is on sale, and the next feed lacks it. If `stop_times.txt` ends in
+//! the middle of a row, the trip stays on sale. If the feed still has trip 17 and explicitly
+//! removes 3 June from its service, the departure is removed despite that cut.
 
 use std::collections::{HashMap, HashSet};
 
@@ -67,7 +82,7 @@ impl<'a> Damage<'a> {
             trips: feed.trips.iter().map(|trip| (&*trip.key_base, trip)).collect(),
             days,
             // A feed without any calendar covers no day.
-            lost_rows: lost_rows(feed).filter(|_| !used.is_empty()),
+            lost_rows: if used.is_empty() { None } else { lost_rows(feed) },
             unnamed_stops: unnamed.map(|stop| stop_key(&stop.id)).collect(),
             stray_days: stray_days(feed, &used),
         }
@@ -83,36 +98,52 @@ impl<'a> Damage<'a> {
         let report = &self.feed.report;
         let is_cut = report.empty.iter().chain(&report.cut_off).any(|file| *file == "agency.txt");
         let is_lost = is_cut && report.notes.totals.contains_key(&Reason::NoTimeZone);
-        (is_lost && !self.days.is_empty()).then_some("agency.txt has lost its time zone")
+        if is_lost && !self.days.is_empty() {
+            return Some("agency.txt has lost its time zone");
+        }
+        None
     }
 
     /// Why a departure may still run on an examined date, although the feed does not have it.
     pub(super) fn of_missing(&self, old: &Departure, date: Date) -> Option<&str> {
-        let (feed, day, (base, _)) = (self.feed, &self.days[&date], split_key(&old.key)?);
+        let feed = self.feed;
+        let day = &self.days[&date];
+        let (base, _) = split_key(&old.key)?;
+        // Lost rows can be the reason why the day is not covered.
         if !day.covered {
             return self.lost_rows.as_deref();
         }
+
+        // Publishers reuse ids, so a trip of another route is not this one.
         let own = self.trips.get(base).filter(|trip| label(&trip.route) == old.route);
         let exception = own.and_then(|trip| feed.services[trip.service as usize].exception(date));
-        let lost_frequencies = own.is_some_and(|trip| trip.departures.is_none())
-            || feed.report.empty.contains(&"frequencies.txt");
+        let is_day_removed = exception == Some(false);
         let skipped = feed.may_have_skipped(base, date);
+        // Lost rows cannot explain a row that removes the day, but a skipped one may contradict it.
+        if is_day_removed && !skipped {
+            return None;
+        }
+
         let route_skipped = [old.route, 0].iter().any(|route| day.skipped_routes.contains(route));
         // A renamed route can be any route, and a cut in an ungrouped file can affect any trip.
-        let may_be_affected = route_skipped || old.route == 0 || feed.last_trip.is_none();
-        if exception == Some(false) && !skipped {
-            None
-        } else if day.lost_stop_times && may_be_affected {
-            Some("trips of this day have no rows in stop_times.txt")
-        } else if skipped || route_skipped {
-            Some("rows that may describe this trip were skipped")
-        } else if own.is_some_and(|trip| self.may_be_mistyped(trip, date)) {
-            Some("calendar_dates.txt adds this day to a service that no trip has")
-        } else if old.has_frequency() && lost_frequencies {
-            Some("the trip has no rows in frequencies.txt")
-        } else {
-            self.lost_rows.as_deref().or(self.of_times())
+        let is_route_unknown = old.route == 0;
+        let is_ungrouped = feed.last_trip.is_none();
+        let may_be_affected = route_skipped || is_route_unknown || is_ungrouped;
+        if day.lost_stop_times && may_be_affected {
+            return Some("trips of this day have no rows in stop_times.txt");
         }
+        if skipped || route_skipped {
+            return Some("rows that may describe this trip were skipped");
+        }
+        if own.is_some_and(|trip| self.may_be_mistyped(trip, date)) {
+            return Some("calendar_dates.txt adds this day to a service that no trip has");
+        }
+        let lost_frequencies = own.is_some_and(|trip| trip.departures.is_none())
+            || feed.report.empty.contains(&"frequencies.txt");
+        if old.has_frequency() && lost_frequencies {
+            return Some("the trip has no rows in frequencies.txt");
+        }
+        self.lost_rows.as_deref().or(self.of_times())
     }
 
     /// Whether an unused service has `date`, and only days that the trip's service lacks.
@@ -126,17 +157,22 @@ impl<'a> Damage<'a> {
     pub(super) fn of_update(&self, key: &str, old: &[pb::Stop], new: &OpenTrip) -> Option<&str> {
         let is_in =
             |stops: &[pb::Stop], stop: &pb::Stop| stops.iter().any(|it| it.name == stop.name);
-        if new.stops.iter().any(|stop| self.unnamed_stops.contains(&stop.id) && !is_in(old, stop))
-            && old.iter().any(|stop| !is_in(&new.stops, stop))
-        {
+        // A stop that has lost its name would look like a new stop in place of a removed one.
+        let gains_unnamed_stop =
+            new.stops.iter().any(|stop| self.unnamed_stops.contains(&stop.id) && !is_in(old, stop));
+        let loses_stop = old.iter().any(|stop| !is_in(&new.stops, stop));
+        if gains_unnamed_stop && loses_stop {
             return Some("stops of this trip have no row or name in stops.txt");
         }
-        let (old_end, new_end) = (old.last()?, new.stops.last()?);
+        let old_end = old.last()?;
+        let new_end = new.stops.last()?;
         let other_end = old_end.name != new_end.name && old_end.id != new_end.id;
         // After a cut between two rows of the last trip, only its headsign shows what is missing.
         let lost_end = other_end && new.title.rsplit(" → ").next() == Some(&old_end.name);
         let is_shorter = other_end || new.stops.len() < old.len();
-        if lost_end && self.may_end_file(key) || is_shorter && self.may_be_fragment(key) {
+        let is_cut_between_rows = lost_end && self.may_end_file(key);
+        let is_cut_visibly = is_shorter && self.may_be_fragment(key);
+        if is_cut_between_rows || is_cut_visibly {
             return Some("stop_times.txt seems to be cut off within this trip");
         }
         self.of_times()
@@ -146,10 +182,14 @@ impl<'a> Damage<'a> {
     pub(super) fn may_be_fragment(&self, key: &str) -> bool {
         let report = &self.feed.report;
         let has = |reason| report.skipped.totals.contains_key(&reason);
-        (report.cut_off.contains(&STOP_TIMES) || has(Reason::NoStopTimes) || has(Reason::OneStop))
-            && self.may_end_file(key)
+        // A cut also leaves the trips after it without stop times, or the last with a single stop.
+        let may_be_cut = report.cut_off.contains(&STOP_TIMES)
+            || has(Reason::NoStopTimes)
+            || has(Reason::OneStop);
+        may_be_cut && self.may_end_file(key)
     }
 
+    /// If `stop_times.txt` is not grouped by trip, the rows of any trip may have been at its end.
     fn may_end_file(&self, key: &str) -> bool {
         let base = split_key(key).map(|(base, _)| base);
         self.feed.last_trip.as_deref().is_none_or(|last| Some(last) == base)
@@ -173,6 +213,9 @@ fn lost_rows(feed: &Feed) -> Option<String> {
     }
     let lost_patterns =
         report.empty.contains(&"calendar.txt") && feed.services.iter().any(|it| it.lacks_pattern());
-    (lost_patterns || feed.skipped.values().any(|trip| trip.service.is_none()))
-        .then(|| "calendar rows are missing or unreadable".into())
+    let has_trip_without_calendar = feed.skipped.values().any(|trip| trip.service.is_none());
+    if lost_patterns || has_trip_without_calendar {
+        return Some("calendar rows are missing or unreadable".into());
+    }
+    None
 }
