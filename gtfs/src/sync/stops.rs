@@ -1,4 +1,17 @@
 //! Relates the stops of a departure to those of its trip on sale.
+//!
+//! A booking follows its stops, so a wrong pair would move it to another place.
+//!
+//! 1. A stop whose name is gone takes the name that its code or coordinates have in the feed.
+//! 2. If the names are then the same and in the same order, the stops pair by position.
+//! 3. Otherwise they pair in order by name or id. Once one id has passed to another place, only
+//!    names count.
+//! 4. A stop that is left over is removed or added. With `--rename-stops`, an added stop that may
+//!    be the new name of a removed one pairs with it.
+//!
+//! For example, a trip calls at Cologne, Aachen and Liège, and seat 1A is booked to Aachen. The
+//! feed now calls that stop Aachen Hbf. With the same id, the stops pair and 1A stays booked. With
+//! another id and no code or coordinates, they pair only with `--rename-stops`.
 
 use std::collections::HashMap;
 
@@ -27,7 +40,9 @@ pub(super) fn to_wire(instance: &TripInstance) -> Vec<pb::Stop> {
 /// Removes ids, stations and platforms.
 pub(super) fn clear_ids(stops: &mut [pb::Stop]) {
     for stop in stops {
-        (stop.id, stop.station, stop.platform) = Default::default();
+        stop.id.clear();
+        stop.station.clear();
+        stop.platform.clear();
     }
 }
 
@@ -72,14 +87,18 @@ impl StopMatch {
     ) -> Self {
         let known = |needs_id: bool| {
             Vec::from_iter(old.iter().zip(recognized).map(|(was, is)| {
-                if has_name(new, was) || needs_id && was.id.is_empty() { was } else { is }.clone()
+                let keeps_name = has_name(new, was);
+                let lacks_needed_id = needs_id && was.id.is_empty();
+                if keeps_name || lacks_needed_id { was.clone() } else { is.clone() }
             }))
         };
         if known(false) == old {
             return Self::by_ids_and_names(old, new, names, rename);
         }
         let matched = Self::by_ids_and_names(&known(false), new, names, rename);
-        if matched.indexes.iter().copied().eq((0..old.len()).map(Some)) {
+        // The node knows no codes or coordinates, so it must be told how to pair the stops.
+        let keeps_all_positions = matched.indexes.iter().copied().eq((0..old.len()).map(Some));
+        if keeps_all_positions {
             return Self { by_position: true, needs_old_ids: false, ..matched };
         }
         // Without positions, only an old id can tell the node of a new name.
@@ -93,29 +112,34 @@ impl StopMatch {
         rename: bool,
     ) -> Self {
         let in_order = || (0..new.len()).map(Some).collect();
-        if old.iter().map(|stop| &stop.name).eq(new.iter().map(|stop| &stop.name)) {
+        let has_same_names =
+            old.iter().map(|stop| &stop.name).eq(new.iter().map(|stop| &stop.name));
+        if has_same_names {
             return Self { indexes: in_order(), ..Self::default() };
         }
         let lists = StopLists { old, new, names };
         // After one reused id, the others prove nothing either.
         let reused = old.iter().any(|was| new.iter().any(|is| lists.is_reassigned(was, is)));
         let same =
-            |was: &pb::Stop, is: &pb::Stop| was.name == is.name || !reused && share_id(was, is);
+            |was: &pb::Stop, is: &pb::Stop| was.name == is.name || (!reused && share_id(was, is));
         let indexes = align(old, new, same);
+        // A position identifies a stop only if every known stop has kept its own.
         let by_position = old.len() == new.len()
             && indexes.iter().enumerate().all(|(at, found)| match found {
                 Some(found) => *found == at,
                 None => lists.may_be_renamed(&old[at], &new[at]),
             });
+        // Otherwise the time and the name must show it, and the node needs an old id to pair by.
         let is_renamed = |was: &pb::Stop, is: &pb::Stop| {
             !was.id.is_empty()
                 && share_time(was, is)
                 && are_related(&was.name, &is.name)
                 && lists.may_be_renamed(was, is)
         };
-        let renamed = match by_position {
-            true => in_order(),
-            false => align(old, new, |was, is| same(was, is) || is_renamed(was, is)),
+        let renamed = if by_position {
+            in_order()
+        } else {
+            align(old, new, |was, is| same(was, is) || is_renamed(was, is))
         };
         let added = (0..new.len()).filter(|at| indexes[*at].is_none());
         let possible_renames = Vec::from_iter(added.filter_map(|at| Some((renamed[at]?, at))));
@@ -135,8 +159,9 @@ impl StopMatch {
         let mut stops = new.to_vec();
         if self.needs_old_ids {
             for (stop, at) in stops.iter_mut().zip(&self.indexes) {
-                let ids = at.map(|at| (old[at].id.clone(), old[at].station.clone()));
-                (stop.id, stop.station) = ids.unwrap_or_default();
+                let was = at.map(|at| &old[at]);
+                stop.id = was.map(|was| was.id.clone()).unwrap_or_default();
+                stop.station = was.map(|was| was.station.clone()).unwrap_or_default();
             }
         }
         stops
@@ -158,8 +183,10 @@ impl StopMatch {
         let kept =
             self.indexes.iter().position(is_kept).zip(self.indexes.iter().rposition(is_kept));
         for (at, stop) in new.iter_mut().enumerate() {
-            if kept.is_none_or(|(first, last)| at < first || at > last) {
-                (stop.no_boarding, stop.no_alighting) = (true, true);
+            let is_on_new_end = kept.is_none_or(|(first, last)| at < first || at > last);
+            if is_on_new_end {
+                stop.no_boarding = true;
+                stop.no_alighting = true;
             }
         }
     }
@@ -194,10 +221,15 @@ impl StopLists<'_> {
             let mut named = others.iter().filter(|other| other.name == stop.name);
             named.any(|other| !own.iter().any(|it| it.name == other.name && share_id(it, other)))
         };
-        has_other_id(was, self.old, self.new)
-            || has_other_id(is, self.new, self.old)
-            || !are_related(&was.name, &is.name)
-                && (self.names.are_distinct(&was.name, &is.name) || self.has_better_match(was, is))
+        // One of the names is in both lists under different ids, so the ids have moved.
+        if has_other_id(was, self.old, self.new) || has_other_id(is, self.new, self.old) {
+            return true;
+        }
+        // A longer or shorter form of the name, under the same id, is the same place.
+        if are_related(&was.name, &is.name) {
+            return false;
+        }
+        self.names.are_distinct(&was.name, &is.name) || self.has_better_match(was, is)
     }
 
     /// Whether no known name or time contradicts that `is` is `was` under a new name.
@@ -205,9 +237,12 @@ impl StopLists<'_> {
         if has_name(self.new, was) || has_name(self.old, is) {
             return false;
         }
+        if are_related(&was.name, &is.name) {
+            return true;
+        }
         // Several places can have one name, so the operator may confirm an id.
         let is_elsewhere = self.names.are_distinct(&was.name, &is.name) && !share_id(was, is);
-        are_related(&was.name, &is.name) || !is_elsewhere && !self.has_better_match(was, is)
+        !is_elsewhere && !self.has_better_match(was, is)
     }
 
     /// Whether the two differ in time, and another new name has the time or the words of `was`.
@@ -223,7 +258,8 @@ fn align(
     new: &[pb::Stop],
     same: impl Fn(&pb::Stop, &pb::Stop) -> bool,
 ) -> Vec<Option<usize>> {
-    let weight = |was, is| same(was, is).then(|| 1 + u16::from(share_time(was, is)));
+    let weight =
+        |was, is| if same(was, is) { Some(1 + u16::from(share_time(was, is))) } else { None };
     // `best[i][j]` is the weight of the heaviest common subsequence of `old[i..]` and `new[j..]`.
     let mut best = vec![vec![0; new.len() + 1]; old.len() + 1];
     for (i, was) in old.iter().enumerate().rev() {
@@ -232,7 +268,9 @@ fn align(
             best[i][j] = paired.max(best[i + 1][j]).max(best[i][j + 1]);
         }
     }
-    let (mut indexes, mut i, mut j) = (vec![None; new.len()], 0, 0);
+    let mut indexes = vec![None; new.len()];
+    let mut i = 0;
+    let mut j = 0;
     while best[i][j] > 0 {
         if best[i][j] == best[i + 1][j] {
             i += 1;
@@ -240,7 +278,8 @@ fn align(
             j += 1;
         } else {
             indexes[j] = Some(i);
-            (i, j) = (i + 1, j + 1);
+            i += 1;
+            j += 1;
         }
     }
     indexes
