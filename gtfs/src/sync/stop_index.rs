@@ -1,4 +1,15 @@
 //! Finds the stops of a trip on sale in the feed by their codes and coordinates.
+//!
+//! For each stop whose earlier location is known, the first rule that applies decides:
+//!
+//! 1. It stays as it is if the feed has its name, under its id or not known to be over 1 km away.
+//! 2. It becomes the stop with its code within 1 km, or at its coordinates within 30 m, unless
+//!    those of several stations qualify.
+//! 3. It loses its ids if its id now belongs to an unrelated name over 1 km away.
+//!
+//! For example, seat 1A is booked to Market, with the id 12. The next feed has no Market, but a
+//! Town Hall with the id 40 that is 10 m away. The stop becomes Town Hall, and 1A stays booked. If
+//! a Museum is within 30 m too, and the departure calls at both, neither is chosen.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -41,7 +52,10 @@ impl<'a> StopIndex<'a> {
             index.by_id.insert(stop_key(&stop.id), stop);
             index.by_name.entry(label(&stop.name)).or_default().push(stop);
             index.by_code.entry(stop.location.code).or_default().push(stop);
-            index.by_latitude.extend((stop.location.latitude != 0).then_some(stop));
+            let has_coordinates = stop.location.latitude != 0;
+            if has_coordinates {
+                index.by_latitude.push(stop);
+            }
         }
         index.by_code.remove(&0);
         index.by_latitude.sort_by_key(|stop| stop.location.latitude);
@@ -62,17 +76,25 @@ impl<'a> StopIndex<'a> {
             let earlier = || Some(self.previous.as_ref()?.find(stop)?.location);
             let Some(location) = stored.get(&at).copied().or_else(earlier) else { continue };
             let is_elsewhere = |it: &Stop| is_far(location, it);
-            if self.named(stop).any(|it| *it.id == *stop.id || !is_elsewhere(it)) {
+            // Several places can have one name, so a distant stop of that name proves nothing.
+            let keeps_name = self.named(stop).any(|it| *it.id == *stop.id || !is_elsewhere(it));
+            if keeps_name {
                 continue;
             }
             if let Some(new) = self.successor(stop, location, departure) {
-                (stop.id, stop.station) = (stop_key(&new.id), stop_key(&new.station));
+                stop.id = stop_key(&new.id);
+                stop.station = stop_key(&new.station);
                 stop.name = new.name.to_string();
-            } else if let Some(other) = self.by_id.get(&stop.id)
-                && is_elsewhere(other)
-                && !are_related(&stop.name, &other.name)
-            {
-                (stop.id, stop.station) = Default::default();
+                continue;
+            }
+            // A reused id would move the stop's bookings to another place.
+            let is_id_reused = self
+                .by_id
+                .get(&stop.id)
+                .is_some_and(|other| is_elsewhere(other) && !are_related(&stop.name, &other.name));
+            if is_id_reused {
+                stop.id.clear();
+                stop.station.clear();
             }
         }
         stops
@@ -109,6 +131,7 @@ impl<'a> StopIndex<'a> {
         if !found.iter().any(is_here) {
             found.extend(self.around_latitude(location.latitude).filter(is_here));
         }
+        // The levels of a station share their coordinates, so the departure chooses among them.
         if let Some(stops) = departure {
             found.retain(|new| {
                 let has_coordinates = location.metres_to(new.location).is_some();
@@ -119,10 +142,12 @@ impl<'a> StopIndex<'a> {
         }
         let best = *found.iter().find(|it| *it.id == *old.id).or(found.first())?;
         let is_same_station = |it: &&Stop| {
-            label(&it.name) == label(&best.name)
-                || !it.station.is_empty() && it.station == best.station
+            let has_same_name = label(&it.name) == label(&best.name);
+            let has_same_parent = !it.station.is_empty() && it.station == best.station;
+            has_same_name || has_same_parent
         };
-        found.iter().all(is_same_station).then_some(best)
+        let is_unambiguous = found.iter().all(is_same_station);
+        if is_unambiguous { Some(best) } else { None }
     }
 
     fn around_latitude(&self, latitude: u32) -> impl Iterator<Item = &'a Stop> {
