@@ -1,5 +1,16 @@
 //! Matches trips whose stops or times have changed. A pair must be clearly better than every other
 //! pair of its trip or its departure; otherwise both are ambiguous.
+//!
+//! 1. A trip and a departure form a pair if they share most stops at nearby times. With the same
+//!    id, two stops at any time are enough, or one on the same route if an end stays.
+//! 2. A pair is *certain* if its retiming is within the limit for its id and route.
+//! 3. A certain pair that beats all its open rivals is matched, which closes them.
+//! 4. A pair that is left makes its live trip ambiguous, if it is certain or the trip needs the
+//!    operator's confirmation.
+//!
+//! For example, a trip with seat 1A booked leaves at 10:00, and the publisher renumbers its route.
+//! With departures at 10:02 and 10:10, it matches the first, which is five times as close. With
+//! departures at 10:02 and 10:04, it is ambiguous.
 
 use std::collections::{HashMap, HashSet};
 
@@ -49,13 +60,20 @@ struct Pair {
 
 impl Pair {
     fn beats(&self, other: &Self) -> bool {
+        // A departure with another route and another id only resembles the trip.
+        let is_other_unrelated = !other.same_route && !other.same_id;
+        if is_other_unrelated {
+            return true;
+        }
+        // Publishers reuse ids, so even one that looks stable yields to nearly the same times.
         let may_override = !other.stable_id || self.distance <= MAX_OVERRIDE_S;
-        if !other.same_route && !other.same_id || may_override && self.is_clearly_closer(other) {
+        if may_override && self.is_clearly_closer(other) {
             return true;
         }
         if self.stable_id {
             return !other.is_clearly_closer(self);
         }
+        // The id counts before the title, and neither outweighs a greater distance.
         let has_more_evidence = (self.same_id, self.same_title) > (other.same_id, other.same_title);
         has_more_evidence && self.distance <= other.distance
     }
@@ -79,8 +97,9 @@ impl IdHistory<'_> {
     /// Whether the trip's id dates from before a renumbering of its route.
     fn may_be_reused(&self, trip: &OnSale) -> bool {
         let Departure { key, route, .. } = &trip.departure;
+        let has_id_of_its_import = trip.id.as_str() == key;
         self.renumbered_now.contains(route)
-            || trip.id.as_str() == key && self.renumbered_ever.contains(route)
+            || (has_id_of_its_import && self.renumbered_ever.contains(route))
     }
 }
 
@@ -102,15 +121,20 @@ impl Matcher<'_> {
         let mut pending = Vec::from_iter(0..pairs.len());
         while let Some(at) = pending.pop() {
             let pair = &pairs[at];
-            if open[at] && pair.certain && rivals(at).all(|it| !open[it] || pair.beats(&pairs[it]))
-            {
-                self.pair(pair.trip, pair.departure);
-                open[at] = false;
-                for beaten in rivals(at) {
+            if !open[at] || !pair.certain {
+                continue;
+            }
+            let beats_open_rivals = rivals(at).all(|it| !open[it] || pair.beats(&pairs[it]));
+            if !beats_open_rivals {
+                continue;
+            }
+            self.pair(pair.trip, pair.departure);
+            open[at] = false;
+            for beaten in rivals(at) {
+                if open[beaten] {
+                    open[beaten] = false;
                     // Its other rivals may be the best now.
-                    if std::mem::take(&mut open[beaten]) {
-                        pending.extend(rivals(beaten));
-                    }
+                    pending.extend(rivals(beaten));
                 }
             }
         }
@@ -142,15 +166,20 @@ impl Matcher<'_> {
         }
         found.sort_unstable();
         found.dedup();
-        let (before, after) = (ids_by_series(trips), ids_by_series(departures));
+        let before = ids_by_series(trips);
+        let after = ids_by_series(departures);
         let stable = before.into_iter().filter(|(series, ids)| after.get(series) == Some(ids));
         let stable = stable.flat_map(|(_, ids)| ids).collect();
         let mut ids = IdHistory { stable, ..IdHistory::default() };
         for (trip, found) in self.trips.iter().zip(&self.matches.of_trips) {
             if let Match::One(at) = found {
                 let Departure { key, route, .. } = &self.departures[*at];
-                ids.renumbered_now.extend((trip.departure.key != *key).then_some(route));
-                ids.renumbered_ever.extend((trip.id.as_str() != key).then_some(route));
+                if trip.departure.key != *key {
+                    ids.renumbered_now.insert(*route);
+                }
+                if trip.id.as_str() != key {
+                    ids.renumbered_ever.insert(*route);
+                }
             }
         }
         found
@@ -162,9 +191,13 @@ impl Matcher<'_> {
     /// `None` if the two are different departures.
     fn compare(&self, trip: usize, departure: usize, ids: &IdHistory<'_>) -> Option<Pair> {
         let on_sale = &self.trips[trip];
-        let (old, new) = (&on_sale.departure, &self.departures[departure]);
-        let (same_id, same_route) = (old.key == new.key, old.route == new.route);
+        let old = &on_sale.departure;
+        let new = &self.departures[departure];
+        let same_id = old.key == new.key;
+        let same_route = old.route == new.route;
         let lengths = [old, new].map(|it| it.pattern.visits.len());
+        // A trip without the feed's times is compared by its own, which the operator may have
+        // delayed.
         let may_be_delayed = on_sale.published.is_none()
             && same_route
             && old.times == new.times
@@ -186,14 +219,28 @@ impl Matcher<'_> {
         }
         let total = shifts.iter().map(|it| it.shift_s).fold(0, i64::saturating_add);
         let shift = total / shifts.len() as i64;
-        let certain = match (same_id, same_route) {
-            (true, _) if !on_sale.has_sales && !on_sale.cancelled => true,
-            (true, true) if !ids.may_be_reused(on_sale) => shift <= MAX_SAME_ID_SHIFT_S,
-            (false, true) if old.has_frequency() => shift <= MAX_FREQUENCY_SHIFT_S,
-            (true, _) | (false, true) => shift <= MAX_SHIFT_S,
-            (false, false) if shift == 0 || old.route == 0 => false,
-            (false, false) => return None,
+        let has_no_booking_to_move = !on_sale.has_sales && !on_sale.cancelled;
+        // An id that survives a renumbering of its route does not prove a delay.
+        let is_id_reliable = same_id && same_route && !ids.may_be_reused(on_sale);
+        let certain = if same_id && has_no_booking_to_move {
+            true
+        } else if is_id_reliable {
+            shift <= MAX_SAME_ID_SHIFT_S
+        } else if !same_id && same_route && old.has_frequency() {
+            shift <= MAX_FREQUENCY_SHIFT_S
+        } else if same_id || same_route {
+            shift <= MAX_SHIFT_S
+        } else {
+            // Trains of other routes often follow each other over the same stops. Only the same
+            // times, or a route that the publisher has renamed, leave a doubt.
+            let may_be_same = shift == 0 || old.route == 0;
+            if !may_be_same {
+                return None;
+            }
+            false
         };
+        let stable_id =
+            same_id && certain && shift <= MAX_SAME_ID_SHIFT_S && ids.stable.contains(&*old.key);
         let changed_stops = (lengths[0] + lengths[1] - 2 * shifts.len()) as i64;
         Some(Pair {
             trip,
@@ -203,16 +250,14 @@ impl Matcher<'_> {
             same_route,
             same_title: old.title == new.title,
             same_id,
-            stable_id: same_id
-                && certain
-                && shift <= MAX_SAME_ID_SHIFT_S
-                && ids.stable.contains(&*old.key),
+            stable_id,
         })
     }
 }
 
 fn share_an_end(old: &Departure, new: &Departure) -> bool {
-    let (old, new) = (&old.pattern.visits, &new.pattern.visits);
+    let old = &old.pattern.visits;
+    let new = &new.pattern.visits;
     old[0].same_stop(&new[0]) || old[old.len() - 1].same_stop(&new[new.len() - 1])
 }
 
