@@ -1,5 +1,18 @@
 //! Finds departures that take over all or part of another trip on sale, as after a split, a merge
 //! or a replacement. Such a departure must wait until that trip has given the part up.
+//!
+//! 1. A trip without a match loses its whole run, and a matched one the ends that its departure
+//!    lacks. A departure gains sections in the same way.
+//! 2. A lost and a gained section overlap if they are the same service, or share a leg whose stops
+//!    may have been renamed.
+//! 3. A copy that the operator's match has replaced, and a delayed trip whose times the feed may
+//!    have adopted, overlap too.
+//! 4. A trip with sales or a stopped sale becomes ambiguous, unless the operator has matched it or
+//!    the departure.
+//!
+//! For example, a trip from Central over Riverside to Coast now ends at Riverside. A new departure
+//! of its route leaves Riverside for Coast at the same time. That opens only after the trip has
+//! been shortened. If seat 1A is booked on the trip, the operator must first `--match` it.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
@@ -70,14 +83,16 @@ impl<'a> Matcher<'a> {
         let pairs = self.departures.iter().enumerate().filter_map(|(at, it)| {
             let trip = *delayed.get(&(&it.key, it.start))?;
             let found = [&self.matches.of_trips[trip], &self.matches.of_departures[at]];
-            found.contains(&&Match::None).then_some((trip, at))
+            let lacks_match = found.contains(&&Match::None);
+            if lacks_match { Some((trip, at)) } else { None }
         });
         pairs.collect()
     }
 
     /// Pairs of a trip that loses a section and a departure that gains it.
     fn overlaps(&self) -> BTreeSet<(usize, usize)> {
-        let (lost, mut found) = (self.lost_sections(), BTreeSet::new());
+        let lost = self.lost_sections();
+        let mut found = BTreeSet::new();
         if lost.is_empty() {
             return found;
         }
@@ -89,9 +104,12 @@ impl<'a> Matcher<'a> {
             let keys = keys(self.departures[departure].route, gained);
             for (trip, section) in index.lookup(keys, WINDOW_S).into_iter().map(|at| lost[at]) {
                 let handover = Handover { trip, lost: section, departure, gained };
-                if self.matches.of_trips[trip] != Match::One(departure)
-                    && (self.is_same_service(handover) || self.takes_renamed_leg(handover))
-                {
+                // One update changes both ends of a trip, so it need not wait for itself.
+                let is_own_departure = self.matches.of_trips[trip] == Match::One(departure);
+                if is_own_departure {
+                    continue;
+                }
+                if self.is_same_service(handover) || self.takes_renamed_leg(handover) {
                     found.insert((trip, departure));
                 }
             }
@@ -102,15 +120,21 @@ impl<'a> Matcher<'a> {
     fn lost_sections(&self) -> Sections<'a> {
         let mut lost = Vec::new();
         for (at, trip) in self.trips.iter().enumerate().filter(|(_, trip)| !trip.cancelled) {
+            // A trip with another tag still counts, because `--feed-id` may be misspelled.
+            let is_unrelated = trip.owner.is_foreign() && !trip.tagged;
+            if is_unrelated {
+                continue;
+            }
             let sections = match self.matches.of_trips[at] {
-                _ if trip.owner.is_foreign() && !trip.tagged => continue,
                 Match::One(own) => ends_beyond(&trip.departure, &self.departures[own]),
                 _ => vec![trip.departure.section()],
             };
             for section in sections {
                 lost.push((at, section));
-                let delayed = Section { start: section.start + trip.delay_s, ..section };
-                lost.extend((trip.delay_s != 0).then_some((at, delayed)));
+                // The feed may have adopted the operator's delay.
+                if trip.delay_s != 0 {
+                    lost.push((at, Section { start: section.start + trip.delay_s, ..section }));
+                }
             }
         }
         lost
@@ -133,22 +157,30 @@ impl<'a> Matcher<'a> {
     }
 
     fn is_same_service(&self, Handover { trip, lost, departure, gained }: Handover<'_>) -> bool {
-        let (trip, new) = (&self.trips[trip], &self.departures[departure]);
+        let trip = &self.trips[trip];
+        let new = &self.departures[departure];
         let old = &trip.departure;
         // The route of a trip is unknown after the publisher has renamed it.
-        let same_route = old.route == new.route || old.route == 0 && trip.owner == Owner::ThisFeed;
+        let is_route_renamed = old.route == 0 && trip.owner == Owner::ThisFeed;
+        let same_route = old.route == new.route || is_route_renamed;
         let same_day = split_key(&new.key).is_some_and(|(_, day)| day == trip.day);
         let are_whole = lost.visits.len() == old.pattern.visits.len()
             && gained.visits.len() == new.pattern.visits.len();
         let common = |window_s| lost.common_stops_by(gained, window_s, Visit::similar_stop).len();
         if same_route && same_day {
-            return common(if are_whole { WINDOW_S } else { MAX_SHIFT_S }) >= 2
-                || are_whole && may_be_renamed(lost, gained);
+            // A trip that replaces the whole of another may differ more in time than a section.
+            let window_s = if are_whole { WINDOW_S } else { MAX_SHIFT_S };
+            let shares_a_ride = common(window_s) >= 2;
+            return shares_a_ride || (are_whole && may_be_renamed(lost, gained));
         }
-        // Trains of other routes often follow each other over a few stops.
+        // Trains of other routes often follow each other over a few stops. Two stops therefore
+        // count only at exactly the same times, and a retimed section needs most of its stops.
+        let may_be_related = same_route || !trip.owner.is_foreign();
+        if may_be_related && common(0) >= 2 {
+            return true;
+        }
         let most = lost.visits.len().min(gained.visits.len()) / 2 + 1;
-        (same_route || !trip.owner.is_foreign()) && common(0) >= 2
-            || trip.owner == Owner::ThisFeed && common(MAX_MOVED_SHIFT_S) >= most
+        trip.owner == Owner::ThisFeed && common(MAX_MOVED_SHIFT_S) >= most
     }
 
     /// Whether a leg passes from the trip to the departure, with another name at one or both ends.
@@ -190,7 +222,9 @@ fn is_same_leg(was: Section<'_>, is: Section<'_>, same_route: bool) -> bool {
     let shift_s = (old[0] - new[0]).abs().max((old[1] - new[1]).abs());
     let known = [0, 1].map(|at| was.visits[at].similar_stop(&is.visits[at]));
     let names_are_gone = (0..2).all(|at| known[at] || was.visits[at].name_unused);
-    match [same_route, known.contains(&true), names_are_gone].iter().filter(|it| **it).count() {
+    let has_known_stop = known.contains(&true);
+    let agreements = [same_route, has_known_stop, names_are_gone].iter().filter(|it| **it).count();
+    match agreements {
         3 => shift_s <= MAX_SHIFT_S,
         2 => shift_s == 0,
         _ => false,
@@ -206,8 +240,11 @@ fn may_be_renamed(old: Section<'_>, new: Section<'_>) -> bool {
 
 /// The sections of `own` before the first and after the last stop that it shares with `other`.
 fn ends_beyond<'a>(own: &'a Departure, other: &Departure) -> Vec<Section<'a>> {
-    let (whole, others) = (own.section().served(), other.section().served());
-    if own.pattern.names == other.pattern.names && whole.visits.len() == others.visits.len() {
+    let whole = own.section().served();
+    let others = other.section().served();
+    let serves_same_stops =
+        own.pattern.names == other.pattern.names && whole.visits.len() == others.visits.len();
+    if serves_same_stops {
         return Vec::new();
     }
     let [near, all] =
