@@ -298,7 +298,14 @@ async fn a_retry_after_cancellation_is_marked_resent() {
 async fn without_any_node_nothing_happened() {
     clock::start();
     let node = fake::single(Arc::new(yes)).await;
-    let options = Options { deadline: Duration::from_millis(400), ..quick() };
+    // An attempt that is open at the deadline has an unknown outcome. With three retries, all have
+    // failed long before it.
+    let options = Options {
+        deadline: Duration::from_secs(1),
+        retry_burst: 3,
+        retries_per_second: 0,
+        ..quick()
+    };
     let client = Client::connect([&node.endpoint], options.clone()).await.unwrap();
     node.stop();
     // Connections that the node had accepted end some time after it stopped listening.
