@@ -14,6 +14,7 @@
 
 use mutants::FaultMutant;
 
+use crate::ids::Fence;
 use crate::seat_map::{CommandRef, OpRef, Refusal, SeatMap};
 
 /// How a shard has arrived at an outcome.
@@ -39,21 +40,34 @@ pub(super) fn is_final(
             map.records_refusal(command, refusal)
                 || FaultMutant::CallsUnstoredRefusalsFinal.is_planted()
         }
-        Source::Replay => true,
+        // The id of a waiting party is only reserved. It is free again if the party leaves.
+        Source::Replay => map.waitlist_entry(command.id.into()).is_none(),
     };
     is_stored || is_permanent(command, refusal)
 }
 
 /// Whether the hold has left the state that the command needs, and cannot return to it.
 fn is_permanent(command: &CommandRef<'_>, refusal: &Refusal) -> bool {
+    let op = &command.body.op;
+    let needs_live_hold = matches!(op, OpRef::Release(_) | OpRef::BeginPayment(_));
+    let is_confirm = matches!(op, OpRef::Confirm(_));
     match refusal {
         // The hold has ended. Not even a late confirm takes its seats again.
         Refusal::HoldReleased | Refusal::HoldCancelled => true,
-        // A late confirm can still turn an expired hold into a booking, so a confirm or cancel may
-        // yet run. Neither a booking nor an expired hold ever becomes a live hold again.
-        Refusal::HoldConfirmed { .. } | Refusal::HoldExpired { .. } => {
-            matches!(command.body.op, OpRef::Release(_) | OpRef::BeginPayment(_))
-        }
+        // A booking never becomes a hold again.
+        Refusal::HoldConfirmed { .. } => needs_live_hold || is_confirm,
+        // Nor does an expired hold. But a late confirm can book it, so a confirm or cancel may run.
+        Refusal::HoldExpired { .. } => needs_live_hold,
+        // Fences only grow, so an outdated one stays outdated.
+        Refusal::HoldFenced { fence } => required_fence(command).is_some_and(|own| own < *fence),
         _ => false,
+    }
+}
+
+/// The fence of a confirm or cancel. Other commands with a fence have an id.
+fn required_fence(command: &CommandRef<'_>) -> Option<Fence> {
+    match &command.body.op {
+        OpRef::Confirm(confirm) => confirm.fence,
+        _ => command.body.conditions().fence.map(Fence::new),
     }
 }

@@ -6,7 +6,9 @@
 //!
 //! 1. If a restore or unsafe recovery has lost the position, the read fails.
 //! 2. If this replica has applied the position, it answers.
-//! 3. Otherwise only the leader answers, under its lease, as for a default read.
+//! 3. A follower that has not applied it yet names the leader.
+//! 4. A leader with a lease has applied every acknowledged command. A later position is therefore
+//!    from another log, such as that of a cluster that was created again, and the read fails.
 //!
 //! Example: a backup ends at index 40, and a confirm has index 50. After the restore, the next entry
 //! has a position above 2^30. A read after index 30 is answered, and one after index 50 fails.
@@ -14,6 +16,7 @@
 use std::time::Duration;
 
 use mutants::FaultMutant;
+use raft::Leadership;
 use tokio::sync::oneshot;
 
 use super::read_queue::{Query, Read};
@@ -29,7 +32,7 @@ const POSITION_WAIT: Duration = Duration::from_millis(100);
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SessionFailure {
-    /// A restore or unsafe recovery has lost the command at the position.
+    /// The command at the position is not in the log, for example after a restore.
     Lost,
     /// As for any read. A follower that is behind names the leader.
     Read(ReadFailure),
@@ -79,25 +82,24 @@ impl Shard {
         query: Box<dyn Query>,
         lost: oneshot::Sender<()>,
     ) {
-        let is_lost = self.positions.lost.iter().any(|range| range.contains(position));
-        if is_lost && !FaultMutant::ReadsAfterLostPositions.is_planted() {
+        let leadership = self.leadership();
+        // Until the first entry of a new history is applied, that history has no positions yet.
+        let awaits_history = self.sequencer.history.wanted > self.history.id;
+        let has_all_commands = leadership.may_answer && !awaits_history;
+        let newest_index = self.applied.index.max(self.positions.replayed_index);
+        let is_beyond_log = has_all_commands && position > self.history.last_position(newest_index);
+        let is_skipped = self.positions.lost.iter().any(|range| range.contains(position));
+        if (is_skipped || is_beyond_log) && !FaultMutant::ReadsAfterLostPositions.is_planted() {
             // The caller looks for this once the query has been dropped.
             let _ = lost.send(());
             return;
         }
-        if position <= self.included_position() || FaultMutant::IgnoresReadPositions.is_planted() {
+        let is_included = has_all_commands || position <= self.included_position();
+        if is_included || FaultMutant::IgnoresReadPositions.is_planted() {
             return self.read(trip, true, query);
         }
-        // Until the first entry of a new history is applied, a lost position looks like a future
-        // one, and the leader would answer without that command.
-        let awaits_history = self.sequencer.history.wanted > self.history.id;
-        if awaits_history {
-            let leadership = self.leadership();
-            let failure =
-                ReadFailure::NotLeader { leader: leadership.leader, leads: leadership.leads };
-            return query.run(Err(failure));
-        }
-        self.read(trip, false, query);
+        let Leadership { leader, leads, .. } = leadership;
+        query.run(Err(ReadFailure::NotLeader { leader, leads }));
     }
 
     /// The position up to which every trip includes the log.

@@ -107,3 +107,14 @@ async fn a_restored_leader_answers_no_later_position_before_its_history_has_begu
     let retry_soon = ReadFailure::NotLeader { leader: Some(1), leads: true };
     assert_eq!(read(&leader, lost).await, Err(SessionFailure::Read(retry_soon)));
 }
+
+#[tokio::test]
+async fn the_leader_refuses_a_position_that_its_log_has_never_reached() {
+    let leader = leader().await;
+    hold(&leader, 1, "1A").await;
+    let foreign = LogPosition::new(LogIndex::new(leader.entries() + 100), 0);
+    assert_eq!(read(&leader, foreign).await, Err(SessionFailure::Lost));
+    leader.log.may_answer.store(false, Ordering::SeqCst);
+    let retry_soon = ReadFailure::NotLeader { leader: Some(1), leads: true };
+    assert_eq!(read(&leader, foreign).await, Err(SessionFailure::Read(retry_soon)));
+}

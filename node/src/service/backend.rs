@@ -6,6 +6,7 @@ use actors::clock::Clock;
 use actors::ids::Timestamp;
 use tokio::sync::watch;
 
+use super::MarkedRequests;
 use crate::bundle::pause::BundlePause;
 use crate::config::options::ClientOptions;
 use crate::faults::Faults;
@@ -23,6 +24,7 @@ pub(crate) struct Backend {
     pub(crate) faults: Arc<Faults>,
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) bundle_pause: Arc<BundlePause>,
+    pub(crate) marked: Arc<MarkedRequests>,
     pub(crate) clients: ClientOptions,
     /// Set when open streams must end.
     pub(crate) closing: watch::Receiver<bool>,

@@ -39,4 +39,5 @@ mod waitlist;
 
 pub(crate) use backend::Backend;
 pub(crate) use parts::Leaders;
+pub(crate) use refusal_mask::MarkedRequests;
 pub(crate) use router::{Handles, client_services};

@@ -27,8 +27,8 @@ use super::backend::Backend;
 use super::call_limits::decoding_problem;
 use super::forward::Forwarder;
 use super::pipeline_reads::{self, Read};
-use super::refusal_mask::needs_mask;
-use super::reply_sinks::{Dialect, Queue, StreamSink, put, tagged};
+use super::refusal_mask::{MarkedRequests, needs_mask};
+use super::reply_sinks::{Attempt, Queue, StreamSink, put, tagged};
 use super::spans;
 use crate::faults::{Faults, Injection, Late, overloaded};
 use crate::net::closed;
@@ -54,16 +54,14 @@ type Outbound = BoxStream<'static, Result<Replies, Status>>;
 
 /// Starts to read the commands and returns the response stream.
 pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Outbound {
-    let dialect = Dialect {
-        has_legacy_codes: node.clients.legacy_codes && !wants_exact_codes(request.metadata()),
-        masks_refusals: needs_mask(request.metadata()),
-    };
+    let legacy_codes = node.clients.legacy_codes && !wants_exact_codes(request.metadata());
+    let marked = needs_mask(request.metadata()).then(|| Arc::clone(&node.marked));
     let shards = node.shards.clone();
     let queue = Arc::new(Queue::default());
     let in_flight = Arc::new(Window::default());
     let (refusals, refused) = mpsc::channel(REFUSALS_QUEUED);
     let reader = Reader {
-        sinks: shards.ids().map(|shard| queue.sink(shard, false)).collect(),
+        sinks: shards.ids().map(|shard| queue.sink(shard, Attempt::Unmarked)).collect(),
         queue: Arc::clone(&queue),
         shards: shards.clone(),
         in_flight: Arc::clone(&in_flight),
@@ -71,6 +69,7 @@ pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Ou
         traffic: Arc::clone(&node.traffic),
         clock: Arc::clone(&node.clock),
         faults: Arc::clone(&node.faults),
+        marked,
         guard: scope::caller()
             .map(|caller| Guard { caller, forwarder: Forwarder::new(node.clone()) }),
     };
@@ -80,8 +79,17 @@ pub(super) fn serve(node: &Backend, request: Request<Streaming<Commands>>) -> Ou
     let ready = VecDeque::new();
     let _pipeline = node.traffic.pipeline();
     let broken = None;
-    let writer =
-        Writer { shards, queue, in_flight, refused, open: true, broken, ready, dialect, _pipeline };
+    let writer = Writer {
+        shards,
+        queue,
+        in_flight,
+        refused,
+        open: true,
+        broken,
+        ready,
+        legacy_codes,
+        _pipeline,
+    };
     futures::stream::unfold(writer, |mut writer| async move {
         writer.next().await.map(|message| (message, writer))
     })
@@ -122,6 +130,8 @@ struct Reader {
     traffic: Arc<Traffic>,
     clock: Arc<dyn Clock>,
     faults: Arc<Faults>,
+    /// Only for an SDK that needs the [mask](super::refusal_mask).
+    marked: Option<Arc<MarkedRequests>>,
     /// Only with `[auth]`.
     guard: Option<Guard>,
 }
@@ -331,7 +341,9 @@ impl Reader {
             self.queue.traced.add(tag, hold);
         }
         let sink = if resent {
-            self.queue.sink(shard, true)
+            let request = (routed.trip.as_str(), routed.command.id.as_bytes());
+            let is_masked = self.marked.as_ref().is_some_and(|marked| marked.is_recent(request));
+            self.queue.sink(shard, if is_masked { Attempt::Masked } else { Attempt::Marked })
         } else {
             Arc::clone(&self.sinks[shard.get() as usize])
         };
@@ -375,7 +387,8 @@ struct Writer {
     broken: Option<Status>,
     /// Encoded messages in send order.
     ready: VecDeque<Replies>,
-    dialect: Dialect,
+    /// The client may know only the refusal codes of 0.1.0.
+    legacy_codes: bool,
     _pipeline: OpenPipeline,
 }
 
@@ -395,7 +408,7 @@ impl Writer {
                     if is_followed() {
                         self.queue.traced.replied(&answers);
                     }
-                    let put = |into: &mut _, one| put(into, &self.shards, self.dialect, one);
+                    let put = |into: &mut _, one| put(into, &self.shards, self.legacy_codes, one);
                     self.ready = messages(answers, put);
                 }
                 refused = self.refused.recv(), if self.open => match refused {
@@ -445,6 +458,7 @@ mod tests {
             traffic: Arc::default(),
             clock: Arc::new(SystemClock::start()),
             faults: Arc::default(),
+            marked: None,
             guard: None,
         };
         let mut reading = std::pin::pin!(reader.run(requests.boxed()));

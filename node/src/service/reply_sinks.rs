@@ -47,8 +47,7 @@ impl AnswerSink for UnarySink {
 /// The sink that queues one shard's replies for a stream's writer.
 pub(super) struct StreamSink {
     shard: ShardId,
-    /// Whether it receives the replies to attempts that are marked as resent.
-    is_resent: bool,
+    attempt: Attempt,
     queue: Arc<Queue>,
 }
 
@@ -56,17 +55,18 @@ pub(super) struct StreamSink {
 pub(super) struct Tagged {
     shard: ShardId,
     pub(super) tag: u32,
-    is_resent: bool,
+    attempt: Attempt,
     pub(super) answer: Answered,
 }
 
-/// How the replies of a stream are adapted to an earlier SDK.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Dialect {
-    /// The client may know only the refusal codes of 0.1.0.
-    pub(super) has_legacy_codes: bool,
-    /// See [`super::refusal_mask`].
-    pub(super) masks_refusals: bool,
+/// The kind of attempt that a reply answers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Attempt {
+    Unmarked,
+    /// It is marked as resent.
+    Marked,
+    /// Likewise, from an SDK that needs the [mask](super::refusal_mask).
+    Masked,
 }
 
 /// A stream's pending replies from all shards, bounded by the stream's window.
@@ -105,8 +105,8 @@ impl Waiting {
 }
 
 impl Queue {
-    pub(super) fn sink(self: &Arc<Self>, shard: ShardId, is_resent: bool) -> Arc<StreamSink> {
-        Arc::new(StreamSink { shard, is_resent, queue: Arc::clone(self) })
+    pub(super) fn sink(self: &Arc<Self>, shard: ShardId, attempt: Attempt) -> Arc<StreamSink> {
+        Arc::new(StreamSink { shard, attempt, queue: Arc::clone(self) })
     }
 
     /// Waits for replies and takes them all. May return none, such as after a dropped reply.
@@ -135,8 +135,8 @@ impl AnswerSink for StreamSink {
     }
 
     fn answer_batch(&self, answers: &mut dyn Iterator<Item = (u32, Answered)>) {
-        let Self { shard, is_resent, .. } = *self;
-        let tagged = answers.map(|(tag, answer)| Tagged { shard, tag, is_resent, answer });
+        let Self { shard, attempt, .. } = *self;
+        let tagged = answers.map(|(tag, answer)| Tagged { shard, tag, attempt, answer });
         let first = self.queue.waiting.lock().add(tagged);
         if first {
             self.queue.filled.notify_one();
@@ -165,10 +165,10 @@ pub(super) fn encode(
     }
 }
 
-/// Encodes a pipeline reply.
-pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, dialect: Dialect, one: Tagged) {
-    let is_masked = dialect.masks_refusals && one.is_resent;
-    if !is_masked && !dialect.has_legacy_codes {
+/// Encodes a pipeline reply. With `legacy_codes`, it has the refusal codes of 0.1.0.
+pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, legacy_codes: bool, one: Tagged) {
+    let is_masked = one.attempt == Attempt::Masked;
+    if !is_masked && !legacy_codes {
         return put_unchanged(into, shards, one);
     }
     let mut reply = encode(shards, one.shard, one.answer, false);
@@ -176,7 +176,7 @@ pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, dialect: Dialect,
         if is_masked {
             **problem = mask(std::mem::take(problem));
         }
-        if dialect.has_legacy_codes {
+        if legacy_codes {
             **problem = downgrade(std::mem::take(problem));
         }
     }
@@ -186,13 +186,13 @@ pub(super) fn put(into: &mut ReplyWriter, shards: &ShardTable, dialect: Dialect,
 /// Common kinds of replies are written without building a protobuf message.
 #[inline]
 fn put_unchanged(into: &mut ReplyWriter, shards: &ShardTable, one: Tagged) {
-    let Tagged { shard, tag, is_resent, answer } = one;
+    let Tagged { shard, tag, attempt, answer } = one;
     let is_replayed = answer.1.as_ref().is_some_and(|status| status.replayed);
     match &answer.0 {
         // The short encoding has no `is_final`. The buyers who lose a race for a seat do not need
         // it, because their attempt is the only one.
         Answer::Decided { outcome: Err(Refusal::SeatsTaken(taken)), position, layout }
-            if !is_resent && !is_replayed =>
+            if attempt == Attempt::Unmarked && !is_replayed =>
         {
             let origin = Origin { shard, position: *position };
             wire::put_taken(into, tag, taken, layout.as_deref(), origin);
@@ -271,8 +271,9 @@ mod tests {
         });
         for answer in statuses.chain([None]).map(|status| (answer.clone(), status)) {
             let (mut in_place, mut whole) = (ReplyWriter::default(), ReplyWriter::default());
-            let one = Tagged { shard, tag: 300, is_resent: false, answer: answer.clone() };
-            put(&mut in_place, &shards, Dialect::default(), one);
+            let one =
+                Tagged { shard, tag: 300, attempt: Attempt::Unmarked, answer: answer.clone() };
+            put(&mut in_place, &shards, false, one);
             whole.push(&tagged(300, encode(&shards, shard, answer, false)));
             assert_eq!(in_place.finish(), whole.finish());
         }

@@ -64,6 +64,7 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
     let security = security::server(backend.clone(), Arc::clone(&access), metadata.clone());
     let (node, peers) = (backend.shards.node(), Arc::clone(&backend.peers));
     let store = SeasonStore::new(node, metadata.clone(), Arc::clone(&peers));
+    let marked = Arc::clone(&backend.marked);
     let coordinators = Arc::new(Coordinators::new(backend.clone()));
     let routes = Routes::new(inventory::server(backend.clone()).accept_compressed(Gzip))
         .add_service(management::server(backend.clone()).accept_compressed(Gzip))
@@ -94,7 +95,7 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
             directory: Arc::clone(directory),
             reveals_id,
         })
-        .layer_fn(RefusalMask)
+        .layer_fn(|inner| RefusalMask { inner, marked: Arc::clone(&marked) })
         .layer(CallLimitsLayer)
         .layer(AccessLayer(access))
         .layer(HistoryLayer(Arc::clone(history)));

@@ -79,12 +79,19 @@ impl SeasonsService {
         let priority = command_priority(resent);
         scope::admit_trips(&[&request.name], priority)?;
         let (trips, is_retry) = self.trips_of_ticket(&request, priority).await?;
+        let names_trips = !request.trip_ids.is_empty();
         let mut ticket = season::new_ticket(request, &trips, resent).map_err(malformed)?;
         let hold = |leaders: Arc<Leaders>| async move {
             season_hold::prepare(&leaders, &mut ticket, is_retry).await?;
             coordinator::hold(&*leaders, ticket).await
         };
-        self.coordinators.run(priority, hold).await
+        let held = self.coordinators.run(priority, hold).await;
+        if names_trips {
+            return held;
+        }
+        // A trip stores the refusal. A delayed attempt can succeed once the season has lost that
+        // trip, so the refusal is not final. Clients also take a replayed one as final.
+        held.map_err(|refusal| Problem { is_final: false, replayed: false, ..refusal })
     }
 
     /// A retry keeps the trips of its first attempt, even if the season has changed since. Also

@@ -204,8 +204,8 @@ pub(crate) fn not_leader(leader: Option<LeaderHint>) -> Problem {
 
 /// The error of a session read whose position belongs to a lost history.
 pub fn lost_position() -> Problem {
-    let message = "a restore or unsafe recovery has lost the command at this position; \
-                   read without a position to see the present state";
+    let message = "the cluster has lost the command at this position, as after a restore or unsafe \
+                   recovery; read without a position to see the present state";
     Problem { field: "min_position".into(), ..Problem::new(Code::HistoryChanged, message) }
 }
 

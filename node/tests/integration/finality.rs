@@ -8,7 +8,7 @@ use tonic::Request;
 use tonic::metadata::MetadataMap;
 
 use crate::bundles::{bundle_of, on_bundle};
-use crate::calls::{Bundles, Inventory, TRIP, coach, id};
+use crate::calls::{Bundles, Inventory, Seasons, TRIP, coach, id};
 use crate::support::{Cluster, hold_request};
 
 /// Sets the metadata of a kind of client.
@@ -70,6 +70,13 @@ async fn a_refusal_is_final_if_it_is_stored_or_permanent() {
     cluster.confirm(TRIP, 1).await.unwrap();
     let release = request!(ReleaseRequest { hold_id: id(1) });
     assert_eq!(refusal!(cluster, Inventory.release, release), (Code::HoldConfirmed, true));
+    let fence = cluster.lookup(1).await.fence;
+    let again = request!(ConfirmRequest { hold_id: id(1), fence });
+    assert_eq!(refusal!(cluster, Inventory.confirm, again), (Code::HoldConfirmed, true));
+    for (fence, is_final) in [(fence - 1, true), (fence + 1, false)] {
+        let fenced = pb::CancelRequest { fence, ..cancel.clone() };
+        assert_eq!(refusal!(cluster, Inventory.cancel, fenced), (Code::HoldFenced, is_final));
+    }
     let delayed = rpc!(cluster, Inventory.cancel, cancel_with_id).unwrap_err();
     assert_eq!((delayed.code(), delayed.replayed), (Code::HoldNotConfirmed, true));
     rpc!(cluster, Inventory.cancel, cancel).unwrap();
@@ -115,6 +122,35 @@ async fn the_state_of_a_bundle_decides_whether_its_refusal_is_final() {
     for delayed in &holds {
         assert_eq!(cluster.hold_bundle(delayed).await.unwrap_err().code(), Code::SeatTaken);
     }
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_refusal_is_not_final_if_what_keeps_it_can_be_removed() {
+    let (cluster, trips) = Cluster::with_trips(2).await;
+    let cluster = cluster.with_coach().await;
+    cluster.book_standing(1, 10).await;
+    let join =
+        request!(JoinWaitlistRequest { hold_id: id(2), quantity: 1, zone: "standing".into() });
+    rpc!(cluster, Waitlist.join_waitlist, join).unwrap();
+    let reserved = hold_request(TRIP, 2, "1A");
+    assert_eq!(refusal!(cluster, Inventory.hold, reserved), (Code::IdReused, false));
+
+    let season = Some(pb::Season { name: "season".into(), trip_ids: trips.clone() });
+    rpc!(cluster, Seasons.set_season, pb::SetSeasonRequest { season }).unwrap();
+    cluster.hold(&trips[1], 3, "1A").await.unwrap();
+    let seat = pb::HoldRequest { seats: vec!["1A".into()], ..Default::default() };
+    let ticket = pb::HoldSeasonRequest {
+        name: "season".into(),
+        bundle_id: id(4),
+        places: Some(pb::BundlePart { hold: Some(pb::bundle_part::Hold::Seats(seat)) }),
+        trip_ids: Vec::new(),
+    };
+    for _ in 0..2 {
+        assert_eq!(refusal!(cluster, Seasons.hold_season, ticket), (Code::SeatTaken, false));
+    }
+    let named = pb::HoldSeasonRequest { bundle_id: id(5), trip_ids: trips, ..ticket };
+    assert_eq!(refusal!(cluster, Seasons.hold_season, named), (Code::SeatTaken, true));
     cluster.stop().await;
 }
 
