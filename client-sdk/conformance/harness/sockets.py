@@ -18,7 +18,11 @@ RESPONSE = struct.Struct("=68xI")
 
 def owner(source_port: int, target_port: int, pids: Mapping[int, int]) -> int | None:
     """The key of the process in `pids` that connected from `source_port` to `target_port`."""
-    name = f"socket:[{_inode(source_port, target_port)}]"
+    inode = _inode(source_port, target_port)
+    # Its process has closed it. Searching for those would let a backlog of connections grow.
+    if not inode:
+        return None
+    name = f"socket:[{inode}]"
     return next((key for key, pid in pids.items() if name in _open_files(pid)), None)
 
 
