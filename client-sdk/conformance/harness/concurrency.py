@@ -6,8 +6,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-#: Most cases wait for a deadline or a commit. More threads would only slow each other down.
-THREADS = 12
+#: Most cases wait for a deadline or a commit. With many more clients at once, a driver on a busy
+#: machine can exceed its SDK's connect timeout.
+THREADS = 6
 
 
 def check_each(check: Callable[[str], object], names: Iterable[str]) -> None:
