@@ -13,7 +13,7 @@ from pathlib import Path
 ROOT = Path(__file__).parents[2]
 PAGE = "docs/design/architecture.md"
 # These must stay in the code map, so that a change of its format cannot switch the check off.
-REQUIRED = ("raft/src", "actors/src", "actors/src/seat_map/commands", "node/src")
+REQUIRED = ("raft/src", "actors/src", "actors/src/seat_map/commands", "node/src", "client-sdk/src")
 # Below these, the files of one folder must not form a cycle either.
 WITHOUT_CYCLES = ("actors/src/seat_map/commands",)
 # The files that declare a folder's modules, and may use all of them.
