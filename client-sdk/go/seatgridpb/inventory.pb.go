@@ -3967,7 +3967,7 @@ type GetTripRequest struct {
 	SeatStates bool `protobuf:"varint,10,opt,name=seat_states,json=seatStates,proto3" json:"seat_states,omitempty"`
 	// The `Position.index` of a command of this trip's shard, or 0 for none. The read includes that
 	// command, and any replica that has applied it and has a leader may answer. Fails with
-	// HISTORY_CHANGED if a restore or unsafe recovery has lost the command. Leave `mode` linearizable,
+	// HISTORY_CHANGED if the cluster has lost the command, as in a restore. Leave `mode` linearizable,
 	// so that nodes before 0.4.0 answer from the leader.
 	MinPosition   uint64 `protobuf:"varint,11,opt,name=min_position,json=minPosition,proto3" json:"min_position,omitempty"`
 	unknownFields protoimpl.UnknownFields
