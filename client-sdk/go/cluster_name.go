@@ -106,10 +106,43 @@ type answer struct {
 	failure *failure
 }
 
-// mayBeSuccessor reports whether the answer can be that of the client's cluster after it has been
-// recreated or restored. Only the application's endpoints say which cluster it means.
-func (t *topology) mayBeSuccessor(a answer) bool {
+// isNamesakeAtSeed reports whether a configured endpoint has answered for a cluster that only its
+// uid tells from the client's. It requires the mutex.
+func (t *topology) isNamesakeAtSeed(a answer) bool {
 	return a.view != nil && a.node.isSeed && t.hasSameSettings(a.view) && t.hasOtherUID(a.view)
+}
+
+// isNeighbour reports whether the view's cluster is known to exist beside the client's. It requires
+// the mutex.
+func (t *topology) isNeighbour(view *pb.GetTopologyResponse) bool {
+	// Nodes from before a restore may still have answered beside the restored ones.
+	isRestore := view.History > t.history && !view.Drill
+	if isRestore {
+		return false
+	}
+	for _, uid := range t.neighbours {
+		if uid == view.ClusterUid {
+			return true
+		}
+	}
+	return false
+}
+
+// noteNeighbours takes a round in which the client's cluster has answered. A later outage must not
+// make the client take another cluster of that round for a successor. It requires the mutex.
+func (t *topology) noteNeighbours(answers []answer) {
+	for _, a := range answers {
+		if t.isNamesakeAtSeed(a) {
+			t.neighbours[a.node] = a.view.ClusterUid
+		}
+	}
+}
+
+// mayBeSuccessor reports whether the answer can be that of the client's cluster after it has been
+// recreated or restored. Only the application's endpoints say which cluster it means. It requires
+// the mutex.
+func (t *topology) mayBeSuccessor(a answer) bool {
+	return t.isNamesakeAtSeed(a) && !t.isNeighbour(a.view)
 }
 
 // adoptSuccessor takes the answers of all nodes. It follows a successor only if the known cluster
@@ -120,6 +153,7 @@ func (t *topology) adoptSuccessor(answers []answer) {
 	var successor *pb.GetTopologyResponse
 	for _, a := range answers {
 		if a.view != nil && nameOf(a.view) == t.name() {
+			t.noteNeighbours(answers)
 			return
 		}
 		if t.mayBeSuccessor(a) {

@@ -125,6 +125,40 @@ func TestASuccessorIsAdoptedOnlyFromAnEndpointWhenTheClusterIsGone(t *testing.T)
 	}
 }
 
+func TestAClusterThatHasAnsweredBesideTheOwnIsAdoptedOnlyIfItIsARestore(t *testing.T) {
+	for name, c := range map[string]struct {
+		uid     string
+		history uint64
+		isDrill bool
+		wantUID string
+	}{
+		"another cluster": {"b", 5, false, "a"},
+		"drill":           {"b", 6, true, "a"},
+		"restore":         {"b", 6, false, "b"},
+		"recreated since": {"c", 0, false, "c"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScript(t)
+			topology := s.session.topology
+			own := viewOf("staging", "a", 1, 1)
+			own.History = 5
+			s.answerTopology(1, own)
+			answerOf := func(uid string) answer {
+				view := viewOf("staging", uid, 2, 1)
+				view.History = c.history
+				view.Drill = c.isDrill
+				return answer{node: s.node(2), view: view}
+			}
+			topology.adoptSuccessor([]answer{{node: s.node(1), view: own}, answerOf("b")})
+			down := answer{node: s.node(1), failure: unsent("connection refused")}
+			topology.adoptSuccessor([]answer{down, answerOf(c.uid)})
+			if got := topology.name().uid; got != c.wantUID {
+				t.Errorf("got the uid %q, want %q", got, c.wantUID)
+			}
+		})
+	}
+}
+
 func TestAWatchLeavesAnOlderNodeOfAnotherCluster(t *testing.T) {
 	s := newScript(t)
 	stream := &watchStream{route: route{node: s.node(1)}, isAccepted: true}

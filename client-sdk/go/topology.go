@@ -71,6 +71,9 @@ type topology struct {
 	nodes  map[string]*node
 	// members are the nodes in the last response.
 	members []*node
+	// neighbours has, for each seed, the uid of the last cluster that has answered there beside the
+	// client's own.
+	neighbours map[*node]string
 }
 
 // discover waits until one of the endpoints has described the cluster.
@@ -176,14 +179,14 @@ func (t *topology) refreshFrom(n *node, conn *connection) {
 	if f := t.accept(a); f == nil {
 		return
 	}
-	if t.mayBeSuccessor(a) {
-		go t.considerSuccessor()
-	}
 	n.isHealthy.Store(false)
 	// The node may come back with another release.
 	n.isCurrent.Store(false)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.mayBeSuccessor(a) {
+		go t.considerSuccessor()
+	}
 	if slices.Contains(t.members, n) {
 		return
 	}

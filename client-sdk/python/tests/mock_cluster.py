@@ -168,6 +168,7 @@ class Cluster:
         self.name, self.uid, self.ports = name, uid, ports
         self.leader = self.term = self.shard_count = 1
         self.history = self.version = self.rejections = 0
+        self.is_drill = False
         self.nodes = [Node(self, number) for number in (1, 2)]
         self.seen, self.watches = [], []
         #: Called with each attempt.
@@ -186,6 +187,7 @@ class Cluster:
             cluster_uid=self.uid,
             shard_count=self.shard_count,
             history=self.history,
+            drill=self.is_drill,
             nodes=nodes,
             shards=shards,
         )

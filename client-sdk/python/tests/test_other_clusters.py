@@ -85,6 +85,37 @@ async def test_an_endpoint_of_another_cluster_is_not_used_while_ours_answers(wor
     assert (theirs.seen, theirs.rejections) == ([], 0)
 
 
+@pytest.mark.parametrize(
+    ("history", "is_drill", "is_adopted"), [(5, False, False), (6, True, False), (6, False, True)]
+)
+@story
+async def test_a_cluster_that_answered_beside_ours_is_adopted_only_if_it_is_a_restore(
+    world, history, is_drill, is_adopted
+):
+    ours = world.cluster()
+    ours.history = 5
+    client = await world.connect(2, 7)
+    theirs = world.cluster(uid="u2", ports=(7, 8))
+    theirs.history = history
+    theirs.is_drill = is_drill
+    ours.answer = theirs.answer = Seen.grant
+    # The periodic refresh finds both.
+    await asyncio.sleep(11)
+
+    for port in ours.ports:
+        del asyncio.get_running_loop().listeners[port]
+    ours.disconnect()
+    await asyncio.sleep(1)
+    if is_adopted:
+        await client.hold("trip", "1A")
+        assert len(theirs.seen) == 1
+    else:
+        await failure(client.hold("trip", "1A"), sg.UnavailableError)
+        ours.nodes[0].listen(1)
+        await client.hold("trip", "1A")
+        assert (len(ours.seen), theirs.seen) == (1, [])
+
+
 @story
 async def test_the_uid_is_learned_only_from_a_configured_endpoint(world):
     ours, _ = misrouted(world, ("staging", "u2"))

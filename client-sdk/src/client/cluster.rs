@@ -46,7 +46,13 @@ impl Client {
                         last = error;
                         unusable.push((node, view));
                     }
-                    accepted => return accepted.map(|()| (node, view)),
+                    Err(error) => return Err(error),
+                    Ok(()) => {
+                        let mut views = unusable;
+                        views.push((node.clone(), view.clone()));
+                        topology.note_neighbours(&views);
+                        return Ok((node, view));
+                    }
                 },
                 Err(error) => last = error,
             }

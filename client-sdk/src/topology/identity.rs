@@ -58,6 +58,8 @@ impl<N: Member> Topology<N> {
             node.health().set_foreign(known.health().is_foreign());
         }
         state.foreign.clone_from(&other.foreign);
+        state.neighbours.clone_from(&other.neighbours);
+        state.history = other.history;
         Ok(())
     }
 
@@ -131,6 +133,22 @@ impl<N: Member> Topology<N> {
         parts.join("; ")
     }
 
+    /// Remembers the clusters that have answered in the same round as the client's own. They exist
+    /// beside it, so a later outage must not make the client take one for a successor.
+    pub(crate) fn note_neighbours(&self, views: &[(Arc<N>, GetTopologyResponse)]) {
+        let mut state = self.state.write();
+        if !state.has_own_view(views) {
+            return;
+        }
+        for (node, view) in views {
+            let seed = state.seeds.iter().position(|seed| Arc::ptr_eq(seed, node));
+            let Some(seed) = seed else { continue };
+            if state.is_namesake(view) {
+                state.neighbours.insert(seed, view.cluster_uid.clone());
+            }
+        }
+    }
+
     /// The uid of a cluster that has replaced the client's own, as a restore or a new start does.
     /// It has the same id and shards, and a configured endpoint leads to it.
     pub(crate) fn successor<'a>(
@@ -138,14 +156,11 @@ impl<N: Member> Topology<N> {
         views: &'a [(Arc<N>, GetTopologyResponse)],
     ) -> Option<&'a str> {
         let state = self.state.read();
-        let own = &state.cluster;
-        if own.uid.is_empty() || views.iter().any(|(_, view)| view.cluster_uid == own.uid) {
+        if state.has_own_view(views) {
             return None;
         }
         let is_successor = |(node, view): &&(Arc<N>, GetTopologyResponse)| {
-            let is_alike =
-                view.cluster_id == own.id && view.shard_count as usize == state.shards.len();
-            is_alike && !view.cluster_uid.is_empty() && contains(&state.seeds, node)
+            contains(&state.seeds, node) && state.is_namesake(view) && !state.is_neighbour(view)
         };
         views.iter().find(is_successor).map(|(_, view)| view.cluster_uid.as_str())
     }
@@ -153,6 +168,7 @@ impl<N: Member> Topology<N> {
     /// Moves to the [successor](Self::successor), if there is one. `views` must have the answer of
     /// every node that gives one. Returns whether the client has moved.
     pub(crate) fn adopt_successor(&self, views: &[(Arc<N>, GetTopologyResponse)]) -> bool {
+        self.note_neighbours(views);
         let Some(uid) = self.successor(views) else { return false };
         let mut state = self.state.write();
         self.set_uid(&mut state, uid);
@@ -170,6 +186,25 @@ impl<N: Member> Topology<N> {
 }
 
 impl<N> State<N> {
+    fn has_own_view(&self, views: &[(Arc<N>, GetTopologyResponse)]) -> bool {
+        views.iter().any(|(_, view)| view.cluster_uid == self.cluster.uid)
+    }
+
+    /// Whether only its uid tells the cluster of `view` from the client's.
+    fn is_namesake(&self, view: &GetTopologyResponse) -> bool {
+        let own = &self.cluster;
+        let is_alike = view.cluster_id == own.id && view.shard_count as usize == self.shards.len();
+        let has_both_uids = !own.uid.is_empty() && !view.cluster_uid.is_empty();
+        is_alike && has_both_uids && view.cluster_uid != own.uid
+    }
+
+    /// Whether the cluster of `view` is known to exist beside the client's.
+    fn is_neighbour(&self, view: &GetTopologyResponse) -> bool {
+        // Nodes from before a restore may still have answered beside the restored ones.
+        let is_restore = view.history > self.history && !view.drill;
+        !is_restore && self.neighbours.values().any(|uid| *uid == view.cluster_uid)
+    }
+
     /// Describes the cluster of `view`, if that is not the client's.
     pub(super) fn other_cluster(&self, view: &GetTopologyResponse) -> Option<String> {
         let name = ClusterName::new(&view.cluster_id, &view.cluster_uid);

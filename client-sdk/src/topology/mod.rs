@@ -39,6 +39,9 @@ struct State<N> {
     cluster: ClusterName,
     /// For each address that leads to another cluster, a sentence that names both clusters.
     foreign: BTreeMap<String, String>,
+    /// For each of `seeds` by its index, the uid of the last cluster that has answered there in the
+    /// same round as the client's own.
+    neighbours: BTreeMap<usize, String>,
     /// The greatest history id that a node has reported.
     history: u64,
     /// The nodes that calls are routed to, in discovery order. Never empty.
@@ -82,6 +85,7 @@ impl<N: Member> Topology<N> {
         let mut state = State {
             cluster: ClusterName::default(),
             foreign: BTreeMap::new(),
+            neighbours: BTreeMap::new(),
             history: 0,
             nodes: Vec::new(),
             seeds: Vec::new(),

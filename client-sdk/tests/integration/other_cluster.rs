@@ -94,6 +94,35 @@ async fn a_cluster_that_is_created_again_keeps_working_on_new_pipelines() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_cluster_that_has_answered_beside_the_own_is_adopted_only_if_it_is_a_restore() {
+    clock::start();
+    for (history, drill, is_adopted) in [(5, false, false), (6, true, false), (6, false, true)] {
+        let (own, own_view) = node().await;
+        let (other, other_view) = node().await;
+        for view in [&own_view, &other_view] {
+            belong(view, "staging", "1", &own);
+            view.send_modify(|view| view.history = 5);
+        }
+        let endpoints = [&other.endpoint, &own.endpoint];
+        let client = Client::connect(endpoints, Options::default()).await.unwrap();
+        other_view.send_modify(|view| {
+            view.cluster_uid = "2".into();
+            view.history = history;
+            view.drill = drill;
+        });
+        assert_eq!(client.newest_topology().await.unwrap().cluster_uid, "1");
+
+        // No address answers for the client's cluster any more.
+        belong(&own_view, "production", "3", &own);
+        for client in [client.in_history(5), client] {
+            let uid = client.newest_topology().await.ok().map(|view| view.cluster_uid);
+            let expected = if is_adopted { Some("2") } else { None };
+            assert_eq!(uid.as_deref(), expected, "history {history}, drill {drill}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_uid_of_a_starting_cluster_is_learned_before_the_periodic_refresh() {
     clock::start();
     let (seed, seed_view) = node().await;

@@ -272,7 +272,7 @@ test("another uid is adopted only from an endpoint, when no node has the known o
     Object.assign(views, { [LEADER]: leader, [FOLLOWER]: endpoint });
     return (await client.history().catch(() => 7n)) === 0n;
   };
-  assert.equal(await adopts(own, recreated), false);
+  assert.equal(await adopts(own, { ...recreated, clusterUid: "third" }), false);
   assert.equal(await adopts(recreated, down), false);
   assert.equal(await adopts(down, { ...recreated, shardCount: 2 }), false);
   assert.equal(await adopts(down, { ...recreated, clusterId: "production" }), false);
@@ -281,6 +281,27 @@ test("another uid is adopted only from an endpoint, when no node has the known o
   await settle();
   assert.deepEqual([sent[0].to, sent[0].cluster], [FOLLOWER, "second/staging"]);
 });
+
+for (const [kind, fields, expectedUid] of [
+  ["another cluster", { history: 5n }, "first"],
+  ["a drill", { history: 6n, drill: true }, "first"],
+  ["a restore", { history: 6n }, "second"],
+]) {
+  test(`an outage after ${kind} has answered too leaves the uid ${expectedUid}`, async (t) => {
+    const own = view({ history: 5n });
+    const { client, sent, views, advance } = await scripted(t, undefined, own);
+    views[FOLLOWER] = view({ clusterUid: "second", shards: [{ leader: 2n, term: 1n }], ...fields });
+    // Each step has one periodic poll.
+    await advance(11_000);
+    views[LEADER] = Failure.notSent("connection refused");
+    await advance(11_000);
+    views[LEADER] = own;
+    await advance(11_000);
+    observe(client.cancel(HOLD));
+    await settle();
+    assert.equal(sent[0].cluster, `${expectedUid}/staging`);
+  });
+}
 
 for (const closeTimeoutMs of [undefined, 200]) {
   const waitMs = closeTimeoutMs ?? 30_000;

@@ -106,6 +106,8 @@ class Topology:
         self._dialer = dialer
         # Seeds are never forgotten, because a DNS name may lead to other nodes later.
         self._seeds = seeds
+        #: For each seed, the uid of the last cluster that has answered there beside the client's.
+        self._neighbours: dict[Address, str] = {}
         self._nodes = {seed: Node(seed, dialer, options) for seed in seeds}
         self._timer: asyncio.TimerHandle | None = None
         self._refreshed_at, self._refresh_at = -math.inf, math.inf
@@ -268,6 +270,7 @@ class Topology:
         """Waits for all nodes, and follows a cluster that was created again or restored."""
         known = self._name
         answers = await asyncio.gather(*self._fetch_from_all())
+        self._note_neighbours(answers)
         is_still_there = any(it.view and it.view.cluster_uid == known.uid for it in answers)
         replacement = next(filter(None, map(self._replacement, answers)), None)
         if is_still_there or replacement is None or self._name != known:
@@ -276,9 +279,25 @@ class Topology:
         self._replace_cluster(replacement)
         return [self._receive(it.node, it.view) if it.view else it for it in answers]
 
+    def _note_neighbours(self, answers: list[_Answer]) -> None:
+        """A cluster that answers in the same round as the client's own has not replaced it."""
+        views = {it.node.address: it.view for it in answers if it.view is not None}
+        if not any(view.cluster_uid == self._name.uid for view in views.values()):
+            return
+        for address, view in views.items():
+            if address in self._seeds and self._name.may_be_replaced_by(ClusterName.of(view)):
+                self._neighbours[address] = view.cluster_uid
+
+    def _is_neighbour(self, view: pb.GetTopologyResponse) -> bool:
+        # Nodes from before a restore may still have answered beside the restored ones.
+        is_restore = view.history > self._history and not view.drill
+        return not is_restore and view.cluster_uid in self._neighbours.values()
+
     def _replacement(self, answer: _Answer) -> ClusterName | None:
         """Only a configured endpoint can tell the client which cluster is meant."""
         if answer.view is None or answer.node.address not in self._seeds:
+            return None
+        if self._is_neighbour(answer.view):
             return None
         name = ClusterName.of(answer.view)
         return name if self._name.may_be_replaced_by(name) else None

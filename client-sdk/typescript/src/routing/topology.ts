@@ -51,6 +51,8 @@ export class Topology {
   readonly #nodes = new Map<string, Node>();
   /** The configured endpoints. A DNS name among them may lead to other nodes later. */
   readonly #seeds: Set<Node>;
+  /** For each seed, the uid of the last cluster that has answered there beside the client's. */
+  readonly #neighbours = new Map<Node, string>();
   /** What each node has listed, if its last request succeeded. */
   readonly #views = new Map<Node, Node[]>();
   /** The request in flight to each node, and the generation of the connection that it uses. */
@@ -167,6 +169,7 @@ export class Topology {
     const ownViews = this.#ownViews;
     const answers = await Promise.all([...this.#nodes.values()].map(ask));
     const isOwnAlive = this.#ownViews > ownViews;
+    if (isOwnAlive) this.#noteNeighbours(answers);
     if (isOwnAlive || this.#closed) return answers;
     const replacement = answers.find((answer) => this.#showsReplacement(answer))?.view;
     if (replacement === undefined) return answers;
@@ -177,10 +180,29 @@ export class Topology {
     });
   }
 
+  /** A cluster that answers in the same round as the client's own has not replaced it. */
+  #noteNeighbours(answers: Answer[]): void {
+    for (const { node, view } of answers) {
+      if (view === undefined || !this.#seeds.has(node)) continue;
+      if (this.#isNamesake(view)) this.#neighbours.set(node, view.clusterUid);
+    }
+  }
+
   /** An advertised address can lead to any cluster, so only a configured endpoint counts. */
   #showsReplacement({ node, view }: Answer): boolean {
     if (view === undefined || !this.#seeds.has(node)) return false;
+    return this.#isNamesake(view) && !this.#isNeighbour(view);
+  }
+
+  /** Whether only its uid tells the view's cluster from the client's. */
+  #isNamesake(view: GetTopologyResponse): boolean {
     return isAlike(this.#name, view) && isForeign(this.#name, view);
+  }
+
+  #isNeighbour(view: GetTopologyResponse): boolean {
+    // Nodes from before a restore may still have answered beside the restored ones.
+    const isRestore = view.history > this.history && !view.drill;
+    return !isRestore && [...this.#neighbours.values()].includes(view.clusterUid);
   }
 
   /** Terms and history ids of different clusters are not comparable. */
