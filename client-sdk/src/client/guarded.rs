@@ -55,15 +55,13 @@ impl GuardedHolds {
         self.settling.lock().contains(&hold)
     }
 
-    /// Returns whether the hold was being settled. The caller then decides what becomes of it.
-    pub(super) fn end_settling(&self, hold: HoldId) -> bool {
+    pub(super) fn end_settling(&self, hold: HoldId) {
         if !self.has_settling.load(Ordering::Relaxed) {
-            return false;
+            return;
         }
         let mut settling = self.settling.lock();
-        let was_settling = settling.remove(&hold);
+        settling.remove(&hold);
         self.has_settling.store(!settling.is_empty(), Ordering::Relaxed);
-        was_settling
     }
 
     pub(super) fn add(&self, held: &Held, owned: bool) {

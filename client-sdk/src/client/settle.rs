@@ -24,27 +24,33 @@ pub(super) fn settle_later(client: &Client, request: HoldWith) {
     });
 }
 
-/// Resends the hold first, because a release that overtook it would do nothing.
+/// Resends the hold before each release call. A release that overtook the hold would do nothing,
+/// and another process may have resent the hold and begun its payment since the last call.
 async fn settle(client: &Client, request: HoldWith) {
-    let (trip, hold, pause) = (request.trip.clone(), request.id, client.options().backoff_cap);
+    let trip = request.trip.clone();
+    let hold = request.id;
     let command = request.into_command();
-    let outcome = loop {
-        sleep(pause).await;
+    let release = Release::new(&trip, hold);
+    // Only the first reply can show this. Later ones replay what this task has already seen.
+    let mut is_own = false;
+    loop {
+        sleep(client.options().backoff_cap).await;
         if !client.guarded.is_settling(hold) {
             return;
         }
-        match client.execute_outcome(&trip, &command).await {
-            Err(error) if error.is_retryable() => {}
-            outcome => break outcome,
+        let outcome = match client.execute_outcome(&trip, &command).await {
+            Ok(outcome) => outcome,
+            Err(error) if error.is_retryable() => continue,
+            Err(_) => return,
+        };
+        is_own |= outcome.is_own();
+        let is_unused = is_own && outcome.state.is_none_or(|it| it == HoldState::Held);
+        if !is_unused || !client.guarded.is_settling(hold) {
+            return;
         }
-    };
-    // Another process may have resent the hold, and begun its payment.
-    let is_unused =
-        outcome.is_ok_and(|it| it.is_own() && it.state.is_none_or(|it| it == HoldState::Held));
-    if is_unused && client.guarded.end_settling(hold) {
-        let release = Release::new(&trip, hold);
-        while client.release(release.clone()).await.as_ref().is_err_and(Error::is_retryable) {
-            sleep(pause).await;
+        let released = client.release(release.clone()).await;
+        if !released.as_ref().is_err_and(Error::is_retryable) {
+            return;
         }
     }
 }

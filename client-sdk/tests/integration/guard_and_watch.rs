@@ -10,7 +10,8 @@ use seatgrid_client_sdk::pb::pipeline_reply::Reply;
 use seatgrid_client_sdk::pb::watch_response::Event as Wire;
 use seatgrid_client_sdk::pb::{self, PipelineCommand};
 use seatgrid_client_sdk::{
-    Batch, Cancel, CancelTrip, Client, Event, Hold, HoldBest, JoinWaitlist, OpenTrip, Options,
+    Batch, Cancel, CancelTrip, Client, Error, Event, Hold, HoldBest, JoinWaitlist, OpenTrip,
+    Options,
 };
 use testkit::until;
 use tokio::sync::watch;
@@ -67,6 +68,53 @@ async fn a_guarded_call_that_is_dropped_releases_what_it_may_have_held() {
     call.abort();
     // The release must follow the hold, or it would have no effect.
     until("the release", async || *seen.lock().unwrap() == ["hold", "release"]).await;
+}
+
+/// A node that is unavailable for releases until the hold is sent again. By then, the hold is in
+/// `later_state`. Records the type of each command, without the repeats of a call's retries.
+async fn failing_one_release(later_state: pb::HoldState) -> (Node, Arc<Mutex<Vec<&'static str>>>) {
+    let seen: Arc<Mutex<Vec<&'static str>>> = Arc::default();
+    let log = seen.clone();
+    let node = fake::single(Arc::new(move |command: &PipelineCommand| {
+        let is_hold = matches!(command.command, Some(Command::Hold(_)));
+        let mut log = log.lock().unwrap();
+        log.push(if is_hold { "hold" } else { "release" });
+        log.dedup();
+        let is_first_round = log.len() <= 2;
+        if is_hold {
+            let state = if is_first_round { pb::HoldState::Held } else { later_state };
+            let held =
+                pb::HoldResponse { replayed: true, state: state.into(), ..Default::default() };
+            vec![pb::PipelineReply { tag: command.tag, reply: Some(Reply::Held(held)) }]
+        } else if is_first_round {
+            fake::problem(command, pb::Problem::new(pb::Code::Unavailable, "no quorum"))
+        } else {
+            yes(command)
+        }
+    }))
+    .await;
+    (node, seen)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hold_with_an_unknown_outcome_is_checked_again_before_each_release() {
+    clock::start();
+    for (later_state, expected) in [
+        (pb::HoldState::Paying, vec!["hold", "release", "hold"]),
+        (pb::HoldState::Held, vec!["hold", "release", "hold", "release"]),
+    ] {
+        let (node, seen) = failing_one_release(later_state).await;
+        let options = Options { deadline: Duration::from_secs(1), ..Options::default() };
+        let client = Client::connect([&node.endpoint], options).await.unwrap();
+        node.set_silent(true);
+        let guarded = client.hold_guarded(Hold::seats(&trip(), ["1A"])).await;
+        assert!(matches!(guarded, Err(Error::Unknown { .. })));
+        node.set_silent(false);
+        until("the second check", async || seen.lock().unwrap().len() >= 3).await;
+        // This waits for the guard's background work.
+        client.close().await;
+        assert_eq!(*seen.lock().unwrap(), expected);
+    }
 }
 
 #[tokio::test(start_paused = true)]
