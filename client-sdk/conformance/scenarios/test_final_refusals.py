@@ -21,17 +21,19 @@ CREATING = [
 
 def test_a_final_refusal_also_refuses_the_request_of_another_process(connect, client, observer):
     def check(rpc):
+        # The ticket does not name its trips, so a change of the season could still let it succeed.
+        is_final = rpc != "Seasons/HoldSeason"
         with Trial(CASES[rpc], connect(), observer) as trial:
             trial.request.setdefault(rpcs.id_field(rpc), new_id())
             *refusing, accepting = trial.case.refusing_steps
             trial.run_steps(refusing)
             refusal = trial.start(final_refusal=True).error()
-            assert (refusal.kind, refusal.is_final) == ("refused", True), refusal
+            assert (refusal.kind, refusal.is_final) == ("refused", is_final), refusal
 
             trial.run_steps([accepting])
             effect = trial.observe()
             late = client.error(trial.case.op, **trial.request)
-            assert (late.kind, late.is_final) == ("refused", True), late
+            assert (late.kind, late.is_final) == ("refused", is_final), late
             assert effect() == []
 
     check_each(check, CREATING)
