@@ -22,8 +22,8 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use self::machine::MetadataMachine;
-use self::state::{Command, Entry, MapChange};
-pub(crate) use self::state::{State, Transaction};
+pub(crate) use self::state::{Command, State, Transaction};
+use self::state::{Entry, MapChange};
 use crate::clock::SystemClock;
 use crate::directory::Directory;
 use crate::placement::map;

@@ -186,7 +186,7 @@ impl State {
     }
 
     /// Applies a command once. An error leaves the state unchanged.
-    pub(super) fn apply(&mut self, proposal: u64, command: Command) -> Result<(), ProposeError> {
+    pub(crate) fn apply(&mut self, proposal: u64, command: Command) -> Result<(), ProposeError> {
         if self.recent_proposals.contains(&proposal) {
             return Ok(());
         }
