@@ -35,7 +35,7 @@ impl IdempotencyRules {
 
 /// Whether a retry must be decided again. That holds for the steps of a bundle, and for refusals
 /// that must not outlast their reason: those of a pinned part, and those under a derived id. The
-/// workload derives ids only for releases and cancels, and only from cluster version 3 on.
+/// workload derives ids only from cluster version 3 on, and never for a late confirm.
 pub(super) fn is_temporary(command: &Command, outcome: &Outcome) -> bool {
     !command.body.is_deduplicated()
         || outcome.as_ref().is_err_and(|refusal| {

@@ -37,9 +37,11 @@ mod one_owner;
 mod progress;
 mod quorum;
 mod real_time_order;
+mod refused_calls;
 mod replayed;
 mod retry_window;
 mod season_seats;
+mod session_reads;
 mod split_segments;
 mod subject;
 mod timeline;
@@ -60,7 +62,7 @@ use actors::watch::WatchEvent;
 use crate::verify::{RuleReport, Verdict};
 
 pub(crate) use idempotency::id_scope;
-pub use observation::{Admission, LoggedChange, Observation};
+pub use observation::{Admission, LoggedChange, Observation, SessionAnswer};
 pub use subject::Subject;
 use timeline::SharedTimeline;
 pub(crate) use timeline::Timeline;
@@ -291,6 +293,9 @@ pub struct InvariantChecker {
     seen: BTreeMap<&'static str, u64>,
     /// Written by the simulator, and read by the invariants about true time.
     pub(crate) timeline: SharedTimeline,
+    /// Set by a restore. Only liveness and session reads are checked from then on, because the
+    /// other invariants require that no committed entry is ever lost.
+    pub(crate) has_lost_entries: bool,
 }
 
 impl Default for InvariantChecker {
@@ -305,6 +310,8 @@ impl Default for InvariantChecker {
                 Box::<exactly_once::ExactlyOnce>::default(),
                 Box::<one_answer::OneAnswer>::default(),
                 Box::<honest_errors::HonestErrors>::default(),
+                Box::<refused_calls::RefusedCalls>::default(),
+                Box::<session_reads::SessionReads>::default(),
                 Box::new(linearizable::Linearizable),
                 Box::new(real_time_order::RealTimeOrder),
                 Box::<conservation::Conservation>::default(),
@@ -341,6 +348,7 @@ impl Default for InvariantChecker {
             counts: BTreeMap::new(),
             seen: BTreeMap::new(),
             timeline,
+            has_lost_entries: false,
         }
     }
 }
@@ -349,12 +357,22 @@ impl InvariantChecker {
     /// Passes an event to every invariant and returns the new violations.
     pub fn look(&mut self, at_ms: u64, event: &Event<'_>) -> Vec<Violation> {
         let (subject, times) = Subject::of(event);
+        if self.has_lost_entries && subject != Subject::Goal {
+            return Vec::new();
+        }
         *self.seen.entry(subject.unit()).or_default() += times;
         self.check(at_ms, event.command(), |invariant| invariant.look(event))
     }
 
     /// Passes an observation to every invariant and returns the new violations.
     pub fn observe(&mut self, at_ms: u64, observation: &Observation<'_>) -> Vec<Violation> {
+        let is_for_session_reads = matches!(
+            observation,
+            Observation::SessionRead { .. } | Observation::CommandLost { .. }
+        );
+        if self.has_lost_entries && !is_for_session_reads {
+            return Vec::new();
+        }
         if let Some(unit) = observation.unit() {
             *self.seen.entry(unit).or_default() += 1;
         }

@@ -1,12 +1,12 @@
 //! What invariants see in addition to [`super::Event`]s.
 
 use actors::feed::{Definition, FeedChange, FeedInfo};
-use actors::ids::{HoldId, LogPosition, ShardId, TripId};
+use actors::ids::{CommandId, HoldId, LogPosition, ShardId, TripId};
 use actors::seat_map::{
     Change, Command, EntrySettings, LayoutDigest, Outcome, OwnerState, ReplyStatus,
 };
 
-/// An observation about entry settings, replay status, deleted trips, the change feed or bundles.
+/// An observation about entry settings, calls, session reads, deleted trips, the feed or bundles.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub enum Observation<'a> {
@@ -120,6 +120,42 @@ pub enum Observation<'a> {
         /// The seats that had an owner on any date.
         taken: &'a [String],
     },
+    /// A client begins a call.
+    #[non_exhaustive]
+    CallBegun {
+        /// The trip.
+        trip: &'a TripId,
+        /// The command's id.
+        id: CommandId,
+    },
+    /// The SDK reports that call as refused.
+    #[non_exhaustive]
+    CallRefused {
+        /// The trip.
+        trip: &'a TripId,
+        /// The command's id.
+        id: CommandId,
+    },
+    /// The answer to a session read reaches a client.
+    #[non_exhaustive]
+    SessionRead {
+        /// The replica's node.
+        node: u64,
+        /// The trip.
+        trip: &'a TripId,
+        /// The position of an acknowledged command.
+        position: LogPosition,
+        /// What the answer says about that command.
+        answer: SessionAnswer,
+    },
+    /// A restore loses an acknowledged command.
+    #[non_exhaustive]
+    CommandLost {
+        /// The trip.
+        trip: &'a TripId,
+        /// The command's position.
+        position: LogPosition,
+    },
     /// The faults have ended, all clients have finished, and the whole log is replayed.
     Settled,
 }
@@ -132,6 +168,8 @@ impl Observation<'_> {
     pub(super) const BUNDLES: &'static str = "requests for bundles";
     pub(super) const BUNDLE_ANSWERS: &'static str = "final answers about bundles";
     pub(super) const SEASONS: &'static str = "requests for season seats";
+    pub(super) const REFUSALS: &'static str = "calls reported as refused";
+    pub(super) const SESSION_READS: &'static str = "session reads";
 
     /// The label under which reports count it.
     pub(super) fn unit(&self) -> Option<&'static str> {
@@ -139,6 +177,9 @@ impl Observation<'_> {
             Self::Deciding { .. } | Self::Emitted { .. } | Self::FeedEnd { .. } | Self::Settled => {
                 None
             }
+            Self::CallBegun { .. } | Self::CommandLost { .. } => None,
+            Self::CallRefused { .. } => Some(Self::REFUSALS),
+            Self::SessionRead { .. } => Some(Self::SESSION_READS),
             Self::BundleRequested { .. } => Some(Self::BUNDLES),
             Self::BundleAnswered { .. } => Some(Self::BUNDLE_ANSWERS),
             Self::SeasonRead { .. } => Some(Self::SEASONS),
@@ -148,6 +189,18 @@ impl Observation<'_> {
             Self::Leased { .. } => Some(Self::LEASES),
         }
     }
+}
+
+/// What the answer to a session read says about the command at its position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum SessionAnswer {
+    /// The trip's state includes it.
+    Includes,
+    /// The trip's state does not include it, or the replica has no such trip.
+    Lacks,
+    /// The read failed, because a restore has lost it.
+    Lost,
 }
 
 /// The state of a shard when a copy of a request reaches it.

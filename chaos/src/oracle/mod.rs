@@ -119,6 +119,10 @@ impl Oracle {
         let at = EntryReader::new(payload).map_or(0, |entry| entry.at.as_unix_ms());
         self.trace
             .line(format_args!("node {node} shard {shard} applies {index} of {at}: {digest:016x}"));
+        // The replay cannot go back to the restored state.
+        if shared.checker.has_lost_entries {
+            return;
+        }
         let stamp = Timestamp::from_unix_ms(at);
         shared.checker.timeline.lock().applied(shard, index, stamp, self.trace.now_ms());
         self.look(shared, &Event::Applied { node, life, shard, index, payload });
@@ -211,11 +215,6 @@ impl Oracle {
         if fresh && matches!(called, Called::Unavailable) {
             self.look(shared, &Event::Denied { trip, id: command.id });
         }
-    }
-
-    /// Records that the only caller with this id was refused.
-    pub(crate) fn refused(&self, trip: &TripId, id: CommandId) {
-        self.look(&mut self.shared.lock(), &Event::Denied { trip, id });
     }
 
     /// Checks linearizability. Call after all clients have finished.

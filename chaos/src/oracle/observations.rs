@@ -1,7 +1,7 @@
 //! Pairs reply status, trip lists and feed reads with the replay, and passes them to the invariants.
 
 use actors::feed::{FeedChange, FeedInfo};
-use actors::ids::{CommandId, ShardId, TripId};
+use actors::ids::{CommandId, LogPosition, ShardId, TripId};
 use actors::request::Answer;
 use actors::seat_map::{ClusterVersion, ReplyStatus, SeatMap};
 
@@ -88,6 +88,12 @@ impl Oracle {
     ) {
         self.observe(&Observation::FeedEnd { node, shard, info, logged: self.feed_end(shard) });
         self.observe(&Observation::Listed { node, trips, logged: &self.trips(shard) });
+    }
+
+    /// Records that a restore has lost an acknowledged command. This ends the replay.
+    pub(crate) fn lost(&self, trip: &TripId, position: LogPosition) {
+        self.shared.lock().checker.has_lost_entries = true;
+        self.observe(&Observation::CommandLost { trip, position });
     }
 
     /// Passes an observation to the invariants.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::ids::ShardId;
+use actors::ids::{Fence, ShardId};
 use actors::shard::{ShardHandle, ShardScheduler, ShardSettings};
 use ractor::ActorCell;
 use raft::runtime::Gate;
@@ -48,7 +48,11 @@ impl Launcher {
         let retention = world.variant.retention(*number);
         let (scheduler, supervisor) = (self.scheduler.clone(), self.supervisor.clone());
         let handle = ShardHandle::spawn_in(scheduler, settings, retention, supervisor).await;
-        handle.expect("the supervisor runs as long as the process")
+        let handle = handle.expect("the supervisor runs as long as the process");
+        if let Some(history) = world.variant.history {
+            handle.set_history(history, Fence::new(0));
+        }
+        handle
     }
 
     /// Starts the replica of a group with the actors of its shards.

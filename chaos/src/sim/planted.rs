@@ -29,12 +29,17 @@ pub fn simulate_fault_mutant(mutant: FaultMutant) -> Report {
         FaultMutant::ForgetsJumpOnRestart | FaultMutant::ForgetsOutcomesInJump => {
             Scenario::AllClocksJump
         }
-        FaultMutant::TrustsUnstoredRefusals | FaultMutant::ForwardsWithNewId => {
-            Scenario::OverlappingAttempts
-        }
+        FaultMutant::TrustsUnstoredRefusals
+        | FaultMutant::ForwardsWithNewId
+        | FaultMutant::CallsUnstoredRefusalsFinal => Scenario::OverlappingAttempts,
+        FaultMutant::IgnoresReadPositions => Scenario::Splits,
+        FaultMutant::ReadsAfterLostPositions => Scenario::Restore,
         _ => Scenario::WrongClock,
     };
-    let plan = Plan { nodes: 3, shards: 1, ..Plan::lasting(11, 0) };
+    let plan = match scenario {
+        Scenario::Splits => Plan::lasting(splits::SEED, 0),
+        _ => Plan { nodes: 3, shards: 1, ..Plan::lasting(11, 0) },
+    };
     simulate_with(&plan, RunMode::UntilViolated, Some(scenario), move || mutant.plant()).0
 }
 

@@ -28,8 +28,8 @@ use super::{final_state, network, wrong_clocks};
 use crate::invariant::Observation;
 use crate::oracle::{Explained, Oracle};
 use crate::workload::{
-    Buyer, Called, Client, Consumer, HOLD_CAP_MS, Manager, Restorer, Tally, coach, inventory,
-    start_service, trip_id,
+    Buyer, Called, Client, Consumer, HOLD_CAP_MS, Manager, Restorer, SessionReader, Tally, coach,
+    inventory, start_service, trip_id,
 };
 
 #[allow(deprecated)]
@@ -322,7 +322,10 @@ impl Simulation {
             self.buyers.spawn(Restorer(client()).run(open.clone()));
         }
         if world.variant.has_inventory {
-            self.buyers.spawn(inventory::run(client(), open));
+            self.buyers.spawn(inventory::run(client(), open.clone()));
+        }
+        if world.variant.has_shared_log {
+            self.buyers.spawn(SessionReader::new(client()).run(open));
         }
     }
 
@@ -347,7 +350,10 @@ impl Simulation {
         {
             return;
         }
+        // The final checks require that no entry was lost, so a restore follows them.
+        let restores = scenario == Some(Scenario::Restore);
         if let Some(scenario) = scenario
+            && !restores
             && !self.run_scenario(scenario).await
         {
             return;
@@ -375,8 +381,12 @@ impl Simulation {
         let quiet = Instant::now() + Duration::from_millis(HOLD_CAP_MS + 5_000);
         self.nemesis.work_until(quiet).await;
         let even = |simulation: &mut Self| simulation.nemesis.is_whole();
-        if self.wait_until("every replica has caught up", CAUGHT_UP_WITHIN, even).await {
-            self.check_final_state().await;
+        if !self.wait_until("every replica has caught up", CAUGHT_UP_WITHIN, even).await {
+            return;
+        }
+        self.check_final_state().await;
+        if restores {
+            self.run_scenario(Scenario::Restore).await;
         }
     }
 

@@ -59,6 +59,8 @@ pub(crate) struct Variant {
     pub(super) breaks_any_clock: bool,
     /// A node whose clock is wrong from the start, and its offset in milliseconds.
     pub(super) wrong_clock: Option<(u64, i64)>,
+    /// The history id of the processes that start, once the cluster has been restored.
+    pub(super) history: Option<u64>,
 }
 
 impl Variant {
@@ -91,6 +93,7 @@ impl Variant {
                 let ms = 1 << rng.between(11, 36);
                 (rng.between(1, plan.nodes), if rng.per_mille(500) { ms } else { -ms })
             }),
+            history: None,
         }
     }
 

@@ -4,9 +4,7 @@ use std::sync::Arc;
 
 use actors::ids::{CommandId, ShardId, TripId};
 use actors::request::Answer;
-use actors::seat_map::{
-    Command, CommandBody, Outcome, Refusal, RejectionCode, ReplyStatus, SeatMap,
-};
+use actors::seat_map::{Command, CommandBody, Outcome, RejectionCode, ReplyStatus, SeatMap};
 use actors::shard::ShardHandle;
 use client_sdk::simulation::{Attempt, Call, Failure};
 use client_sdk::{Error, Lost};
@@ -22,6 +20,7 @@ use tokio::sync::mpsc;
 use super::is_managed;
 use super::request::{Request, unary};
 use super::service::{Service, SimNode, hint};
+use crate::invariant::Observation;
 use crate::sim::node::World;
 use crate::sim::rng::SeededRng;
 
@@ -147,8 +146,9 @@ impl Client {
         // Concurrent copies are always marked as retries; other attempts only after a lost reply.
         let is_copied = rng.per_mille(*copied);
         let resent = is_copied || id_use == IdUse::Resent;
+        world.oracle.observe(&Observation::CallBegun { trip, id: command.id });
         let asked = Arc::new(world.oracle.asked(trip, Some(command), resent));
-        let (mut once, mut repeated) = (!is_copied, false);
+        let mut once = !is_copied;
         let newest = &Mutex::new(None);
         let send = |attempt: Attempt<SimNode>| {
             let copies = if is_copied { rng.between(2, MAX_COPIES) } else { 1 };
@@ -171,19 +171,20 @@ impl Client {
                 };
                 let often = request.send(attempt.deadline);
                 once &= often <= 1;
-                repeated |= often > 1;
             }
             SimNode::await_reply(attempt, async move {
                 let reply = first_answer(shard, arriving, copies).await;
-                *newest.lock() = reply.as_ref().ok().cloned();
+                if let Ok(decision) = &reply {
+                    *newest.lock() = Some(decision.clone());
+                }
                 reply.and_then(refusal_as_failure)
             })
         };
         let call = match FaultMutant::TrustsUnstoredRefusals.is_planted() {
             true => Call::to(Method::GetTrip, shard),
-            false => Call::to(Method::Pipeline, shard).after_lost_attempt(resent),
+            false => Call::to(Method::Pipeline, shard),
         };
-        let result = match service.attempts(call, send).await {
+        let result = match service.attempts(call.with_final_refusal(resent), send).await {
             Err(error) if !error.is_retryable() => newest.lock().take().ok_or(error),
             result => result,
         };
@@ -195,13 +196,16 @@ impl Client {
             _ => Called::Unavailable,
         };
         if let Some(command) = &asked.command {
-            // Precheck refusals are stored only for requests marked as retries, so a network
-            // duplicate of an unmarked request may still execute later.
-            let late = repeated && !asked.resent && matches!(called, Called::Decided(Err(_)));
-            let told = if late { &Called::Unknown } else { &called };
+            let is_refused = matches!(called, Called::Decided(Err(_)));
+            let is_final = matches!(&result, Ok((_, status)) if status.is_final || status.replayed);
+            // Only a final refusal also holds for the duplicates that the SDK does not know about.
+            let may_still_run = is_refused && !once && !is_final;
+            let told = if may_still_run { &Called::Unknown } else { &called };
             world.oracle.called(trip, command, told, (asked_us, id_use == IdUse::Fresh));
-            if id_use == IdUse::Fresh && once && is_refused_hold(trip, command, told) {
-                world.oracle.refused(trip, command.id);
+            // A managed trip may have been deleted, with the command's effect, since an earlier
+            // attempt.
+            if is_refused && !may_still_run && !is_managed(trip) {
+                world.oracle.observe(&Observation::CallRefused { trip, id: command.id });
             }
         }
         (called, result.ok())
@@ -258,14 +262,6 @@ fn new_id(rng: &mut SeededRng) -> CommandId {
     CommandId::from_u128(number).expect("the number is odd")
 }
 
-/// A managed trip may have been deleted, with the hold, since an earlier attempt.
-fn is_refused_hold(trip: &TripId, command: &Command, called: &Called) -> bool {
-    use CommandBody::{Hold, HoldBest, HoldQuantity};
-    matches!(command.body, Hold(_) | HoldBest(_) | HoldQuantity(_))
-        && matches!(called, Called::Decided(Err(_)))
-        && !is_managed(trip)
-}
-
 /// Waits for the first answer to some copies that is not a failure, or the last failure.
 async fn first_answer(
     shard: ShardId,
@@ -302,12 +298,12 @@ fn as_received(shard: ShardId, decision: Decision) -> Result<Decision, Failure> 
     }
 }
 
-/// Lets the retry loop decide whether a refusal is definite. It tells two kinds apart: those that a
-/// node stores for a retry, and those that it never stores.
+/// Lets the retry loop decide whether a refusal completes the call. That depends on the shard's
+/// status, and not on the code.
 fn refusal_as_failure(decision: Decision) -> Result<Decision, Failure> {
     let (Answer::Decided { outcome: Err(refusal), .. }, status) = &decision else {
         return Ok(decision);
     };
-    let code = if *refusal == Refusal::TripNotFound { Code::TripNotFound } else { Code::SeatTaken };
-    Err(Problem { replayed: status.replayed, ..Problem::new(code, refusal.code()) }.into())
+    let problem = Problem::new(Code::SeatTaken, refusal.code());
+    Err(Problem { is_final: status.is_final, replayed: status.replayed, ..problem }.into())
 }

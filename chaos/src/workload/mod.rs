@@ -11,6 +11,7 @@ mod misuse;
 mod request;
 mod restorer;
 mod service;
+mod session;
 mod subscriber;
 mod trips;
 
@@ -20,5 +21,6 @@ pub(crate) use consumer::Consumer;
 pub(crate) use manager::{Manager, is_managed};
 pub(crate) use restorer::Restorer;
 pub use service::{Service, start_service};
+pub(crate) use session::{Acknowledged, SessionReader};
 pub(crate) use trips::STANDING_PLACES;
 pub use trips::{HOLD_CAP_MS, TTL_DEFAULT_MS, coach, trip_id};

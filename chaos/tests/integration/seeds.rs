@@ -94,6 +94,16 @@ fn late_retries_are_not_executed_again_with_little_memory() {
 }
 
 #[test]
+fn a_refused_call_never_runs_with_or_without_an_id() {
+    assert_scenario_passes(Scenario::OverlappingAttempts);
+}
+
+#[test]
+fn session_reads_fail_only_for_the_positions_that_a_restore_has_lost() {
+    assert_scenario_passes(Scenario::Restore);
+}
+
+#[test]
 fn membership_changes_lose_nothing() {
     let plan = Plan::with(10, 3_000, &[Fault::Kill]);
     assert_passes(&Plan { shards: 1, buyers: plan.buyers[..2].to_vec(), ..plan });

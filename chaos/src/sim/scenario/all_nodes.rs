@@ -104,7 +104,7 @@ async fn book_with_snapshots(
 }
 
 /// Waits until every replica has a snapshot of all that has been acknowledged.
-async fn write_snapshots(nemesis: &mut Nemesis) -> Result<(), String> {
+pub(super) async fn write_snapshots(nemesis: &mut Nemesis) -> Result<(), String> {
     let mut steps = Steps(nemesis);
     steps.observe_for(Duration::from_millis(200)).await;
     let indexes = |cluster: &Cluster| {
@@ -124,7 +124,7 @@ async fn write_snapshots(nemesis: &mut Nemesis) -> Result<(), String> {
     steps.wait("every replica has a new snapshot", has_all).await
 }
 
-fn kill_all(cluster: &mut Cluster) -> Vec<u64> {
+pub(super) fn kill_all(cluster: &mut Cluster) -> Vec<u64> {
     let nodes = Vec::from_iter(cluster.machines.keys().copied());
     for &node in &nodes {
         cluster.end(node, End::Kill);

@@ -10,6 +10,7 @@ mod failover;
 pub(super) mod membership;
 mod outage;
 mod overlap;
+mod restore;
 mod retries;
 mod script;
 pub(super) mod splits;
@@ -74,8 +75,10 @@ pub enum Scenario {
     AllSnapshotsDamaged,
     /// All clocks jump past the archiving of a trip, and the nodes restart from a snapshot.
     AllClocksJump,
-    /// The attempts of a call overlap, and the later one arrives after the earlier one's reply.
+    /// The attempts of calls with and without ids overlap, while another client changes the trip.
     OverlappingAttempts,
+    /// All nodes return to earlier copies of their disks, and clients make session reads.
+    Restore,
 }
 
 impl Scenario {
@@ -86,6 +89,7 @@ impl Scenario {
             7 if seed % 24 == 19 => Some(Self::AllDisksFull),
             8 if seed % 48 == 20 => Some(Self::AllSnapshotsDamaged),
             8 if seed % 48 == 32 => Some(Self::AllClocksJump),
+            8 if seed % 48 == 44 => Some(Self::Restore),
             7 => Some(Self::ClusterOutage),
             8 => Some(Self::MajorityOutage),
             _ if INVENTORY_SEEDS.contains(&seed) => (seed % 2 == 1).then_some(Self::BundleSteps),
@@ -131,6 +135,7 @@ impl Scenario {
             Self::AllSnapshotsDamaged => all_nodes::damaged_snapshots(nemesis, script()).await,
             Self::AllClocksJump => all_nodes::clock_jump(nemesis, script()).await,
             Self::OverlappingAttempts => overlap::run(nemesis, script()).await,
+            Self::Restore => restore::run(nemesis, script()).await,
             Self::Splits => splits::run(nemesis, script()).await,
             Self::RetriesAfterRush => retries::after_rush(nemesis, script()).await,
         };

@@ -1,16 +1,23 @@
 //! The client of a scenario. It uses trips of its own, so buyers never take its places.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use actors::ids::{BuyerId, HoldId, TripId};
 use actors::seat_map::{Command, CommandBody, Confirm, HoldQuantity, LatePolicy, Span, ZoneRef};
+use tokio::time::{Instant, sleep};
 
 use crate::sim::node::World;
 use crate::sim::rng::SeededRng;
-use crate::workload::{Called, Client, coach, start_service, trip_id};
+use crate::workload::{Acknowledged, Called, Client, coach, start_service, trip_id};
 
 /// Above the trip numbers of any plan. Its coach has no per-buyer limit.
 const FIRST_TRIP: u64 = 1_000;
+
+/// Time allowed for a healthy replica to serve a session read.
+const READ_WITHIN: Duration = Duration::from_secs(30);
+
+const READ_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) struct Script {
     /// Sends each request once.
@@ -64,6 +71,34 @@ impl Script {
             Called::Decided(Ok(_)) => Ok(command),
             called => Err(format!("{} on trip {trip} failed: {called:?}", command.id)),
         }
+    }
+
+    /// Sends a command that must succeed, and returns it for session reads.
+    pub(super) async fn execute_for_position(
+        &mut self,
+        trip: &TripId,
+        body: CommandBody,
+    ) -> Result<Acknowledged, String> {
+        let command = self.client.call_for_position(trip, body).await;
+        command.ok_or_else(|| format!("a command on trip {trip} failed"))
+    }
+
+    /// Repeats a session read on each node until it is served. `session_reads` checks the answers.
+    pub(super) async fn read_on_all(
+        &self,
+        nodes: u64,
+        command: &Acknowledged,
+    ) -> Result<(), String> {
+        let deadline = Instant::now() + READ_WITHIN;
+        for node in 1..=nodes {
+            while self.client.session_read(node, command).await.is_none() {
+                if Instant::now() >= deadline {
+                    return Err(format!("node {node} serves no session read of {command:?}"));
+                }
+                sleep(READ_INTERVAL).await;
+            }
+        }
+        Ok(())
     }
 
     /// Sends a command as a retry. The invariants check its outcome.

@@ -1,6 +1,7 @@
 //! Splits with faults at the moments that random ones rarely hit.
 //!
-//! Each script splits the last shard off the first group, with node 1 as its leader.
+//! Each script splits the last shard off the first group, with node 1 as its leader, and ends with
+//! a session read on every replica.
 
 use std::time::Duration;
 
@@ -87,9 +88,14 @@ impl Splits<'_> {
     async fn follower_learns_of_the_child_first(&mut self) -> Result<(), String> {
         let (at, trip) = self.begin("a follower learns of the child first").await?;
         self.steps.partition(&[3]);
-        self.client.execute(&trip, hold(1, 1_000)).await?;
+        let before = self.client.execute_for_position(&trip, hold(1, 1_000)).await?;
         self.steps.0.cluster.world.begin_split(at);
         self.steps.wait("the split is done", |it| it.world.placement.is_done()).await?;
+        let after = self.client.execute_for_position(&trip, hold(1, 1_000)).await?;
+        // Node 3 has the trip, but neither hold.
+        for command in [&before, &after] {
+            self.client.client.session_read(3, command).await;
+        }
         self.steps.observe().await;
         if self
             .steps
@@ -103,7 +109,8 @@ impl Splits<'_> {
                 "node 3 replaced its copy of the shard before it applied the split".to_owned()
             );
         }
-        self.finish(&trip).await
+        self.finish(&trip).await?;
+        self.client.read_on_all(3, &before).await
     }
 
     /// Node 3 misses the split, and node 2 logs it but misses the commit. Both get the parent's
@@ -180,11 +187,12 @@ impl Splits<'_> {
         Ok((at, self.client.open(at).await?))
     }
 
-    /// Heals the cluster and sells on the trip.
+    /// Heals the cluster, sells on the trip, and reads that sale on every replica.
     async fn finish(&mut self, trip: &TripId) -> Result<(), String> {
         self.steps.settle().await?;
         self.steps.wait("every replica has caught up", |it| it.has_caught_up()).await?;
-        self.client.execute(trip, hold(1, 1_000)).await.map(drop)
+        let command = self.client.execute_for_position(trip, hold(1, 1_000)).await?;
+        self.client.read_on_all(3, &command).await
     }
 
     fn replica(&self, node: u64) -> Result<Replica<Witness>, String> {
