@@ -223,7 +223,8 @@ impl Simulation {
             tokio::spawn(keep_moving(self.world.clone(), rng))
         });
         let mut splitting = JoinSet::new();
-        if self.world.variant.has_shared_log && self.scenario != Some(Scenario::Splits) {
+        let splits_later = matches!(self.scenario, Some(Scenario::Splits | Scenario::Restore));
+        if self.world.variant.has_shared_log && !splits_later {
             let rng = SeededRng::new(self.plan.seed).fork("splits");
             splitting.spawn(keep_splitting(self.world.clone(), self.plan.faults_ms, rng));
         }
