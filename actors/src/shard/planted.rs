@@ -4,6 +4,7 @@ use mutants::{Mutant, SplitMutant, planted};
 
 use super::Shard;
 use super::admit::{Origin, decided};
+use super::finality::Source;
 use crate::ids::{LogPosition, Timestamp, TripId};
 use crate::request::{Answer, Waiter};
 use crate::seat_map::{CommandRef, OpRef};
@@ -40,7 +41,7 @@ fn predict_hold(
     let mut map = shard.directory.active_trip(number)?.map().clone();
     let position = LogPosition::from_packed(map.position().packed() + (1 << 20));
     let outcome = map.apply_ref(now, position, command);
-    Some(decided(&map, Origin { position, replayed: false }, command, outcome).answer)
+    Some(decided(&map, Origin { position, source: Source::Log }, command, outcome).answer)
 }
 
 /// [`SplitMutant::ForgetsLogTime`]: a shard that gets another log forgets its time and outages.
