@@ -23,6 +23,7 @@ mod output;
 #[cfg(test)]
 #[cfg(all(feature = "bench", feature = "edge"))]
 mod reference;
+mod scrub;
 mod telemetry;
 mod top;
 mod value;

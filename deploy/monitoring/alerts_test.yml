@@ -107,6 +107,23 @@ tests:
           - {labels: '{alertname="SeatgridLogTimeOffset", job="ahead"}', value: 1}
           - {labels: '{alertname="SeatgridLogTimeOffset", job="behind"}', value: 1}
 
+  - name: damage and the scrubber
+    interval: 1m
+    input_series:
+      - {series: 'seatgrid_damaged_replicas{job="bad"}', values: 0x7 1x2}
+      - {series: 'seatgrid_damaged_replicas{job="brief"}', values: 0x8 1 1}
+      - {series: 'seatgrid_damage_found_total{job="bad"}', values: 0x3 1x6}
+      - {series: 'seatgrid_damage_found_total{job="earlier"}', values: 2x10}
+      - {series: 'seatgrid_health_warning{job="bad", kind="scrub_overdue"}', values: 1x10}
+      - {series: 'seatgrid_health_warning{job="brief", kind="scrub_overdue"}', values: 0x7 1x2}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="SeatgridDataDamaged", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridDamageFound", job="bad"}', value: 1}
+          - {labels: '{alertname="SeatgridScrubOverdue", job="bad", kind="scrub_overdue"}', value: 1}
+
   - name: certificates that expire in 15, 13 and 2 days
     interval: 1m
     input_series:

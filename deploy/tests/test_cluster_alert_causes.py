@@ -82,6 +82,23 @@ def test_a_disk_fills_up(site: Deployment) -> None:
     alerts.await_inactive("DiskLow", "DiskFull", "DiskSheddingHolds")
 
 
+def test_stored_data_is_damaged_and_then_unreadable(site: Deployment) -> None:
+    site.start_cluster()
+    site.kill("node-1")
+    site.config.write_text(site.config.read_text() + "[scrub]\ninterval_s = 2\n")
+    site.start_nodes()
+    for seat in ["1A", "1B"]:
+        site.cli("hold", "coach-101", seat)
+        site.cli("cluster", "snapshot")
+    alerts = site.monitor()
+    data = site.directory / "data-1"
+    with alerts.fires("DataDamaged", "DamageFound"):
+        for file in data.glob("snapshots/long/*/*"):
+            file.write_bytes(bytes(file.stat().st_size))
+    with alerts.fires("ScrubOverdue"):
+        (data / "AUDIT_ALARMS").mkdir()
+
+
 def test_slow_fsyncs_under_load(site: Deployment) -> None:
     site.start_cluster()
     site.cli("trip", "open", "hall", "--layout", HALL)

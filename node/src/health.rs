@@ -80,6 +80,12 @@ pub fn unreachable_peers(status: &pb::GetStatusResponse) -> BTreeSet<u64> {
     broken.map(|link| link.node_id).collect()
 }
 
+/// The node's replicas that know of damage to their data, including that of the metadata group.
+pub fn damaged_groups(status: &pb::GetStatusResponse) -> impl Iterator<Item = &pb::GroupStatus> {
+    let groups = status.quorum.iter().flat_map(|it| it.groups.iter().chain(&it.metadata));
+    groups.filter(|group| !group.damage.is_empty())
+}
+
 /// One check of a node's status.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Check {
@@ -104,6 +110,7 @@ pub(crate) fn checks(status: &pb::GetStatusResponse) -> Vec<Check> {
         ("archive_age", is_old(status.last_archive_at_ms, MAX_ARCHIVE_AGE)),
         ("clock_jump", has_clock_jump(status)),
         ("broken_link", !unreachable_peers(status).is_empty()),
+        ("scrub_overdue", status.scrub.as_ref().is_some_and(|scrub| scrub.overdue)),
         ("trip_restore", !status.restoring_trip_ids.is_empty()),
     ];
     let of_node = of_node.map(|(kind, warns)| Check { kind: kind.into(), name: "".into(), warns });

@@ -32,6 +32,7 @@ mod node;
 mod peers;
 mod placement;
 mod replication;
+mod scrub;
 mod security;
 mod service;
 pub mod shards;
@@ -52,7 +53,7 @@ pub mod simulation {
 pub use clock::test_clock::TestClock;
 pub use config::membership::MembershipOptions;
 pub use config::options::{
-    AuditOptions, ClientOptions, DiskOptions, RetentionOptions, StartOptions,
+    AuditOptions, ClientOptions, DiskOptions, RetentionOptions, ScrubOptions, StartOptions,
 };
 pub use config::security::{AuthOptions, TlsMode, TlsOptions};
 pub use config::{Config, ConfigError};

@@ -12,6 +12,7 @@ const FILES: &[&str] = &[
     "seatgrid/v1/inventory.proto",
     "seatgrid/v1/changes.proto",
     "seatgrid/v1/monitoring.proto",
+    "seatgrid/v1/scrubber.proto",
     "seatgrid/v1/management.proto",
     "seatgrid/v1/waitlist.proto",
     "seatgrid/v1/bundles.proto",

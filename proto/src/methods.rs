@@ -121,6 +121,9 @@ methods! {
 
     Monitoring GetActivity Read;
 
+    // A further pass only verifies the same data again.
+    Scrubber StartScrub Precondition;
+
     // A late copy would undo a later change of a member's zone, weight or drain, or of a setting.
     Membership AddMember Once;
     Membership UpdateMember Once;
@@ -187,6 +190,7 @@ methods! {
     Peer HandOver Internal;
     Peer Recall Internal;
     Peer InstallSnapshot Internal;
+    Peer FetchSnapshot Internal;
 }
 
 impl Class {

@@ -12,6 +12,7 @@
 
 pub mod backup;
 pub mod config;
+mod damage;
 pub mod disk;
 mod election;
 mod error;

@@ -206,8 +206,13 @@ impl Shard {
     fn precheck(&mut self, context: &AdmitContext<'_>, incoming: Incoming<'_>) -> Decision {
         let Incoming { request, command, number } = incoming;
         let (now, may_answer) = (context.now, context.may_answer);
+        let redirect =
+            || Decision::Answer(Answer::Failed(Failure::NotLeader { leader: None }).into());
         // A deletion may have been recorded by the shard rather than the trip.
         if let Some(Manage::Delete { .. }) = command.body.manage() {
+            if number.is_some_and(|number| self.is_unreadable(number)) {
+                return redirect();
+            }
             return Decision::Propose;
         }
         let Some(number) = number else {
@@ -220,8 +225,13 @@ impl Shard {
         let trip = match self.directory.activate(number) {
             Ok(Some(trip)) => trip,
             Ok(None) => return Decision::Answer(Answer::Failed(Failure::Fenced).into()),
-            // Apply will hit the same corruption and stop the replica with the reason.
-            Err(_) => return propose_if_decodable(request),
+            Err(_) => {
+                if self.directory.snapshots().is_damaged() {
+                    return redirect();
+                }
+                // Apply will hit the same error and stop the replica with the reason.
+                return propose_if_decodable(request);
+            }
         };
         trip.touched_at_tick = tick;
         let Ok(check) = trip.admit(now, settings, command) else {

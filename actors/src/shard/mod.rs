@@ -3,7 +3,7 @@
 //! All work arrives through the mailbox: client commands ([`admit`], or [`awaiting_leader`] during
 //! a leader change), committed entries ([`apply`]), timers ([`tick`]), snapshot steps
 //! ([`snapshot`]) and reads ([`read_queue`]). The actor is never restarted on its own, because its
-//! state must match the log. If it dies, the replica stops.
+//! state must match the log. If it dies, the replica stops; after [`damage`] it halts instead.
 
 mod admit;
 mod apply;
@@ -11,6 +11,7 @@ mod audit;
 mod awaiting_leader;
 mod batch;
 mod cpu_budget;
+mod damage;
 mod deletion;
 mod eviction;
 mod expire;
@@ -373,10 +374,9 @@ impl Actor for ShardActor {
             message,
             ShardMessage::ReadStep | ShardMessage::AuditStep | ShardMessage::PassivationStep
         );
-        let done = shard.dispatch(message);
+        let done = shard.dispatch_or_halt(message);
         shard.replies.send();
         done?;
-        shard.directory.spill.check()?;
         if shard.scheduler.report(shard.backlog()) {
             shard.propose();
             shard.replies.send();
@@ -508,7 +508,8 @@ impl Shard {
     }
 
     fn leadership(&self) -> Leadership {
-        self.log.as_ref().map(|log| log.leadership()).unwrap_or_default()
+        let leadership = self.log.as_ref().map(|log| log.leadership()).unwrap_or_default();
+        self.unless_behind(leadership)
     }
 
     fn now(&self) -> Timestamp {

@@ -3,6 +3,7 @@
 use std::ops::Bound;
 use std::sync::atomic::Ordering;
 
+use super::damage::unreadable;
 use super::read_queue::Query;
 use super::{Counts, ReadFailure, Shard};
 use crate::ids::TripId;
@@ -43,7 +44,7 @@ impl Shard {
                 self.directory.spill.clear_failure();
             }
             Ok(None) => query.run(Err(ReadFailure::Fenced)),
-            Err(bad) => query.run(Err(ReadFailure::Damaged(bad.0))),
+            Err(bad) => query.run(Err(unreadable(&self.directory, bad))),
         }
     }
 
@@ -54,8 +55,10 @@ impl Shard {
         queue: WatchQueue,
     ) -> Result<(), ReadFailure> {
         let number = self.directory.find(trip.as_str()).ok_or(ReadFailure::NotFound)?;
-        let activated = self.directory.activate(number);
-        let trip = activated.map_err(|bad| ReadFailure::Damaged(bad.0))?;
+        let trip = match self.directory.activate(number) {
+            Ok(trip) => trip,
+            Err(bad) => return Err(unreadable(&self.directory, bad)),
+        };
         let trip = trip.ok_or(ReadFailure::Fenced)?;
         // A snapshot has a names id only from cluster version 6 on.
         trip.map_mut().configure(self.version.into());

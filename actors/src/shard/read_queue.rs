@@ -162,6 +162,10 @@ impl Shard {
     }
 
     fn answer_read(&mut self, read: Read) {
+        // A dropped read fails as if the replica had stopped, and is retried elsewhere.
+        if self.is_behind() {
+            return;
+        }
         match read {
             Read::Trip { trip, stale, query } => self.read(&trip, stale, query),
             Read::Session { trip, position, query, lost } => {

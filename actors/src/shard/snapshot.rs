@@ -121,11 +121,17 @@ impl Shard {
 
     /// Collects a changed trip's record and its new idempotency pages.
     fn take_trip(&mut self, number: u32, records: &mut Vec<Changed>) {
+        let is_damaged = self.directory.snapshots().is_damaged();
         let Cell { id, slot, .. } = self.directory.cell_mut(number);
         match slot {
             Slot::Active(trip) if trip.recorded != Recorded::Yes => {
                 trip.recorded = Recorded::Writing;
-                let PagesToWrite { keep: kept, write, remove } = trip.take_pages();
+                let PagesToWrite { keep: mut kept, mut write, remove } = trip.take_pages();
+                // The stored pages may be among the damage, and the trip has them all in memory.
+                if is_damaged {
+                    kept = 0..0;
+                    write = trip.map().sealed_pages().collect();
+                }
                 let page = |page| (page, codec::encode_page(trip.map(), page));
                 let pages = write.into_iter().map(page).collect();
                 let (key, value) = (record::trip_key(id), record::encode_trip(trip.map()));

@@ -101,7 +101,9 @@ impl Shard {
                 Slot::Fenced(..) | Slot::Vacant => None,
             };
             if archive_until.is_some_and(|now| archive_at().is_some_and(|at| at <= now)) {
-                self.propose_upkeep(number, Manage::ArchiveIfDue.into());
+                if !self.is_unreadable(number as u32) {
+                    self.propose_upkeep(number, Manage::ArchiveIfDue.into());
+                }
                 continue;
             }
             let number = u32::try_from(number).expect("a directory has fewer than 2^32 trips");

@@ -17,7 +17,7 @@ use crate::context::Context;
 use crate::escape;
 use crate::failure::{Exit, Failure};
 use crate::output::{Show, table, table_text};
-use crate::value;
+use crate::{node_problem, scrub, value};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -30,6 +30,10 @@ pub(crate) struct Args {
     /// Maximum number of ledger holds to look up individually. Booked seats are always checked.
     #[arg(long, default_value_t = 100_000)]
     lookups: usize,
+    /// Also read and verify the stored data of every node, as `cluster scrub` does. Otherwise the
+    /// replicas are compared in memory, and only damage that a node knows of is reported.
+    #[arg(long)]
+    scrub: bool,
 }
 
 /// The result of a check.
@@ -39,6 +43,8 @@ struct Verdict {
     shards: Vec<ShardAudit>,
     #[serde(skip_serializing_if = "Option::is_none")]
     ledger: Option<LedgerAudit>,
+    #[serde(skip_serializing_if = "scrub::Report::is_empty")]
+    stored_data: scrub::Report,
 }
 
 pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
@@ -49,16 +55,23 @@ pub(crate) async fn run(context: &Context, args: Args) -> Result<(), Failure> {
         Some(recorded) => Some(verify::verify(&client, recorded, args.lookups).await?),
         None => None,
     };
+    let nodes = node_problem::topology(&client).await?.nodes;
+    let stored_data = match args.scrub {
+        true => scrub::Report::scrub(&client, &nodes, args.wait).await?,
+        false => scrub::Report::known_damage(&client, &nodes, args.wait).await,
+    };
     let violated = shards.iter().any(|shard| !shard.violations.is_empty())
+        || stored_data.has_damage()
         || ledger.as_ref().is_some_and(|ledger| ledger.violation_count > 0);
     let incomplete = shards.iter().any(|shard| !shard.unchecked.is_empty())
+        || stored_data.is_incomplete()
         || ledger.as_ref().is_some_and(|ledger| !ledger.unchecked.is_empty());
     let (verdict, exit) = match (violated, incomplete) {
         (true, _) => ("violated", Some(Exit::Failed)),
         (false, true) => ("could not be checked completely", Some(Exit::Unavailable)),
         (false, false) => ("clean", None),
     };
-    context.print(&Verdict { verdict, shards, ledger })?;
+    context.print(&Verdict { verdict, shards, ledger, stored_data })?;
     exit.map_or(Ok(()), |exit| Err(Failure::silent(exit)))
 }
 
@@ -92,6 +105,9 @@ impl Show for Verdict {
             for missing in &shard.unchecked {
                 text += &format!("\nnot checked: shard {}: {missing}", shard.shard);
             }
+        }
+        if !self.stored_data.is_empty() {
+            text += &format!("\n\n{}", self.stored_data.text());
         }
         if let Some(ledger) = &self.ledger {
             text += &format!("\n\n{}", ledger.text());

@@ -43,6 +43,11 @@ pub(crate) enum ClusterCommand {
     ///
     /// Waits for as long as the nodes work. Exits with 5 if one is silent or stalled for --timeout.
     Snapshot,
+    /// Read and verify all stored data now, and wait for the repair of any damage.
+    ///
+    /// Nodes also do this in the background, once a day by default. Exits with 1 if damage remains,
+    /// and with 5 if a node could not read all of its data.
+    Scrub(crate::scrub::Args),
     /// Bring back shards that have lost a majority of their replicas for good. May lose bookings.
     ///
     /// Stop all surviving nodes and run it on the data directory of each. It makes the survivors
@@ -85,6 +90,7 @@ pub(crate) async fn run(context: &Context, command: ClusterCommand) -> Result<()
         ClusterCommand::Split(args) => {
             super::rebalance::split(context, &client.near_metadata_leader().await, args).await
         }
+        ClusterCommand::Scrub(args) => crate::scrub::run(context, &client, args).await,
         ClusterCommand::Snapshot => super::snapshot::run(context, &client).await,
     }
 }

@@ -84,6 +84,8 @@ pub(crate) enum Kind {
     ArchiveRetention,
     ArchiveKeepLog,
     TripRestore,
+    Damage,
+    ScrubOverdue,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -116,6 +118,7 @@ impl Finding {
             | Kind::Stalled
             | Kind::LogTime
             | Kind::MissingFile
+            | Kind::Damage
             | Kind::DiskFull => Severity::Error,
             _ => Severity::Warning,
         };
@@ -138,6 +141,7 @@ impl Health {
     pub(crate) fn findings(&self, limits: Limits) -> Vec<Finding> {
         let mut findings = self.audit_alarms();
         findings.extend(self.responses().filter_map(|(node, status)| stall(node, status)));
+        findings.extend(self.damage());
         findings.extend(self.log_time(limits.max_clock_skew));
         findings.extend(self.of_shards(Kind::NoLeader, Self::missing_leader));
         findings.extend(self.unreachable_nodes());
@@ -167,6 +171,7 @@ impl Health {
         findings.extend(self.low_resources(limits));
         findings.extend(self.clock_skew(limits.max_clock_skew));
         findings.extend(self.backups(limits));
+        findings.extend(self.overdue_scrubs());
         findings.sort_by_key(|finding| finding.severity != Severity::Error);
         findings
     }
@@ -220,6 +225,7 @@ impl Health {
                 None if self.is_down(node) => "is down",
                 None => "has no replica",
                 Some(replica) if !replica.stall.is_empty() => "is stalled",
+                Some(_) if self.is_damaged(node, shard.shard) => "has damaged data",
                 Some(replica) if replica.catching_up => "is catching up",
                 Some(replica) if replica.has_live_leader == Some(false) => "has lost the leader",
                 Some(_) => return None,

@@ -2,6 +2,7 @@
 
 mod clocks;
 pub(crate) mod control_plane;
+mod damage;
 pub(crate) mod findings;
 pub(crate) mod quorum;
 mod replication;

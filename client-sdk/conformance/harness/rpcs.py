@@ -14,6 +14,7 @@ ADMINISTRATION = {
     "Cluster",
     "Faults",
     "Membership",
+    "Scrubber",
     "Security",
     "TestClock",
     "TripRestore",

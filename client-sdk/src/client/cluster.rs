@@ -129,6 +129,14 @@ impl Client {
         self.call_node_within(SNAPSHOT_TIMEOUT, &node, call).await
     }
 
+    /// Makes the node at `endpoint` verify all of its stored data now, and returns the number of
+    /// that pass. [`Client::status`] reports its progress.
+    pub async fn start_scrub(&self, endpoint: &str) -> Result<u64, Error> {
+        let node = self.node(endpoint)?;
+        let mut scrubber = pb::scrubber_client::ScrubberClient::new(node.channel());
+        Ok(self.call_node(&node, scrubber.start_scrub(pb::StartScrubRequest {})).await?.pass)
+    }
+
     /// Moves the time of a test cluster forward, and waits until overdue holds have expired. Only a
     /// cluster from `seatgrid dev --ephemeral` allows it. The call is not retried.
     pub async fn advance_clock(&self, by: Duration) -> Result<pb::AdvanceClockResponse, Error> {

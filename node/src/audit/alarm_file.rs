@@ -8,6 +8,8 @@ use tracing::error;
 
 use crate::data_dir::durable_file;
 
+pub(crate) const FILE: &str = "AUDIT_ALARMS";
+
 #[derive(prost::Message)]
 struct Alarms {
     #[prost(btree_map = "uint32, message", tag = "1")]
@@ -16,7 +18,7 @@ struct Alarms {
 
 /// A failure is only logged, because the next audit raises a lost alarm again.
 #[derive(Clone, Default)]
-pub(super) struct AlarmFile(PathBuf);
+pub(crate) struct AlarmFile(PathBuf);
 
 /// See [`durable_file::ensure_decodable`].
 pub(crate) fn ensure_decodable(data_dir: &Path) -> Result<(), String> {
@@ -24,8 +26,8 @@ pub(crate) fn ensure_decodable(data_dir: &Path) -> Result<(), String> {
 }
 
 impl AlarmFile {
-    pub(super) fn of(data_dir: &Path) -> Self {
-        Self(data_dir.join("AUDIT_ALARMS"))
+    pub(crate) fn of(data_dir: &Path) -> Self {
+        Self(data_dir.join(FILE))
     }
 
     pub(super) fn load(&self) -> BTreeMap<u32, AuditAlarm> {
@@ -34,9 +36,12 @@ impl AlarmFile {
         read.ok().flatten().unwrap_or_default().by_shard
     }
 
+    pub(crate) fn write(&self, by_shard: BTreeMap<u32, AuditAlarm>) -> std::io::Result<()> {
+        durable_file::write_message(&self.0, &Alarms { by_shard })
+    }
+
     pub(super) async fn save(self, by_shard: BTreeMap<u32, AuditAlarm>) {
-        let write = move || durable_file::write_message(&self.0, &Alarms { by_shard });
-        if let Ok(Err(error)) = raft::runtime::blocking(write).await {
+        if let Ok(Err(error)) = raft::runtime::blocking(move || self.write(by_shard)).await {
             error!(%error, "cannot store the audit alarms");
         }
     }

@@ -43,6 +43,8 @@ pub struct StartOptions {
     pub auth: AuthOptions,
     /// The `[audit]` section of the configuration file.
     pub audit: AuditOptions,
+    /// The `[scrub]` section.
+    pub scrub: ScrubOptions,
     /// The `[disk]` section.
     pub disk: DiskOptions,
     /// The `[clients]` section.
@@ -53,8 +55,8 @@ pub struct StartOptions {
 
 impl StartOptions {
     /// The sections of the file that belong to this type.
-    pub(crate) const SECTIONS: [&str; 8] =
-        ["membership", "retention", "tracing", "tls", "auth", "audit", "disk", "clients"];
+    pub(crate) const SECTIONS: [&str; 9] =
+        ["membership", "retention", "tracing", "tls", "auth", "audit", "scrub", "disk", "clients"];
 
     /// Whether the maximum cluster version has a metadata group.
     pub(crate) fn allows_metadata(&self) -> bool {
@@ -120,6 +122,22 @@ pub struct AuditOptions {
 impl Default for AuditOptions {
     fn default() -> Self {
         Self { interval_s: 900 }
+    }
+}
+
+/// `[scrub]`
+#[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct ScrubOptions {
+    /// The time over which a pass of the scrubber is spread. 0 turns background passes off.
+    #[serde(deserialize_with = "within::<_, 0, 2_592_000>")]
+    pub interval_s: u32,
+}
+
+impl Default for ScrubOptions {
+    fn default() -> Self {
+        Self { interval_s: 86_400 }
     }
 }
 

@@ -11,7 +11,7 @@ use super::{Config, StartOptions};
 const MARKER: usize = usize::MAX / 2;
 
 /// The settings that a node reads from `options`, and whether each differs from its default.
-fn settings(options: &StartOptions) -> [(&'static str, bool); 8] {
+fn settings(options: &StartOptions) -> [(&'static str, bool); 9] {
     // The program installs the `[tracing]` exporter, and the last four are not in the file.
     let StartOptions {
         tls,
@@ -19,6 +19,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 8] {
         membership,
         retention,
         audit,
+        scrub,
         disk,
         clients,
         cluster,
@@ -34,6 +35,7 @@ fn settings(options: &StartOptions) -> [(&'static str, bool); 8] {
         ("[membership]", *membership != Default::default()),
         ("[retention]", *retention != Default::default()),
         ("[audit]", *audit != Default::default()),
+        ("[scrub]", *scrub != Default::default()),
         ("[disk]", *disk != Default::default()),
         ("[clients]", *clients != Default::default()),
         ("a node's listen address, zone or weight", cluster.has_optional_keys()),

@@ -41,6 +41,7 @@ pub(crate) async fn run(reporter: Reporter, mut host: HostHandle) {
         let recovering = local.iter().filter(|shard| {
             !shard.replica.may_vote()
                 || shard.replica.is_stalled()
+                || shard.replica.is_damaged()
                 || shard.replica.status().voters.is_empty()
         });
         let report = Report {

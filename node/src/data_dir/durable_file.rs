@@ -6,6 +6,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use prost::Message;
+use raft::disk::{Disk as _, RealDisk, evict_all};
 
 pub(crate) fn replace(path: &Path, contents: &[u8]) -> io::Result<()> {
     let staged = path.with_extension("new");
@@ -24,18 +25,33 @@ pub(crate) fn write_message(path: &Path, message: &impl Message) -> io::Result<(
     replace(path, &bytes)
 }
 
+/// Whether a file that [`write_message`] has written fails its checksum on the device.
+pub(crate) fn is_damaged(path: &Path) -> io::Result<bool> {
+    Ok(read_uncached(path)?.is_some_and(|bytes| checked(&bytes).is_none()))
+}
+
+/// Reads a file from the device instead of the page cache. `None` if there is no such file.
+pub(crate) fn read_uncached(path: &Path) -> io::Result<Option<Vec<u8>>> {
+    match RealDisk::new().open(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        file => evict_all(&*file?).and_then(|()| fs::read(path)).map(Some),
+    }
+}
+
+/// The message before the checksum, if that matches.
+fn checked(bytes: &[u8]) -> Option<&[u8]> {
+    let (message, &crc) = bytes.split_last_chunk()?;
+    (crc32fast::hash(message) == u32::from_le_bytes(crc)).then_some(message)
+}
+
 /// `None` if there is no such file.
 pub(crate) fn read_message<M: Message + Default>(path: &Path) -> io::Result<Option<M>> {
     let bytes = match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         read => read?,
     };
-    match bytes.split_last_chunk() {
-        Some((message, &crc)) if crc32fast::hash(message) == u32::from_le_bytes(crc) => {
-            Ok(Some(M::decode(message)?))
-        }
-        _ => Err(io::Error::other("checksum mismatch")),
-    }
+    let message = checked(&bytes).ok_or_else(|| io::Error::other("checksum mismatch"))?;
+    Ok(Some(M::decode(message)?))
 }
 
 /// Fails if the file has a valid checksum and cannot be decoded. For a file that may be ignored

@@ -11,7 +11,7 @@ use crate::text_file;
 pub(crate) const FORMAT: u32 = 1;
 
 /// File in the data directory.
-const FILE: &str = "IDENTITY.toml";
+pub(crate) const FILE: &str = "IDENTITY.toml";
 
 /// Maximum file size.
 const MAX_BYTES: u64 = 4 << 10;

@@ -10,7 +10,7 @@ use tracing::warn;
 
 use super::durable_file;
 
-const FILE: &str = "CLUSTER_MAP";
+pub(crate) const FILE: &str = "CLUSTER_MAP";
 
 /// `None` if there is no usable copy. The metadata group or a peer then provides the map.
 pub(crate) fn load(data_dir: &Path) -> Option<ClusterMap> {

@@ -11,7 +11,7 @@ use crate::clock::SystemClock;
 use crate::data_dir::durable_file;
 
 /// Absent in the first history.
-const FILE: &str = "HISTORY";
+pub(crate) const FILE: &str = "HISTORY";
 
 /// How far an id exceeds the previous one if the clock is behind that: one day. Feed offsets derive
 /// from ids, and need room for the lost changes.

@@ -161,7 +161,8 @@ pub(crate) fn cluster_id(shards: &str) -> String {
 
 async fn snapshot_if_due(replica: &Replica<MetadataMachine>) {
     let status = replica.status();
-    if status.applied_index >= status.snapshot_index + SNAPSHOT_AFTER_ENTRIES
+    let is_due = status.applied_index >= status.snapshot_index + SNAPSHOT_AFTER_ENTRIES;
+    if (is_due || replica.wants_snapshot())
         && replica.write_snapshot(SNAPSHOT_TIMEOUT).await.is_err()
     {
         warn!("the snapshot of the metadata group timed out");

@@ -131,7 +131,10 @@ impl Machine for MetadataMachine {
         };
         let state = raft::runtime::blocking(read).await.map_err(failed)??;
         state.check_values(self.decodes).map_err(MachineFailed)?;
-        self.publish(state);
+        // A repair restores an older snapshot. Going back would briefly undo revocations.
+        if state.index >= self.state.borrow().index {
+            self.publish(state);
+        }
         Ok(())
     }
 }

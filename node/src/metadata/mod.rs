@@ -4,7 +4,7 @@
 pub(crate) mod adoption;
 pub(crate) mod changes;
 pub(crate) mod group;
-mod machine;
+pub(crate) mod machine;
 mod mount;
 pub(crate) mod seed;
 mod state;

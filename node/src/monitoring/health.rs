@@ -32,6 +32,13 @@ pub(super) fn publish(status: &pb::GetStatusResponse, survey: &Survey) {
     // The node acknowledges nothing until it is restarted.
     put("seatgrid_data_file_missing", "1 if a data file has been deleted.", is_missing.into());
 
+    let damaged = health::damaged_groups(status).count() as u64;
+    // A replica of several shards counts once, and so does that of the metadata group.
+    put("seatgrid_damaged_replicas", "Local replicas with unrepaired damage.", damaged);
+    let scrub = status.scrub.clone().unwrap_or_default();
+    let help = "When the scrubber last verified all stored data; 0 if it never has.";
+    put("seatgrid_scrub_completed_timestamp_seconds", help, scrub.completed_at_ms / 1_000);
+
     put("seatgrid_open_files", "File descriptors in use.", status.open_files);
     let limit = status.open_files_limit;
     // The rest of the process's limit is kept for storage and for the peers.
@@ -40,6 +47,10 @@ pub(super) fn publish(status: &pb::GetStatusResponse, survey: &Survey) {
         describe_counter!(name, help);
         counter!(name).absolute(value);
     };
+    total("seatgrid_scrub_verified_bytes_total", "Bytes that were scrubbed.", scrub.verified_bytes);
+    // The scrubber and all other readers are counted.
+    total("seatgrid_damage_found_total", "Stores found to be damaged.", scrub.damage_found);
+    total("seatgrid_damage_repaired_total", "Damaged stores repaired.", scrub.damage_repaired);
     let refused = crate::net::descriptors::refused();
     total("seatgrid_connections_refused_total", "Connections refused for open files.", refused);
     let dropped = crate::telemetry::log_queue::dropped();

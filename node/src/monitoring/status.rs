@@ -26,6 +26,7 @@ use crate::faults::Faults;
 use crate::net::descriptors;
 use crate::net::node_tls::NodeTls;
 use crate::placement::map;
+use crate::scrub::Scrubber;
 use crate::shards::{LocalShard, ShardTable};
 use crate::telemetry::traffic::Traffic;
 
@@ -40,6 +41,7 @@ pub(crate) struct Monitor {
     pub(crate) disk: Arc<DiskSpace>,
     pub(crate) tls: NodeTls,
     pub(crate) audits: Arc<SharedOutcomes>,
+    pub(crate) scrubber: Arc<Scrubber>,
     pub(crate) stuck_parts: Arc<StuckParts>,
     pub(crate) traffic: Arc<Traffic>,
     pub(crate) faults: Arc<Faults>,
@@ -124,6 +126,7 @@ impl Monitor {
             clock_jump_ms: self.clock_jump_ms.load(Ordering::Relaxed),
             archiving_paused_ms,
             restoring_trip_ids,
+            scrub: Some(self.scrubber.status()),
             wall_clock_ms: self.clock.wall_ms(),
             replication_factor: self.shards.routing().replication_factor,
             non_members: self.shards.non_members().into_iter().collect(),

@@ -59,6 +59,14 @@ impl<T: Transport> Transport for DialOverrides<T> {
         self.transport.recall(self.resolve(addr), request)
     }
 
+    fn fetch_snapshot(
+        &self,
+        addr: &str,
+        request: pb::FetchSnapshotRequest,
+    ) -> BoxFuture<'static, Result<Inbound<pb::InstallSnapshotRequest>, LinkError>> {
+        self.transport.fetch_snapshot(self.resolve(addr), request)
+    }
+
     fn install_snapshot(
         &self,
         addr: &str,

@@ -6,7 +6,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Instant;
 
 use actors::clock::Clock;
-use raft::wal::Wal;
+use actors::machine::ShardMachine;
+use raft::RaftNode;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -21,6 +22,7 @@ use crate::data_dir::data_files::DataFiles;
 use crate::data_dir::disk::DiskSpace;
 use crate::error::StartError;
 use crate::faults::Faults;
+use crate::metadata::machine::MetadataMachine;
 use crate::monitoring::{
     Monitor, Readiness, catch_up, clock_jump, conditions, recent_flushes, tenants,
 };
@@ -28,6 +30,7 @@ use crate::net::client_port::Services;
 use crate::net::node_tls::NodeTls;
 use crate::peers::{Peers, leader_poll};
 use crate::replication::host::HostHandle;
+use crate::scrub::{NodeFiles, Scrubber, Stores};
 use crate::security::Access;
 use crate::service::{Backend, Handles, Leaders, client_services};
 use crate::shards::{ShardTable, contact};
@@ -35,7 +38,8 @@ use crate::shards::{ShardTable, contact};
 /// What a node has opened before it builds its components.
 pub(super) struct Opened {
     pub(super) control: Arc<Control>,
-    pub(super) wal: Wal,
+    pub(super) raft: RaftNode<ShardMachine>,
+    pub(super) metadata_raft: Option<RaftNode<MetadataMachine>>,
     pub(super) data_files: Arc<DataFiles>,
     pub(super) clock: Arc<dyn Clock>,
     pub(super) faults: Arc<Faults>,
@@ -67,7 +71,18 @@ impl Components {
         opened: Opened,
         tasks: &mut JoinSet<()>,
     ) -> Self {
-        let Opened { control, wal, data_files, clock, faults, tls, draining, closing } = opened;
+        let Opened {
+            control,
+            raft,
+            metadata_raft,
+            data_files,
+            clock,
+            faults,
+            tls,
+            draining,
+            closing,
+        } = opened;
+        let wal = raft.wal().clone();
         let (directory, metadata) = (&control.directory, &control.metadata);
         let shards = ShardTable::new(directory.id, directory.shard_count, directory.routing());
         let access = Access::start(&options.auth, metadata, &faults, &shards, tasks);
@@ -98,6 +113,12 @@ impl Components {
             data_files: Arc::clone(&data_files),
             draining: draining.clone(),
         };
+        let audits = Arc::new(Outcomes::load(data_dir).into());
+        let files = Arc::new(NodeFiles::new(data_dir, Arc::clone(directory), Arc::clone(&audits)));
+        let stores = Stores { shards: raft, metadata: metadata_raft, files };
+        let nodes = directory.addresses();
+        let rank = (nodes.range(..directory.id).count(), nodes.len());
+        let scrubber = Arc::new(Scrubber::new(stores, Arc::clone(&clock), &options.scrub, rank));
         let monitor = Arc::new(Monitor {
             readiness,
             shards: shards.clone(),
@@ -107,7 +128,8 @@ impl Components {
             recent_flushes: Arc::default(),
             disk,
             tls,
-            audits: Arc::new(Outcomes::load(data_dir).into()),
+            audits,
+            scrubber,
             stuck_parts: Arc::default(),
             traffic: Arc::clone(&backend.traffic),
             faults,
@@ -137,7 +159,7 @@ impl Components {
         tasks.spawn(shedding::run(Arc::clone(control), shards.clone(), Arc::clone(&monitor.disk)));
     }
 
-    /// Starts the tasks that watch the leaders, the log, the clocks and the replicas.
+    /// Starts the tasks that watch the leaders, the log, the clocks, the replicas and the stores.
     pub(super) fn spawn_watchers(&self, options: &StartOptions, tasks: &mut JoinSet<()>) {
         let Self { shards, control, clock, monitor, backend, .. } = self;
         let (flushes, metadata) = (Arc::clone(&monitor.recent_flushes), control.metadata.clone());
@@ -146,6 +168,7 @@ impl Components {
         tasks.spawn(conditions::log_changes(shards.clone(), Arc::clone(clock), metadata));
         tasks.spawn(clock_jump::watch(Arc::clone(monitor)));
         tasks.spawn(tenants::measure(Arc::clone(monitor), Arc::clone(&backend.peers)));
+        tasks.spawn(Arc::clone(&monitor.scrubber).run());
         tasks.spawn(contact::watch(shards.clone()));
         tasks.spawn(catch_up::watch(Arc::clone(monitor), Arc::clone(&backend.peers)));
         let auditor = Auditor {

@@ -154,7 +154,8 @@ impl Node {
         });
         let opened = Opened {
             control,
-            wal: raft.wal().clone(),
+            raft: raft.clone(),
+            metadata_raft: metadata.as_ref().map(|group| group.raft.clone()),
             data_files: Arc::new(data_files),
             clock,
             faults,
@@ -353,6 +354,7 @@ mod tests {
             ("[membership]\ncreate_shards = false", "[membership]"),
             ("[retention]\nfeed_s = 5", "[retention]"),
             ("[audit]\ninterval_s = 0", "[audit]"),
+            ("[scrub]\ninterval_s = 0", "[scrub]"),
             ("zone = 'a'", "zone"),
             ("peer_listen = '127.0.0.1:4'", "listen address"),
         ] {

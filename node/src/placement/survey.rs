@@ -21,7 +21,7 @@ pub(crate) struct Report {
     /// The shards of which it runs a replica, ascending.
     #[prost(uint32, repeated, tag = "4")]
     pub(crate) hosted: Vec<u32>,
-    /// Those of them that cannot vote yet, or are stalled.
+    /// Those of them that cannot vote yet, or are stalled or damaged.
     #[prost(uint32, repeated, tag = "5")]
     pub(crate) recovering: Vec<u32>,
     #[prost(message, repeated, tag = "6")]

@@ -43,12 +43,16 @@ pub(crate) async fn run(retention: Arc<ArchiveRetention>, after_bytes: u64, sche
         let position = wal.stats().position;
         let is_due = position >= next;
         next = schedule.next(after_bytes, position);
-        let asks = |shard| shards.get(shard).is_some_and(|it| it.handle.wants_snapshot());
+        let asks = |shard| {
+            let local = shards.get(shard);
+            local.is_some_and(|it| it.handle.wants_snapshot() || it.replica.wants_snapshot())
+        };
         for shard in shards.groups().iter().filter(|it| is_due || it.replica.shards().any(asks)) {
             let number = shard.handle.shard();
             match retention.write_snapshot(shard, TIMEOUT).await {
                 Some(index) => info!(shard = %number, index, "wrote a snapshot"),
-                None if shard.is_removed() => {}
+                // A damaged replica has logged the cause itself.
+                None if shard.is_removed() || shard.replica.is_damaged() => {}
                 None => warn!(shard = %number, "snapshot timed out"),
             }
         }

@@ -168,7 +168,7 @@ pub(super) fn of(path: &str) -> Option<Rule> {
 
         ("Cluster", "GetTopology") => needs(DISCOVER),
         ("Cluster", "GetStatus" | "GetAudit") | ("Monitoring", "GetActivity") => needs(MONITOR),
-        ("Cluster", "SnapshotNow" | "StartAudit") => needs(OPERATE),
+        ("Cluster", "SnapshotNow" | "StartAudit") | ("Scrubber", "StartScrub") => needs(OPERATE),
         ("Cluster", "TransferLeader") => audited!(OPERATE, Cluster, |r: TransferLeaderRequest| {
             format!("shard {} to node {}", r.shard, r.to_node)
         }),

@@ -113,7 +113,11 @@ impl Cluster for ClusterService {
         for shard in self.node.shards.groups() {
             let written = self.retention.write_snapshot(&shard, SNAPSHOT_TIMEOUT).await;
             if written.is_none() && !shard.is_removed() {
-                let why = format!("the snapshot of shard {} timed out", shard.handle.shard());
+                let number = shard.handle.shard();
+                let why = match shard.replica.damage() {
+                    Some(damage) => format!("shard {number} cannot write a snapshot: {damage}"),
+                    None => format!("the snapshot of shard {number} timed out"),
+                };
                 return Err(Problem::new(Code::Unavailable, why).into_status());
             }
         }

@@ -26,6 +26,7 @@ mod refusal_mask;
 mod relay;
 mod reply_sinks;
 mod router;
+mod scrubber;
 mod season_availability;
 mod season_dates;
 mod season_hold;

@@ -19,11 +19,12 @@ use crate::peers::Peers;
 use crate::security::scope;
 
 /// The calls whose answer depends on the node.
-const METHODS: [&str; 12] = [
+const METHODS: [&str; 13] = [
     "Cluster/GetStatus",
     "Cluster/GetAudit",
     "Cluster/SnapshotNow",
     "Monitoring/GetActivity",
+    "Scrubber/StartScrub",
     "Security/ListTokens",
     "Security/ListRevokedCertificates",
     "Security/ListTenants",

@@ -24,8 +24,8 @@ use super::health::HealthService;
 use super::refusal_mask::RefusalMask;
 use super::relay::Relay;
 use super::{
-    bundles, feed, inventory, management, membership, parts, seasons, security, test_clock,
-    trip_restore, waitlist,
+    bundles, feed, inventory, management, membership, parts, scrubber, seasons, security,
+    test_clock, trip_restore, waitlist,
 };
 use crate::backup::{ArchiveRetention, BackupService};
 use crate::bundle::season_store::SeasonStore;
@@ -73,6 +73,7 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
         .add_service(seasons::server(store, coordinators).accept_compressed(Gzip))
         .add_service(parts::server(backend.clone(), metadata.clone()))
         .add_service(feed::server(backend.clone()).accept_compressed(Gzip))
+        .add_service(scrubber::server(Arc::clone(&monitor.scrubber)).accept_compressed(Gzip))
         .add_service(activity::server(monitor).accept_compressed(Gzip))
         .add_service(backups)
         .add_service(trip_restore::server(backend.clone()))

@@ -52,19 +52,22 @@ impl LocalShard {
 
     /// Whether the replica is a voter with all the data that it has acknowledged. A learner or a
     /// replica that is being rebuilt may lack whole trips, so it must not serve even stale reads.
-    /// A stalled one falls behind without limit, and may not know the leader.
+    /// A stalled one falls behind without limit, and may not know the leader. A damaged one may
+    /// fail to read what an intact one can.
     pub(crate) fn is_serving(&self) -> bool {
         let is_voter = || self.replica.status().voters.contains_key(&self.node);
         self.replica.leadership().leads
             || self.replica.may_vote()
                 && !self.replica.is_stalled()
+                && !self.replica.is_damaged()
                 && is_voter()
                 && !self.has_left()
     }
 
     /// Whether the replica gets its group's changes as they are committed.
     pub(crate) fn is_current(&self) -> bool {
-        self.replica.has_live_leader() && !self.replica.is_stalled()
+        let is_applying = !self.replica.is_stalled() && !self.replica.snapshots().is_behind();
+        self.replica.has_live_leader() && is_applying
     }
 
     pub(super) fn set_cut_off(&self, is_cut_off: bool) {

@@ -73,9 +73,14 @@ impl ShardTable {
         }
     }
 
-    /// Replaces the message of an error that is only the consequence of a stall or a lost majority.
+    /// Replaces the message of an error that is only the consequence of damage, a stall or a lost
+    /// majority.
     pub(crate) fn name_cause(&self, shard: ShardId, problem: Problem) -> Problem {
         let Some(local) = self.get(shard.get()) else { return problem };
+        if local.replica.leadership().leads && local.replica.is_damaged() {
+            let message = format!("node {} has damaged data of shard {shard}", self.node());
+            return Problem { message, ..problem };
+        }
         let own = local.replica.is_stalled().then(|| local.replica.stall()).flatten();
         let message = match (own, &local.replica.stalled_quorum()[..]) {
             (Some(stall), _) => format!("node {} is stalled: {stall}", self.node()),

@@ -107,6 +107,13 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
     }
 }
 
+/// Makes the next reads of a file come from the device instead of the page cache.
+#[doc(hidden)]
+pub fn evict_all(file: &dyn DiskFile) -> io::Result<()> {
+    file.evict(file.size()?.next_multiple_of(PAGE_BYTES as u64));
+    Ok(())
+}
+
 /// A lock that is held until this is dropped.
 #[derive(Debug)]
 pub struct LockGuard {

@@ -136,6 +136,7 @@ impl<M: Machine> Ticked<M> {
     fn tick(&mut self, tick: &mut Tick<'_>) {
         self.replica.follow_membership();
         self.replica.check_stall(tick.now - self.followed_at);
+        self.replica.check_damage();
         let (leadership, timeout) = (self.replica.leadership(), tick.config.election_timeout_max);
         let may_send =
             self.check_quorum.allows_heartbeats(&self.replica, leadership, timeout, tick.now);

@@ -10,6 +10,7 @@ mod planted;
 mod proposals;
 mod quorum_status;
 pub(crate) mod recovery;
+mod repair;
 pub(crate) mod shard_log;
 pub(crate) mod split;
 pub(crate) mod stall;
@@ -106,6 +107,7 @@ struct Inner {
     recovery: RecoveryState,
     machines: Machines,
     stall: stall::StallState,
+    repair: repair::RepairState,
     /// Empty unless this node is one of them.
     initial_voters: BTreeSet<u64>,
     member_links: Mutex<MemberLinks>,
@@ -166,6 +168,7 @@ impl<M: Machine> Replica<M> {
             recovery: RecoveryState::new(parts.may_vote),
             machines: parts.machines,
             stall: stall::StallState::default(),
+            repair: repair::RepairState::default(),
             initial_voters: parts.initial_voters,
             member_links: Mutex::new(parts.member_links),
             heartbeats: HeartbeatState::new(),
@@ -416,20 +419,33 @@ impl<M: Machine> Replica<M> {
             let metrics = metrics.borrow_watched();
             (metrics.snapshot.map(|id| id.index), metrics.last_applied.map(|id| id.index))
         };
-        if applied.is_none() || before >= applied {
-            return Ok(before.unwrap_or(0));
+        let mut index = before.unwrap_or(0);
+        let mut purgeable = None;
+        if before < applied {
+            index = self.build_snapshot(before, timeout).await?;
+            purgeable = before;
         }
-        raft.trigger().snapshot().await.map_err(|_| Stopped)?;
-        let newer = |m: &RaftMetrics<TypeConfig>| m.snapshot.map(|id| id.index) > before;
-        let metrics = raft.wait(Some(timeout)).metrics(newer, "a newer snapshot").await;
-        let metrics = metrics.map_err(|_| Stopped)?;
-        self.inner.snapshots_written.fetch_add(1, Ordering::Relaxed);
-        if let Some(before) = before {
+        if let Some(purgeable) = self.release_damaged_log().await.max(purgeable) {
             let pinned = self.inner.shards.stores().filter_map(ShardSnapshots::pinned_index);
-            let upto = pinned.fold(before, u64::min);
+            let upto = pinned.fold(purgeable, u64::min);
             let upto = first_kept().map_or(upto, |first| first.saturating_sub(1).min(upto));
             raft.trigger().purge_log(upto).await.map_err(|_| Stopped)?;
         }
+        Ok(index)
+    }
+
+    /// Writes a snapshot that is newer than `before`, and returns its index.
+    async fn build_snapshot(&self, before: Option<u64>, timeout: Duration) -> Result<u64, Stopped> {
+        let mut skipped = self.inner.shards.skipped_snapshot.subscribe();
+        self.inner.raft.trigger().snapshot().await.map_err(|_| Stopped)?;
+        let newer = |m: &RaftMetrics<TypeConfig>| m.snapshot.map(|id| id.index) > before;
+        let wait = self.inner.raft.wait(Some(timeout));
+        let metrics = tokio::select! {
+            biased;
+            metrics = wait.metrics(newer, "a newer snapshot") => metrics.map_err(|_| Stopped)?,
+            _ = skipped.changed() => return Err(Stopped),
+        };
+        self.inner.snapshots_written.fetch_add(1, Ordering::Relaxed);
         Ok(metrics.snapshot.map_or(0, |id| id.index))
     }
 

@@ -31,6 +31,7 @@ impl<M: Machine> Replica<M> {
             membership_index: membership.log_index,
             may_vote,
             stall,
+            damage: self.damage().unwrap_or_default(),
             applied_index: status.applied_index,
             links: others.map(|id| self.link_to(id)).collect(),
             seed: (!seed.id.is_empty()).then_some(pb::GroupSeed {

@@ -50,6 +50,9 @@ pub(crate) mod slot {
 /// Maximum bytes read for one replication request.
 const MAX_READ_BYTES: usize = 8 << 20;
 
+/// The delay before replication tries again to read a damaged entry.
+const DAMAGED_READ_DELAY: Duration = Duration::from_millis(200);
+
 /// Queued bytes at which an append waits for the disk, because a full WAL queue stops the replica.
 /// The rest of the queue is for the groups that append at the same moment.
 const APPEND_QUEUE_BYTES: usize = MAX_QUEUED_BYTES / 8;
@@ -92,6 +95,15 @@ impl LogStore {
             Some((_, last)) => Ok(self.read(last, last + 1, usize::MAX)?.first().map(|e| e.log_id)),
             None => self.log_id_slot(slot::PURGED),
         }
+    }
+
+    /// Whether the log has, or has last purged, the entry `id`, and so has all entries after it.
+    pub(crate) fn continues(&self, id: LogId) -> io::Result<bool> {
+        if self.log_id_slot(slot::PURGED)? == Some(id) {
+            return Ok(true);
+        }
+        let ours = self.read(id.index, id.index + 1, usize::MAX)?;
+        Ok(ours.first().is_some_and(|entry| entry.log_id == id))
     }
 
     /// What the replica was restored from.
@@ -276,7 +288,15 @@ impl RaftLogReader<TypeConfig> for LogStore {
         start: u64,
         end: u64,
     ) -> Result<Vec<Entry>, io::Error> {
-        self.read(start, end, MAX_READ_BYTES)
+        match self.read(start, end, MAX_READ_BYTES) {
+            // An error would stop the node. openraft takes no entries for a heartbeat, and the
+            // follower gets them from the next leader, or gets a snapshot once they are purged.
+            Err(_) if self.wal.damage().is_set() => {
+                tokio::time::sleep(DAMAGED_READ_DELAY).await;
+                Ok(Vec::new())
+            }
+            read => read,
+        }
     }
 }
 

@@ -42,6 +42,8 @@ pub(crate) struct Machines {
     machines: Arc<[Arc<dyn ErasedMachine>]>,
     pub(super) shards: Arc<GroupShards>,
     pub(super) state: Arc<Mutex<AppliedState>>,
+    /// Held while entries or a snapshot are passed on, and until `state` includes them.
+    pub(super) applying: Arc<futures::lock::Mutex<()>>,
     /// When the running fork began. The group applies nothing until it ends.
     forking_since: Arc<Mutex<Option<Instant>>>,
 }
@@ -86,8 +88,8 @@ impl StateMachine {
     pub(crate) fn new<M: Machine>(machines: Vec<Arc<M>>, shards: Arc<GroupShards>) -> Self {
         let batches = vec![Batch::default(); machines.len()];
         let machines = machines.into_iter().map(|it| it as Arc<dyn ErasedMachine>).collect();
-        let (state, forking_since) = Default::default();
-        Self { machines: Machines { machines, shards, state, forking_since }, batches }
+        let (state, applying, forking_since) = Default::default();
+        Self { machines: Machines { machines, shards, state, applying, forking_since }, batches }
     }
 
     /// Starts from the newest snapshots. `is_loaded` means that the machines have that state.
@@ -97,6 +99,7 @@ impl StateMachine {
             if let Some(view) = machines.shards.slot(shard).snapshots.current() {
                 batch.restored = last_of(view.manifest());
                 machines.get(shard).restore(Some(view)).await.map_err(io::Error::other)?;
+                machines.shards.slot(shard).snapshots.resume();
             }
         }
         let Some(snapshot) = machines.shards.snapshot() else { return Ok(None) };
@@ -146,7 +149,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         S: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + Send,
     {
         let mut chunks = entries.ready_chunks(MAX_APPLY_BATCH);
+        let applying = Arc::clone(&self.machines.applying);
         while let Some(chunk) = chunks.next().await {
+            let _applying = applying.lock().await;
             let (mut responders, mut settles) = (Vec::new(), false);
             let (mut applied, mut membership) = (None, None);
             for item in chunk {
@@ -205,6 +210,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         snapshot: OpenSnapshot,
     ) -> Result<(), io::Error> {
         let Self { machines, batches } = self;
+        let _applying = machines.applying.lock().await;
         // Entries that are still being applied may read records of the old snapshot.
         machines.settle().await?;
         machines.skip_splits(&snapshot.range).await?;
@@ -213,6 +219,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             let committed = committed.map_err(io::Error::other)?;
             batch.restored = last_of(committed.manifest());
             machines.get(shard).restore(Some(committed)).await.map_err(io::Error::other)?;
+            machines.shards.slot(shard).snapshots.resume();
         }
         *machines.state.lock() = meta.into();
         // Held until now: its write locks prevent a local snapshot of the old state.

@@ -5,6 +5,7 @@ mod erased;
 mod fork;
 #[cfg(feature = "mutants")]
 mod planted;
+mod reload;
 pub(crate) mod shards;
 mod snapshots;
 

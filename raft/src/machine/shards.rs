@@ -30,6 +30,8 @@ pub(crate) struct GroupShards {
     pub(crate) forked: Mutex<Vec<Range<u32>>>,
     /// Set when the replica stops. Nothing is stored after that, because its data may be deleted.
     pub(crate) stopping: watch::Sender<bool>,
+    /// Notified when damage has kept a shard from writing its snapshot.
+    pub(crate) skipped_snapshot: watch::Sender<()>,
 }
 
 pub(crate) struct Slot {
@@ -49,6 +51,7 @@ impl GroupShards {
             slots: stores.into_iter().map(slot).collect(),
             forked: Mutex::default(),
             stopping: watch::Sender::new(false),
+            skipped_snapshot: watch::Sender::new(()),
         }
     }
 

@@ -9,6 +9,7 @@ use mutants::hook;
 use openraft::storage::RaftSnapshotBuilder;
 use openraft::type_config::alias::SnapshotOf;
 use proto::pb::GroupRange;
+use tracing::warn;
 
 use super::adapter::{AppliedState, Machines};
 use crate::error::Stopped;
@@ -64,19 +65,14 @@ impl RaftSnapshotBuilder<TypeConfig> for Machines {
 
     async fn build_snapshot(&mut self) -> Result<SnapshotOf<TypeConfig, OpenSnapshot>, io::Error> {
         for shard in self.shards.ids() {
-            let writer = self.begin(shard).await?;
-            // Read first, so that records can be newer than the manifest but never older.
-            let AppliedState { applied, membership } = self.state.lock().clone();
-            let current = self.shards.slot(shard).snapshots.current();
-            // An interrupted install or a running split may have stored a later state.
-            let is_ahead = current.is_some_and(|view| last_of(view.manifest()) > applied);
-            if self.shards.ids().contains(&shard) && !is_ahead {
-                let manifest = Manifest {
-                    last: applied.map(codec::log_id_to_wire),
-                    membership_at: (*membership.log_id()).map(codec::log_id_to_wire),
-                    membership: codec::encode_membership(membership.membership()),
-                };
-                self.write(shard, writer, manifest).await?;
+            let store = &self.shards.slot(shard).snapshots;
+            match self.snapshot_shard(shard).await {
+                // An error would stop the node. The group's snapshot keeps its index instead.
+                Err(error) if store.is_damaged() || store.is_halted() => {
+                    warn!(shard, %error, "a damaged shard cannot write its snapshot");
+                    self.shards.skipped_snapshot.send_replace(());
+                }
+                written => written?,
             }
         }
         self.shards.snapshot().ok_or_else(|| io::Error::other(Stopped))?.open()
@@ -84,8 +80,27 @@ impl RaftSnapshotBuilder<TypeConfig> for Machines {
 }
 
 impl Machines {
+    /// Writes the next generation of one shard.
+    pub(crate) async fn snapshot_shard(&self, shard: u32) -> io::Result<()> {
+        let writer = self.begin(shard).await?;
+        // Read first, so that records can be newer than the manifest but never older.
+        let AppliedState { applied, membership } = self.state.lock().clone();
+        let current = self.shards.slot(shard).snapshots.current();
+        // An interrupted install or a running split may have stored a later state.
+        let is_ahead = current.is_some_and(|view| last_of(view.manifest()) > applied);
+        if self.shards.ids().contains(&shard) && !is_ahead {
+            let manifest = Manifest {
+                last: applied.map(codec::log_id_to_wire),
+                membership_at: (*membership.log_id()).map(codec::log_id_to_wire),
+                membership: codec::encode_membership(membership.membership()),
+            };
+            self.write(shard, writer, manifest).await?;
+        }
+        Ok(())
+    }
+
     /// Takes the write lock of a shard's snapshots. Take several in the order of the shards.
-    pub(super) async fn begin(&self, shard: u32) -> io::Result<SnapshotWriter> {
+    pub(crate) async fn begin(&self, shard: u32) -> io::Result<SnapshotWriter> {
         let writer = self.shards.slot(shard).snapshots.begin().await.map_err(io::Error::other)?;
         // openraft's worker outlives its core, and the shard's data may have been deleted since.
         if *self.shards.stopping.borrow() {

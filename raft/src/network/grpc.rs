@@ -164,6 +164,18 @@ impl Transport for GrpcTransport {
         })
     }
 
+    fn fetch_snapshot(
+        &self,
+        addr: &str,
+        request: pb::FetchSnapshotRequest,
+    ) -> BoxFuture<'static, Result<Inbound<pb::InstallSnapshotRequest>, LinkError>> {
+        let client = self.client(addr, request.envelope.as_ref());
+        Box::pin(async move {
+            let parts = client?.fetch_snapshot(request).await.map_err(|e| failed(&e))?;
+            Ok(inbound(parts.into_inner()))
+        })
+    }
+
     fn install_snapshot(
         &self,
         addr: &str,
@@ -312,6 +324,17 @@ impl<M: Machine> Peer for PeerService<M> {
     ) -> Result<Response<pb::RecallResponse>, Status> {
         let request = checked(request, |it| it.envelope.as_ref())?;
         self.0.recall(&request).map(Response::new).map_err(refused)
+    }
+
+    type FetchSnapshotStream = BoxStream<'static, Result<pb::InstallSnapshotRequest, Status>>;
+
+    async fn fetch_snapshot(
+        &self,
+        request: Request<pb::FetchSnapshotRequest>,
+    ) -> Result<Response<Self::FetchSnapshotStream>, Status> {
+        let request = checked(request, |it| it.envelope.as_ref())?;
+        let parts = self.0.fetch_snapshot(request).await.map_err(refused)?;
+        Ok(Response::new(parts.map(Ok).boxed()))
     }
 
     async fn install_snapshot(

@@ -333,6 +333,17 @@ impl<M: Machine> PeerHandler<M> {
         Ok(pb::RecallResponse { supported_cluster_version: self.supported_version(), ..state })
     }
 
+    /// Streams stored data of a shard to a peer whose own copy is damaged.
+    ///
+    /// # Errors
+    /// When the message is not for this node, or the replica has no such data.
+    pub async fn fetch_snapshot(
+        &self,
+        request: pb::FetchSnapshotRequest,
+    ) -> Result<BoxStream<'static, pb::InstallSnapshotRequest>, LinkError> {
+        self.route(request.envelope.as_ref())?.serve_fetch(request).await
+    }
+
     /// Stages a peer's snapshot, which is committed when openraft installs it. openraft ignores a
     /// snapshot older than the local commit index.
     ///

@@ -1,13 +1,12 @@
 //! Stages a snapshot that a peer streams.
 
-use futures::StreamExt as _;
 use proto::pb;
-use proto::pb::install_snapshot_request::Part;
 
 use crate::group::Replica;
 use crate::log::range;
 use crate::machine::{GroupSnapshot, Machine};
-use crate::snapshot::{Manifest, SnapshotError, SnapshotWriter};
+use crate::snapshot::{Manifest, SnapshotError};
+use crate::transport::snapshot_records::receive_records;
 use crate::transport::{Inbound, LinkError};
 use crate::types::Vote;
 
@@ -47,44 +46,11 @@ pub(super) async fn stage<M: Machine>(
     Ok(GroupSnapshot { range, views })
 }
 
-/// Receives the records of one shard.
-async fn receive_records(
-    parts: &mut Inbound<pb::InstallSnapshotRequest>,
-    writer: &mut SnapshotWriter,
-    failed: impl Fn(SnapshotError) -> LinkError,
-) -> Result<(), LinkError> {
-    let mut fragments = Vec::new();
-    while let Some(part) = parts.next().await.transpose()? {
-        let mut records = match part.part {
-            Some(Part::Records(records)) => records,
-            Some(Part::Fragment(bytes)) => {
-                fragments.push(bytes);
-                continue;
-            }
-            _ => return Err(LinkError("expected snapshot records".into())),
-        };
-        if let Some(first) = records.records.first_mut().filter(|_| !fragments.is_empty()) {
-            fragments.push(first.value.clone());
-            first.value = std::mem::take(&mut fragments).concat().into();
-        }
-        for record in &records.records {
-            let put = match record.part {
-                Some(number) => writer.put_parts(&[(number, &record.value)]),
-                None => writer.put(&record.key, &record.value),
-            };
-            put.map_err(&failed)?;
-        }
-        if records.complete {
-            return Ok(());
-        }
-    }
-    Err(LinkError("the snapshot stream ended early".into()))
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
 
+    use futures::StreamExt as _;
     use prost::Message as _;
     use proto::limits::MAX_PEER_MESSAGE_BYTES;
     use tokio_stream::wrappers::ReceiverStream;

@@ -4,6 +4,7 @@
 mod planted;
 mod replicas;
 pub(crate) mod retained;
+mod scrub;
 mod unsafe_recovery;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,11 +13,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 pub use replicas::ReplicaOrigin;
+pub use scrub::{Pace, StorePart};
 use tokio::time::Instant;
 use tracing::{info, warn};
 pub use unsafe_recovery::{RecoveryAction, RecoveryMode, RecoveryPlan};
 
 use crate::config::RaftConfig;
+pub use crate::damage::DamageCounts;
 use crate::disk::Disk;
 use crate::election::heartbeat_ticker::HeartbeatTicker;
 pub use crate::error::OpenError;

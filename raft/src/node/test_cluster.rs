@@ -86,6 +86,17 @@ impl Transport for MemTransport {
         self.call(addr, |peer| async move { peer.recall(&request) })
     }
 
+    fn fetch_snapshot(
+        &self,
+        addr: &str,
+        request: pb::FetchSnapshotRequest,
+    ) -> BoxFuture<'static, Result<Inbound<pb::InstallSnapshotRequest>, LinkError>> {
+        self.call(
+            addr,
+            |peer| async move { Ok(peer.fetch_snapshot(request).await?.map(Ok).boxed()) },
+        )
+    }
+
     fn install_snapshot(
         &self,
         addr: &str,

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use mutants::{Mutant, planted};
 use parking_lot::Mutex;
 
-use crate::disk::{Disk, DiskFile};
+use crate::disk::{Disk, DiskFile, evict_all};
 
 /// Minimum file size before a new file is started.
 const FILE_BYTES: u64 = 4 << 20;
@@ -188,6 +188,20 @@ impl Heap {
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(None),
             Err(error) => Err(error),
         }
+    }
+
+    /// Durably replaces a damaged value with the bytes that were first written there.
+    pub(super) fn overwrite(&self, place: Location, value: &[u8]) -> io::Result<()> {
+        let file = self.files.lock().all.get(&place.file).map(|it| Arc::clone(&it.file));
+        let file = file.ok_or(io::ErrorKind::NotFound)?;
+        file.write_at(value, place.at)?;
+        file.sync_data()
+    }
+
+    /// Drops all files from the page cache.
+    pub(super) fn evict(&self) -> io::Result<()> {
+        let files = Vec::from_iter(self.files.lock().all.values().map(|it| Arc::clone(&it.file)));
+        files.iter().try_for_each(|file| evict_all(&**file))
     }
 
     /// Marks a value as dead.

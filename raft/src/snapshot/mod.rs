@@ -17,6 +17,7 @@
 //! never retried and stops the node.
 
 mod blocks;
+mod damage;
 mod deprecated;
 mod failure;
 #[cfg(target_os = "linux")]
@@ -29,14 +30,18 @@ mod legacy;
 mod mem;
 mod open;
 mod parts;
+mod patch;
 mod pin;
 #[cfg(feature = "mutants")]
 mod planted;
 mod record;
 pub(crate) mod salvage;
+pub(crate) mod scan;
+mod sled_db;
 mod store;
 mod tree;
 pub(crate) mod unopened;
+mod versions;
 mod view;
 mod writer;
 
@@ -149,6 +154,16 @@ impl SnapshotError {
                 | Self::TooManyParts
                 | Self::PartsOutOfOrder
                 | Self::PartsWithoutRecord
+        )
+    }
+
+    /// Whether the error proves that stored data is damaged.
+    pub(crate) fn is_damage(&self) -> bool {
+        matches!(
+            self,
+            Self::Damaged { .. }
+                | Self::Incomplete { .. }
+                | Self::Store { source: sled::Error::Corruption { .. }, .. }
         )
     }
 

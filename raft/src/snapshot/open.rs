@@ -8,10 +8,9 @@ use std::{fs, io};
 
 use tracing::warn;
 
+use super::sled_db::SledDb;
 use super::tree::Db;
-use super::{
-    QUARANTINED, SLED_CACHE_BYTES, ShardSnapshots, SnapshotError, SnapshotStore, unopened,
-};
+use super::{QUARANTINED, ShardSnapshots, SnapshotError, SnapshotStore, unopened};
 use crate::disk::RealDisk;
 
 /// Retries on a locked store. sled's threads hold the lock briefly after the last handle is
@@ -130,14 +129,9 @@ impl SnapshotStore {
     fn open_db(path: &Path) -> Result<Self, SnapshotError> {
         remove_unfinished_indexes(path)
             .map_err(|source| SnapshotError::Store { path: path.into(), source: source.into() })?;
-        let db = sled::Config::default()
-            .path(path)
-            .cache_capacity(SLED_CACHE_BYTES)
-            .flush_every_ms(None)
-            .open()
+        let db = SledDb::open(path)
             .map_err(|source| SnapshotError::Store { path: path.into(), source })?;
-        let disk = Arc::new(RealDisk::new());
-        Ok(Self { db: Db::Sled(db), disk, path: path.into(), failure: Arc::default() })
+        Ok(Self::new(Db::Sled(Arc::new(db)), Arc::new(RealDisk::new()), path))
     }
 }
 

@@ -8,8 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use mutants::hook;
 use parking_lot::Mutex;
+use tokio::sync::OwnedMutexGuard;
 use tracing::{info, warn};
 
+use super::damage::ShardDamage;
 use super::failure::StoreFailure;
 use super::heap::Heap;
 use super::legacy::LegacyRecords;
@@ -18,9 +20,10 @@ use super::parts::Part;
 use super::pin::Pins;
 use super::record::{self, Digest, Manifest, Value};
 use super::tree::{Db, Map, Tree};
-use super::view::{Item, ScanResult, SnapshotView};
+use super::view::{ScanResult, SnapshotView};
 use super::writer::SnapshotWriter;
 use super::{DAMAGED, SnapshotError, format};
+use crate::damage::DamageFlag;
 use crate::disk::Disk;
 
 pub(super) const MANIFESTS: &str = "manifests";
@@ -36,13 +39,19 @@ pub struct SnapshotStore {
     pub(super) disk: Arc<dyn Disk>,
     pub(super) path: Arc<Path>,
     pub(super) failure: Arc<StoreFailure>,
+    /// The damage to sled's files.
+    pub(super) damage: Arc<DamageFlag>,
 }
 
 impl SnapshotStore {
     /// A simulator's store: in memory, and long values in files on a disk.
     #[must_use]
     pub fn in_memory(trees: MemSnapshots, disk: Arc<dyn Disk>, path: &Path) -> Self {
-        Self { db: Db::Memory(trees), disk, path: path.into(), failure: Arc::default() }
+        Self::new(Db::Memory(trees), disk, path)
+    }
+
+    pub(super) fn new(db: Db, disk: Arc<dyn Disk>, path: &Path) -> Self {
+        Self { db, disk, path: path.into(), failure: Arc::default(), damage: Arc::default() }
     }
 
     /// Opens a shard's snapshots at the newest valid generation.
@@ -60,6 +69,8 @@ impl SnapshotStore {
     ) -> Result<ShardSnapshots, SnapshotError> {
         let mut shard = self.without_generation(group)?;
         shard.choose_generation(log_reaches)?;
+        // The generations that have failed are not in use.
+        shard.damage = Arc::default();
         Ok(shard)
     }
 
@@ -79,6 +90,7 @@ impl SnapshotStore {
             writing: Arc::default(),
             clean: Arc::new(AtomicBool::new(true)),
             pins: Arc::default(),
+            damage: Arc::default(),
             lost: false,
             is_missed: false,
         })
@@ -124,11 +136,12 @@ impl SnapshotStore {
             Db::Sled(db) => db,
             Db::Memory(trees) => return trees.sync().map_err(|source| self.failed(source)),
         };
-        db.flush().map_err(|source| self.failed(source))?;
-        let synced = File::open(self.path.join("db"))
-            .and_then(|file| file.sync_all())
-            .and_then(|()| File::open(&*self.path)?.sync_all());
-        synced.map_err(failed)
+        let sync_files = || {
+            File::open(self.path.join("db"))?.sync_all()?;
+            File::open(&*self.path)?.sync_all()
+        };
+        let synced = db.write(|db| db.flush().map(|_| sync_files()));
+        synced.map_err(|source| self.failed(source))?.map_err(failed)
     }
 }
 
@@ -176,6 +189,7 @@ pub struct ShardSnapshots {
     /// Whether all stored records belong to committed generations.
     pub(super) clean: Arc<AtomicBool>,
     pub(super) pins: Arc<Pins>,
+    pub(super) damage: Arc<ShardDamage>,
     lost: bool,
     /// Whether the log needed a snapshot when the store was opened, and none was usable.
     pub(super) is_missed: bool,
@@ -221,16 +235,28 @@ impl ShardSnapshots {
     /// # Errors
     /// When the leftovers of an aborted attempt cannot be removed.
     pub async fn begin(&self) -> Result<SnapshotWriter, SnapshotError> {
-        let write_lock = Arc::clone(&self.writing).lock_owned().await;
+        let write_lock = self.lock().await;
         let kept = self.newest_number();
         if !self.clean.load(Ordering::Acquire) {
             self.drop_newer_than(kept, &self.stored_manifests()?)?;
-            let found =
-                self.current().map_or_else(|| Ok(ScanResult::default()), |view| view.verify())?;
-            self.found(found);
+            // With the committed digest, a missing record is also missed in the next generation.
+            let digest = self.newest.lock().as_ref().map_or(Digest::ZERO, |it| it.digest);
+            self.found(ScanResult { digest, ..self.tally(kept)? });
             self.clean.store(true, Ordering::Release);
         }
         Ok(SnapshotWriter::new(self.clone(), kept + 1, write_lock))
+    }
+
+    /// Excludes other writers.
+    pub(super) async fn lock(&self) -> OwnedMutexGuard<()> {
+        Arc::clone(&self.writing).lock_owned().await
+    }
+
+    /// Stages a generation that equals the newest one. Committing it drops the one before.
+    pub(crate) async fn stage_unchanged(&self) -> Result<Option<SnapshotView>, SnapshotError> {
+        let writer = self.begin().await?;
+        let Some(current) = self.current() else { return Ok(None) };
+        writer.stage(current.manifest().clone()).await.map(Some)
     }
 
     /// Commits `view` in this store, copying it first if it belongs to another.
@@ -242,13 +268,7 @@ impl ShardSnapshots {
             return view.clone().commit().await;
         }
         let mut writer = self.begin().await?;
-        for item in view.records() {
-            match item? {
-                Item::Part(number, part) => writer.put_parts(&[(number, part)])?,
-                Item::Record(key, value) => writer.put(&key, &value)?,
-            }
-        }
-        writer.remove_others()?;
+        writer.replace_all(view)?;
         writer.commit(view.manifest().clone()).await
     }
 
@@ -262,7 +282,7 @@ impl ShardSnapshots {
             let value = self.get_as_of(generation, key);
             // A generation stays readable until two newer ones are committed.
             if self.newest_number() < generation + 2 {
-                return value;
+                return value.inspect_err(|error| self.report(error));
             }
         }
     }
@@ -297,6 +317,8 @@ impl ShardSnapshots {
         }
         self.records.clear().map_err(|e| self.store.failed(e))?;
         self.found(ScanResult::default());
+        self.damage().clear(self.damage().reports());
+        self.resume();
         self.store.sync(&self.records)
     }
 
@@ -333,7 +355,7 @@ impl ShardSnapshots {
     }
 
     /// See [`SnapshotStore::sync`].
-    pub(super) fn sync(&self) -> Result<(), SnapshotError> {
+    pub(crate) fn sync(&self) -> Result<(), SnapshotError> {
         hook!(return super::planted::skip_sync());
         self.store.sync(&self.records)
     }
@@ -405,6 +427,8 @@ impl ShardSnapshots {
             match SnapshotView::new(self.clone(), candidate.clone()).verify() {
                 Ok(found) if log_reaches(last) => {
                     chosen = Some(Generation { digest: found.digest, ..candidate });
+                    // First, because the garbage is filed under the newest generation.
+                    self.newest.lock().clone_from(&chosen);
                     self.found(found);
                     break;
                 }

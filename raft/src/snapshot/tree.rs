@@ -10,6 +10,7 @@ use super::heap::Heap;
 use super::mem::{MemSnapshots, MemTree};
 use super::parts::Part;
 use super::record;
+use super::sled_db::SledDb;
 
 /// A key and its value.
 pub(super) type Pair = (IVec, IVec);
@@ -17,21 +18,27 @@ pub(super) type Pair = (IVec, IVec);
 /// All maps of a node.
 #[derive(Clone, Debug)]
 pub(super) enum Db {
-    Sled(sled::Db),
+    Sled(Arc<SledDb>),
     Memory(MemSnapshots),
 }
 
 impl Db {
     pub(super) fn open_map(&self, name: &str) -> sled::Result<Map> {
         match self {
-            Self::Sled(db) => db.open_tree(name).map(Map::Sled),
+            Self::Sled(db) => {
+                db.write(|db| db.open_tree(name))?;
+                Ok(Map::Sled(Arc::clone(db), name.into()))
+            }
             Self::Memory(db) => Ok(Map::Memory(db.tree(name))),
         }
     }
 
     pub(super) fn has_map(&self, name: &str) -> bool {
         match self {
-            Self::Sled(db) => db.tree_names().iter().any(|known| **known == *name.as_bytes()),
+            Self::Sled(db) => {
+                let names = db.read(|db| Ok(db.tree_names()));
+                names.iter().flatten().any(|known| **known == *name.as_bytes())
+            }
             Self::Memory(db) => db.has_tree(name),
         }
     }
@@ -88,6 +95,10 @@ impl Tree {
             for (key, head) in self.versions(record::prefix_of(key))? {
                 let needed = self.parts(&key, &head)?;
                 parts.retain(|part| !part.is_among(&needed));
+                // A damaged version may need any of them once it is repaired.
+                if needed.is_empty() && record::has_parts(&head) {
+                    parts.clear();
+                }
             }
         }
         let places = parts.iter().map(Part::place).chain(record::location_of(head));
@@ -169,7 +180,8 @@ impl Tree {
 /// One ordered map.
 #[derive(Clone, Debug)]
 pub(super) enum Map {
-    Sled(sled::Tree),
+    /// A tree by its name, because the database can be replaced.
+    Sled(Arc<SledDb>, Arc<str>),
     Memory(MemTree),
 }
 
@@ -177,35 +189,38 @@ impl Map {
     /// Writes a value, and returns the one before it.
     pub(super) fn insert(&self, key: &[u8], value: Vec<u8>) -> sled::Result<Option<IVec>> {
         match self {
-            Self::Sled(tree) => tree.insert(key, value),
+            Self::Sled(db, name) => db.write(|db| db.open_tree(&**name)?.insert(key, value)),
             Self::Memory(tree) => tree.insert(key, value),
         }
     }
 
     pub(super) fn remove(&self, key: &[u8]) -> sled::Result<Option<IVec>> {
         match self {
-            Self::Sled(tree) => tree.remove(key),
+            Self::Sled(db, name) => db.write(|db| db.open_tree(&**name)?.remove(key)),
             Self::Memory(tree) => tree.remove(key),
         }
     }
 
     pub(super) fn get(&self, key: &[u8]) -> sled::Result<Option<IVec>> {
         match self {
-            Self::Sled(tree) => tree.get(key),
+            Self::Sled(db, name) => db.read(|db| db.open_tree(&**name)?.get(key)),
             Self::Memory(tree) => tree.get(key),
         }
     }
 
     pub(super) fn clear(&self) -> sled::Result<()> {
         match self {
-            Self::Sled(tree) => tree.clear(),
+            Self::Sled(db, name) => db.write(|db| db.open_tree(&**name)?.clear()),
             Self::Memory(tree) => tree.clear(),
         }
     }
 
     pub(super) fn scan_prefix(&self, prefix: impl AsRef<[u8]>) -> Pairs {
         match self {
-            Self::Sled(tree) => Pairs::Sled(tree.scan_prefix(prefix)),
+            Self::Sled(db, name) => match db.read(|db| db.open_tree(&**name)) {
+                Ok(tree) => Pairs::Sled(tree.scan_prefix(prefix)),
+                Err(error) => Pairs::Memory(vec![Err(error)].into_iter()),
+            },
             Self::Memory(tree) => Pairs::Memory(tree.scan(prefix.as_ref())),
         }
     }
@@ -260,7 +275,7 @@ mod tests {
     #[test]
     fn versions_of_every_length_come_back_and_leave_nothing_behind() {
         let dir = tempfile::tempdir().unwrap();
-        let sled = sled::Config::default().path(dir.path()).open().unwrap();
+        let sled = Arc::new(SledDb::open(dir.path()).unwrap());
         for db in [Db::Memory(MemSnapshots::new()), Db::Sled(sled)] {
             let disk = MemDisk::new();
             let before = tree(&db, &disk);

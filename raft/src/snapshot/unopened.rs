@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use crate::disk::copy::{copy_path, named, remove_path};
+use crate::disk::{Disk as _, RealDisk, evict_all};
 
 const COPY: &str = "unopened";
 const PARTIAL: &str = "unopened.partial";
@@ -46,10 +47,7 @@ pub(super) fn restore(store: &Path) -> io::Result<()> {
 /// Removes the copy. Restored files become durable first.
 pub(crate) fn discard(store: &Path, was_restored: bool) -> io::Result<()> {
     if was_restored {
-        for path in sled_files(store)?.into_iter().chain(named(&store.join("blobs"), "")?) {
-            fs::File::open(path)?.sync_all()?;
-        }
-        fs::File::open(store)?.sync_all()?;
+        sync_files(store)?;
     }
     let (copy, partial) = (store.join(COPY), store.join(PARTIAL));
     if copy.try_exists()? {
@@ -58,6 +56,52 @@ pub(crate) fn discard(store: &Path, was_restored: bool) -> io::Result<()> {
         fs::rename(copy, &partial)?;
     }
     remove_path(&partial)
+}
+
+/// An empty directory for sled's files, which the next start deletes.
+pub(super) fn empty_scratch(store: &Path) -> io::Result<PathBuf> {
+    remove_scratch(store)?;
+    let scratch = store.join(PARTIAL);
+    fs::create_dir(&scratch)?;
+    Ok(scratch)
+}
+
+pub(super) fn remove_scratch(store: &Path) -> io::Result<()> {
+    remove_path(&store.join(PARTIAL))
+}
+
+/// Copies sled's files as the device has them, and returns the directory of the copy.
+pub(super) fn copy_to_scratch(store: &Path) -> io::Result<PathBuf> {
+    for path in with_blobs(store)?.iter().filter(|path| path.is_file()) {
+        evict_all(&*RealDisk::new().open(path)?)?;
+    }
+    let scratch = empty_scratch(store)?;
+    copy_files(store, &scratch)?;
+    Ok(scratch)
+}
+
+pub(super) fn sync_scratch(store: &Path) -> io::Result<()> {
+    sync_files(&store.join(PARTIAL))
+}
+
+/// Replaces sled's files with the synced ones in the scratch directory. Those first become the
+/// copy, so that a start after a crash falls back on them.
+pub(super) fn switch_to_scratch(store: &Path) -> io::Result<()> {
+    fs::rename(store.join(PARTIAL), store.join(COPY))?;
+    fs::File::open(store)?.sync_all()?;
+    restore(store)?;
+    discard(store, true)
+}
+
+fn sync_files(dir: &Path) -> io::Result<()> {
+    for path in with_blobs(dir)? {
+        fs::File::open(path)?.sync_all()?;
+    }
+    fs::File::open(dir)?.sync_all()
+}
+
+fn with_blobs(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    Ok([sled_files(dir)?, named(&dir.join("blobs"), "")?].concat())
 }
 
 fn sled_files(dir: &Path) -> io::Result<Vec<PathBuf>> {

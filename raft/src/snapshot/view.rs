@@ -18,7 +18,7 @@ use crate::runtime;
 #[derive(Clone, Debug)]
 pub struct SnapshotView {
     pub(super) shard: ShardSnapshots,
-    generation: Generation,
+    pub(super) generation: Generation,
     /// Set until the generation is committed.
     staged: Option<Arc<Staged>>,
 }
@@ -222,6 +222,21 @@ impl Iterator for ViewIter {
     type Item = Result<Item, SnapshotError>;
 
     fn next(&mut self) -> Option<Self::Item> {
+        let item = self.read_next()?;
+        if let Err(error) = &item {
+            // The records of other generations may have been deleted since.
+            let is_kept =
+                (self.generation..self.generation + 2).contains(&self.shard.newest_number());
+            if is_kept {
+                self.shard.report(error);
+            }
+        }
+        Some(item)
+    }
+}
+
+impl ViewIter {
+    fn read_next(&mut self) -> Option<Result<Item, SnapshotError>> {
         loop {
             if let Some(item) = self.rest() {
                 return Some(item);

@@ -106,7 +106,9 @@ impl SnapshotWriter {
                 parts.retain(|part| kept.contains(&part.number));
             }
             if parts.len() as u64 != kept.end - kept.start {
-                return Err(self.shard.damaged(&record::version_key(key, self.generation)));
+                let error = self.shard.damaged(&record::version_key(key, self.generation));
+                self.shard.report(&error);
+                return Err(error);
             }
         }
         self.write(key, newest, Some(Value { parts, bytes: value }))
@@ -127,16 +129,34 @@ impl SnapshotWriter {
     /// # Errors
     /// When sled fails.
     pub fn remove_others(&mut self) -> Result<(), SnapshotError> {
-        let Some(current) = self.shard.current() else { return Ok(()) };
-        for item in current.records() {
-            let Item::Record(key, _) = item? else { continue };
-            let ours = record::version_key(&key, self.generation);
-            let known = self.shard.records.head(ours);
-            if known.map_err(|e| self.shard.store.failed(e))?.is_none() {
-                self.remove(&key)?;
+        // The old values are not read, because they may be damaged.
+        for version in self.shard.versions() {
+            let version = version?;
+            let Some((key, written_in)) = record::split_version_key(&version.sled_key) else {
+                let removed = self.shard.records.remove(&version.sled_key);
+                removed.map_err(|error| self.shard.store.failed(error))?;
+                continue;
+            };
+            let is_inherited = written_in < self.generation && version.is_in(self.generation);
+            if is_inherited && !record::is_tombstone(&version.head) {
+                self.remove(key)?;
             }
         }
+        // The old digest may count records that are missing.
+        let digest = self.shard.tally(self.generation)?.digest;
+        *self.shard.digest.lock() = digest;
         Ok(())
+    }
+
+    /// Makes this generation a copy of `view`.
+    pub(crate) fn replace_all(&mut self, view: &SnapshotView) -> Result<(), SnapshotError> {
+        for item in view.records() {
+            match item? {
+                Item::Part(number, part) => self.put_parts(&[(number, part)])?,
+                Item::Record(key, value) => self.put(&key, &value)?,
+            }
+        }
+        self.remove_others()
     }
 
     /// How many records were written.
@@ -204,7 +224,14 @@ impl SnapshotWriter {
             let move_value =
                 record::location_of(&head).is_some_and(|place| sparse.contains(&place.file));
             if move_value || record::has_parts(&head) {
-                self.relocate((sled_key, head), move_value, &sparse)?;
+                match self.relocate((sled_key, head), move_value, &sparse) {
+                    // The version stays where it is, and the other records are still saved.
+                    Err(error) if error.is_damage() => {
+                        self.shard.report(&error);
+                        self.parts.drain(..).for_each(|part| records.long().forget(part.place()));
+                    }
+                    relocated => relocated?,
+                }
             }
         }
         Ok(())

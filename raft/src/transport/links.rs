@@ -27,7 +27,7 @@ pub struct Links {
     pub(crate) cluster_id: Mutex<String>,
     node_id: u64,
     settings: PeerSettings,
-    pub(super) transport: Arc<dyn Transport>,
+    pub(crate) transport: Arc<dyn Transport>,
     peers: Mutex<Peers>,
     /// Broadcasts disconnects.
     disconnects: broadcast::Sender<Disconnect>,
@@ -126,7 +126,7 @@ impl Links {
         }
     }
 
-    pub(super) fn envelope(&self, to: u64, group: GroupId) -> pb::Envelope {
+    pub(crate) fn envelope(&self, to: u64, group: GroupId) -> pb::Envelope {
         let (cluster_id, from) = (self.cluster_id.lock().clone(), self.node_id);
         let PeerSettings { shards, election_timeout_ms, .. } = self.settings;
         pb::Envelope {

@@ -19,6 +19,7 @@ mod planted;
 pub(crate) mod probe;
 mod round_trip;
 pub(crate) mod settings;
+pub(crate) mod snapshot_records;
 pub(crate) mod snapshot_sender;
 pub(crate) mod thrifty_replication;
 mod throttle;
@@ -92,4 +93,13 @@ pub trait Transport: Send + Sync + fmt::Debug + 'static {
         addr: &str,
         parts: mpsc::Receiver<pb::InstallSnapshotRequest>,
     ) -> BoxFuture<'static, Result<pb::InstallSnapshotResponse, LinkError>>;
+
+    /// Reads a peer's copy of damaged data.
+    fn fetch_snapshot(
+        &self,
+        _addr: &str,
+        _request: pb::FetchSnapshotRequest,
+    ) -> BoxFuture<'static, Result<Inbound<pb::InstallSnapshotRequest>, LinkError>> {
+        Box::pin(async { Err(LinkError("the transport cannot fetch snapshots".to_owned())) })
+    }
 }

@@ -9,6 +9,7 @@ use super::quarantine;
 use super::record::{Kind, Record};
 use super::recovery;
 use super::scheduler::Scheduler;
+use super::scrub::Directory;
 use super::segment::Segment;
 use super::shared::Shared;
 use super::stats::{Pinned, Recovery, WalStats};
@@ -35,6 +36,7 @@ struct Inner {
     shared: Arc<Shared>,
     scheduler: Arc<Scheduler>,
     drive: Drive,
+    directory: Directory,
     /// The WAL thread, until the log is closed.
     thread: Mutex<Option<JoinHandle<()>>>,
 }
@@ -103,8 +105,23 @@ impl Wal {
             thread = Some(started.map_err(WalError::io("start a thread for", dir))?);
         }
         recovery.duration = disk.monotonic().saturating_sub(began);
-        let inner = Inner { shared, scheduler, drive: options.drive, thread: Mutex::new(thread) };
+        let directory = Directory { disk, path: dir.to_owned(), owner: options.owner };
+        let inner = Inner {
+            shared,
+            scheduler,
+            drive: options.drive,
+            directory,
+            thread: Mutex::new(thread),
+        };
         Ok((Self { inner: Arc::new(inner) }, recovery))
+    }
+
+    pub(super) fn shared(&self) -> &Shared {
+        &self.inner.shared
+    }
+
+    pub(super) fn directory(&self) -> &Directory {
+        &self.inner.directory
     }
 
     /// The groups that have ever written and were not removed.
@@ -221,7 +238,10 @@ impl Wal {
                 match segment.map(|segment| read_back_entry(segment, group, index, len, place)) {
                     Some(Ok(data)) => entries.push((index, data)),
                     // A real error, unless the segment was recycled concurrently.
-                    Some(Err(error)) if self.is_at(group, index, place) => return Err(error),
+                    Some(Err(error)) if self.is_at(group, index, place) => {
+                        self.shared().report(place.segment, &error);
+                        return Err(error);
+                    }
                     // A segment outlives its entries, unless the log is closed.
                     None => return Err(WalError::Closed),
                     Some(Err(_)) => {

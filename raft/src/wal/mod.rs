@@ -131,6 +131,7 @@ mod recovery;
 mod replay;
 pub(crate) mod scan;
 mod scheduler;
+pub(crate) mod scrub;
 mod segment;
 mod shared;
 mod stats;

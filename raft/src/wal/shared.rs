@@ -6,6 +6,7 @@ use super::limits::{QUEUED_OP_BYTES, SegmentLayout};
 use super::op::{Done, GroupId, Op};
 use super::segment::Segment;
 use super::stats::WalStats;
+use crate::damage::DamageFlag;
 use mutants::hook;
 use parking_lot::{Condvar, Mutex};
 use std::collections::BTreeMap;
@@ -34,6 +35,8 @@ pub(super) enum Work {
     Remove,
     /// Writes and syncs without adding a record.
     Probe,
+    /// Begins a new segment if the current one is damaged.
+    Roll,
     /// Only reports an error, in submit order.
     Fail(FlushFailed),
 }
@@ -49,6 +52,7 @@ pub(super) struct Shared {
     queued_bytes: AtomicUsize,
     max_queued_bytes: usize,
     pub(super) layout: SegmentLayout,
+    pub(super) damage: DamageFlag,
 }
 
 /// The part behind the lock.
@@ -56,6 +60,8 @@ pub(super) struct State {
     pub(super) index: Index,
     /// The segments that hold records.
     pub(super) segments: BTreeMap<u64, Arc<Segment>>,
+    /// The newest segment in which damage has been found; 0 if none.
+    pub(super) damaged_segment: u64,
     pub(super) queue: Vec<Submission>,
     /// When the oldest submission in the queue arrived.
     pub(super) queued_at: Option<Instant>,
@@ -84,6 +90,7 @@ impl Shared {
         let state = State {
             index,
             segments: segments.iter().map(|segment| (segment.sequence, segment.clone())).collect(),
+            damaged_segment: 0,
             queue: Vec::new(),
             queued_at: None,
             flushing_since: None,
@@ -95,7 +102,16 @@ impl Shared {
             stats: WalStats::default(),
         };
         let (wake, asked, queued_bytes) = (Condvar::new(), Notify::new(), AtomicUsize::new(0));
-        Self { state: Mutex::new(state), wake, asked, queued_bytes, max_queued_bytes, layout }
+        let damage = DamageFlag::default();
+        Self {
+            state: Mutex::new(state),
+            wake,
+            asked,
+            queued_bytes,
+            max_queued_bytes,
+            layout,
+            damage,
+        }
     }
 
     pub(super) fn queued_bytes(&self) -> usize {
@@ -122,6 +138,10 @@ impl Shared {
 
     pub(super) fn probe(&self) {
         self.queue(0, 0, Box::new(drop), |_| Ok((0, Work::Probe)));
+    }
+
+    pub(super) fn roll(&self) {
+        self.queue(0, 0, Box::new(drop), |_| Ok((0, Work::Roll)));
     }
 
     fn queue(

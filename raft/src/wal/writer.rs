@@ -147,6 +147,7 @@ impl Writer {
             }
             Work::Remove => (Ok(()), guarded(|| self.put_removal(group))),
             Work::Probe => (Ok(()), guarded(|| self.probe())),
+            Work::Roll => (Ok(()), guarded(|| self.roll_past_damage())),
             Work::Fail(failed) => (Err(failed), Ok(())),
         };
         self.waiting.push(Waiting { done, bytes, result });
@@ -191,11 +192,28 @@ impl Writer {
             self.flush()?;
         }
         if !fits(self.end, &self.batch) {
-            self.active = self.preparer.take(self.active.sequence + 1)?;
-            self.end = SEGMENT_HEADER_BYTES;
-            self.marked = false;
-            self.begin_segment();
+            self.roll()?;
             assert!(fits(self.end, &self.batch), "a record takes less than half a segment");
+        }
+        Ok(())
+    }
+
+    /// Moves on to the next segment. The batch must be empty.
+    fn roll(&mut self) -> Result<(), WalError> {
+        self.active = self.preparer.take(self.active.sequence + 1)?;
+        self.end = SEGMENT_HEADER_BYTES;
+        self.marked = false;
+        self.begin_segment();
+        Ok(())
+    }
+
+    /// The active segment is never recycled, so the writer must leave a damaged one.
+    fn roll_past_damage(&mut self) -> Result<(), WalError> {
+        let damaged = self.shared.state.lock().damaged_segment;
+        while self.active.sequence <= damaged {
+            self.flush()?;
+            self.roll()?;
+            self.frees = true;
         }
         Ok(())
     }
@@ -276,6 +294,7 @@ impl Writer {
         state.stats.segments_recycled += free.len() as u64;
         drop(state);
         free.into_values().for_each(|segment| self.preparer.recycle(segment));
+        self.shared.clear_damage();
     }
 
     /// Writes a mark when idle. It is not synced: without it, recovery merely treats the last batch

@@ -34,6 +34,8 @@ pub enum FaultMutant {
     IgnoresReadPositions,
     /// A replica serves a session read whose position was lost in a restore.
     ReadsAfterLostPositions,
+    /// A leader that knows of damage to its stored data does not step down.
+    LeadsWithDamage,
 }
 
 impl FaultMutant {
@@ -51,6 +53,7 @@ impl FaultMutant {
         Self::CallsUnstoredRefusalsFinal,
         Self::IgnoresReadPositions,
         Self::ReadsAfterLostPositions,
+        Self::LeadsWithDamage,
     ];
 
     /// Its name on the command line.
@@ -69,6 +72,7 @@ impl FaultMutant {
             Self::CallsUnstoredRefusalsFinal => "calls-unstored-refusals-final",
             Self::IgnoresReadPositions => "ignores-read-positions",
             Self::ReadsAfterLostPositions => "reads-after-lost-positions",
+            Self::LeadsWithDamage => "leads-with-damage",
         }
     }
 

@@ -36,6 +36,13 @@ pub(super) async fn collect(
         for name in names.chain(status.credentials.iter_mut().map(|it| &mut it.name)) {
             *name = "[name]".to_owned();
         }
+        // The description of damage names a record or a file.
+        let groups =
+            status.quorum.iter_mut().flat_map(|it| it.groups.iter_mut().chain(&mut it.metadata));
+        let errors = status.scrub.iter_mut().map(|scrub| &mut scrub.error);
+        for text in groups.map(|it| &mut it.damage).chain(errors).filter(|it| !it.is_empty()) {
+            *text = "[omitted]".to_owned();
+        }
     }
     bundle.add("health.json", &json!({ "findings": health.findings(limits) }));
     bundle.add("topology.json", &topology(&health.topology));

@@ -15,7 +15,7 @@ const MAX_LOG_BYTES: u64 = 64 << 20;
 const MAX_LOG_LINES: usize = 20_000;
 
 /// The sections whose numbers and booleans are kept. A valid file has only known keys in them.
-const SECTIONS: [&str; 15] = [
+const SECTIONS: [&str; 16] = [
     "audit",
     "auth",
     "clients",
@@ -27,6 +27,7 @@ const SECTIONS: [&str; 15] = [
     "processor",
     "raft",
     "retention",
+    "scrub",
     "storage",
     "tls",
     "tracing",

@@ -94,6 +94,7 @@ pub(super) enum CauseKind {
     ClockSkew,
     NoReplica,
     Stalled,
+    Damaged,
     Recovering,
     Lag,
     BrokenLink,
@@ -286,6 +287,9 @@ fn replica_fault(node: u64, replica: Option<&&pb::GroupStatus>, min_applied: u64
         None => (CauseKind::NoReplica, "has no replica".to_owned()),
         Some(it) if !it.stall.is_empty() => {
             (CauseKind::Stalled, format!("is stalled: {}", it.stall))
+        }
+        Some(it) if !it.damage.is_empty() => {
+            (CauseKind::Damaged, format!("has damaged data: {}", it.damage))
         }
         Some(it) if it.seed.as_ref().is_some_and(|seed| seed.waiting) => {
             (CauseKind::Recovering, "was restored and waits for all other voters".to_owned())

@@ -1,12 +1,14 @@
 //! Node processes on hosts that fail: their files, clocks, logs and descriptors.
 
 mod balancer;
+mod changed_bytes;
 mod damage;
 mod environment;
 mod io_errors;
 mod operator_commands;
 mod other_copies;
 mod preload;
+mod repair;
 mod resolver;
 
 use std::collections::BTreeMap;

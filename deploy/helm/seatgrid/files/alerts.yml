@@ -72,6 +72,30 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write or apply its log"
           runbook_url: docs/OPERATIONS.md#stalled-nodes
+      # A repair usually takes seconds. This fires when no intact copy is available.
+      - alert: SeatgridDataDamaged
+        # Tested cause: Both snapshot generations of a single node overwritten.
+        expr: seatgrid_damaged_replicas > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged data that it has not repaired"
+          runbook_url: docs/OPERATIONS.md#damaged-data
+      - alert: SeatgridDamageFound
+        # Tested cause: Both snapshot generations of a single node overwritten.
+        expr: increase(seatgrid_damage_found_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged data on its disk"
+          runbook_url: docs/OPERATIONS.md#damaged-data
+      - alert: SeatgridScrubOverdue
+        # Tested cause: A file of the data directory that cannot be read.
+        expr: seatgrid_health_warning{kind="scrub_overdue"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not verified its stored data in time"
+          runbook_url: docs/OPERATIONS.md#damaged-data
       - alert: SeatgridClockOffset
         # Tested cause: One node 30 days ahead, with libfaketime.
         expr: abs(seatgrid_clock_offset_seconds) > 5

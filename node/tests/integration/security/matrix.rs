@@ -39,7 +39,7 @@ const EXPECTED: &str = "
     it     Seasons.SetSeason Seasons.AddSeasonTrip Seasons.DeleteSeason
     ro     Cluster.GetStatus Cluster.GetAudit Monitoring.GetActivity
     ro     Membership.ListMembers Membership.GetRebalance
-    o      Cluster.TransferLeader Cluster.SnapshotNow Cluster.StartAudit
+    o      Cluster.TransferLeader Cluster.SnapshotNow Cluster.StartAudit Scrubber.StartScrub
     o      Membership.AddMember Membership.UpdateMember Membership.RemoveMember Membership.Rebalance
     o      Membership.SplitGroups
     o      Backup.ExportShard Backup.ReadLog Backup.ExportMetadata Backup.RecordBackup

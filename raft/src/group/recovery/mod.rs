@@ -129,6 +129,7 @@ impl<M: Machine> Replica<M> {
             seed: seed.id,
             at_seed: seed.is_current,
             blank,
+            condition: self.condition().into(),
             whole: whole && (last.is_none() || membership.is_some()),
             term: vote.map_or(0, |vote| vote.leader_id.term),
             vote_node_id: vote.map_or(0, |vote| vote.leader_id.node_id),

@@ -1,0 +1,60 @@
+//! Findings about damaged data, and about a scrubber that would not find it.
+
+use std::collections::BTreeMap;
+
+use client_sdk::pb;
+
+use super::findings::{Finding, Kind};
+use super::quorum::Group;
+use super::{Health, list};
+use crate::output::unix_ms_text;
+
+const DAMAGE_HINT: &str = "stop no node; the replica repairs itself from an intact copy. If this \
+                           stays, see docs/cluster/damage.md";
+
+impl Health {
+    /// One finding for each node and cause. All groups of a node share a damaged log.
+    pub(super) fn damage(&self) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for (node, status) in self.responses() {
+            let Some(quorum) = &status.quorum else { continue };
+            let mut by_cause = BTreeMap::<&str, Vec<u64>>::new();
+            for group in quorum.groups.iter().filter(|group| !group.damage.is_empty()) {
+                let shards = (group.first_shard..group.end_shard).map(u64::from);
+                by_cause.entry(&group.damage).or_default().extend(shards);
+            }
+            let finding = |owner: &str, cause: &str| {
+                let problem = format!("damaged data of {owner}: {cause}");
+                Finding::of_node(Kind::Damage, node, &problem, DAMAGE_HINT)
+            };
+            for (cause, shards) in by_cause {
+                let owner = list("shard", &shards);
+                findings.push(Finding { shards, ..finding(&owner, cause) });
+            }
+            let metadata = quorum.metadata.iter().filter(|group| !group.damage.is_empty());
+            findings.extend(metadata.map(|group| finding("the metadata group", &group.damage)));
+        }
+        findings
+    }
+
+    pub(super) fn is_damaged(&self, node: u64, shard: u32) -> bool {
+        self.replicas_of(Group::Shard(shard)).get(&node).is_some_and(|it| !it.damage.is_empty())
+    }
+
+    pub(super) fn overdue_scrubs(&self) -> impl Iterator<Item = Finding> {
+        let scrubs = self.responses().filter_map(|(node, it)| Some((node, it.scrub.as_ref()?)));
+        scrubs.filter(|(_, scrub)| scrub.overdue).map(|(node, scrub)| overdue(node, scrub))
+    }
+}
+
+fn overdue(node: u64, scrub: &pb::ScrubStatus) -> Finding {
+    let mut problem = match scrub.completed_at_ms {
+        0 => "its stored data has never been verified".to_owned(),
+        at_ms => format!("its stored data was last verified at {}", unix_ms_text(at_ms)),
+    };
+    if !scrub.error.is_empty() {
+        problem += &format!("; the last pass failed: {}", scrub.error);
+    }
+    let hint = "check its disk and free space, and run `seatgrid cluster scrub`";
+    Finding::of_node(Kind::ScrubOverdue, node, &problem, hint)
+}

@@ -1,0 +1,243 @@
+//! What a replica does about damage to its stored data, whichever reader has found it.
+//!
+//! The replica keeps its log and its vote, so the group keeps its quorum. It hands the leadership to
+//! a replica in a better condition, and repairs itself:
+//!
+//! * Snapshots are repaired shard by shard; see [`snapshots`].
+//! * A damaged segment of the log is recycled, once a snapshot covers its entries.
+//!
+//! Nothing is overwritten until its replacement has been verified. Without one, the replica stays
+//! as it is, and tries again.
+
+mod snapshots;
+mod source;
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use mutants::FaultMutant;
+use openraft::AsyncRuntime as _;
+use proto::pb::{RecallResponse, ReplicaCondition};
+use tokio::time::Instant;
+use tracing::{error, info, warn};
+
+use super::Replica;
+use super::shard_log::ShardLog as _;
+use crate::damage::DamageFlag;
+use crate::machine::Machine;
+use crate::runtime::Runtime;
+use crate::snapshot::ShardSnapshots;
+
+/// How often a damaged leader looks for a better replica.
+const STEP_DOWN_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The delay between attempts doubles from the first value to the second.
+const FIRST_RETRY_DELAY: Duration = Duration::from_millis(250);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(15);
+
+/// The delay is also this many times as long as the scans of an attempt, which bounds their cost.
+const DELAY_PER_SCAN_TIME: u32 = 10;
+
+#[derive(Debug, Default)]
+pub(super) struct RepairState {
+    is_running: AtomicBool,
+    /// The next snapshot must release the whole log.
+    wants_snapshot: AtomicBool,
+}
+
+impl<M: Machine> Replica<M> {
+    /// What the replica knows to be damaged in its log or in the snapshots of its group.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn damage(&self) -> Option<String> {
+        let halted = || self.is_halted().then(|| "a shard is being reloaded".to_owned());
+        self.damage_flags().find_map(DamageFlag::reason).or_else(halted)
+    }
+
+    /// Whether [`Replica::damage`] has something.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_damaged(&self) -> bool {
+        self.damage_flags().any(DamageFlag::is_set) || self.is_halted()
+    }
+
+    /// Whether the repair of the log waits for a call of [`Replica::write_snapshot`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn wants_snapshot(&self) -> bool {
+        self.inner.repair.wants_snapshot.load(Ordering::Acquire)
+    }
+
+    fn is_halted(&self) -> bool {
+        self.inner.shards.stores().any(ShardSnapshots::is_behind)
+    }
+
+    fn damage_flags(&self) -> impl Iterator<Item = &DamageFlag> {
+        let shards = &self.inner.shards;
+        let shared = [shards.wal.damage(), self.snapshots().index_damage()];
+        shards.stores().map(ShardSnapshots::damage).chain(shared)
+    }
+
+    pub(super) fn condition(&self) -> ReplicaCondition {
+        if self.is_halted() {
+            ReplicaCondition::Halted
+        } else if self.is_damaged() {
+            ReplicaCondition::Damaged
+        } else {
+            ReplicaCondition::Intact
+        }
+    }
+
+    /// Starts the repair if one is needed and none is running.
+    pub(crate) fn check_damage(&self) {
+        let is_running = &self.inner.repair.is_running;
+        if is_running.load(Ordering::Acquire) || !self.is_damaged() {
+            return;
+        }
+        is_running.store(true, Ordering::Release);
+        let replica = self.clone();
+        // Through `Runtime`, so that a simulated pause stops it.
+        drop(Runtime::spawn(async move {
+            tokio::select! {
+                biased;
+                () = replica.stopping() => {}
+                () = replica.handle_damage() => {}
+            }
+            replica.inner.repair.is_running.store(false, Ordering::Release);
+        }));
+    }
+
+    /// Returns once the replica is intact.
+    async fn handle_damage(&self) {
+        let shard = self.group();
+        let why = self.damage().unwrap_or_default();
+        error!(shard, why, "a replica has damaged data and is repairing it");
+        self.step_down().await;
+        // The replica may be elected again, and a better one may appear later.
+        let keep_stepping_down = async {
+            loop {
+                tokio::time::sleep(STEP_DOWN_INTERVAL).await;
+                self.step_down().await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = self.repair() => {}
+            never = keep_stepping_down => never,
+        }
+        info!(shard, "the damaged data of a replica is repaired");
+    }
+
+    /// Hands the leadership to a voter in a better condition, if there is one.
+    async fn step_down(&self) {
+        if !self.leadership().leads || FaultMutant::LeadsWithDamage.is_planted() {
+            return;
+        }
+        let Some(links) = self.inner.links.upgrade() else { return };
+        let peers = links.recall(self.group(), &self.other_voters(), &[]).await;
+        if let Some(to) = better_voter(self.condition(), &peers)
+            && self.leadership().leads
+        {
+            warn!(shard = self.group(), to, "the leader has damaged data and steps down");
+            // Fails only if the replica has stopped.
+            let _ = self.transfer_leadership(to).await;
+        }
+    }
+
+    /// The other voters, with their addresses.
+    fn other_voters(&self) -> BTreeMap<u64, String> {
+        let known = self.inner.links.upgrade().map(|links| links.addresses()).unwrap_or_default();
+        let mut voters = self.status().voters;
+        voters.remove(&self.node_id());
+        for (voter, addr) in &mut voters {
+            if let Some(current) = known.get(voter) {
+                addr.clone_from(current);
+            }
+        }
+        voters
+    }
+
+    async fn repair(&self) {
+        let shards = &self.inner.shards;
+        let mut delay = FIRST_RETRY_DELAY;
+        while self.is_damaged() {
+            let mut scan_time = Duration::ZERO;
+            for shard in shards.ids() {
+                let store = &shards.slot(shard).snapshots;
+                if (store.is_damaged() || store.is_halted())
+                    && let Err(error) = self.repair_snapshots(shard, &mut scan_time).await
+                {
+                    warn!(shard, %error, "cannot repair a damaged snapshot yet");
+                }
+            }
+            // The scrubber has already tried to rewrite it, perhaps without enough free space.
+            if self.snapshots().index_damage().is_set() {
+                let started_at = Instant::now();
+                if let Err(error) = self.snapshots().scrub_index().await {
+                    warn!(%error, "cannot rewrite the index of a snapshot store yet");
+                }
+                scan_time += started_at.elapsed();
+            }
+            if shards.wal.damage().is_set() {
+                shards.wal.roll_past_damage();
+                self.inner.repair.wants_snapshot.store(true, Ordering::Release);
+            }
+            let retry_at = Instant::now() + delay.max(scan_time * DELAY_PER_SCAN_TIME);
+            // The damage may end meanwhile, and the next one must not inherit this delay.
+            while self.is_damaged() && Instant::now() < retry_at {
+                tokio::time::sleep(FIRST_RETRY_DELAY).await;
+            }
+            delay = MAX_RETRY_DELAY.min(2 * delay);
+        }
+    }
+
+    /// If the log is being repaired, makes both generations of each shard equal to the newest one,
+    /// and returns the index up to which the log is then no longer needed.
+    pub(super) async fn release_damaged_log(&self) -> Option<u64> {
+        let is_wanted = self.inner.repair.wants_snapshot.swap(false, Ordering::AcqRel);
+        // The older generation and its log may be the only way to repair the newest one.
+        if !is_wanted || self.inner.shards.stores().any(ShardSnapshots::is_damaged) {
+            return None;
+        }
+        let mut upto = u64::MAX;
+        for shard in self.inner.shards.ids() {
+            let store = &self.inner.shards.slot(shard).snapshots;
+            let staged = store.stage_unchanged().await.ok()??;
+            upto = upto.min(staged.commit().await.ok()?.manifest().last?.index);
+        }
+        Some(upto)
+    }
+}
+
+/// The voter to take over from a leader in the condition `own`: the best one, and among equals the
+/// one with the longest log. Equal conditions are no reason, or the leadership would never rest.
+fn better_voter(own: ReplicaCondition, peers: &BTreeMap<u64, RecallResponse>) -> Option<u64> {
+    let better = peers.iter().filter(|(_, peer)| peer.whole && peer.condition() < own);
+    let best =
+        better.min_by_key(|(_, peer)| (peer.condition(), std::cmp::Reverse(peer.last_index)));
+    best.map(|(&node, _)| node)
+}
+
+#[cfg(test)]
+mod tests {
+    use ReplicaCondition::{Damaged, Halted, Intact};
+
+    use super::*;
+
+    #[test]
+    fn the_leadership_moves_only_to_a_voter_in_a_better_condition() {
+        let peer = |condition: ReplicaCondition, whole, last_index| RecallResponse {
+            condition: condition.into(),
+            whole,
+            last_index,
+            ..RecallResponse::default()
+        };
+        let choose = |own, two, three| better_voter(own, &BTreeMap::from([(2, two), (3, three)]));
+        assert_eq!(choose(Damaged, peer(Intact, true, 5), peer(Intact, true, 9)), Some(3));
+        assert_eq!(choose(Halted, peer(Intact, true, 5), peer(Damaged, true, 9)), Some(2));
+        assert_eq!(choose(Halted, peer(Halted, true, 9), peer(Damaged, true, 5)), Some(3));
+        assert_eq!(choose(Damaged, peer(Damaged, true, 9), peer(Halted, true, 9)), None);
+        assert_eq!(choose(Damaged, peer(Intact, false, 0), peer(Damaged, true, 9)), None);
+    }
+}
