@@ -38,6 +38,9 @@ use xxhash_rust::xxh3::xxh3_64;
 pub use coverage::Coverage;
 pub use witness::Witness;
 
+/// The bits of an incarnation number above those that processes and replicas use.
+const RELOAD_SHIFT: u32 = 56;
+
 /// A client request, kept until its last reply.
 #[derive(Clone, Debug)]
 pub struct Asked {
@@ -77,6 +80,8 @@ pub struct Oracle {
 
 #[derive(Default)]
 struct Shared {
+    /// By process incarnation and shard.
+    reloads: BTreeMap<(u64, ShardId), u64>,
     checker: InvariantChecker,
     replays: BTreeMap<ShardId, Replay>,
     watermarks: BTreeMap<TripId, LogPosition>,
@@ -125,6 +130,8 @@ impl Oracle {
         }
         let stamp = Timestamp::from_unix_ms(at);
         shared.checker.timeline.lock().applied(shard, index, stamp, self.trace.now_ms());
+        // The order of entries is checked anew after each reload.
+        let life = life + (shared.reloads.get(&(life, shard)).unwrap_or(&0) << RELOAD_SHIFT);
         self.look(shared, &Event::Applied { node, life, shard, index, payload });
         let replay = shared.replays.entry(shard).or_default();
         if let Err(what) = replay.add(index, payload) {
@@ -132,6 +139,11 @@ impl Oracle {
         }
         shared.entries += 1;
         shared.log_time_ms = shared.log_time_ms.max(at);
+    }
+
+    /// A repair has restored a shard, which applies the entries after its snapshot again.
+    pub(crate) fn reloaded(&self, life: u64, shard: ShardId) {
+        *self.shared.lock().reloads.entry((life, shard)).or_default() += 1;
     }
 
     /// Updates the timeline. `note` also receives the true time.

@@ -65,6 +65,11 @@ impl Machine for Witness {
     }
 
     async fn restore(&self, view: Option<SnapshotView>) -> Result<(), MachineFailed> {
+        let endpoint = self.world.network.at(self.node).map(|(_, endpoint)| endpoint);
+        let shard = self.shard.get() as usize;
+        if endpoint.is_some_and(|it| it.replicas[shard].snapshots().is_behind()) {
+            self.world.oracle.reloaded(self.life_number, self.shard);
+        }
         self.machine.restore(view).await
     }
 }

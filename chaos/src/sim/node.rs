@@ -367,6 +367,21 @@ impl Process {
         }
     }
 
+    /// Verifies all stores in the background, without pauses.
+    pub(super) fn scrub(&self) {
+        let raft = self.raft.clone();
+        tokio::spawn(self.gate.guard(async move {
+            for part in raft.store_parts() {
+                // A disk that fails is reported by its other users.
+                let _ = raft.scrub(part, &|_, _| Duration::ZERO).await;
+            }
+        }));
+    }
+
+    pub(super) fn damage_counts(&self) -> raft::node::DamageCounts {
+        self.raft.damage_counts()
+    }
+
     /// Makes every replica write a snapshot, in the background.
     pub fn write_snapshots(&self) {
         for (_, replica) in self.shards.iter().filter(|(_, it)| it.group() == it.shard()) {
@@ -461,7 +476,7 @@ async fn keep_writing(world: World, node: u64, wal: Wal, after_bytes: u64) {
             let Some((_, endpoint)) = world.network.at(node) else { return };
             let replica = &endpoint.replicas[shard];
             let is_due = is_due && replica.group() == replica.shard();
-            if !is_due && !endpoint.shards[shard].wants_snapshot() {
+            if !is_due && !endpoint.shards[shard].wants_snapshot() && !replica.wants_snapshot() {
                 continue;
             }
             // A snapshot that times out is written later.

@@ -26,6 +26,7 @@ pub fn simulate_split_mutant(mutant: SplitMutant) -> Report {
 pub fn simulate_fault_mutant(mutant: FaultMutant) -> Report {
     let scenario = match mutant {
         FaultMutant::LeadsWhileStalled => Scenario::HungDisk,
+        FaultMutant::LeadsWithDamage => Scenario::LatentDamage,
         FaultMutant::ForgetsJumpOnRestart | FaultMutant::ForgetsOutcomesInJump => {
             Scenario::AllClocksJump
         }

@@ -287,6 +287,18 @@ impl Transport for SimTransport {
         })
     }
 
+    fn fetch_snapshot(
+        &self,
+        addr: &str,
+        request: pb::FetchSnapshotRequest,
+    ) -> BoxFuture<'static, Result<Inbound<pb::InstallSnapshotRequest>, LinkError>> {
+        let connected = self.connect(addr);
+        Box::pin(async move {
+            let (way, handler) = connected.await?;
+            Ok(way.back().carry(handler.fetch_snapshot(request).await?))
+        })
+    }
+
     fn install_snapshot(
         &self,
         addr: &str,

@@ -84,6 +84,11 @@ fn a_leader_with_a_hung_disk_steps_down() {
 }
 
 #[test]
+fn running_nodes_with_latent_damage_step_down_and_repair_themselves() {
+    assert_scenario_passes(Scenario::LatentDamage);
+}
+
+#[test]
 fn nodes_that_restart_after_all_clocks_jumped_still_wait_before_archiving() {
     assert_scenario_passes(Scenario::AllClocksJump);
 }

@@ -83,7 +83,7 @@ pub(super) async fn clock_jump(nemesis: &mut Nemesis, mut script: Script) -> Res
 }
 
 /// Books on every shard before each of three snapshots, and returns the confirms.
-async fn book_with_snapshots(
+pub(super) async fn book_with_snapshots(
     nemesis: &mut Nemesis,
     script: &mut Script,
 ) -> Result<Vec<(TripId, Command)>, String> {
@@ -132,7 +132,7 @@ pub(super) fn kill_all(cluster: &mut Cluster) -> Vec<u64> {
     nodes
 }
 
-async fn restart_and_resend(
+pub(super) async fn restart_and_resend(
     nemesis: &mut Nemesis,
     script: &mut Script,
     bookings: &[(TripId, Command)],

@@ -7,6 +7,7 @@ mod all_nodes;
 mod bad_node;
 mod bundles;
 mod failover;
+mod latent_damage;
 pub(super) mod membership;
 mod outage;
 mod overlap;
@@ -79,6 +80,8 @@ pub enum Scenario {
     OverlappingAttempts,
     /// All nodes return to earlier copies of their disks, and clients make session reads.
     Restore,
+    /// The snapshots and the log of running nodes are damaged, and a scrub or a command finds it.
+    LatentDamage,
 }
 
 impl Scenario {
@@ -93,6 +96,7 @@ impl Scenario {
             7 => Some(Self::ClusterOutage),
             8 => Some(Self::MajorityOutage),
             _ if INVENTORY_SEEDS.contains(&seed) => (seed % 2 == 1).then_some(Self::BundleSteps),
+            0 if seed % 24 == 12 => Some(Self::LatentDamage),
             1 => slow(500, 100),
             2 => Some(Self::LowerTimeoutsThenIsolate),
             3 => Some(Self::IsolateThenLowerTimeouts),
@@ -136,6 +140,7 @@ impl Scenario {
             Self::AllClocksJump => all_nodes::clock_jump(nemesis, script()).await,
             Self::OverlappingAttempts => overlap::run(nemesis, script()).await,
             Self::Restore => restore::run(nemesis, script()).await,
+            Self::LatentDamage => latent_damage::run(nemesis, script()).await,
             Self::Splits => splits::run(nemesis, script()).await,
             Self::RetriesAfterRush => retries::after_rush(nemesis, script()).await,
         };
