@@ -41,7 +41,14 @@ impl Entries {
             }
             Op::TruncateFrom { index } => drop(self.current.split_off(index)),
             Op::Meta { slot: slot::PURGED, data } => {
-                self.current.extend(codec::decode_log_id(data).map(|id| (id.index, id)));
+                let Ok(purged) = codec::decode_log_id(data) else { return };
+                self.current.insert(purged.index, purged);
+                // The first kept entry may be older than the purge, and the first of its segment.
+                let next = self.current.get(&(purged.index + 1));
+                if let Some(next) = next.and_then(|id| self.all.get_mut(&(id.index, id.leader_id)))
+                {
+                    next.after = next.after.or(Some(purged));
+                }
             }
             Op::Meta { .. } | Op::PurgeTo { .. } => {}
         }
@@ -98,6 +105,15 @@ mod tests {
 
     fn terms(entries: &Entries, start: Option<LogId>) -> Vec<u64> {
         entries.sequence(start).iter().map(|id| id.leader_id.term).collect()
+    }
+
+    #[test]
+    fn a_purge_names_the_predecessor_of_an_entry_that_was_written_before_it() {
+        let (mut entries, purged) = (Entries::default(), log_id(1, 1, 3));
+        let entry = Entry { log_id: log_id(2, 1, 4), payload: EntryPayload::Blank };
+        entries.add(&Op::Entry { index: 4, data: codec::encode_entry(&entry) });
+        entries.add(&Op::Meta { slot: slot::PURGED, data: codec::encode_log_id(purged) });
+        assert_eq!(terms(&entries, Some(purged)), [2]);
     }
 
     #[test]
