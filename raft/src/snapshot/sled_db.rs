@@ -154,6 +154,8 @@ impl SnapshotStore {
         let reopened = unopened::switch_to_scratch(&self.path)
             .map_err(sled::Error::from)
             .and_then(|()| open(&self.path))
+            // Fills the cache, which is the source of the next repair.
+            .and_then(|db| checksum(&db).map(|_| db))
             .map_err(|error| self.failed(error));
         *db = Some(reopened.inspect_err(|why| self.failure.set(why.to_string()))?);
         Ok(())
