@@ -86,6 +86,7 @@ cluster status
 cluster health
 cluster shards
 cluster snapshot
+cluster scrub
 backup keygen key
 backup create copy
 backup archive copy
