@@ -28,7 +28,7 @@ const REPLAY_BYTES: usize = 256 << 10;
 
 impl Machines {
     /// Commits `staged`, and brings the shard's machine from there to the applied index. The shard
-    /// is unchanged if the log does not continue `staged`, and halted after any later error.
+    /// is unchanged if the log cannot be read from there on, and halted after any later error.
     pub(crate) async fn reload(&self, shard: u32, staged: SnapshotView) -> io::Result<()> {
         let store = &self.shards.slot(shard).snapshots;
         let last = last_of(staged.manifest());
@@ -45,6 +45,8 @@ impl Machines {
         if !log.continues(last)? {
             return Err(io::Error::other("the log does not continue the snapshot"));
         }
+        // The commit drops a generation, and may supersede one that is newer than `staged`.
+        self.check_replay(shard, &log, last.index + 1).await?;
 
         let _reloading = store.begin_reload();
         let machine = self.get(shard);
@@ -69,25 +71,49 @@ impl Machines {
         }
     }
 
+    /// The index of the last entry that the group has applied.
+    pub(crate) fn applied_index(&self) -> u64 {
+        self.state.lock().applied.map_or(0, |id| id.index)
+    }
+
+    /// Fails unless every entry from `next` to the applied index can be read.
+    async fn check_replay(&self, shard: u32, log: &LogStore, mut next: u64) -> io::Result<()> {
+        while next <= self.applied_index() {
+            next = self.read_batch(shard, log, next)?.1;
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
     async fn replay(&self, shard: u32, log: &LogStore, mut next: u64) -> io::Result<()> {
-        let group = self.shards.ids().start;
-        let end = self.state.lock().applied.map_or(0, |id| id.index + 1);
-        while next < end {
-            let entries = log.read(next, end, REPLAY_BYTES)?;
-            if entries.first().is_none_or(|entry| entry.log_id.index != next) {
-                return Err(io::Error::other(format!("log entry {next} was purged")));
-            }
-            next += entries.len() as u64;
-            let mut committed = Vec::new();
-            for entry in entries {
-                let index = entry.log_id.index;
-                let payload = payload_for(group, shard, entry)?;
-                committed.extend(payload.map(|payload| Committed { index, payload }));
-            }
+        while next <= self.applied_index() {
+            let (committed, end) = self.read_batch(shard, log, next)?;
+            next = end;
             if !committed.is_empty() {
                 self.get(shard).apply(committed).await.map_err(io::Error::other)?;
             }
         }
         self.get(shard).settle().await.map_err(io::Error::other)
+    }
+
+    /// Reads applied entries from `first` on. Returns the shard's payloads and the next index.
+    fn read_batch(
+        &self,
+        shard: u32,
+        log: &LogStore,
+        first: u64,
+    ) -> io::Result<(Vec<Committed>, u64)> {
+        let entries = log.read(first, self.applied_index() + 1, REPLAY_BYTES)?;
+        if entries.first().is_none_or(|entry| entry.log_id.index != first) {
+            return Err(io::Error::other(format!("log entry {first} was purged")));
+        }
+        let end = first + entries.len() as u64;
+        let mut committed = Vec::new();
+        for entry in entries {
+            let index = entry.log_id.index;
+            let payload = payload_for(self.shards.ids().start, shard, entry)?;
+            committed.extend(payload.map(|payload| Committed { index, payload }));
+        }
+        Ok((committed, end))
     }
 }

@@ -171,7 +171,13 @@ impl Transport for GrpcTransport {
     ) -> BoxFuture<'static, Result<Inbound<pb::InstallSnapshotRequest>, LinkError>> {
         let client = self.client(addr, request.envelope.as_ref());
         Box::pin(async move {
-            let parts = client?.fetch_snapshot(request).await.map_err(|e| failed(&e))?;
+            let explain = |status: Status| match status.code() {
+                tonic::Code::Unimplemented => {
+                    LinkError("the peer's release cannot serve a repair".to_owned())
+                }
+                _ => failed(&status),
+            };
+            let parts = client?.fetch_snapshot(request).await.map_err(explain)?;
             Ok(inbound(parts.into_inner()))
         })
     }

@@ -377,8 +377,7 @@ impl ShardSnapshots {
 
     pub(super) fn damaged(&self, sled_key: &[u8]) -> SnapshotError {
         let (key, generation) = record::split_version_key(sled_key).unwrap_or((sled_key, 0));
-        let key = String::from_utf8_lossy(key).into_owned();
-        SnapshotError::Damaged { group: self.group, key, generation }
+        SnapshotError::Damaged { group: self.group, key: key_text(key), generation }
     }
 
     pub(super) fn manifest_key(&self, generation: u64) -> Vec<u8> {
@@ -469,5 +468,13 @@ impl ShardSnapshots {
             self.remove_manifest(generation)?;
         }
         Ok(())
+    }
+}
+
+/// A key for messages. A binary one, such as a layout's, is shown in hexadecimal.
+fn key_text(key: &[u8]) -> String {
+    match std::str::from_utf8(key) {
+        Ok(text) if !text.contains(char::is_control) => text.to_owned(),
+        _ => format!("0x{}", Vec::from_iter(key.iter().map(|byte| format!("{byte:02x}"))).concat()),
     }
 }

@@ -4,7 +4,7 @@
 //! a replica in a better condition, and repairs itself:
 //!
 //! * Snapshots are repaired shard by shard; see [`snapshots`].
-//! * A damaged segment of the log is recycled, once a snapshot covers its entries.
+//! * A damaged segment of the log is recycled, once a verified snapshot covers its entries.
 //!
 //! Nothing is overwritten until its replacement has been verified. Without one, the replica stays
 //! as it is, and tries again.
@@ -181,7 +181,9 @@ impl<M: Machine> Replica<M> {
             }
             if shards.wal.damage().is_set() {
                 shards.wal.roll_past_damage();
-                self.inner.repair.wants_snapshot.store(true, Ordering::Release);
+                // The snapshot inherits unchanged records unread, and drops the older generation.
+                let is_safe = self.are_snapshots_intact(&mut scan_time).await;
+                self.inner.repair.wants_snapshot.store(is_safe, Ordering::Release);
             }
             let retry_at = Instant::now() + delay.max(scan_time * DELAY_PER_SCAN_TIME);
             // The damage may end meanwhile, and the next one must not inherit this delay.
@@ -196,8 +198,9 @@ impl<M: Machine> Replica<M> {
     /// and returns the index up to which the log is then no longer needed.
     pub(super) async fn release_damaged_log(&self) -> Option<u64> {
         let is_wanted = self.inner.repair.wants_snapshot.swap(false, Ordering::AcqRel);
+        let mut scan_time = Duration::ZERO;
         // The older generation and its log may be the only way to repair the newest one.
-        if !is_wanted || self.inner.shards.stores().any(ShardSnapshots::is_damaged) {
+        if !is_wanted || !self.are_snapshots_intact(&mut scan_time).await {
             return None;
         }
         let mut upto = u64::MAX;

@@ -4,7 +4,8 @@
 //! 2. The shard is reloaded from a peer's whole snapshot. Each voter is tried in turn.
 //! 3. The shard is reloaded from its own older generation.
 //!
-//! Damage that only the older generation has ends with that generation.
+//! Damage that only the older generation has ends with that generation. A halted shard whose
+//! snapshot is intact replays its own log, and asks its peers if that fails.
 
 use std::io;
 use std::time::Duration;
@@ -51,10 +52,11 @@ impl<M: Machine> Replica<M> {
         } else if found.in_older || store.is_halted() {
             let unchanged = store.stage_unchanged().await.map_err(io::Error::other)?;
             let unchanged = unchanged.ok_or_else(|| io::Error::other(Stopped))?;
-            if store.is_halted() {
-                self.inner.machines.reload(shard, unchanged).await?;
-            } else {
+            if !store.is_halted() {
                 unchanged.commit().await.map_err(io::Error::other)?;
+            } else if let Err(error) = self.inner.machines.reload(shard, unchanged).await {
+                warn!(shard, %error, "cannot reload a halted shard from its own snapshot and log");
+                self.rebuild(shard, false).await?;
             }
         } else {
             return Ok(());
@@ -63,6 +65,25 @@ impl<M: Machine> Replica<M> {
         let synced = store.clone();
         store.blocking(move || synced.sync()).await.map_err(io::Error::other)?;
         verify(store, scan_time).await.map(drop)
+    }
+
+    /// Whether the snapshots of all shards verify on disk. Adds the duration to `scan_time`.
+    pub(super) async fn are_snapshots_intact(&self, scan_time: &mut Duration) -> bool {
+        for shard in self.inner.shards.ids() {
+            let store = &self.inner.shards.slot(shard).snapshots;
+            if store.is_damaged() || store.is_behind() {
+                return false;
+            }
+            match verify(store, scan_time).await {
+                Ok(found) if found.in_newest || found.in_older => return false,
+                Ok(_) => {}
+                Err(error) => {
+                    warn!(shard, %error, "cannot verify a snapshot, so the damaged log is kept");
+                    return false;
+                }
+            }
+        }
+        true
     }
 
     /// Repairs damaged versions in place, and returns whether any of them was.
@@ -165,10 +186,16 @@ impl<M: Machine> Replica<M> {
         key: Option<&[u8]>,
     ) -> Result<Inbound<pb::InstallSnapshotRequest>, LinkError> {
         let links = self.inner.links.upgrade().ok_or_else(|| LinkError(Stopped.to_string()))?;
+        // A replay cannot pass a damaged entry, so the snapshot must include it.
+        let min_index = if key.is_none() && self.inner.shards.wal.damage().is_set() {
+            self.inner.machines.applied_index()
+        } else {
+            snapshot_index(&self.inner.shards.slot(shard).snapshots)
+        };
         let request = pb::FetchSnapshotRequest {
             envelope: Some(links.envelope(peer, self.group())),
             shard,
-            min_index: snapshot_index(&self.inner.shards.slot(shard).snapshots),
+            min_index,
             key: key.map(|key| key.to_vec().into()),
         };
         let silent = |_| LinkError("the peer does not respond".to_owned());

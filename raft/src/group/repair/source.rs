@@ -35,7 +35,9 @@ impl<M: Machine> Replica<M> {
             return Err(refused("is in another group"));
         }
         let store = &self.inner.shards.slot(shard).snapshots;
-        if snapshot_index(store) < min_index {
+        // A new generation drops the older one, which a damaged replica may need itself.
+        let will_refuse = key.is_none() && store.is_damaged();
+        if snapshot_index(store) < min_index && !will_refuse {
             // The log is kept, because an archiver may need it. After a failure, the records that
             // are there may still help.
             let _ = self.write_snapshot_keeping(SNAPSHOT_TIMEOUT, || Some(0)).await;
