@@ -110,8 +110,9 @@ impl Shard {
         records.push(Changed::new(record::SHARD_KEY.to_vec(), record::encode_shard(&shard)));
         self.feed.take_records(records);
         self.directory.spill.lock().take_records(records);
+        let is_damaged = self.directory.snapshots().is_damaged();
         for (layout, recorded) in self.directory.layouts.iter_mut() {
-            if *recorded != Recorded::Yes {
+            if is_damaged || *recorded != Recorded::Yes {
                 *recorded = Recorded::Writing;
                 let value = record::encode_layout(layout);
                 records.push(Changed::new(record::layout_key(layout.digest()), value));
@@ -119,12 +120,13 @@ impl Shard {
         }
     }
 
-    /// Collects a changed trip's record and its new idempotency pages.
+    /// Collects a changed trip's record and its new idempotency pages. While the store is damaged,
+    /// every active trip is written, which replaces its record if that is among the damage.
     fn take_trip(&mut self, number: u32, records: &mut Vec<Changed>) {
         let is_damaged = self.directory.snapshots().is_damaged();
         let Cell { id, slot, .. } = self.directory.cell_mut(number);
         match slot {
-            Slot::Active(trip) if trip.recorded != Recorded::Yes => {
+            Slot::Active(trip) if is_damaged || trip.recorded != Recorded::Yes => {
                 trip.recorded = Recorded::Writing;
                 let PagesToWrite { keep: mut kept, mut write, remove } = trip.take_pages();
                 // The stored pages may be among the damage, and the trip has them all in memory.

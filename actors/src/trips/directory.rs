@@ -313,7 +313,9 @@ impl Directory {
     pub(crate) fn may_passivate(&self, number: u32) -> bool {
         let Some(trip) = self.active_trip(number) else { return false };
         let recorded = trip.recorded == Recorded::Yes || planted(Mutant::PassivatesUnrecorded);
-        recorded && trip.map().is_idle() && trip.watchers.is_empty()
+        // The record may be among the damage, and the trip in memory its last intact copy.
+        let is_stored = recorded && !self.snapshots.is_damaged();
+        is_stored && trip.map().is_idle() && trip.watchers.is_empty()
     }
 
     /// Passivates a trip for which [`Directory::may_passivate`] holds.
