@@ -12,6 +12,7 @@ use tracing::info;
 use super::Control;
 use super::message::{Body, Order, Packet};
 use crate::placement::groups;
+use crate::placement::plan::unfit_kept_voters;
 use crate::replication::host::HostHandle;
 use crate::shards::{LocalShard, ShardTable};
 
@@ -122,6 +123,12 @@ async fn run_move(control: Arc<Control>, shard: Arc<LocalShard>, order: Order) {
         let Some(placement) = map.placements.get(order.shard as usize) else { return };
         let is_ordered = (placement.target_revision..=map.revision).contains(&order.revision);
         if !is_ordered || placement.target.is_empty() {
+            return;
+        }
+        // Damage may be found after the move has begun. The order is repeated until it is done.
+        let survey = control.survey();
+        if !unfit_kept_voters(order.shard, &placement.voters, &placement.target, &survey).is_empty()
+        {
             return;
         }
         let voters = placement.target.iter().copied().collect();

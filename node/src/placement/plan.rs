@@ -162,6 +162,17 @@ impl RebalancePlan {
 
 const NO_LEADER: &str = "waiting for a shard to elect a leader";
 
+/// The voters for which a move must wait, because they stay although they are damaged, stalled or
+/// recovering. A running replica that the move deletes may have the data that they lack.
+pub(crate) fn unfit_kept_voters(shard: u32, from: &[u64], to: &[u64], survey: &Survey) -> Vec<u64> {
+    let up = from.iter().copied().filter(|&id| survey.is_up(id));
+    let (kept, removed): (Vec<u64>, Vec<u64>) = up.partition(|id| to.contains(id));
+    if removed.is_empty() {
+        return Vec::new();
+    }
+    kept.into_iter().filter(|&id| !survey.votes(id, shard)).collect()
+}
+
 /// The running or next move of a shard.
 fn shard_move(
     placement: &Placement,
@@ -182,9 +193,18 @@ fn shard_move(
     // While a voter is down, the shard has no redundancy to spare for a move that can wait.
     let mut down = survey.down(&added);
     down.extend(if is_repair { Vec::new() } else { survey.down(&kept) });
+    let unfit = unfit_kept_voters(placement.shard, from, to, survey);
     let (blocked, detail) = match leader.filter(|_| placement.observed.is_some()) {
         _ if !down.is_empty() => (true, format!("waiting for {} to come up", name_nodes(&down))),
         None => (true, NO_LEADER.to_owned()),
+        _ if !unfit.is_empty() => (
+            true,
+            format!(
+                "waiting for the damaged or recovering replica on {}; the move would delete \
+                 another copy",
+                name_nodes(&unfit)
+            ),
+        ),
         _ if awaits_archiver && !running && !is_repair => (
             true,
             "waiting for `seatgrid backup archive` to store the log up to a split".to_owned(),
