@@ -215,7 +215,9 @@ impl Show for Report {
             }
         }
         if self.has_damage() {
-            details += "\nhint: stop no node; the repair goes on. See docs/cluster/damage.md";
+            details += "\nhint: the repair goes on. If the damage stays and `seatgrid member \
+                        ok-to-stop` says yes for the damaged node, restart that node; otherwise \
+                        stop no node. See docs/cluster/damage.md";
         }
         table_text(&nodes) + &details
     }

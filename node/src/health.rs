@@ -110,7 +110,10 @@ pub(crate) fn checks(status: &pb::GetStatusResponse) -> Vec<Check> {
         ("archive_age", is_old(status.last_archive_at_ms, MAX_ARCHIVE_AGE)),
         ("clock_jump", has_clock_jump(status)),
         ("broken_link", !unreachable_peers(status).is_empty()),
-        ("scrub_overdue", status.scrub.as_ref().is_some_and(|scrub| scrub.overdue)),
+        (
+            "scrub_overdue",
+            status.scrub.as_ref().is_some_and(|it| it.overdue || !it.error.is_empty()),
+        ),
         ("trip_restore", !status.restoring_trip_ids.is_empty()),
     ];
     let of_node = of_node.map(|(kind, warns)| Check { kind: kind.into(), name: "".into(), warns });

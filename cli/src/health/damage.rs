@@ -9,8 +9,9 @@ use super::quorum::Group;
 use super::{Health, list};
 use crate::output::unix_ms_text;
 
-const DAMAGE_HINT: &str = "stop no node; the replica repairs itself from an intact copy. If this \
-                           stays, see docs/cluster/damage.md";
+const DAMAGE_HINT: &str = "the replica repairs itself from an intact copy. If this stays and \
+                           `seatgrid member ok-to-stop` says yes for the damaged node, restart \
+                           that node; otherwise stop no node. See docs/cluster/damage.md";
 
 impl Health {
     /// One finding for each node and cause. All groups of a node share a damaged log.
@@ -41,9 +42,11 @@ impl Health {
         self.replicas_of(Group::Shard(shard)).get(&node).is_some_and(|it| !it.damage.is_empty())
     }
 
+    /// A pass that has failed counts at once, because the next one may be a day away.
     pub(super) fn overdue_scrubs(&self) -> impl Iterator<Item = Finding> {
         let scrubs = self.responses().filter_map(|(node, it)| Some((node, it.scrub.as_ref()?)));
-        scrubs.filter(|(_, scrub)| scrub.overdue).map(|(node, scrub)| overdue(node, scrub))
+        let unverified = scrubs.filter(|(_, scrub)| scrub.overdue || !scrub.error.is_empty());
+        unverified.map(|(node, scrub)| overdue(node, scrub))
     }
 }
 
