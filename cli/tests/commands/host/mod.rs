@@ -5,6 +5,7 @@ mod changed_bytes;
 mod damage;
 mod environment;
 mod io_errors;
+mod last_copy;
 mod operator_commands;
 mod other_copies;
 mod preload;

@@ -16,7 +16,7 @@ use super::{Booking, Hosts, SHARDS, contents};
 const SETTINGS: &str = "[trips]\npassivate_after_s = 1\n";
 
 /// A place in a file.
-type Place = (PathBuf, u64);
+pub(super) type Place = (PathBuf, u64);
 
 /// Flips the bits of `mask` in one byte, and leaves the rest of the file to its running node.
 pub(super) fn change_byte((path, at): &Place, mask: u8) {
@@ -28,7 +28,7 @@ pub(super) fn change_byte((path, at): &Place, mask: u8) {
 }
 
 /// The places below `dir` that have the id of a booking, newest first.
-fn places(dir: &Path, (_, hold): &Booking) -> Vec<Place> {
+pub(super) fn places(dir: &Path, (_, hold): &Booking) -> Vec<Place> {
     let mut found = Vec::new();
     for (path, bytes) in contents(dir) {
         let windows = bytes.windows(hold.as_bytes().len()).enumerate();
@@ -40,14 +40,14 @@ fn places(dir: &Path, (_, hold): &Booking) -> Vec<Place> {
 }
 
 /// A cluster whose shard 0 has three idle trips. No log is whole any more.
-struct Idle {
-    hosts: Hosts,
+pub(super) struct Idle {
+    pub(super) hosts: Hosts,
     /// The first three are the first ones of each trip.
-    bookings: Vec<Booking>,
+    pub(super) bookings: Vec<Booking>,
 }
 
 impl Idle {
-    fn start(count: u16, settings: &str) -> Self {
+    pub(super) fn start(count: u16, settings: &str) -> Self {
         let hosts = Hosts::running(count, &format!("{SETTINGS}{settings}"));
         let ids = (0..).map(|n| TripId::new(&format!("idle-{n}")).unwrap());
         let trips =
@@ -66,16 +66,16 @@ impl Idle {
         idle
     }
 
-    fn status(&self, id: u16) -> client_sdk::pb::GetStatusResponse {
+    pub(super) fn status(&self, id: u16) -> client_sdk::pb::GetStatusResponse {
         let client = self.hosts.client();
         self.hosts.runtime.block_on(client.status(&self.hosts.endpoint(id))).unwrap()
     }
 
-    fn trip(&self, number: usize) -> TripId {
+    pub(super) fn trip(&self, number: usize) -> TripId {
         self.bookings[number].0.clone()
     }
 
-    fn book(&mut self, trip: &TripId) {
+    pub(super) fn book(&mut self, trip: &TripId) {
         let client = self.hosts.client();
         let held = self.hosts.runtime.block_on(client.hold_best(HoldBest::new(trip, 1))).unwrap();
         self.hosts.runtime.block_on(client.book(&held)).unwrap();
@@ -83,7 +83,7 @@ impl Idle {
     }
 
     /// Damages a trip's record in the newest `generations` of a node, and returns the places.
-    fn damage(&self, id: u16, trip: usize, generations: usize) -> Vec<Place> {
+    pub(super) fn damage(&self, id: u16, trip: usize, generations: usize) -> Vec<Place> {
         let dir = self.hosts.data_dir(id).join("snapshots/long");
         let mut places = places(&dir, &self.bookings[trip]);
         places.truncate(generations);
@@ -91,7 +91,7 @@ impl Idle {
         places
     }
 
-    fn wait_for_repair(&self, id: u16) {
+    pub(super) fn wait_for_repair(&self, id: u16) {
         until("the node has repaired itself", || {
             let scrub = self.status(id).scrub.unwrap();
             scrub.damage_repaired > 0 && scrub.damage_repaired == scrub.damage_found
@@ -99,7 +99,7 @@ impl Idle {
     }
 
     /// No node has exited, nothing is lost, and the files alone bring every replica back.
-    fn assert_whole(mut self) {
+    pub(super) fn assert_whole(mut self) {
         assert!(self.hosts.nodes.values_mut().all(|node| node.is_running()));
         self.hosts.wait_until_healthy("");
         self.hosts.wait_for_replicas();
