@@ -162,8 +162,11 @@ impl Shard {
     }
 
     fn answer_read(&mut self, read: Read) {
-        // A dropped read fails as if the replica had stopped, and is retried elsewhere.
+        // The read is retried elsewhere. A dropped one fails as if the replica had stopped.
         if self.is_behind() {
+            if let Read::Trip { query, .. } | Read::Session { query, .. } = read {
+                query.run(Err(ReadFailure::NotLeader { leader: None, leads: false }));
+            }
             return;
         }
         match read {
