@@ -36,7 +36,7 @@ const LIMITS_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) struct Access {
     /// Whether `[auth]` is enabled.
-    pub(crate) is_enabled: bool,
+    pub(super) is_enabled: bool,
     pub(super) metadata: Metadata,
     pub(super) audit: AuditWriter,
     pub(super) expired_tokens: ExpiredTokens,

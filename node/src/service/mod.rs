@@ -6,6 +6,7 @@ mod bundles;
 mod call_limits;
 mod changes;
 mod cluster;
+mod cluster_check;
 mod coordinators;
 mod fan_out;
 mod faults;

@@ -18,6 +18,7 @@ use super::backend::Backend;
 use super::call_limits::CallLimitsLayer;
 use super::changes::ChangesService;
 use super::cluster::ClusterService;
+use super::cluster_check::ClusterCheck;
 use super::coordinators::Coordinators;
 use super::faults::FaultsService;
 use super::health::HealthService;
@@ -87,18 +88,13 @@ pub(crate) fn client_services(handles: Handles) -> Result<Services, StartError> 
         .add_service(reflection().build_v1().map_err(failed)?.accept_compressed(Gzip))
         .add_service(reflection().build_v1alpha().map_err(failed)?.accept_compressed(Gzip));
     let own = NodeName::new(&control.directory.cluster_id, node);
-    let reveals_id = !access.is_enabled;
     let directory = &control.directory;
     let layers = ServiceBuilder::new()
-        .layer_fn(|inner| AddresseeCheck {
-            inner,
-            own,
-            directory: Arc::clone(directory),
-            reveals_id,
-        })
+        .layer_fn(|inner| AddresseeCheck { inner, own })
         .layer_fn(|inner| RefusalMask { inner, marked: Arc::clone(&marked) })
         .layer(CallLimitsLayer)
         .layer(AccessLayer(access))
+        .layer_fn(|inner| ClusterCheck { inner, directory: Arc::clone(directory) })
         .layer(HistoryLayer(Arc::clone(history)));
     Ok(Services::new(layers.service(Relay { routes: routes.prepare(), own, peers })))
 }
