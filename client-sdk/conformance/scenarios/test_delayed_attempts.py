@@ -121,10 +121,13 @@ def test_deleting_a_group_is_not_sent_again(client, observer, proxies, trip):
         delayed.deliver()
 
 
-def test_a_call_that_is_sent_once_replaces_its_silent_connection(warm, observer, proxies, trip):
+def test_a_call_that_is_sent_once_replaces_its_silent_connection(connect, observer, proxies, trip):
     """The application's later calls get through, although the first connection stays silent."""
-    client, shard = warm(deadline_ms=1_000, attempt_timeout_ms=200), observer.shard(trip)
-    reset = {"trip": trip, "group": trip, "shard": shard, "start": "oldest"}
+    client = connect(deadline_ms=1_000, attempt_timeout_ms=200)
+    reset = {"trip": trip, "group": trip, "shard": observer.shard(trip), "start": "oldest"}
+    # This opens the connection. A hold could leave a second attempt behind, whose late reply would
+    # show that the connection is not silent.
+    client.settled("reset_group", **reset)
     with DelayedAttempt(proxies, trip) as delayed:
         assert client.error("reset_group", **reset).kind == "unknown"
         assert len(delayed.attempts) == 1
