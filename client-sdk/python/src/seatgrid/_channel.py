@@ -5,7 +5,7 @@ import ipaddress
 import socket
 from collections import deque
 from ssl import SSLContext
-from typing import Any
+from typing import Any, cast
 
 from grpclib.client import Channel, Handler
 from grpclib.config import Configuration
@@ -23,6 +23,23 @@ class _Protocol(H2Protocol):
     #: Completes with the first bytes, or when the connection ends.
     settled: asyncio.Future[None]
     has_answered = False
+    _transport: asyncio.Transport | None = None
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.Transport, transport)
+        super().connection_made(transport)
+
+    def abort(self) -> None:
+        """Does not wait for TLS to end, because the client's event loop may be about to stop."""
+        if self._transport is not None:
+            self._transport.abort()
+
+    def discard(self, connecting: asyncio.Task[None]) -> None:
+        """Closes the connection of a task that has lost the race."""
+        if not connecting.cancelled():
+            # Otherwise asyncio logs the failure as unhandled.
+            connecting.exception()
+        self.abort()
 
     def data_received(self, data: bytes) -> None:
         if not self.has_answered:
@@ -31,6 +48,7 @@ class _Protocol(H2Protocol):
         super().data_received(data)
 
     def connection_lost(self, exc: BaseException | None) -> None:
+        self._transport = None
         wake(self.settled)
         super().connection_lost(exc)
 
@@ -47,61 +65,66 @@ class RacingChannel(Channel):
 
     async def _create_connection(self) -> H2Protocol:
         if _is_ip_address(self._name):
-            return await super()._create_connection()
+            protocol = self._new_protocol()
+            await self._open(self._name, protocol)
+            return protocol
         found = await self._loop.getaddrinfo(self._name, self._port, type=socket.SOCK_STREAM)
         addresses = list(dict.fromkeys(_ip_address(entry[4]) for entry in found))
         self._slow.intersection_update(addresses)
         return await self._race(deque(sorted(addresses, key=self._slow.__contains__)))
 
     async def _race(self, waiting: deque[str]) -> H2Protocol:
-        running: dict[asyncio.Task[H2Protocol], str] = {}
+        running: dict[asyncio.Task[None], tuple[str, _Protocol]] = {}
         failure: BaseException = OSError("the name has no address")
         try:
             while waiting or running:
                 if waiting:
                     address = waiting.popleft()
-                    running[asyncio.create_task(self._connect(address))] = address
+                    protocol = self._new_protocol()
+                    task = asyncio.create_task(self._connect(address, protocol))
+                    running[task] = address, protocol
                 done, _ = await asyncio.wait(
                     running,
                     timeout=_STAGGER if waiting else None,
                     return_when=asyncio.FIRST_COMPLETED,
                 )
                 for task in done:
-                    address = running.pop(task)
+                    address, protocol = running.pop(task)
                     if (error := task.exception()) is None:
                         self._slow.discard(address)
-                        return task.result()
+                        return protocol
                     failure = error
             raise failure
         finally:
-            for task, address in running.items():
+            for task, (address, protocol) in running.items():
                 self._slow.add(address)
                 task.cancel()
-                task.add_done_callback(_close_unused)
+                task.add_done_callback(protocol.discard)
 
-    async def _connect(self, address: str) -> H2Protocol:
+    def _new_protocol(self) -> _Protocol:
         protocol = _Protocol(Handler(), self._config, self._h2_config)
         protocol.settled = self._loop.create_future()
-        transport, _ = await self._loop.create_connection(
-            lambda: protocol,
-            address,
-            self._port or 0,
-            ssl=self._ssl,
-            server_hostname=self._name if self._ssl else None,
-        )
-        try:
-            await protocol.settled
-        except asyncio.CancelledError:
-            transport.abort()
-            raise
-        if not protocol.has_answered:
-            raise ConnectionResetError(f"{address} closed the connection")
         return protocol
 
+    async def _open(self, address: str, protocol: _Protocol) -> None:
+        try:
+            await self._loop.create_connection(
+                lambda: protocol,
+                address,
+                self._port or 0,
+                ssl=self._ssl,
+                server_hostname=self._name if self._ssl else None,
+            )
+        except asyncio.CancelledError:
+            # If the handshake has just ended, asyncio would wait for the server to close too.
+            protocol.abort()
+            raise
 
-def _close_unused(task: asyncio.Task[H2Protocol]) -> None:
-    if not task.cancelled() and task.exception() is None:
-        task.result().processor.close()
+    async def _connect(self, address: str, protocol: _Protocol) -> None:
+        await self._open(address, protocol)
+        await protocol.settled
+        if not protocol.has_answered:
+            raise ConnectionResetError(f"{address} closed the connection")
 
 
 def _is_ip_address(host: str) -> bool:
