@@ -7,7 +7,7 @@ import pytest
 
 from harness import rpcs, steps
 from harness.concurrency import check_each
-from harness.interception import DelayedAttempt
+from harness.interception import DelayedAttempt, LostReplies
 from harness.rpc_cases import CASES
 from harness.trial import Trial
 from harness.waiting import until
@@ -128,9 +128,11 @@ def test_a_call_that_is_sent_once_replaces_its_silent_connection(connect, observ
     # This opens the connection. A hold could leave a second attempt behind, whose late reply would
     # show that the connection is not silent.
     client.settled("reset_group", **reset)
-    with DelayedAttempt(proxies, trip) as delayed:
+    # A node that gets only the headers of a request answers at its deadline. So the replies are
+    # kept back, not the request.
+    with LostReplies(proxies, trip) as silent:
         assert client.error("reset_group", **reset).kind == "unknown"
-        assert len(delayed.attempts) == 1
+        assert len(silent.attempts) == 1
         client.start("reset_group", **reset).outcome()
-        first, second, *_ = until(lambda: delayed.attempts, lambda it: len(it) > 1)
+        first, second, *_ = until(lambda: silent.attempts, lambda it: len(it) > 1)
         assert second.link is not first.link
